@@ -107,13 +107,14 @@ export class Outbox {
   }
 
   /** A mark that has changed goes to every partition of a receiver, behind the entries. */
-  drain({ watermarkMs, idleUntilMs }: Mark): OutputRecord[] {
+  drain({ watermarkMs, idleUntilMs, inputEndMs }: Mark): OutputRecord[] {
     const records = this.#records
     for (const route of this.routes) {
       const { topic, grid } = route.stage
       const mark = {
         watermarkMs: floorTo(grid, watermarkMs),
         idleUntilMs: idleUntilMs === undefined ? undefined : floorTo(grid, idleUntilMs),
+        inputEndMs,
       }
       const isNew = markText(mark) !== route.lastMark
       route.lastMark = markText(mark)

@@ -1,14 +1,14 @@
 // A pack is a record of a shuffle topic: what one commit of one task sends to one partition, as lines with tabs between the fields.
 //
 //     pack  = head ('\n' entry)*
-//     head  = '1' sender [watermark idle-until]     the mark holds after the entries; idle-until is empty for an active sender
-//     entry = kind time key value                   the key is a JSON string, and the value is frozen
+//     head  = '1' sender [watermark idle-until input-end]   the mark holds after the entries; its last two fields may be empty
+//     entry = kind time key value                           the key is a JSON string, and the value is frozen
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import type { Mark } from './watermarks.ts'
 
 const version = '1'
-/** In characters, of which each has up to three bytes. A longer entry is a pack of its own. */
-const packLengthMax = 256 * 1024
+/** In characters. It bounds the work of one `feed`. A longer entry is a pack of its own. */
+const packLengthMax = 64 * 1024
 
 /** A record for port 0 or 1; a partial aggregate; a record that was late in its source partition. */
 export type EntryKind = '0' | '1' | 'p' | 'l'
@@ -45,13 +45,15 @@ export function readEntry(line: string, sender: number): Entry {
   }
 }
 
-export function markText({ watermarkMs, idleUntilMs }: Mark): string {
-  return `${watermarkMs}\t${idleUntilMs ?? ''}`
+export function markText({ watermarkMs, idleUntilMs, inputEndMs }: Mark): string {
+  return `${watermarkMs}\t${idleUntilMs ?? ''}\t${inputEndMs ?? ''}`
 }
 
 export function readMark(text: string): Mark {
-  const [watermark, idleUntil] = text.split('\t')
-  return { watermarkMs: Number(watermark), idleUntilMs: idleUntil ? Number(idleUntil) : undefined }
+  const [watermarkMs = Number.NaN, idleUntilMs, inputEndMs] = text
+    .split('\t')
+    .map((field) => (field === '' ? undefined : Number(field)))
+  return { watermarkMs, idleUntilMs, inputEndMs }
 }
 
 /** At least one pack. The last has the mark. */

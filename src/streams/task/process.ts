@@ -45,7 +45,11 @@ export function processOperator(
       isClockTimer,
       isInputOver,
       state: thaw(old ?? ''),
-      emit: (value) => later(() => scope.emit(key, timeMs, value)),
+      emit(value) {
+        // A handler may emit its state, and then change it.
+        const copy = thaw(freeze(value))
+        later(() => scope.emit(key, timeMs, copy))
+      },
       setTimer(given, options) {
         if (processor.onTimer === undefined) throw invalid('setTimer needs a handler onTimer')
         if (generation >= timersAfterInputMax)

@@ -11,7 +11,7 @@ import { type Entry, entryLine, markText, readEntry, readMark, readPack } from '
 import { after, each, type Pending } from './pending.ts'
 import { processOperator } from './process.ts'
 import { bytesOf, fromStored, sortable, sortableLength } from './state.ts'
-import { deadlineOf, type Origin, type Run, runOf } from './steps.ts'
+import { deadlineOf, type Run, runOf } from './steps.ts'
 import { aggregateOperator, latestOperator, tableJoinOperator } from './tables.ts'
 import { freeze, thaw } from './values.ts'
 import { type Mark, noMark, ShuffleTime } from './watermarks.ts'
@@ -20,9 +20,8 @@ import { sessionOperator, windowOperator } from './windows.ts'
 /** The work of one `advance`. */
 const itemsMax = 500
 const itemBytesMax = 1024 * 1024
-const noOrigin: Origin = { latestMs: Number.NEGATIVE_INFINITY, watermarkMs: Number.NEGATIVE_INFINITY }
 
-type Progress = [watermarkMs: number, latestMs: number, heldCount: number, marks: string[]]
+type Progress = [watermarkMs: number, heldCount: number, marks: string[]]
 
 interface Emitted {
   readonly run: Run
@@ -43,8 +42,7 @@ export class ShuffleTask implements Task {
   readonly #operator: KeyedOperator
   readonly #late: Run | undefined
   #emitted: Emitted[] = []
-  /** The greatest time of an entry. */
-  #latestMs = 0
+  readonly #origin = { nowMs: 0, latestMs: Number.NEGATIVE_INFINITY, watermarkMs: Number.NEGATIVE_INFINITY }
   /** Of all records that were ever held. It keeps those of one sender and millisecond in their order. */
   #heldCount = 0
 
@@ -56,20 +54,22 @@ export class ShuffleTask implements Task {
     this.#time = new ShuffleTime(sendersBefore(stage, undefined, options.partitionCountOf))
     const { state, outbox, restored } = this.#core
     if (restored !== undefined) {
-      ;[this.#time.watermarkMs, this.#latestMs, this.#heldCount] = restored
-      for (const [sender, text] of restored[3].entries()) this.#time.marks[sender] = readMark(text)
+      const [watermarkMs, heldCount, marks] = restored
+      this.#time.watermarkMs = watermarkMs
+      this.#heldCount = heldCount
+      for (const [sender, text] of marks.entries()) this.#time.marks[sender] = readMark(text)
     }
     this.#agenda = new Agenda(state, 'e')
     this.#clockAgenda = new Agenda(state, 'c')
-    const run = runOf(node.next, outbox, noOrigin)
-    this.#late = node.late.length === 0 ? undefined : runOf(node.late, outbox, noOrigin)
+    const run = runOf(node.next, outbox, this.#origin)
+    this.#late = node.late.length === 0 ? undefined : runOf(node.late, outbox, this.#origin)
     this.#operator = operatorOf(node.operator, {
       state,
       agenda: this.#agenda,
       clockAgenda: this.#clockAgenda,
       isOrdered: node.isOrdered,
       isBatch: options.isBatch,
-      isInputOver: (timeMs) => this.watermarkMs === Number.POSITIVE_INFINITY && timeMs >= this.#latestMs,
+      isInputOver: (timeMs) => timeMs >= (this.#time.inputEndMs ?? Number.POSITIVE_INFINITY),
       emit: (key, timeMs, value) => void this.#emitted.push({ run, key, timeMs, value }),
     })
     this.isFinished = this.#mark().watermarkMs === Number.POSITIVE_INFINITY
@@ -88,6 +88,7 @@ export class ShuffleTask implements Task {
   }
 
   feed({ value, offset }: KafkaRecord, nowMs: number): Pending {
+    this.#origin.nowMs = nowMs
     const { stage, partition } = this.#options
     const place = (): string => `offset ${offset} of partition ${partition} of ${stage.topic}`
     const { sender, mark, entries } = readPack(value, this.#time.marks.length, place)
@@ -97,6 +98,7 @@ export class ShuffleTask implements Task {
   }
 
   async advance(nowMs: number): Promise<boolean> {
+    this.#origin.nowMs = nowMs
     this.#time.onClock(nowMs)
     const bytesEnd = this.pendingBytes + itemBytesMax
     for (let count = 0; count < itemsMax && this.pendingBytes < bytesEnd; count++) {
@@ -117,7 +119,7 @@ export class ShuffleTask implements Task {
     await this.#passOn()
     const mark = this.#mark()
     const marks = this.#time.marks.map(markText)
-    const output = this.#core.drain(mark, [this.watermarkMs, this.#latestMs, this.#heldCount, marks])
+    const output = this.#core.drain(mark, [this.watermarkMs, this.#heldCount, marks])
     this.#agenda.reset()
     this.#clockAgenda.reset()
     this.isFinished = mark.watermarkMs === Number.POSITIVE_INFINITY
@@ -133,8 +135,8 @@ export class ShuffleTask implements Task {
     const emitsAtEnd =
       this.#options.isBatch && !isOrdered && operator.kind !== 'window' && operator.kind !== 'process'
     if (emitsAtEnd && watermarkMs < Number.POSITIVE_INFINITY) return noMark
-    const { idleUntilMs } = this.#time
-    if (idleUntilMs === undefined) return { watermarkMs, idleUntilMs }
+    const { idleUntilMs, inputEndMs } = this.#time
+    if (idleUntilMs === undefined) return { watermarkMs, inputEndMs }
     return { watermarkMs, idleUntilMs: Math.max(watermarkMs, Math.min(idleUntilMs, firstMs)) }
   }
 
@@ -143,7 +145,6 @@ export class ShuffleTask implements Task {
     // A record that was on time in its partition is late here only if that partition was left out as idle.
     if (kind === 'l' || deadlineOf(this.#node, Number(kind), timeMs) < this.watermarkMs)
       return this.#onLate(entry)
-    this.#latestMs = Math.max(this.#latestMs, timeMs)
     if (!this.#node.isOrdered) return this.#operate(key, text, () => this.#operator.onEntry(entry))
     const id = itemKinds.record + kind + sortable(sender) + sortable(this.#heldCount++)
     return void this.#agenda.set(timeMs, id, entryLine(kind, timeMs, key, text), true)

@@ -14,19 +14,19 @@ export class SourceTask implements Task {
   isFinished: boolean
   readonly #options: TaskOptions
   readonly #node: SourceNode
-  readonly #core: Core<[latestMs: number]>
+  readonly #core: Core<[latestMs: number, readMs: number, hasEnded: boolean]>
   readonly #time: SourceTime
   readonly #run: Run
-  #nowMs = 0
 
   constructor(options: TaskOptions, { node }: SourceStage) {
     this.#options = options
     this.#node = node
     this.#core = new Core(options)
     this.#time = new SourceTime(node)
-    this.#time.latestMs = this.#core.restored?.[0] ?? this.#time.latestMs
+    const { restored } = this.#core
+    if (restored !== undefined) [this.#time.latestMs, this.#time.readMs, this.#time.hasEnded] = restored
     this.#run = runOf(node.next, this.#core.outbox, this.#time)
-    this.isFinished = this.#time.latestMs === Number.POSITIVE_INFINITY
+    this.isFinished = this.#time.hasEnded
   }
 
   get pendingBytes(): number {
@@ -44,7 +44,7 @@ export class SourceTask implements Task {
   feed(record: KafkaRecord, nowMs: number): Pending {
     const { codec, isTable } = this.#node
     if (record.value === undefined && !isTable) return undefined
-    this.#nowMs = nowMs
+    this.#time.nowMs = nowMs
     this.#core.outbox.keep()
     try {
       const pending = after(record.value && ofCodec(codec.decode(record.value)), this.#onValue, record)
@@ -60,16 +60,16 @@ export class SourceTask implements Task {
   }
 
   end(): void {
-    this.#time.onRecord(Number.POSITIVE_INFINITY)
+    this.#time.hasEnded = true
   }
 
   async drain(): Promise<TaskOutput> {
-    const { latestMs, mark } = this.#time
+    const { latestMs, readMs, hasEnded, mark } = this.#time
     if (this.isFinished) return { records: [], changes: [] }
-    this.isFinished = latestMs === Number.POSITIVE_INFINITY
+    this.isFinished = hasEnded
     return this.#core.drain(
       mark,
-      this.isFinished || this.#options.stage.receivers.length > 0 ? [latestMs] : undefined,
+      this.isFinished || this.#options.stage.receivers.length > 0 ? [latestMs, readMs, hasEnded] : undefined,
     )
   }
 
@@ -84,9 +84,9 @@ export class SourceTask implements Task {
   readonly #onTime = (given: unknown, value: unknown, record: KafkaRecord): Pending => {
     const timeMs = timeOf(given)
     const { aheadMsMax } = this.#node
-    if (timeMs - this.#nowMs > aheadMsMax)
+    if (timeMs - this.#time.nowMs > aheadMsMax)
       throw invalid(
-        `its time ${timeMs} is ${timeMs - this.#nowMs} ms in the future, and aheadMsMax is ${aheadMsMax}`,
+        `its time ${timeMs} is ${timeMs - this.#time.nowMs} ms in the future, and aheadMsMax is ${aheadMsMax}`,
       )
     const element = new Element(undefined, timeMs, record)
     return after(this.#run(value, element), this.#onDone, element)

@@ -6,11 +6,16 @@ import type { Cell, Outbox } from './outbox.ts'
 import { after, each, type Pending } from './pending.ts'
 import { invalid, keyOf, kindOf, thaw } from './values.ts'
 
+/** The end of a batch job closes windows that end in the future, and brokers may refuse such a timestamp. */
+const timestampAheadMsMax = 600_000
+
 /** Takes a value through steps, up to the outbox. */
 export type Run = (value: unknown, element: Element) => Pending
 
-/** The time of a source partition before the record in hand. Behind a shuffle, only receivers decide what is late. */
+/** The times of a task. Behind a shuffle, the two event times are -Infinity, and only receivers decide what is late. */
 export interface Origin {
+  readonly nowMs: number
+  /** Of the source partition, before the record in hand. */
   readonly latestMs: number
   readonly watermarkMs: number
 }
@@ -46,9 +51,10 @@ function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
   if (step.kind === 'send') return sendOf(step.to, step.port, outbox, origin)
   if (step.kind === 'sink') {
     const { topic, codec } = step
-    const publish = (encoded: unknown, { keyBytes: key, timeMs: timestamp, source }: Element): undefined => {
+    const publish = (encoded: unknown, { keyBytes: key, timeMs, source }: Element): undefined => {
       if (encoded === undefined && key === undefined)
         throw invalid(`a record for ${topic} has neither key nor value`)
+      const timestamp = timeMs > origin.nowMs + timestampAheadMsMax ? origin.nowMs : timeMs
       outbox.publish({
         topic,
         key,

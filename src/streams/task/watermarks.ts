@@ -9,15 +9,21 @@ const wakeMs = 2_000
 export interface Mark {
   readonly watermarkMs: number
   /** The task is idle, so receivers need not wait for it, up to this time. */
-  readonly idleUntilMs: number | undefined
+  readonly idleUntilMs?: number | undefined
+  /** All sources before the task have ended, and this is their greatest event time. */
+  readonly inputEndMs?: number | undefined
 }
 
-export const noMark: Mark = { watermarkMs: Number.NEGATIVE_INFINITY, idleUntilMs: undefined }
+export const noMark: Mark = { watermarkMs: Number.NEGATIVE_INFINITY }
 
 /** The time of a source partition. It is a function of the records alone, until the partition is idle. */
 export class SourceTime {
-  /** The greatest event time. Infinity at the end of a batch job's input. */
+  /** The greatest event time. */
   latestMs: number = Number.NEGATIVE_INFINITY
+  nowMs = 0
+  /** The clock at the last record. */
+  readMs = 0
+  hasEnded = false
   readonly #node: Pick<SourceNode, 'delayMs' | 'idleMs'>
   /** Only time at the end of the partition counts. While a broker is away, producers hold records that are about to arrive. */
   #silenceMs = 0
@@ -33,10 +39,12 @@ export class SourceTime {
   }
 
   get mark(): Mark {
-    return this.#idle ?? { watermarkMs: this.watermarkMs, idleUntilMs: undefined }
+    if (this.hasEnded) return { watermarkMs: Number.POSITIVE_INFINITY, inputEndMs: this.latestMs }
+    return this.#idle ?? { watermarkMs: this.watermarkMs }
   }
 
   onRecord(timeMs: number): void {
+    this.readMs = this.nowMs
     if (timeMs > this.latestMs) this.latestMs = timeMs
     this.#silenceMs = 0
     this.#atEndMs = undefined
@@ -51,7 +59,7 @@ export class SourceTime {
     if (this.#idle !== undefined && Math.abs(nowMs - this.#idle.nowMs) < idleStepMs) return
     const idleUntilMs = Math.max(this.watermarkMs, nowMs - this.#node.delayMs)
     this.#idle = {
-      watermarkMs: Math.min(this.watermarkMs + this.#silenceMs, idleUntilMs),
+      watermarkMs: Math.min(this.watermarkMs + Math.max(0, nowMs - this.readMs), idleUntilMs),
       idleUntilMs,
       nowMs,
     }
@@ -78,6 +86,16 @@ export class ShuffleTime {
       leastMs = Math.min(leastMs, idleUntilMs)
     }
     return leastMs
+  }
+
+  /** Undefined unless all senders know theirs. */
+  get inputEndMs(): number | undefined {
+    let greatestMs = Number.NEGATIVE_INFINITY
+    for (const { inputEndMs } of this.marks) {
+      if (inputEndMs === undefined) return undefined
+      greatestMs = Math.max(greatestMs, inputEndMs)
+    }
+    return greatestMs
   }
 
   onMark(sender: number, mark: Mark, nowMs: number): void {
