@@ -27,3 +27,11 @@ export {
   type WindowResult,
   type Within,
 } from './streams/program/index.ts'
+export {
+  type QueryOptions,
+  resetProgram,
+  type StreamWorker,
+  startWorker,
+  type WorkerOptions,
+} from './streams/start/index.ts'
+export type { ProgramStatus, TaskStatus } from './streams/worker/index.ts'

@@ -201,6 +201,14 @@ async function buildEntries() {
     entryPoints: ['src/sdk/messaging/index.ts'],
     outfile: 'dist/messaging.cjs',
   })
+  await build({
+    ...common,
+    plugins: [...common.plugins, sharedErrors, onlyWhatIsUsed],
+    banner: { js: `'use strict'; require('./index.cjs');` },
+    footer: { js: plainExports },
+    entryPoints: ['src/streams.ts'],
+    outfile: 'dist/streams.cjs',
+  })
   writeFileSync('dist/LICENSES', ['preact', 'zstddec', ...lazyPackages].map(licenceOf).join('\n'))
   writeFileSync('dist/package.json', '{ "type": "commonjs" }\n')
 }

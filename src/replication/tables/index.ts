@@ -39,4 +39,4 @@ export {
   type VisitPair,
 } from './contract.ts'
 export { createMemoryBackend, type MemoryBackend } from './memory-backend.ts'
-export { createStore } from './overlay.ts'
+export { createStore, OrderedEntries } from './overlay.ts'

@@ -28,5 +28,6 @@ export type {
 export { readFormat } from './formats.ts'
 export { type BrokerRoute, KafkaLink, type PendingCalls } from './link.ts'
 export { recordFields, recordOf } from './new-records.ts'
+export { SparseWarnings } from './sparse-warnings.ts'
 export { OpenTopic } from './topic.ts'
 export { TopicTransactions } from './transactions.ts'

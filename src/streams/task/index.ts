@@ -28,4 +28,4 @@ export type {
 export { createTask } from './create.ts'
 export { partitionOfRow } from './outbox.ts'
 export { readRow } from './tables.ts'
-export { thaw } from './values.ts'
+export { keyOf, thaw } from './values.ts'

@@ -1,0 +1,55 @@
+import type { StoredTable } from '../program/index.ts'
+import type { ProgramStatus } from '../worker/index.ts'
+
+export interface WorkerOptions {
+  /**
+   * Where the worker keeps its copy of the state; the changelogs have all of it too. Workers can share a directory. False: in
+   * memory. Default: `quorate.state`.
+   */
+  readonly stateDirectory?: string | false | undefined
+  /** Of the internal topics, at the first start. So many workers can share a keyed operator. Default: as the largest source. */
+  readonly partitions?: number | undefined
+  /** Of the topics that the worker creates. Default: that of the cluster. */
+  readonly replicas?: number | undefined
+  /** For all records that the worker writes. */
+  readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
+  /** Each stage delays a result by up to this time. A longer one combines more records. Default: 100. */
+  readonly commitIntervalMs?: number | undefined
+  /** After this time the others take the tasks of a dead or paused worker. At least 6,000. Default: 10,000. */
+  readonly sessionMs?: number | undefined
+  /** If a handler takes this long, the worker gives up its tasks for a while, and the record comes again. Default: 60,000. */
+  readonly handlerTimeoutMs?: number | undefined
+}
+
+export interface QueryOptions {
+  /** Default: 7,000. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** It keeps the program alive until it ends. Closing its node or client stops it. */
+export interface StreamWorker extends AsyncDisposable {
+  /**
+   * Resolves after `stop`. Rejects if the worker cannot go on, for example at a record that fails. Like any promise, it then ends
+   * the process unless somebody handles it.
+   */
+  readonly done: Promise<void>
+  /** Commits what is done, and hands the tasks to the other workers. It takes at most ten seconds. */
+  stop(): Promise<void>
+  /** The progress of all workers, as they have committed it. */
+  status(): Promise<ProgramStatus>
+  /**
+   * The committed row of a table, whichever worker has it. Undefined: there is none. Errors: `timeout` while its task moves or is
+   * restored, `overloaded`, `stopped`, `cancelled`.
+   */
+  get<Value>(
+    table: StoredTable<Value>,
+    key: string | number | bigint,
+    options?: QueryOptions,
+  ): Promise<Value | undefined>
+  get<Value = unknown>(
+    table: string,
+    key: string | number | bigint,
+    options?: QueryOptions,
+  ): Promise<Value | undefined>
+}

@@ -1,0 +1,56 @@
+/** What a worker has of each task, by the name of the task. */
+export interface Holdings {
+  /** It ran them until this rebalance. */
+  readonly running: readonly string[]
+  /** It has older state of them. */
+  readonly stored: readonly string[]
+}
+
+interface Seat {
+  readonly running: ReadonlySet<string>
+  readonly stored: ReadonlySet<string>
+  readonly assigned: string[]
+}
+
+/**
+ * Returns the tasks of each worker. `stages` has the tasks of each stage. Their numbers differ by at most one between workers, in
+ * each stage and in total, because stages differ in their load. Within that, a task goes where its state is.
+ */
+export function assignTasks(
+  stages: readonly (readonly string[])[],
+  workers: ReadonlyMap<string, Holdings>,
+): ReadonlyMap<string, readonly string[]> {
+  const seats = new Map<string, Seat>()
+  for (const [id, { running, stored }] of [...workers].sort(([left], [right]) => (left < right ? -1 : 1)))
+    seats.set(id, { running: new Set(running), stored: new Set(stored), assigned: [] })
+  for (const tasks of stages) assignStage(tasks, [...seats.values()])
+  return new Map([...seats].map(([id, { assigned }]) => [id, assigned]))
+}
+
+function assignStage(tasks: readonly string[], seats: readonly Seat[]): void {
+  const share = Math.floor(tasks.length / seats.length)
+  const hasSpare = (held: ReadonlySet<string>): number =>
+    Number(tasks.filter((task) => held.has(task)).length > share)
+  // The first ones get a task more than the others.
+  const places = seats
+    .map((seat) => ({ seat, room: share, claim: 2 * hasSpare(seat.running) + hasSpare(seat.stored) }))
+    .sort((left, right) => left.seat.assigned.length - right.seat.assigned.length || right.claim - left.claim)
+  for (const place of places.slice(0, tasks.length % seats.length)) place.room++
+  const left = new Set(tasks)
+  const deal = (isWanted: (seat: Seat, task: string) => boolean): void => {
+    for (const task of left) {
+      const place = places.find(({ seat, room }) => room > 0 && isWanted(seat, task))
+      if (place === undefined) continue
+      place.room--
+      place.seat.assigned.push(task)
+      left.delete(task)
+    }
+  }
+  // A worker that has to give up tasks gives up those of which another one has state.
+  const isStoredElsewhere = (own: Seat, task: string): boolean =>
+    seats.some((seat) => seat !== own && seat.stored.has(task))
+  deal((seat, task) => seat.running.has(task) && !isStoredElsewhere(seat, task))
+  deal((seat, task) => seat.running.has(task))
+  deal((seat, task) => seat.stored.has(task))
+  deal(() => true)
+}

@@ -1,0 +1,72 @@
+import { QuorateError, utf8Decode } from '../../base/util/index.ts'
+import type { Store } from '../task/index.ts'
+
+/** The key of the checkpoint in a changelog and in a store. The keys of tasks begin with a letter. */
+export const checkpointKey: Uint8Array = Uint8Array.of(0xff)
+/** Compaction keeps a tombstone this long. */
+export const tombstoneMs = 86_400_000
+const format = 1
+const ownersMax = 4
+
+/**
+ * Where a task stands. Each commit writes it twice: as the last record for the changelog, and as the metadata of the offset. So
+ * each of the two shows whether the other is complete. The bytes are in docs/internals/formats/streams.md.
+ */
+export interface Checkpoint {
+  /** The fingerprint of the program and its partition counts. */
+  readonly program: string
+  /** The id of the input topic. */
+  readonly input: string
+  /** The next record of the input. */
+  readonly offset: number
+  /** The last workers that have committed for the task, the latest first, each with the number of its last commit. */
+  readonly owners: readonly [Owner, ...Owner[]]
+  /** The wall clock of the worker. */
+  readonly atMs: number
+  /** Undefined unless it is finite. */
+  readonly watermarkMs?: number | undefined
+  readonly isFinished: boolean
+  /** Records since the first start. */
+  readonly late: number
+  readonly deadLetters: number
+}
+
+type Owner = readonly [worker: string, commit: number]
+
+export function writeCheckpoint(checkpoint: Checkpoint): string {
+  return JSON.stringify({ quorateStreams: format, ...checkpoint })
+}
+
+/** Undefined: no worker has written this text. Error `format-unsupported`. */
+export function readCheckpoint(text: string | undefined): Checkpoint | undefined {
+  if (text?.startsWith('{"quorateStreams":') !== true) return undefined
+  const { quorateStreams, ...checkpoint } = JSON.parse(text)
+  if (quorateStreams === format) return checkpoint
+  throw new QuorateError('format-unsupported', 'a newer version of quorate/streams has run this program')
+}
+
+export function checkpointIn(store: Store): Checkpoint | undefined {
+  const bytes = store.get(checkpointKey)
+  return bytes && readCheckpoint(utf8Decode(bytes))
+}
+
+/** The commits of a task count from 1. */
+export function commitOf(checkpoint: Checkpoint | undefined): number {
+  return checkpoint?.owners[0][1] ?? 0
+}
+
+/** The owners in the commit that follows `last`. */
+export function nextOwners(last: Checkpoint | undefined, worker: string): Checkpoint['owners'] {
+  const others = (last?.owners ?? []).filter(([other]) => other !== worker)
+  return [[worker, commitOf(last) + 1], ...others.slice(0, ownersMax - 1)]
+}
+
+/**
+ * Whether the rest of the changelog turns a store at `local` into the state at `committed`. It does not if the cluster was restored
+ * from a backup and has another history since, or if compaction may have removed tombstones that the store has not seen.
+ */
+export function leadsTo(local: Checkpoint, committed: Checkpoint, nowMs: number): boolean {
+  const [[worker, commit]] = local.owners
+  const isEarlier = committed.owners.some(([other, last]) => other === worker && commit <= last)
+  return isEarlier && (commit === commitOf(committed) || nowMs - local.atMs < tombstoneMs / 2)
+}

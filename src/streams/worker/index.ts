@@ -1,0 +1,27 @@
+/**
+ * streams/worker: runs a plan on Kafka's protocol. The workers of a program are one consumer group, and need no other coordinator.
+ *
+ * Invariants
+ * 1. A task's input offset, changelog and output commit in one transaction. It has the offset of each task that adds anything, so
+ *    the group's coordinator refuses it after a rebalance, and the next owner waits for its outcome.
+ * 2. A store has only committed changes. After any failure the tasks are dropped, and new ones begin from their changelogs. That is
+ *    the only way of recovery: a rebalance, an abort, an unknown outcome and a restart all take it.
+ * 3. A task begins only if its changelog has the commit that its offset names, and belongs to this program and this input.
+ *    Whatever is missing is an error.
+ * 4. Memory is bounded: fetched records, the queues of slow handlers, and output that waits for a transaction each have a limit.
+ *
+ * Rebalancing is eager, so all workers pause for about a heartbeat. They keep their stores, and restore only the tasks that they
+ * gain, while the others run. There are no standby copies.
+ *
+ * Files in reading order: `contract`, `checkpoint`, `layout` (topics), `assignment`, `local-state` (restoring), `uncommitted`,
+ * `runner` (one task), `committer`, `processing` (one generation), `worker`, `queries`, `status`, `reset`.
+ *
+ * Sources: KIP-98 (transactions), KIP-447 (fencing by the group's generation).
+ */
+
+export { readCheckpoint } from './checkpoint.ts'
+export type { Bounds, ProgramStatus, TaskStatus, WorkerSettings } from './contract.ts'
+export { ensureTopic, findTopics, internalTopics, onceKnown } from './layout.ts'
+export { isSame } from './local-state.ts'
+export { removeProgram } from './reset.ts'
+export { isPassing, ProgramWorker } from './worker.ts'

@@ -1,0 +1,202 @@
+import { sleep } from '../../base/io/index.ts'
+import { present, QuorateError } from '../../base/util/index.ts'
+import {
+  type CommittedPosition,
+  committedOffsets,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+  type Position,
+  RecordReader,
+  type TopicPartition,
+} from '../../kafka/client/index.ts'
+import type { StateStore } from '../state/index.ts'
+import type { Holdings } from './assignment.ts'
+import { type Checkpoint, checkpointIn, commitOf, leadsTo, readCheckpoint } from './checkpoint.ts'
+import type { WorkerSettings } from './contract.ts'
+import { changedProgram, type Layout, type TaskPlace, topicIn } from './layout.ts'
+
+/** A task whose store has all that was committed for it. */
+export interface Restored {
+  readonly place: TaskPlace
+  readonly store: StateStore
+  /** Undefined before the first commit. */
+  readonly checkpoint: Checkpoint | undefined
+  /** The next record of its input. */
+  readonly offset: number
+  /** The group's offset has this checkpoint. Otherwise it has expired, or an operator has moved it. */
+  readonly isInGroup: boolean
+}
+
+interface Restoring {
+  readonly place: TaskPlace
+  readonly store: StateStore
+  readonly committed: CommittedPosition | undefined
+}
+
+const prefetchBytes = 4 * 1024 * 1024
+const lookAgainMs = 200
+
+/** The stores of a worker's tasks. They stay open over rebalances and failed commits, and never hold what is not committed. */
+export class LocalState {
+  readonly #settings: WorkerSettings
+  readonly #layout: Layout
+  readonly #open = new Map<string, StateStore>()
+  /** Their restore was interrupted, so their checkpoint says nothing. */
+  readonly #partial = new Set<string>()
+
+  constructor(settings: WorkerSettings, layout: Layout) {
+    this.#settings = settings
+    this.#layout = layout
+  }
+
+  holdings(): Holdings {
+    return { running: [...this.#open.keys()], stored: this.#settings.stores.tasks() }
+  }
+
+  /** Closes the stores of all other tasks. */
+  async keepOnly(places: readonly TaskPlace[]): Promise<void> {
+    for (const [name, store] of this.#open) {
+      if (places.some((place) => place.name === name)) continue
+      this.#open.delete(name)
+      this.#partial.delete(name)
+      await store.close()
+    }
+  }
+
+  /**
+   * Calls `restored` for each task as soon as it is. Closing `client` ends the work. Errors: `data-damaged` if a changelog lacks
+   * records, `invalid-argument` if the state belongs to another program or input.
+   */
+  async restore(
+    client: KafkaClient,
+    places: readonly TaskPlace[],
+    restored: (task: Restored) => void,
+  ): Promise<void> {
+    if (places.length === 0) return
+    // This waits for a transaction of the last owner that can still commit. Later ones cannot: their generation is over.
+    const offsets = await committedOffsets(client, this.#settings.plan.name, places)
+    const behind: Restoring[] = []
+    for (const place of places) {
+      const committed = offsets.find((each) => isSame(each, place))
+      const checkpoint = readCheckpoint(committed?.metadata)
+      const task = { place, committed, store: await this.#storeFor(place, checkpoint) }
+      const isCurrent =
+        checkpoint !== undefined && commitOf(checkpointIn(task.store)) === commitOf(checkpoint)
+      if (isCurrent) restored(await this.#check(client, task))
+      else behind.push(task)
+    }
+    for await (const task of this.#readChangelogs(client, behind)) restored(await this.#check(client, task))
+  }
+
+  async #storeFor({ name, stage }: TaskPlace, committed: Checkpoint | undefined): Promise<StateStore> {
+    const { stores, link } = this.#settings
+    const { id } = topicIn(this.#layout, stage.changelog)
+    let store = this.#open.get(name) ?? (await stores.open(name, id))
+    this.#open.set(name, store)
+    const local = checkpointIn(store)
+    const isUseful =
+      local !== undefined && committed !== undefined && leadsTo(local, committed, link.time.wallMs())
+    if (store.offset > 0 && !isUseful && !this.#partial.has(name)) {
+      this.#open.delete(name)
+      await stores.remove(name)
+      store = await stores.open(name, id)
+      this.#open.set(name, store)
+    }
+    return store
+  }
+
+  /**
+   * Yields each task at the end of its changelog. That end lies behind all open transactions: one of a dead worker hides the
+   * committed records that follow it, until it is aborted.
+   */
+  async *#readChangelogs(client: KafkaClient, tasks: readonly Restoring[]): AsyncGenerator<Restoring> {
+    const positions = tasks.map(({ place: { stage, partition }, store }) => ({
+      ...{ topic: stage.changelog, partition, offset: store.offset },
+    }))
+    const ends = await findOffsets(client, positions, offsetAt.end)
+    const { decompress } = this.#settings.link.compression
+    const interrupted = (): unknown => client.isClosed && reader.stop()
+    const reader: RecordReader = new RecordReader(client, positions, {
+      decompress,
+      prefetchBytes,
+      interrupted,
+    })
+    const left = new Map(tasks.entries())
+    const events = reader.events()
+    const taskAt = (partition: TopicPartition): Restoring =>
+      present(tasks[positions.findIndex((each) => isSame(each, partition))], 'the changelog is of a task')
+    for (const { place } of tasks) this.#partial.add(place.name)
+    for (;;) {
+      for (const [i, task] of left) {
+        const position = present(reader.positions[i], 'each task has a position')
+        if (position.offset < (ends[i] ?? 0)) continue
+        left.delete(i)
+        reader.setPaused(position, true)
+        yield task
+      }
+      if (left.size === 0) return
+      const { value: event } = await events.next()
+      if (event === undefined) return
+      if (event.kind === 'unreadable') throw event.error
+      if (event.kind === 'out-of-range' && (await isMissing(client, event.position)))
+        throw this.#lost(taskAt(event.position).place)
+      const last = event.kind === 'records' ? event.records.at(-1) : undefined
+      if (event.kind !== 'records' || last === undefined) continue
+      const { store } = taskAt(last)
+      store.apply(
+        event.records.map(({ key, value }) => ({ key: present(key, 'a compacted record has a key'), value })),
+        last.offset + 1,
+      )
+      await store.hasRoom()
+    }
+  }
+
+  /** The changelog says where a task continues, even if its offset has expired. An operator may move the offset forward. */
+  async #check(client: KafkaClient, { place, store, committed }: Restoring): Promise<Restored> {
+    const { plan } = this.#settings
+    const checkpoint = checkpointIn(store)
+    this.#partial.delete(place.name)
+    const inGroup = readCheckpoint(committed?.metadata)
+    const task = { place, store, checkpoint, isInGroup: inGroup !== undefined }
+    if (commitOf(checkpoint) < commitOf(inGroup)) throw this.#lost(place)
+    if (checkpoint === undefined)
+      return { ...task, offset: committed?.offset ?? (await this.#firstOffset(client, place)) }
+    if (checkpoint.program !== this.#layout.fingerprint)
+      throw changedProgram(plan, 'its operators or its partition counts have changed')
+    if (checkpoint.input !== topicIn(this.#layout, place.topic).id)
+      throw changedProgram(plan, `${place.topic} was deleted and created again`)
+    const { offset } = task.isInGroup ? checkpoint : (committed ?? checkpoint)
+    if (offset >= checkpoint.offset) return { ...task, offset }
+    const moved = `its offset in partition ${place.partition} of ${place.topic} was moved back from ${checkpoint.offset}`
+    throw changedProgram(plan, `${moved}, so records would count twice`)
+  }
+
+  async #firstOffset(client: KafkaClient, place: TaskPlace): Promise<number> {
+    const { bounds } = this.#settings
+    if (place.stage.kind === 'shuffle') return 0
+    if (bounds !== undefined) return bounds.rangeOf(place.topic, place.partition).start
+    const [first = 0] = await findOffsets(client, [place], offsetAt.start)
+    return first
+  }
+
+  #lost({ stage, partition }: TaskPlace): QuorateError {
+    const { message } = changedProgram(
+      this.#settings.plan,
+      `partition ${partition} of ${stage.changelog} has lost records`,
+    )
+    return new QuorateError('data-damaged', message)
+  }
+}
+
+export function isSame(left: TopicPartition, right: TopicPartition): boolean {
+  return left.partition === right.partition && left.topic === right.topic
+}
+
+/** Confirms that a partition lacks an offset. A server that has just become its leader may say so wrongly. */
+export async function isMissing(client: KafkaClient, position: Position): Promise<boolean> {
+  await sleep(client.time, lookAgainMs)
+  const [first = 0] = await findOffsets(client, [position], offsetAt.start)
+  const [end = 0] = await findOffsets(client, [position], offsetAt.end)
+  return position.offset < first || position.offset > end
+}

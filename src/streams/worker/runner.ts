@@ -1,0 +1,290 @@
+import type { Time } from '../../base/io/index.ts'
+import { utf8Encode } from '../../base/util/index.ts'
+import { type CommittedPosition, costOf, type ReceivedRecord } from '../../kafka/client/index.ts'
+import type { StateStore } from '../state/index.ts'
+import { createTask, type StateChange, type Task, type TaskOutput } from '../task/index.ts'
+import { type Checkpoint, checkpointKey, nextOwners, writeCheckpoint } from './checkpoint.ts'
+import type { WorkerSettings } from './contract.ts'
+import { type Layout, type TaskPlace, topicIn } from './layout.ts'
+import type { Restored } from './local-state.ts'
+import { Uncommitted } from './uncommitted.ts'
+
+/** What the runners of a worker have in common. */
+export interface RunnerHost {
+  readonly settings: WorkerSettings
+  readonly layout: Layout
+  readonly workerId: string
+  readonly backlog: {
+    /** Counts output that no transaction has taken yet. */
+    addWaiting(bytes: number): void
+    /** There is so much of it that runners must wait. `Runner.wake` tells them when that is over. */
+    readonly isFull: boolean
+  }
+  /** The runner has finished a batch of its queue. */
+  progressed(runner: Runner): void
+}
+
+/** What one task adds to a transaction. */
+export interface Contribution {
+  readonly runner: Runner
+  readonly outputs: readonly TaskOutput[]
+  readonly checkpoint: StateChange
+  readonly position: CommittedPosition
+}
+
+/** Other work runs after this time. */
+const sliceMs = 4
+/** The clock is read once for this many records. */
+const clockRecords = 8
+/** For this long, the end of a partition counts as known. */
+const endAgeMsMax = 2_000
+
+/**
+ * Runs one task: feeds it the records of its queue, and drains it between two of them when a commit asks for that. Runners do not
+ * wait for each other, so a slow handler holds up only its own partition. After any failure the runner is dropped.
+ */
+export class Runner {
+  readonly place: TaskPlace
+  readonly store: StateStore
+  /** The memory of the queue. */
+  queuedBytes = 0
+  /** The call of the task that is being awaited. It differs for each call. */
+  call: Promise<unknown> | undefined
+  /** Behind the last record that was fed. */
+  offset: number
+  /** The same, as of the last commit. */
+  committedOffset: number
+  readonly #host: RunnerHost
+  readonly #time: Time
+  readonly #state: Uncommitted
+  readonly #task: Task
+  readonly #first: Checkpoint | undefined
+  #last: Checkpoint | undefined
+  /** The end of a batch job's input. */
+  readonly #bound: number
+  readonly #keeps: ((record: ReceivedRecord) => boolean) | undefined
+  #hasEnded = false
+  /** A task commits once even without input, so that the group has its checkpoint. */
+  #owesCommit: boolean
+  readonly #queue: { readonly records: readonly ReceivedRecord[]; readonly bytes: number; next: number }[] =
+    []
+  /** All records before this offset have been queued. */
+  #readOffset: number
+  #end = { offset: Number.POSITIVE_INFINITY, atMs: 0 }
+  /** `advance` has to come before the next record. */
+  #isDue = true
+  #sliceEndMs = 0
+  /** The task's pending bytes, as the host knows them. */
+  #countedBytes = 0
+  #drained: { outputs: TaskOutput[]; bytes: number; checkpoint: Checkpoint } | undefined
+  #drainWanted: PromiseWithResolvers<void> | undefined
+  #onWake: (() => void) | undefined
+  #onBlocked: (() => void) | undefined
+  #phase: 'running' | 'ending' | 'dropped' = 'running'
+
+  constructor(host: RunnerHost, { place, store, checkpoint, offset, isInGroup }: Restored) {
+    const { plan, link, bounds } = host.settings
+    const { stage, topic, partition } = place
+    const sourceBounds = stage.kind === 'source' ? bounds : undefined
+    this.place = place
+    this.store = store
+    this.offset = this.committedOffset = this.#readOffset = offset
+    this.#owesCommit = !isInGroup
+    this.#host = host
+    this.#time = link.time
+    this.#first = this.#last = checkpoint
+    this.#bound = sourceBounds?.rangeOf(topic, partition).end ?? Number.POSITIVE_INFINITY
+    this.#keeps = sourceBounds && ((record) => sourceBounds.keeps(record))
+    this.#state = new Uncommitted(store)
+    this.#task = createTask({
+      ...{ plan, stage, partition, store: this.#state, isBatch: bounds !== undefined },
+      partitionCountOf: (name) => host.layout.tasks.filter((each) => each.stage.topic === name).length,
+    })
+  }
+
+  /** No more records are needed. */
+  get hasAllInput(): boolean {
+    return this.#readOffset >= this.#bound
+  }
+
+  /** Ends after the last drain or `drop`. Errors: those of the task. */
+  async run(): Promise<void> {
+    const task = this.#task
+    while (this.#phase !== 'dropped') {
+      if (this.#drainWanted !== undefined) await this.#drain(this.#drainWanted)
+      else if (this.#phase === 'ending') return
+      else if (this.#host.backlog.isFull) await this.#sleep()
+      else if (this.#time.monotonicMs() > this.#sliceEndMs) {
+        await this.#time.yieldBulkTurn()
+        this.#sliceEndMs = this.#time.monotonicMs() + sliceMs
+      } else if (this.#isDue) await this.#advance()
+      else if (this.#queue.length > 0) {
+        const waiting = this.#feed()
+        if (waiting !== undefined) await this.#wait(waiting)
+      } else if (this.hasAllInput && !this.#hasEnded) {
+        task.end()
+        this.#hasEnded = this.#isDue = true
+      } else {
+        this.#unblock()
+        await this.#sleep()
+      }
+    }
+  }
+
+  /** Resolves when the runner has fed these records or waits for a handler. */
+  push(records: readonly ReceivedRecord[]): Promise<void> | undefined {
+    const wanted =
+      (records.at(-1)?.offset ?? 0) < this.#bound
+        ? records
+        : records.filter(({ offset }) => offset < this.#bound)
+    let bytes = 0
+    for (const record of wanted) bytes += costOf(record)
+    this.#queue.push({ records: wanted, bytes, next: 0 })
+    this.queuedBytes += bytes
+    this.wake()
+    if (this.call !== undefined || this.#phase !== 'running') return undefined
+    return new Promise((resolve) => {
+      this.#onBlocked = resolve
+    })
+  }
+
+  /** All records before this offset were pushed. Markers and aborted transactions leave gaps. */
+  readUpTo(offset: number): void {
+    this.#readOffset = Math.max(this.#readOffset, Math.min(offset, this.#bound))
+    if (this.hasAllInput) this.wake()
+  }
+
+  /** The partition had no record at this offset yet, at a moment after `atMs`. */
+  sawEnd(offset: number, atMs: number): void {
+    this.#end = { offset, atMs }
+  }
+
+  /** Resolves when `take` has all that was fed. After the last drain, the runner does nothing more. */
+  drain(isLast: boolean): Promise<void> {
+    if (isLast && this.#phase === 'running') this.#phase = 'ending'
+    this.#drainWanted ??= Promise.withResolvers()
+    this.wake()
+    return this.#drainWanted.promise
+  }
+
+  /** What was drained since the last call. It must be committed before the next call, or the runner dropped. */
+  take(): Contribution | undefined {
+    if (this.#drained === undefined) return undefined
+    const { outputs, bytes, checkpoint } = this.#drained
+    const { topic, partition } = this.place
+    const metadata = writeCheckpoint(checkpoint)
+    this.#drained = undefined
+    this.#last = checkpoint
+    this.#host.backlog.addWaiting(-bytes)
+    return {
+      ...{ runner: this, outputs, checkpoint: { key: checkpointKey, value: utf8Encode(metadata) } },
+      position: { topic, partition, offset: checkpoint.offset, metadata },
+    }
+  }
+
+  /** `changelogOffset` lies behind the last record of the contribution. */
+  committed({ outputs, checkpoint, position }: Contribution, changelogOffset: number): void {
+    this.store.apply([...outputs.flatMap(({ changes }) => changes), checkpoint], changelogOffset)
+    for (const { changes } of outputs) this.#state.committed(changes)
+    this.committedOffset = position.offset
+  }
+
+  wake(): void {
+    this.#onWake?.()
+    this.#onWake = undefined
+  }
+
+  drop(): void {
+    this.#phase = 'dropped'
+    this.#state.close()
+    this.#queue.length = 0
+    this.wake()
+    this.#unblock()
+  }
+
+  /** Feeds records of the first batch until something else has to be done. Returns the promise of a handler. */
+  #feed(): Promise<void> | undefined {
+    const batch = this.#queue[0]
+    if (batch === undefined) return undefined
+    const nowMs = this.#time.wallMs()
+    for (let record = batch.records[batch.next]; record !== undefined; record = batch.records[batch.next]) {
+      batch.next++
+      const waiting = this.#keeps?.(record) === false ? undefined : this.#task.feed(record, nowMs)
+      this.offset = record.offset + 1
+      if (waiting !== undefined) return waiting
+      this.#count()
+      if (this.#host.backlog.isFull) return undefined
+      if (batch.next % clockRecords === 0 && this.#time.monotonicMs() > this.#sliceEndMs) return undefined
+    }
+    this.#queue.shift()
+    this.queuedBytes -= batch.bytes
+    this.#host.progressed(this)
+    return undefined
+  }
+
+  async #advance(): Promise<void> {
+    if (this.#queue.length === 0) this.offset = Math.max(this.offset, this.#readOffset)
+    const isAtEnd = this.offset >= this.#end.offset && this.#time.monotonicMs() - this.#end.atMs < endAgeMsMax
+    this.#isDue = await this.#wait(this.#task.advance(this.#time.wallMs(), isAtEnd))
+  }
+
+  async #drain(wanted: PromiseWithResolvers<void>): Promise<void> {
+    const task = this.#task
+    await this.#advance()
+    if (this.#phase === 'dropped') return
+    const output = await this.#wait(task.drain())
+    const { layout, workerId } = this.#host
+    const before = this.#drained?.checkpoint ?? this.#last
+    const hasMoved = before?.offset !== this.offset || before.isFinished !== task.isFinished
+    if (this.#owesCommit || hasMoved || output.records.length > 0 || output.changes.length > 0) {
+      const checkpoint = {
+        program: layout.fingerprint,
+        input: topicIn(layout, this.place.topic).id,
+        offset: this.offset,
+        owners: nextOwners(this.#last, workerId),
+        atMs: Math.floor(this.#time.wallMs()),
+        watermarkMs: Number.isFinite(task.watermarkMs) ? task.watermarkMs : undefined,
+        isFinished: task.isFinished,
+        late: (this.#first?.late ?? 0) + task.counts.late,
+        deadLetters: (this.#first?.deadLetters ?? 0) + task.counts.deadLetters,
+      }
+      const { outputs = [], bytes = 0 } = this.#drained ?? {}
+      let added = 0
+      for (const record of output.records) added += costOf(record)
+      for (const change of output.changes) added += costOf(change)
+      this.#owesCommit = false
+      this.#state.add(output.changes)
+      this.#drained = { outputs: [...outputs, output], bytes: bytes + added, checkpoint }
+      this.#host.backlog.addWaiting(added)
+    }
+    this.#drainWanted = undefined
+    wanted.resolve()
+  }
+
+  /** The reader must not wait for a handler, or it would starve the other partitions. */
+  async #wait<Result>(call: Promise<Result>): Promise<Result> {
+    this.call = call
+    this.#unblock()
+    const result = await call
+    this.call = undefined
+    this.#count()
+    return result
+  }
+
+  #count(): void {
+    const bytes = this.#task.pendingBytes
+    this.#host.backlog.addWaiting(bytes - this.#countedBytes)
+    this.#countedBytes = bytes
+  }
+
+  #sleep(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onWake = resolve
+    })
+  }
+
+  #unblock(): void {
+    this.#onBlocked?.()
+    this.#onBlocked = undefined
+  }
+}

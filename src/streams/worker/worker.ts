@@ -1,0 +1,247 @@
+import { randomU64, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import {
+  committedOffsets,
+  type Generation,
+  GroupMember,
+  type KafkaClient,
+  TransactionalProducer,
+} from '../../kafka/client/index.ts'
+import { assignTasks, type Holdings } from './assignment.ts'
+import { readCheckpoint } from './checkpoint.ts'
+import type { ProgramStatus, WorkerSettings } from './contract.ts'
+import { changedProgram, checkTopics, isTable, type Layout, prepareTopics } from './layout.ts'
+import { isSame, LocalState } from './local-state.ts'
+import { handlerTimeoutMsDefault, Processing, Stall, type WorkerParts } from './processing.ts'
+import { Queries } from './queries.ts'
+import { programStatus } from './status.ts'
+
+const sessionMsDefault = 10_000
+/** All workers pause in a rebalance until the last one has heard of it. */
+const heartbeatMs = 500
+const retryMs = { min: 100, max: 2_000 } as const
+const watchIntervalMs = 1_000
+/** The time that running handlers get before a rebalance, and before a stop. Their records come again after that. */
+const handlersMs = { rebalance: 1_000, stop: 5_000 } as const
+/** After this time, a worker that stops closes its connections. */
+const stopMsMax = 10_000
+
+/** A member of a program's consumer group. It runs its share of the tasks, through all failures that can pass. */
+export class ProgramWorker {
+  /** Resolves after `stop`, and when all tasks of a batch job have finished. Rejects with what has ended the worker. */
+  readonly done: Promise<void>
+  readonly #parts: WorkerParts
+  readonly #time: Time
+  /** Responses keep their order, so heartbeats, transactions and the rest each have their own connections. */
+  readonly #clients: Readonly<Record<'group' | 'transactions' | 'rest', KafkaClient>>
+  readonly #queries: Queries
+  #member: GroupMember
+  #processing: Processing | undefined
+  #failure: { readonly error: unknown } | undefined
+  #isEnding = false
+  #deadline: Timer | undefined
+  /** Those who wait in `#unlessEnding`. */
+  readonly #waiting = new Set<(result: undefined) => void>()
+
+  /** Resolves when the topics are ready. Errors: those of `prepareTopics`. The stores are then closed. */
+  static async start(settings: WorkerSettings): Promise<ProgramWorker> {
+    try {
+      const client = await settings.link.client()
+      return new ProgramWorker(settings, client, await prepareTopics(client, settings))
+    } catch (error) {
+      await settings.stores.close()
+      throw error
+    }
+  }
+
+  private constructor(settings: WorkerSettings, shared: KafkaClient, layout: Layout) {
+    const { link, plan, sessionMs = sessionMsDefault, warn = link.warn } = settings
+    const workerId = randomU64(link.entropy).toString(36)
+    this.#clients = { group: shared.fork(), transactions: shared.fork(), rest: shared.fork() }
+    this.#time = link.time
+    this.#parts = {
+      ...{ settings, layout, workerId, client: this.#clients.rest, state: new LocalState(settings, layout) },
+      producer: new TransactionalProducer({
+        ...{ client: this.#clients.transactions, id: `${plan.name}.${workerId}`, isShared: false },
+        ...{ compress: link.compression.compress, transactionMs: sessionMs },
+      }),
+      warn: (text) => warn(`program ${plan.name}: ${text}`),
+    }
+    this.#queries = new Queries(this.#parts, () => this.#processing)
+    this.#member = this.#newMember()
+    const forget = link.beforeClose(() => this.stop())
+    this.done = link.calls.track(this.#run()).finally(forget)
+  }
+
+  /** Commits what is done, and hands the tasks to the other workers. It never rejects: `done` has the error. */
+  async stop(): Promise<void> {
+    this.#end()
+    await this.done.catch(() => undefined)
+  }
+
+  /** The row of a table, as its task has stored it. Errors: `invalid-argument`, those of `Queries.get`. */
+  async get(table: string, key: string, timeoutMs: number): Promise<string | undefined> {
+    const { layout, settings } = this.#parts
+    const tasks = layout.tasks.filter(({ stage }) => isTable(stage) && stage.name === table)
+    if (tasks.length > 0) return await this.#queries.get(tasks, key, timeoutMs)
+    const names = settings.plan.stages.filter(isTable).map(({ name }) => name)
+    const text = `program ${settings.plan.name} has no table ${table}; it has ${names.join(', ') || 'none'}`
+    throw new QuorateError('invalid-argument', text)
+  }
+
+  async status(): Promise<ProgramStatus> {
+    const { settings, layout } = this.#parts
+    return await programStatus(await settings.link.client(), settings.plan.name, layout.tasks, (place) => {
+      if (this.#processing?.places.includes(place) !== true) return undefined
+      return this.#processing.isRunning(place) ? 'running' : 'restoring'
+    })
+  }
+
+  async #run(): Promise<void> {
+    void this.#watch().catch((error: unknown) => this.#fail(error))
+    await this.#work().catch((error: unknown) => this.#fail(error))
+    // Otherwise the others wait for the end of its session.
+    await this.#member.leave().catch(() => undefined)
+    this.#closeClients()
+    await this.#parts.settings.stores.close()
+    if (this.#failure !== undefined) throw this.#failure.error
+  }
+
+  async #work(): Promise<void> {
+    let membership: { readonly generation: Generation; isOver: boolean } | undefined
+    for (let failures = 0; !this.#isEnding; ) {
+      const beganMs = this.#time.monotonicMs()
+      try {
+        if (membership?.isOver !== false) {
+          const generation = await this.#unlessEnding(this.#member.join())
+          if (generation === undefined) return
+          const joined = { generation, isOver: false }
+          void generation.ended.then(() => {
+            joined.isOver = true
+            if (membership === joined) this.#processing?.finish(handlersMs.rebalance)
+          })
+          membership = joined
+        }
+        await this.#process(membership)
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        const isFenced = error.code === 'session-expired'
+        if (!isFenced && !isPassing(error)) throw error
+        if (this.#isEnding) return
+        if (isFenced || error instanceof Stall) membership = undefined
+        if (this.#time.monotonicMs() - beganMs > retryMs.max) failures = 0
+        if (error instanceof Stall) await this.#standBack(error)
+        else if (!isFenced) this.#parts.warn(`it goes on from its last commit: ${error.message}`)
+        await this.#unlessEnding(sleep(this.#time, Math.min(retryMs.min * 2 ** failures++, retryMs.max)))
+      }
+    }
+  }
+
+  async #process(membership: { readonly generation: Generation; readonly isOver: boolean }): Promise<void> {
+    const { generation } = membership
+    const { layout, state } = this.#parts
+    const places = layout.tasks.filter((place) => generation.partitions.some((each) => isSame(each, place)))
+    await state.keepOnly(places)
+    if (membership.isOver || this.#isEnding) return
+    this.#processing = new Processing(this.#parts, generation, places)
+    const stopServing = this.#queries.serve(this.#parts.settings.bounds === undefined ? places : [])
+    try {
+      await this.#processing.run()
+    } finally {
+      stopServing()
+      this.#processing = undefined
+    }
+  }
+
+  /** Leaves the tasks to the others until the handler has ended, but not for ever: this may be the only worker. */
+  async #standBack({ message, call }: Stall): Promise<void> {
+    const { handlerTimeoutMs = handlerTimeoutMsDefault } = this.#parts.settings
+    this.#parts.warn(`this worker gives up its tasks for a while: ${message}`)
+    await this.#member.leave().catch(() => undefined)
+    await this.#unlessEnding(Promise.race([Promise.allSettled([call]), sleep(this.#time, handlerTimeoutMs)]))
+    this.#member = this.#newMember()
+  }
+
+  /** Notices topics that have changed, and the end of a batch job. */
+  async #watch(): Promise<void> {
+    const { client, settings, layout } = this.#parts
+    while (!this.#isEnding) {
+      try {
+        await checkTopics(client, settings.plan, layout)
+        const offsets =
+          settings.bounds === undefined ? [] : await committedOffsets(client, settings.plan.name)
+        const finished = offsets.filter(({ metadata }) => readCheckpoint(metadata)?.isFinished)
+        if (finished.length === layout.tasks.length) this.#end()
+      } catch (error) {
+        if (!isQuorateError(error) || !error.retriable) throw error
+      }
+      await this.#unlessEnding(
+        sleep(this.#time, settings.bounds === undefined ? watchIntervalMs : retryMs.min),
+      )
+    }
+  }
+
+  #newMember(): GroupMember {
+    const { settings, layout, state } = this.#parts
+    const { plan, sessionMs = sessionMsDefault } = settings
+    const stages = plan.stages.map((stage) =>
+      layout.tasks.filter((place) => place.stage === stage).map(({ name }) => name),
+    )
+    const topics = [...new Set(layout.tasks.map(({ topic }) => topic))]
+    return new GroupMember(this.#clients.group, plan.name, topics, {
+      sessionMs,
+      heartbeatMs,
+      assignor: {
+        name: `quorate-streams-${layout.fingerprint}`,
+        refusal: changedProgram(plan, 'its group has members that run something else').message,
+        userData: () => utf8Encode(JSON.stringify(state.holdings())),
+        assign(members) {
+          const holdings = [...members].map(([id, bytes]): [string, Holdings] => [
+            id,
+            JSON.parse(utf8Decode(bytes) ?? ''),
+          ])
+          const assigned = [...assignTasks(stages, new Map(holdings))]
+          return new Map(
+            assigned.map(([id, names]) => [id, layout.tasks.filter(({ name }) => names.includes(name))]),
+          )
+        },
+      },
+    })
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error }
+    this.#processing?.fail(error)
+    this.#end()
+  }
+
+  #end(): void {
+    if (this.#isEnding) return
+    this.#isEnding = true
+    this.#deadline = this.#time.startTimer(stopMsMax, () => this.#closeClients())
+    this.#processing?.finish(handlersMs.stop)
+    for (const resolve of this.#waiting) resolve(undefined)
+  }
+
+  /** Undefined: the worker ends. */
+  async #unlessEnding<Result>(work: Promise<Result>): Promise<Result | undefined> {
+    const { promise, resolve } = Promise.withResolvers<undefined>()
+    if (this.#isEnding) resolve(undefined)
+    this.#waiting.add(resolve)
+    return await Promise.race([work, promise]).finally(() => this.#waiting.delete(resolve))
+  }
+
+  #closeClients(): void {
+    this.#deadline?.cancel()
+    this.#queries.close()
+    for (const client of Object.values(this.#clients)) client.close()
+  }
+}
+
+/** A store that has failed stays so. */
+export function isPassing(error: unknown): boolean {
+  return (
+    isQuorateError(error) &&
+    (error.code === 'outcome-unknown' || (error.retriable && error.code !== 'disk-full'))
+  )
+}
