@@ -6,6 +6,7 @@ import {
   type CallContext,
   type Calls,
   GrpcError,
+  type GrpcStatus,
   grpcStatus,
   type LocalCall,
   type LocalCallOptions,
@@ -14,7 +15,7 @@ import {
   startLocalCall,
 } from '../../net/grpc/index.ts'
 import { describeApi, type MessageDescriptor, type MethodDescriptor } from '../codec/index.ts'
-import { grpcErrorOf, sendError, sendPieces, setHeaders } from './http-response.ts'
+import { grpcErrorOf, sendError, sendPieces, setHeaders, setStatus } from './http-response.ts'
 import { requestFromJson } from './json-request.ts'
 import { jsonPieces } from './json-response.ts'
 import { type HeldBytes, JsonSplitter, readBody } from './request-body.ts'
@@ -36,7 +37,30 @@ export interface GatewayOptions {
   readonly logger: Logger
   /** Called for a request whose body may stay open, before it is read. */
   readonly keepOpen: (request: IncomingMessage) => void
+  /** The route of a path outside the etcd API. */
+  readonly routeOf?: (path: string) => JsonRoute | undefined
 }
+
+export interface JsonCall {
+  /** The body. */
+  readonly text: string
+  readonly token: string | undefined
+  /** The name in the client's certificate. */
+  readonly clientName: string | undefined
+  /** The client's IP address. */
+  readonly host: string
+  readonly timeoutMs: number | undefined
+  /** Calls `listener` after the response, or when the client has left. */
+  onClose(listener: () => void): void
+}
+
+export interface JsonResult {
+  readonly status: GrpcStatus
+  readonly pieces: readonly string[]
+}
+
+/** Errors: a GrpcError or a JsonError. */
+export type JsonRoute = (call: JsonCall) => Promise<JsonResult>
 
 /** A method with messages that Quorate knows. */
 type KnownMethod = MethodDescriptor & {
@@ -74,7 +98,9 @@ export class Gateway {
       )
     }
     response.on('finish', () => this.#endRequest(request))
-    this.#serve(method, request, response).catch(fail)
+    const route = method === undefined ? this.#options.routeOf?.(path) : undefined
+    if (route === undefined) this.#serve(method, request, response).catch(fail)
+    else this.#serveRoute(route, request, response).catch(fail)
   }
 
   /** The server is shutting down. Calls that end by themselves still get their responses. */
@@ -90,11 +116,7 @@ export class Gateway {
     response: ServerResponse,
   ): Promise<void> {
     if (method === undefined) throw new GrpcError(grpcStatus.notFound, 'Not Found')
-    if (request.method !== 'POST') throw new GrpcError(grpcStatus.unimplemented, 'Method Not Allowed')
-    const { budget = unlimitedBudget } = this.#options
-    if (this.#held.bytes > budget.bufferBytesMax(heldBytesMax)) {
-      throw new GrpcError(grpcStatus.resourceExhausted, 'etcdserver: too many requests')
-    }
+    this.#admit(request)
     const path = `/${method.service}/${method.name}`
     if (!isKnown(method)) throw new GrpcError(grpcStatus.unimplemented, `quorate: ${path} is not implemented`)
     const options = { path, ...callOptionsOf(request.headers) }
@@ -110,6 +132,42 @@ export class Gateway {
     call.halfClose()
     if (method.hasResponseStream) await this.#sendStream(method, call, response)
     else await this.#sendResponse(method, call, response)
+  }
+
+  async #serveRoute(route: JsonRoute, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.#admit(request)
+    const { socket, headers } = request
+    const caller = {
+      token: headers.authorization?.replace(/^Bearer +/i, ''),
+      clientName: clientNameOf(socket),
+      host: socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '',
+      timeoutMs: callOptionsOf(headers).timeoutMs,
+      onClose: (listener: () => void) => void response.once('close', listener),
+    }
+    const text = await readBody(request, this.#jsonBytesMax, this.#held)
+    const { status, pieces } = await this.#hold(text.length, route({ ...caller, text }))
+    setStatus(response, status)
+    setHeaders(response, noMetadata)
+    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0)
+    await this.#hold(bytes, sendPieces(response, pieces, { time: this.#options.time, isLast: true }))
+  }
+
+  #admit(request: IncomingMessage): void {
+    if (request.method !== 'POST') throw new GrpcError(grpcStatus.unimplemented, 'Method Not Allowed')
+    const { budget = unlimitedBudget } = this.#options
+    if (this.#held.bytes > budget.bufferBytesMax(heldBytesMax)) {
+      throw new GrpcError(grpcStatus.resourceExhausted, 'etcdserver: too many requests')
+    }
+  }
+
+  /** The bytes count as held until the work has ended. */
+  async #hold<Result>(bytes: number, work: Promise<Result>): Promise<Result> {
+    this.#held.bytes += bytes
+    try {
+      return await work
+    } finally {
+      this.#held.bytes -= bytes
+    }
   }
 
   /** The call ends with the response, also when the client disconnects. */
@@ -135,12 +193,8 @@ export class Gateway {
     const message = await call.next()
     if (message === undefined) throw errorOf(call)
     setHeaders(response, call.ending?.trailers ?? noMetadata)
-    this.#held.bytes += message.length
-    try {
-      await sendPieces(response, jsonPieces(message, type), { time: this.#options.time, isLast: true })
-    } finally {
-      this.#held.bytes -= message.length
-    }
+    const sent = sendPieces(response, jsonPieces(message, type), { time: this.#options.time, isLast: true })
+    await this.#hold(message.length, sent)
   }
 
   /** The client may send further requests while it reads the responses. */

@@ -34,6 +34,10 @@ export function setHeaders(response: ServerResponse, trailers: Metadata): void {
   for (const [name, value] of trailers) response.setHeader(`grpc-trailer-${name}`, value)
 }
 
+export function setStatus(response: ServerResponse, status: GrpcStatus): void {
+  response.statusCode = httpStatuses[status]
+}
+
 /**
  * Ends a response with an error. It has the fields of etcd 3.6, and those of 3.4 and 3.5, which many clients read. In a stream,
  * it follows the messages that were sent before.
@@ -43,7 +47,7 @@ export function sendError(response: ServerResponse, error: GrpcError, isStream =
   const { status, message, trailers } = error
   const httpStatus = httpStatuses[status]
   if (!response.headersSent) {
-    response.statusCode = httpStatus
+    setStatus(response, status)
     setHeaders(response, trailers)
     if (status === grpcStatus.unauthenticated) response.setHeader('www-authenticate', message)
   }

@@ -6,6 +6,7 @@
  * - The *descriptors* of etcd-codec list methods and messages in etcd's words. messages.txt is their only source, so a method of
  *   the gRPC server also works here as soon as its messages are in that file.
  * - A *local call* passes through the gRPC server of this process.
+ * - A *route* is a path outside the etcd API, such as those for topics. It gets the gateway's limits and rules for browsers.
  *
  * Invariants
  * 1. There is no second way into the services: limits, deadlines, access control and metrics are those of gRPC.
@@ -20,6 +21,8 @@
  * Not implemented: websockets, which etcd accepts for streams.
  */
 export type { BrowserRules } from './browser-rules.ts'
-export { Gateway } from './gateway.ts'
+export { Gateway, type JsonCall, type JsonResult, type JsonRoute } from './gateway.ts'
 export { createClientHandler } from './http-handler.ts'
+export { bytesFromBase64 } from './json-request.ts'
+export { JsonError, type JsonValue, readJson } from './json-text.ts'
 export { createReflectionServices } from './reflection.ts'

@@ -150,7 +150,7 @@ function integerOf({ kind, text }: JsonValue, min: bigint, max: bigint): bigint 
 }
 
 /** Accepts both alphabets, but not in one text. Padding is optional only if the length is no multiple of four. */
-function bytesFromBase64(text: string): Uint8Array | undefined {
+export function bytesFromBase64(text: string): Uint8Array | undefined {
   const isUrl = /[-_]/.test(text)
   const compact = /[\r\n]/.test(text) ? text.replace(/[\r\n]/g, '') : text
   const contents = text.length % 4 === 0 ? compact.replace(/={1,2}$/, '') : compact

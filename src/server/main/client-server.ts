@@ -1,9 +1,14 @@
 import { createHash } from 'node:crypto'
 import type { TlsServer } from '../../base/platform/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
-import { createClientHandler, createReflectionServices, Gateway } from '../../etcd/gateway/index.ts'
+import {
+  createClientHandler,
+  createReflectionServices,
+  Gateway,
+  type JsonRoute,
+} from '../../etcd/gateway/index.ts'
 import { askAboutLeases } from '../../etcd/server/index.ts'
-import { createHealthServices } from '../../net/grpc/index.ts'
+import { createHealthServices, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../../net/grpc-server/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from '../config/index.ts'
@@ -39,6 +44,8 @@ export interface ClientServer {
   withConsole(other: HttpHandler, options: { readonly isReadOnly: boolean }): HttpHandler
   /** From then on, the web console shows topics. */
   showTopics(source: TopicSource): void
+  /** From then on, the gateway serves topics. */
+  addRoutes(routes: ReadonlyMap<string, JsonRoute>): void
 }
 
 /**
@@ -90,6 +97,8 @@ export function createClientServer(
     },
     onHttp1Request: (request, response) => http(request, response),
   })
+  let routeOf = (path: string): JsonRoute | undefined =>
+    path.startsWith('/v3/topics/') ? starting : undefined
   const gateway =
     config.hasGateway && (!isDataMember || wired.isDataNode)
       ? new Gateway({
@@ -99,6 +108,7 @@ export function createClientServer(
           time,
           logger,
           keepOpen: (request) => grpc.keepOpen(request),
+          routeOf: (path) => routeOf(path),
         })
       : undefined
   const ownNames = new Set(config.advertisedClientUrls.map((url) => parseClientUrl(url).host.toLowerCase()))
@@ -122,7 +132,14 @@ export function createClientServer(
   const showTopics = (source: TopicSource): void => {
     topics = source
   }
-  return { grpc, gateway, withConsole, showTopics }
+  const addRoutes: ClientServer['addRoutes'] = (routes) => {
+    routeOf = (path) => routes.get(path)
+  }
+  return { grpc, gateway, withConsole, showTopics, addRoutes }
+}
+
+async function starting(): Promise<never> {
+  throw new GrpcError(grpcStatus.unavailable, 'this node is still starting')
 }
 
 /**

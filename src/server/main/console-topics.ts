@@ -10,7 +10,7 @@ import { recordCompression } from './record-compression.ts'
 const timeoutMs = 5_000
 
 /** `secure`: TLS with the node's certificate for clients, if it has one. */
-interface Networks {
+export interface Networks {
   readonly plain: Network
   readonly secure: Network | undefined
 }
@@ -38,7 +38,8 @@ export function topicsForConsole(
   }
 }
 
-function otherBrokers({ broker, cluster }: WiredNode, { plain, secure }: Networks): OwnBroker {
+/** For a node that is no broker. Errors: `no-leader`, `connect-failed`. */
+export function otherBrokers({ broker, cluster }: WiredNode, { plain, secure }: Networks): OwnBroker {
   const offline = broker.offlineBrokers()
   const brokers = broker.brokers().flatMap(({ id, host, port }) => (offline.has(id) ? [] : [{ host, port }]))
   if (brokers.length === 0)

@@ -5,7 +5,8 @@
  * Files in reading order:
  * - `server`: the start and the stop. `reserved-ports` holds the ports of a data member while it joins.
  * - `environment`: the I/O that callers may replace. `platform` adds TLS, cryptography and measurements.
- * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics` and `snapshot-download`.
+ * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
+ *   `snapshot-download`.
  * - `endpoint-client`: HTTP requests of webhooks. `record-*`: the codecs for Kafka records that need Node's zlib.
  */
 export { describeEntry } from '../../etcd/server/index.ts'

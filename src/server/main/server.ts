@@ -24,6 +24,7 @@ import { Parts, WiredNode } from '../wiring/index.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
 import { createEnvironment, type ServerEnvironment } from './environment.ts'
+import { topicsOverHttp } from './http-topics.ts'
 import { createPlatform } from './platform.ts'
 import { ReservedPorts } from './reserved-ports.ts'
 import { removeOldDownloads } from './snapshot-download.ts'
@@ -155,6 +156,7 @@ async function open(
   const { kafka, redis } = await wired.serve()
   const networks = { plain: environment.network, secure: platform.redis.secureNetwork }
   clients.showTopics(topicsForConsole(wired, kafka.own, networks))
+  clients.addRoutes(parts.add(topicsOverHttp(wired, kafka, networks, budget)).routes)
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
   if (urls !== config.advertisedClientUrls) wired.cluster.advertise(urls)
   return {

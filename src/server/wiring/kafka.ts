@@ -17,6 +17,7 @@ import { advertisedAs } from './told-addresses.ts'
 
 export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]
+  readonly access: KafkaAccess
   openLocalRoute(): Promise<LocalRoute>
   /** These three are undefined if this node serves no Kafka clients. */
   readonly advertised: KafkaAddress | undefined
@@ -60,6 +61,7 @@ export async function serveKafka(
   const served = (advertised: KafkaAddress | undefined) => ({
     ...server,
     addresses,
+    access,
     advertised,
     openLocalRoute: () => openLocalRoute(config, platform, { broker, access, server, advertised }),
   })

@@ -1,0 +1,148 @@
+import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import {
+  type ClusterTopic,
+  costOf,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+  type Position,
+  positionsAt,
+  type ReadOptions,
+  type ReceivedRecord,
+  RecordReader,
+} from '../../kafka/client/index.ts'
+import { cursorOf, type Offsets, offsetsOf } from './cursor.ts'
+import { recordJson } from './record-json.ts'
+import type { ReadRequest } from './requests.ts'
+
+/** A response ends with the record that exceeds it. */
+export const pageBytes: number = 1024 * 1024
+/** Only a compressed batch can hold a larger one. */
+const recordBytesMax = 16 * 1024 * 1024
+/** Aborted transactions and many partitions take time, but fill no page. */
+const catchUpMsMax = 1_000
+const fetchWaitMs = 2_000
+
+/**
+ * The JSON of a response, in pieces. Errors: `topic-not-found`, `offset-out-of-range`, `invalid-argument`, and those of a leader
+ * that does not respond.
+ */
+export async function readRecords(
+  client: KafkaClient,
+  request: ReadRequest,
+  decompress: ReadOptions['decompress'],
+): Promise<readonly string[]> {
+  const { time } = client
+  const endMs = time.monotonicMs() + request.waitMs
+  const topic = present((await client.topics([request.topic]))[0], 'a missing topic is an error')
+  const positions = await startOf(client, topic, request)
+  const ends = await findOffsets(client, positions, offsetAt.end, true)
+  const page = new Page(request, positions)
+  const interrupted = (error: QuorateError): void => {
+    if (client.isClosed) throw error
+  }
+  try {
+    const lastMs = time.monotonicMs() + catchUpMsMax
+    const isOver = (): boolean => page.isFull || time.monotonicMs() > lastMs
+    for (const [i, position] of positions.entries()) {
+      const end = ends[i] ?? 0
+      if (position.offset === end) continue
+      // Beyond the end is an open transaction or nothing. The leader knows which.
+      const reader = new RecordReader(client, [position], { decompress, interrupted, waitMs: 0 })
+      await page.fill(reader, () => isOver() || (reader.positions[0]?.offset ?? 0) >= end)
+      page.endTurn(position.partition)
+      if (isOver()) break
+    }
+    if (page.records.length === 0 && time.monotonicMs() < endMs) {
+      const partitionBytesMax = Math.ceil(pageBytes / positions.length)
+      const options = { decompress, interrupted, partitionBytesMax, waitMs: fetchWaitMs }
+      const reader = new RecordReader(client, page.positions, options)
+      const timer = time.startTimer(endMs - time.monotonicMs(), () => reader.stop())
+      await page.fill(reader, () => page.records.length > 0).finally(() => timer.cancel())
+    }
+  } catch (error) {
+    // The next read meets the error again.
+    if (page.records.length === 0 || !isQuorateError(error)) throw error
+  }
+  const more =
+    page.isCut || positions.some((each, i) => (page.offsets.get(each.partition) ?? 0) < (ends[i] ?? 0))
+  const next = cursorOf(topic, request.partition, page.offsets)
+  return ['{"records":[', page.records.join(), `],"next":"${next}","more":${more}}\n`]
+}
+
+async function startOf(
+  client: KafkaClient,
+  topic: ClusterTopic,
+  { partition: only, next, start }: ReadRequest,
+): Promise<readonly Position[]> {
+  const numbers = only === undefined ? [...topic.partitions.keys()] : [only]
+  const partitions = numbers.map((partition) => ({ topic: topic.name, partition }))
+  if (next === undefined) return await positionsAt(client, partitions, start, true)
+  const offsets = offsetsOf(topic, only, next)
+  const added = partitions.filter(({ partition }) => !offsets.has(partition))
+  return [
+    ...Array.from(offsets, ([partition, offset]) => ({ topic: topic.name, partition, offset })),
+    ...(await positionsAt(client, added, { timestamp: offsetAt.start })),
+  ]
+}
+
+/** The records of a response, and the offsets behind them. */
+class Page {
+  readonly records: string[] = []
+  readonly offsets: Offsets
+  /** A record that was fetched had no room. */
+  isCut = false
+  readonly #request: ReadRequest
+  #bytes = 0
+
+  constructor(request: ReadRequest, positions: readonly Position[]) {
+    this.#request = request
+    this.offsets = new Map(positions.map(({ partition, offset }) => [partition, offset]))
+  }
+
+  get isFull(): boolean {
+    return this.records.length === this.#request.limit || this.#bytes >= pageBytes
+  }
+
+  get positions(): readonly Position[] {
+    return Array.from(this.offsets, ([partition, offset]) => ({
+      topic: this.#request.topic,
+      partition,
+      offset,
+    }))
+  }
+
+  /** Reads until the page is full, or `isDone` after a response of a leader. */
+  async fill(reader: RecordReader, isDone: () => boolean): Promise<void> {
+    for await (const records of reader.read()) {
+      for (const record of records) {
+        this.isCut = this.isFull
+        if (this.isCut) return
+        this.#add(record)
+      }
+      if (records.length > 0) continue
+      // The reader is also behind markers and aborted records.
+      for (const { partition, offset } of reader.positions) this.offsets.set(partition, offset)
+      if (isDone()) return
+    }
+  }
+
+  /** The partition comes last in the next read. */
+  endTurn(partition: number): void {
+    const offset = this.offsets.get(partition) ?? 0
+    this.offsets.delete(partition)
+    this.offsets.set(partition, offset)
+  }
+
+  #add(record: ReceivedRecord): void {
+    const { partition, offset } = record
+    if (costOf(record) > recordBytesMax) {
+      const text = `the record at offset ${offset} of partition ${partition} has more than ${recordBytesMax} bytes`
+      throw new QuorateError('request-too-large', `${text}; read it with a Kafka client`)
+    }
+    const json = recordJson(record, this.#request.format)
+    this.records.push(json)
+    this.#bytes += json.length
+    this.offsets.set(partition, offset + 1)
+  }
+}

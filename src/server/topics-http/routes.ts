@@ -1,0 +1,136 @@
+import type { NodeBudget, Time } from '../../base/io/index.ts'
+import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { JsonCall, JsonResult, JsonRoute } from '../../etcd/gateway/index.ts'
+import type { KafkaClient, ReadOptions } from '../../kafka/client/index.ts'
+import { type KafkaAccess, permissionsOfClient } from '../../kafka/server/index.ts'
+import { GrpcError, type GrpcStatus, grpcStatus } from '../../net/grpc/index.ts'
+import { pageBytes, readRecords } from './read.ts'
+import { produceRequestOf, readRequestOf } from './requests.ts'
+import { type Outcome, Senders } from './senders.ts'
+
+export interface TopicRoutesOptions {
+  /** A new client with all permissions. */
+  connect(): KafkaClient
+  readonly access: KafkaAccess
+  readonly decompress: ReadOptions['decompress']
+  readonly budget: Pick<NodeBudget, 'bufferBytesMax'>
+  readonly time: Time
+}
+
+const deliveryMs = { default: 15_000, max: 60_000 } as const
+/** Each has connections of its own, and may hold a page. Fewer on a small node. */
+const readsMax = 256
+
+/** All other errors are `unavailable`. */
+const statuses: Partial<Record<ErrorCode, GrpcStatus>> = {
+  'invalid-argument': grpcStatus.invalidArgument,
+  'request-too-large': grpcStatus.invalidArgument,
+  'offset-out-of-range': grpcStatus.outOfRange,
+  'topic-not-found': grpcStatus.notFound,
+  overloaded: grpcStatus.resourceExhausted,
+  'data-damaged': grpcStatus.dataLoss,
+}
+
+/** The two routes, with the producers and the reads that are under way. */
+export class TopicRoutes {
+  readonly routes: ReadonlyMap<string, JsonRoute> = new Map([
+    ['/v3/topics/produce', (call: JsonCall) => this.#produce(call).catch(rethrow)],
+    ['/v3/topics/read', (call: JsonCall) => this.#read(call).catch(rethrow)],
+  ])
+  readonly #options: TopicRoutesOptions
+  readonly #senders: Senders
+  readonly #readers = new Set<KafkaClient>()
+  #isStopped = false
+
+  constructor(options: TopicRoutesOptions) {
+    this.#options = options
+    this.#senders = new Senders(options.time, () => this.#connect())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#senders.close()
+    for (const client of this.#readers) client.close()
+  }
+
+  async #produce(call: JsonCall): Promise<JsonResult> {
+    const request = produceRequestOf(call.text)
+    this.#check(call, 'write', request.topic)
+    // Connections from before access control have no login.
+    const key = `${request.topic} ${this.#options.access.users.isEnabled}`
+    const timeoutMs = Math.min(call.timeoutMs ?? deliveryMs.default, deliveryMs.max)
+    return resultOf(await this.#senders.send(key, request, timeoutMs))
+  }
+
+  async #read(call: JsonCall): Promise<JsonResult> {
+    const { budget, decompress } = this.#options
+    const request = readRequestOf(call.text)
+    this.#check(call, 'read', request.topic)
+    if (this.#readers.size * pageBytes >= budget.bufferBytesMax(readsMax * pageBytes))
+      throw new QuorateError('overloaded', `this node serves ${this.#readers.size} reads already`)
+    const client = this.#connect()
+    this.#readers.add(client)
+    call.onClose(() => client.close())
+    try {
+      const waitMs = Math.min(request.waitMs, call.timeoutMs ?? Number.POSITIVE_INFINITY)
+      const pieces = await readRecords(client, { ...request, waitMs }, decompress)
+      // The permission may have ended during the wait.
+      this.#check(call, 'read', request.topic)
+      return { status: grpcStatus.ok, pieces }
+    } finally {
+      this.#readers.delete(client)
+      client.close()
+    }
+  }
+
+  #connect(): KafkaClient {
+    if (this.#isStopped) throw new QuorateError('stopped', 'the server is shutting down')
+    return this.#options.connect()
+  }
+
+  #check({ token, clientName, host }: JsonCall, operation: 'read' | 'write', topic: string): void {
+    const { access } = this.#options
+    if (!access.users.isEnabled) return
+    const user = token === undefined ? clientName : access.authenticator.userOfToken(token)
+    // A certificate can be older than the decision to delete its user.
+    if (user === undefined || access.users.user(user) === undefined)
+      throw new GrpcError(
+        grpcStatus.unauthenticated,
+        'send the token of /v3/auth/authenticate as Authorization',
+      )
+    if (!permissionsOfClient(access, { user, host }).allows(operation, 'topic', topic))
+      throw new GrpcError(
+        grpcStatus.permissionDenied,
+        `${user} has no ${operation} permission for topic ${topic}`,
+      )
+  }
+}
+
+/** Throws the first error if no record was stored. A status for "partial" must be one that no client retries by itself. */
+export function resultOf(outcomes: readonly Outcome[]): JsonResult {
+  const errors = outcomes.filter((each) => each instanceof QuorateError)
+  const unknown = errors.find(({ code }) => code === 'outcome-unknown')
+  const [first] = errors
+  if (first !== undefined && unknown === undefined && errors.length === outcomes.length) throw first
+  const records = outcomes.map((each) =>
+    each instanceof QuorateError
+      ? { outcome: each.code === 'outcome-unknown' ? 'unknown' : 'none', message: each.message }
+      : each,
+  )
+  if (first === undefined) return { status: grpcStatus.ok, pieces: [`${JSON.stringify({ records })}\n`] }
+  const status = unknown === undefined ? grpcStatus.aborted : grpcStatus.deadlineExceeded
+  const message =
+    unknown?.message ?? `${errors.length} of ${outcomes.length} records failed: ${first.message}`
+  const outcome = unknown === undefined ? 'partial' : 'unknown'
+  return {
+    status,
+    pieces: [`${JSON.stringify({ error: message, message, code: status, outcome, records })}\n`],
+  }
+}
+
+function rethrow(error: unknown): never {
+  if (!isQuorateError(error)) throw error
+  if (error.code === 'auth-token-invalid')
+    throw new GrpcError(grpcStatus.unauthenticated, 'etcdserver: invalid auth token')
+  throw new GrpcError(statuses[error.code] ?? grpcStatus.unavailable, error.message)
+}
