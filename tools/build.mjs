@@ -12,6 +12,8 @@ const [part, executable = 'dist/quorate.cjs'] = process.argv.slice(2)
 
 /** Few nodes use these packages. Each is a file of its own, which is loaded when one of its exports is first used. */
 const lazyPackages = ['re2js']
+/** Likewise, each with the packages that it needs. */
+const schemaLanguages = ['avro', 'protobuf', 'json-schema']
 
 /** A plain object, whose functions tests can replace, and which is also the default export. */
 const plainExports = 'module.exports = { ...module.exports }'
@@ -29,12 +31,14 @@ const common = {
   plugins: [
     { name: 'lmdb when it is needed', setup: replaceLmdb },
     { name: 'packages when they are needed', setup: replaceLazyPackages },
+    { name: 'schema languages when they are needed', setup: replaceSchemaLanguages },
   ],
   logLevel: 'warning',
 }
 await buildExecutable()
 await buildLmdb()
 await buildLazyPackages()
+const schemaPackages = await buildSchemaLanguages()
 await buildPage()
 await buildPatterns()
 if (part !== '--executable') {
@@ -70,9 +74,7 @@ async function buildLmdb() {
     metafile: true,
     logLevel: 'warning',
   })
-  const inputs = Object.keys(metafile.inputs).join('\n')
-  const packages = new Set(inputs.match(/(?<=^node_modules\/)(@[^/]+\/)?[^/]+/gm))
-  const licences = [...packages].sort().map(licenceOf).join('\n')
+  const licences = packagesOf(metafile).map(licenceOf).join('\n')
   writeFileSync(join(dirname(executable), 'lmdb/LICENSE'), licences)
   const { name, version, license, repository } = readPackage('lmdb')
   const about = { name, version, license, repository }
@@ -88,6 +90,33 @@ async function buildLazyPackages() {
     outdir: dirname(executable),
     outExtension: { '.js': '.cjs' },
   })
+}
+
+/** Returns the packages in them. */
+async function buildSchemaLanguages() {
+  const { metafile } = await build({
+    ...common,
+    plugins: [...common.plugins, { name: 'only what is used', setup: dropUnused }],
+    entryPoints: schemaLanguages.map((name) => ({ in: `src/schemas/${name}/index.ts`, out: name })),
+    outdir: dirname(executable),
+    outExtension: { '.js': '.cjs' },
+    metafile: true,
+  })
+  return packagesOf(metafile)
+}
+
+function replaceSchemaLanguages({ onResolve, onLoad }) {
+  const files = schemaLanguages.map((name) => `'${name}': () => require('./${name}.cjs')`)
+  onLoad({ filter: /formats[\\/]languages\.ts$/ }, () => ({
+    contents: `export const loadLanguage = (name) => ({ ${files} })[name]()`,
+  }))
+  const filter = new RegExp(`^\\./(${schemaLanguages.join('|')})\\.cjs$`)
+  onResolve({ filter }, ({ path }) => ({ path, external: true }))
+}
+
+function packagesOf(metafile) {
+  const inputs = Object.keys(metafile.inputs).join('\n')
+  return [...new Set(inputs.match(/(?<=^node_modules\/)(@[^/]+\/)?[^/]+/gm))].sort()
 }
 
 /** The stand-in has a getter for each export of the package. */
@@ -209,7 +238,9 @@ async function buildEntries() {
     entryPoints: ['src/streams.ts'],
     outfile: 'dist/streams.cjs',
   })
-  writeFileSync('dist/LICENSES', ['preact', 'zstddec', ...lazyPackages].map(licenceOf).join('\n'))
+  const licences = ['preact', 'zstddec', ...lazyPackages, ...schemaPackages].map(licenceOf)
+  const wellKnownTypes = `--- google/protobuf ---\n\n${readFileSync('node_modules/protobufjs/google/LICENSE', 'utf8')}`
+  writeFileSync('dist/LICENSES', [...licences, wellKnownTypes].join('\n'))
   writeFileSync('dist/package.json', '{ "type": "commonjs" }\n')
 }
 

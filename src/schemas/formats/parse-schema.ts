@@ -1,9 +1,16 @@
-import { isQuorateError } from '../../base/util/index.ts'
-import { AvroSchema } from '../avro/index.ts'
 import { invalid, type Schema, type SchemaSource, schemaLimits } from '../values/index.ts'
+import { loadLanguage } from './languages.ts'
 
 const languages = {
-  AVRO: { name: 'Avro', parse: (source: SchemaSource) => new AvroSchema(source) },
+  AVRO: { name: 'Avro', parse: (source: SchemaSource) => new (loadLanguage('avro').AvroSchema)(source) },
+  PROTOBUF: {
+    name: 'Protobuf',
+    parse: (source: SchemaSource) => new (loadLanguage('protobuf').ProtobufSchema)(source),
+  },
+  JSON: {
+    name: 'JSON',
+    parse: (source: SchemaSource) => new (loadLanguage('json-schema').JsonSchema)(source),
+  },
 }
 
 /** Error: `invalid-argument`, with the place and the cause. */
@@ -13,11 +20,16 @@ export function parseSchema(source: SchemaSource): Schema {
   if (imports.length > importsMax) throw invalid(`the schema has more than ${importsMax} references`)
   const size = imports.reduce((sum, one) => sum + Buffer.byteLength(one.text), Buffer.byteLength(text))
   if (size > textBytesMax) throw invalid(`the schema and its references have more than ${textBytesMax} bytes`)
-  if (source.type !== 'AVRO') throw invalid(`schemas of the type ${source.type} are not supported`)
   const { name, parse } = languages[source.type]
   try {
     return parse(source)
   } catch (error) {
-    throw isQuorateError(error) ? invalid(`invalid ${name} schema: ${error.message}`) : error
+    throw explained(`invalid ${name} schema`, error)
   }
+}
+
+/** Adds a subject to an error of a schema. In the package, each language has its own copy of the class of errors. */
+export function explained(subject: string, error: unknown): unknown {
+  const { code, message } = error as { code?: unknown; message?: unknown }
+  return code === 'invalid-argument' ? invalid(`${subject}: ${message}`) : error
 }

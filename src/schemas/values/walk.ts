@@ -2,6 +2,8 @@ import { QuorateError } from '../../base/util/index.ts'
 import { type Schema, schemaLimits } from './contract.ts'
 
 const shownLengthMax = 80
+/** Far less than the stack holds. */
+const levelsMax = 400
 
 export function invalid(problem: string): QuorateError {
   return new QuorateError('invalid-argument', problem)
@@ -24,6 +26,7 @@ export function otherType(reader: Schema, writer: Schema): string {
 export class Walk {
   readonly #path: (string | number)[] = []
   readonly #stepsMax: number
+  #levels = 0
   steps = 0
 
   constructor(stepsMax: number = schemaLimits.valuesMax) {
@@ -40,6 +43,16 @@ export class Walk {
     this.#path.pop()
   }
 
+  /** Like `enter`, for a recursion that stays at the same value. */
+  descend(): void {
+    this.spend(1)
+    if (++this.#levels > levelsMax) this.fail(`it passes through more than ${levelsMax} nested schemas`)
+  }
+
+  ascend(): void {
+    this.#levels--
+  }
+
   spend(steps: number): void {
     this.steps += steps
     if (this.steps > this.#stepsMax) this.fail(`it takes more than ${this.#stepsMax} steps`)
@@ -47,7 +60,9 @@ export class Walk {
 
   /** Such as "items[2].price: the problem". */
   at(problem: string): string {
-    const steps = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${cut(step)}`))
+    const steps = this.#path.map((step) =>
+      typeof step === 'number' ? `[${step}]` : step === '[]' ? step : `.${cut(step)}`,
+    )
     if (steps.length > 12) steps.splice(6, steps.length - 12, '...')
     return steps.length === 0 ? problem : `${steps.join('').replace(/^\./, '')}: ${problem}`
   }

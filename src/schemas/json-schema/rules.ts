@@ -1,0 +1,124 @@
+import { printJson } from '../values/index.ts'
+
+/** A number is one of "integer" and "fraction", so that no two types overlap. */
+export const jsonTypes = ['null', 'boolean', 'integer', 'fraction', 'string', 'array', 'object'] as const
+export type JsonType = (typeof jsonTypes)[number]
+
+export type Bound = number | bigint
+
+/** Keywords that limit a size, each with the type that it applies to. */
+export const sizes = [
+  ['string', 'minLength', 'maxLength'],
+  ['array', 'minItems', 'maxItems'],
+  ['object', 'minProperties', 'maxProperties'],
+] as const
+
+export const limitNames = [
+  'minimum',
+  'maximum',
+  'exclusiveMinimum',
+  'exclusiveMaximum',
+  'multipleOf',
+  'minContains',
+  'maxContains',
+  'minLength',
+  'maxLength',
+  'minItems',
+  'maxItems',
+  'minProperties',
+  'maxProperties',
+] as const
+
+/** One schema of any draft, with references resolved. Rules form a graph; each cycle passes through a property or an item. */
+export interface Rule {
+  readonly id: number
+  types: readonly JsonType[]
+  /** Of `enum` and `const`, by `keyOf`. */
+  values?: ReadonlyMap<string, unknown> | undefined
+  default?: unknown
+  readonly limits: { [Name in (typeof limitNames)[number]]?: Bound }
+  pattern?: string | undefined
+  format?: string | undefined
+  isUnique?: boolean
+  /** A value must also satisfy these: `allOf`, `$ref`, and one rule for each of `anyOf`, `oneOf` and `if`. */
+  readonly all: Rule[]
+  /** Only in a rule that has nothing else. */
+  union?: { readonly branches: readonly Rule[]; readonly isExclusive: boolean }
+  /** Likewise. */
+  condition?: { readonly test: Rule; readonly passed: Rule | undefined; readonly failed: Rule | undefined }
+  not?: Rule | undefined
+  /** Only in a case of a comparison: the alternatives of a `oneOf` that the value does not fit. */
+  excluded?: { readonly branches: readonly Rule[]; readonly but: number }
+  required: readonly string[]
+  properties: ReadonlyMap<string, Rule>
+  patterns: ReadonlyMap<string, Rule>
+  otherProperties?: Rule | undefined
+  unevaluatedProperties?: Rule | undefined
+  propertyNames?: Rule | undefined
+  /** What the object must satisfy if it has the property. */
+  dependents: ReadonlyMap<string, Rule>
+  firstItems: readonly Rule[]
+  otherItems?: Rule | undefined
+  unevaluatedItems?: Rule | undefined
+  contains?: Rule | undefined
+}
+
+const none: ReadonlyMap<string, Rule> = new Map()
+let lastId = 0
+
+/** Without `parts` it allows everything. */
+export function newRule(parts: Partial<Rule> = {}): Rule {
+  const maps = { properties: none, patterns: none, dependents: none }
+  return {
+    id: ++lastId,
+    types: jsonTypes,
+    limits: {},
+    all: [],
+    required: [],
+    firstItems: [],
+    ...maps,
+    ...parts,
+  }
+}
+
+export function typeOf(value: unknown): JsonType {
+  if (value === null) return 'null'
+  if (typeof value === 'bigint' || Number.isInteger(value)) return 'integer'
+  if (typeof value === 'number') return 'fraction'
+  return Array.isArray(value) ? 'array' : (typeof value as JsonType)
+}
+
+export function typesText(types: readonly JsonType[]): string {
+  const names = types.filter((type) => type !== 'integer' || !types.includes('fraction'))
+  return names.map((type) => (type === 'fraction' ? 'number' : type)).join(' or ') || 'no value'
+}
+
+/** The same for equal values. */
+export function keyOf(value: unknown): string {
+  return printJson(value === 0 ? 0 : value, { isSorted: true })
+}
+
+/** The rules that apply to the same value as `rule`. */
+export function inPlace({ all, union, condition, not, dependents }: Rule): Rule[] {
+  const parts = [
+    ...all,
+    ...(union?.branches ?? []),
+    ...Object.values(condition ?? {}),
+    not,
+    ...dependents.values(),
+  ]
+  return parts.filter((part) => part !== undefined)
+}
+
+/** In decimal, as the numbers are written: 0.3 is a multiple of 0.1. */
+export function isMultiple(value: Bound, divisor: Bound): boolean {
+  const [[a, aExponent], [b, bExponent]] = [decimalOf(value), decimalOf(divisor)]
+  const least = Math.min(aExponent, bExponent)
+  return (a * 10n ** BigInt(aExponent - least)) % (b * 10n ** BigInt(bExponent - least)) === 0n
+}
+
+function decimalOf(value: Bound): [digits: bigint, exponent: number] {
+  const [, whole = '1', fraction = '', exponent = 0] =
+    /^-?(\d+)(?:\.(\d+))?(?:e(.+))?$/.exec(String(value)) ?? []
+  return [BigInt(whole + fraction), Number(exponent) - fraction.length]
+}

@@ -1,0 +1,122 @@
+/** From the objects of protobufjs to a file. Its parser makes no code; only its encoders and decoders would. */
+import protobuf from 'protobufjs'
+import { messageOf } from '../../base/util/index.ts'
+import { invalid, show } from '../values/index.ts'
+import type { Enum, Field, Message, Option, ProtoFile, Range, Scope } from './file.ts'
+import { prepare } from './prepare.ts'
+
+type Options = Readonly<Record<string, unknown>> | undefined
+
+/** Checks the grammar, and names and numbers within each declaration. Error: `invalid-argument`. */
+export function parseProto(source: string): ProtoFile {
+  const { text, masked, ...head } = prepare(source)
+  let root: protobuf.Root
+  try {
+    root = protobuf.parse(text, { keepCase: true }).root
+  } catch (error) {
+    throw invalid(messageOf(error))
+  }
+  const reader = new Reader(head.syntax, masked)
+  const services = root.nestedArray
+    .filter((nested) => nested instanceof protobuf.Service)
+    .map(({ name, options, methodsArray }) => ({
+      name,
+      options: reader.options(options),
+      methods: methodsArray.map((method) => ({
+        name: method.name,
+        options: reader.options(method.options),
+        input: method.requestType,
+        output: method.responseType,
+        isInputStream: method.requestStream === true,
+        isOutputStream: method.responseStream === true,
+      })),
+    }))
+  const file = { ...head, ...reader.scope(root), services }
+  const [lost] = reader.unused
+  if (lost !== undefined) throw invalid(`the option ${show(lost.name)} is not supported at its place`)
+  return file
+}
+
+/** The declarations of a file that protobufjs ships as JSON, where it has changed the names of fields to camel case. */
+export function readShipped(json: protobuf.INamespace, syntax: ProtoFile['syntax']): Scope {
+  const snakeCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  const namespace = protobuf.Root.fromJSON(json).lookup('.google.protobuf') as protobuf.Namespace
+  return new Reader(syntax, [], snakeCase).scope(namespace)
+}
+
+class Reader {
+  readonly unused: Set<Option>
+  readonly #syntax: ProtoFile['syntax']
+  readonly #masked: readonly Option[]
+  readonly #fieldName: (name: string) => string
+
+  constructor(syntax: ProtoFile['syntax'], masked: readonly Option[], fieldName = (name: string) => name) {
+    this.unused = new Set(masked)
+    this.#syntax = syntax
+    this.#masked = masked
+    this.#fieldName = fieldName
+  }
+
+  scope({ nestedArray }: protobuf.NamespaceBase): Scope {
+    return {
+      messages: nestedArray.filter((one) => one instanceof protobuf.Type).map((one) => this.#message(one)),
+      enums: nestedArray.filter((one) => one instanceof protobuf.Enum).map((one) => this.#enum(one)),
+      extensions: nestedArray.filter((one) => one instanceof protobuf.Field).map((one) => this.#field(one)),
+    }
+  }
+
+  options(options: Options): Option[] {
+    const found = Object.keys(options ?? {}).flatMap((name) => this.#masked[Number(name.slice(1))] ?? [])
+    for (const option of found) this.unused.delete(option)
+    return found
+  }
+
+  #message(type: protobuf.Type): Message {
+    // protobufjs adds extensions to the message that they extend, and a oneof for each optional field.
+    const fields = type.fieldsArray
+      .filter((field) => !field.declaringField)
+      .map((field) => this.#field(field))
+    const used = new Set(fields.map(({ oneof }) => oneof))
+    const oneofs = type.oneofsArray.filter(({ name }) => used.has(name))
+    return {
+      name: type.name,
+      options: this.options(type.options),
+      fields,
+      oneofs: oneofs.map(({ name, options }) => ({ name, options: this.options(options) })),
+      reserved: (type.reserved ?? []) as (string | Range)[],
+      extensionRanges: (type.extensions ?? []) as unknown as Range[],
+      ...this.scope(type),
+    }
+  }
+
+  #field(field: protobuf.Field): Field {
+    const isOptional = field.options?.proto3_optional === true
+    const keyType = field instanceof protobuf.MapField ? field.keyType : undefined
+    const oneof = isOptional ? undefined : field.partOf?.name
+    const hasLabel = isOptional || (this.#syntax === 'proto2' && keyType === undefined && oneof === undefined)
+    const { rule } = field as { rule?: Field['label'] }
+    return {
+      name: this.#fieldName(field.name),
+      options: this.options(field.options),
+      number: field.id,
+      label: rule ?? (hasLabel ? 'optional' : undefined),
+      type: field.type,
+      keyType,
+      oneof,
+      extendee: field.extend,
+    }
+  }
+
+  #enum({ name, options, values, valuesOptions, reserved }: protobuf.Enum): Enum {
+    return {
+      name,
+      options: this.options(options),
+      values: Object.entries(values).map(([symbol, number]) => ({
+        name: symbol,
+        number,
+        options: this.options(valuesOptions?.[symbol]),
+      })),
+      reserved: (reserved ?? []) as (string | Range)[],
+    }
+  }
+}

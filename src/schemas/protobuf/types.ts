@@ -1,0 +1,202 @@
+/** The types of a file and its imports, with every name resolved. */
+import { inImport, invalid, show } from '../values/index.ts'
+import type { Enum, Field, ProtoFile, Scope } from './file.ts'
+import { fieldNumberMax, isMapEntry, optionOf, withEntries, within } from './file.ts'
+
+/** The wire type, the number in a descriptor, and the group within which a field may change its type. */
+export const scalars = {
+  double: { wire: 1, code: 1, family: 'double' },
+  float: { wire: 5, code: 2, family: 'float' },
+  int64: { wire: 0, code: 3, family: 'varint' },
+  uint64: { wire: 0, code: 4, family: 'varint' },
+  int32: { wire: 0, code: 5, family: 'varint' },
+  fixed64: { wire: 1, code: 6, family: 'fixed64' },
+  fixed32: { wire: 5, code: 7, family: 'fixed32' },
+  bool: { wire: 0, code: 8, family: 'varint' },
+  string: { wire: 2, code: 9, family: 'bytes' },
+  bytes: { wire: 2, code: 12, family: 'bytes' },
+  uint32: { wire: 0, code: 13, family: 'varint' },
+  sfixed32: { wire: 5, code: 15, family: 'fixed32' },
+  sfixed64: { wire: 1, code: 16, family: 'fixed64' },
+  sint32: { wire: 0, code: 17, family: 'zigzag' },
+  sint64: { wire: 0, code: 18, family: 'zigzag' },
+} as const
+
+export type Scalar = keyof typeof scalars
+
+export interface EnumType {
+  readonly kind: 'enum'
+  readonly name: string
+  readonly numbers: ReadonlyMap<string, number>
+  readonly symbols: ReadonlyMap<number, string>
+}
+
+export interface MessageType {
+  readonly kind: 'message'
+  /** With the package. */
+  readonly name: string
+  readonly localName: string
+  readonly isMapEntry: boolean
+  readonly fields: Map<number, FieldType>
+  /** An extension is named `[full.name]`. */
+  readonly byName: Map<string, FieldType>
+  /** In the order of their indexes. */
+  readonly nested: readonly MessageType[]
+}
+
+export type ValueType = { readonly kind: Scalar; readonly name: Scalar } | EnumType | MessageType
+
+export interface FieldType extends Pick<Field, 'name' | 'number' | 'label' | 'oneof'> {
+  readonly type: ValueType
+  /** Otherwise an absent field is zero, and zero is not written. */
+  readonly hasPresence: boolean
+  readonly isPacked: boolean
+}
+
+export function wireOf({ kind }: ValueType): number {
+  return kind === 'message' ? 2 : kind === 'enum' ? 0 : scalars[kind].wire
+}
+
+/** Types of one family can read each other's bytes. */
+export function familyOf(type: ValueType): string {
+  if (type.kind === 'message') return type.isMapEntry ? 'map' : 'message'
+  return type.kind === 'enum' ? 'varint' : scalars[type.kind].family
+}
+
+export class Types {
+  readonly #named = new Map<string, MessageType | EnumType>()
+  readonly #extensions = new Map<string, FieldType>()
+  /** False while a file is being added. */
+  readonly #isAdded = new Map<string, boolean>()
+  readonly #findFile: (path: string) => ProtoFile | undefined
+
+  constructor(findFile: (path: string) => ProtoFile | undefined) {
+    this.#findFile = findFile
+  }
+
+  import(path: string): void {
+    if (this.#isAdded.get(path) === false) throw invalid(`${show(path)} imports itself`)
+    if (this.#isAdded.has(path)) return
+    this.#isAdded.set(path, false)
+    const file = inImport(path, () => this.#findFile(path))
+    if (file === undefined) throw invalid(`the import ${show(path)} is neither a reference nor well known`)
+    inImport(path, () => this.add(file))
+    this.#isAdded.set(path, true)
+  }
+
+  /** Returns the messages at the top of the file. Error: `invalid-argument`. */
+  add(file: ProtoFile): MessageType[] {
+    for (const { path } of file.imports) this.import(path)
+    // Fields may name types that come later.
+    const later: (() => void)[] = []
+    const declare = ({ messages, enums, extensions }: Scope, scope: string): MessageType[] => {
+      for (const declaration of enums) this.#define(enumType(declaration, scope, file))
+      for (const field of extensions) later.push(() => this.#extend(field, scope, file))
+      return messages.map((declaration) => {
+        const message = withEntries(declaration, file.syntax)
+        const name = within(scope, message.name)
+        const type = this.#define<MessageType>({
+          kind: 'message',
+          name,
+          localName: file.package === '' ? name : name.slice(file.package.length + 1),
+          isMapEntry: isMapEntry(message),
+          fields: new Map(),
+          byName: new Map(),
+          nested: declare(message, name),
+        })
+        if (type.isMapEntry && !isEntry(message.fields)) throw invalid(`${name} is no valid entry of a map`)
+        for (const field of message.fields) later.push(() => addField(type, this.#field(field, name, file)))
+        return type
+      })
+    }
+    const top = declare(file, file.package)
+    for (const step of later) step()
+    for (const { input, output } of file.services.flatMap(({ methods }) => methods))
+      for (const name of [input, output]) this.message(name, file.package)
+    return top
+  }
+
+  /** As in C++: the innermost scope first. */
+  resolve(name: string, scope: string): ValueType {
+    if (Object.hasOwn(scalars, name)) return { kind: name as Scalar, name: name as Scalar }
+    const found = lookUp(this.#named, name, scope)
+    if (found === undefined) throw invalid(`the type ${show(name)}${scope && ` in ${scope}`} is not defined`)
+    return found
+  }
+
+  message(name: string, scope = ''): MessageType {
+    const type = this.resolve(name, scope)
+    if (type.kind !== 'message') throw invalid(`${show(name)} is no message`)
+    return type
+  }
+
+  find(fullName: string): ValueType | undefined {
+    return this.#named.get(fullName)
+  }
+
+  extension(name: string, scope: string): FieldType | undefined {
+    return lookUp(this.#extensions, name, scope)
+  }
+
+  #define<Type extends MessageType | EnumType>(type: Type): Type {
+    if (this.#named.has(type.name)) throw invalid(`${type.name} is defined twice`)
+    if (type.name.length > 1000) throw invalid(`the name ${show(type.name)} is too long`)
+    this.#named.set(type.name, type)
+    return type
+  }
+
+  #field(field: Field, scope: string, { syntax }: ProtoFile): FieldType {
+    const { name, number, label, oneof } = field
+    if (number < 1 || number > fieldNumberMax || (number >= 19_000 && number <= 19_999))
+      throw invalid(`${within(scope, name)} cannot have the number ${number}`)
+    const type = this.resolve(field.type, scope)
+    const isRepeated = label === 'repeated'
+    if (familyOf(type) === 'map' && !isRepeated) throw invalid(`${within(scope, name)} must be repeated`)
+    const isExplicit = label !== undefined || oneof !== undefined || field.extendee !== undefined
+    const isPacked = (optionOf(field, 'packed') ?? String(syntax === 'proto3')) === 'true'
+    return {
+      ...{ name, number, label, oneof, type },
+      hasPresence: !isRepeated && (isExplicit || type.kind === 'message'),
+      isPacked: isRepeated && isPacked && wireOf(type) !== 2,
+    }
+  }
+
+  #extend(field: Field, scope: string, file: ProtoFile): void {
+    const name = within(scope, field.name)
+    const extension = { ...this.#field(field, scope, file), name: `[${name}]` }
+    addField(this.message(field.extendee ?? '', scope), extension)
+    this.#extensions.set(name, extension)
+  }
+}
+
+function lookUp<Value>(named: ReadonlyMap<string, Value>, name: string, scope: string): Value | undefined {
+  if (name.startsWith('.')) return named.get(name.slice(1))
+  for (let outer = scope; ; outer = outer.slice(0, Math.max(0, outer.lastIndexOf('.')))) {
+    const found = named.get(within(outer, name))
+    if (found !== undefined || outer === '') return found
+  }
+}
+
+function addField(message: MessageType, field: FieldType): void {
+  if (message.fields.has(field.number)) throw invalid(`${message.name} has the number ${field.number} twice`)
+  message.fields.set(field.number, field)
+  message.byName.set(field.name, field)
+}
+
+function isEntry([key, value, more]: readonly Field[]): boolean {
+  const isKey =
+    key?.name === 'key' && key.number === 1 && /^(string|bool|[us]?(int|fixed)(32|64))$/.test(key.type)
+  const isSingle = key?.label !== 'repeated' && value?.label !== 'repeated' && more === undefined
+  return isKey && isSingle && value?.name === 'value' && value.number === 2
+}
+
+function enumType({ name: local, values }: Enum, scope: string, { syntax }: ProtoFile): EnumType {
+  const name = within(scope, local)
+  if (values.length === 0 || (syntax === 'proto3' && values[0]?.number !== 0))
+    throw invalid(`the enum ${name} needs a first value${syntax === 'proto3' ? ' that is 0' : ''}`)
+  if (values.some(({ number }) => (number | 0) !== number))
+    throw invalid(`a value of ${name} exceeds 32 bits`)
+  const numbers = new Map(values.map((value) => [value.name, value.number]))
+  const symbols = new Map(values.toReversed().map((value) => [value.number, value.name]))
+  return { kind: 'enum', name, numbers, symbols }
+}
