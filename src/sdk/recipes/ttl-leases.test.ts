@@ -25,3 +25,12 @@ test('keys with a TTL share leases, last at least their time, and survive a revo
     await scheduler.wait(1_400)
     assert.equal((await program.list('')).length, 2)
   }))
+
+test('the short timeout of one write does not fail another that needs the same lease', () =>
+  run(async ({ putIfAbsent }, program) => {
+    program.responseMs = 100
+    const hasty = putIfAbsent('a', 'x', { ttlSeconds: 5, timeoutMs: 1 })
+    const patient = putIfAbsent('b', 'x', { ttlSeconds: 5 })
+    await assert.rejects(hasty, { code: 'timeout' })
+    assert.equal(await patient, true)
+  }))

@@ -16,6 +16,8 @@ interface SharedLease {
   /** When it was requested. */
   readonly sinceMs: number
   readonly sinceWallMs: number
+  /** The call that waits for the grant. Callers with another timeout must not depend on it. */
+  pending: CallOptions | undefined
   uses: number
 }
 
@@ -69,15 +71,20 @@ export class TtlLeases {
   #leaseFor(ttlSeconds: number, { timeoutMs }: CallOptions): SharedLease {
     const [nowMs, wallMs] = [this.#time.monotonicMs(), this.#time.wallMs()]
     const grantedSeconds = Math.ceil(ttlSeconds) + Math.max(1, Math.floor(ttlSeconds * slackShare))
-    let lease = this.#leases.find(({ seconds, sinceMs, sinceWallMs, uses }) => {
+    let lease = this.#leases.find(({ seconds, sinceMs, sinceWallMs, pending, uses }) => {
+      if (pending !== undefined && pending.timeoutMs !== timeoutMs) return false
       // The monotonic clock stands still while the machine sleeps.
       const leftSeconds = seconds - Math.max(nowMs - sinceMs, wallMs - sinceWallMs) / 1000
       return ttlSeconds <= leftSeconds && leftSeconds <= grantedSeconds && uses < usesMax
     })
     if (lease === undefined) {
       const id = this.#store.grantLease(grantedSeconds, { timeoutMs })
-      const granted = { id, seconds: grantedSeconds, sinceMs: nowMs, sinceWallMs: wallMs, uses: 0 }
-      id.catch(() => this.#forget([granted]))
+      const since = { sinceMs: nowMs, sinceWallMs: wallMs }
+      const granted: SharedLease = { id, seconds: grantedSeconds, ...since, pending: { timeoutMs }, uses: 0 }
+      id.then(
+        () => (granted.pending = undefined),
+        () => this.#forget([granted]),
+      )
       this.#leases = [...this.#leases.slice(1 - leaseCountMax), granted]
       lease = granted
     }
@@ -86,9 +93,9 @@ export class TtlLeases {
   }
 
   /** The signal of one caller must not end a grant that others wait for. */
-  async #granted(leases: readonly SharedLease[], { signal, timeoutMs }: CallOptions): Promise<LeaseId[]> {
+  async #granted(leases: readonly SharedLease[], { signal }: CallOptions): Promise<LeaseId[]> {
     const wait = new Wait(this.#time, signal)
-    wait.endAfter(timeoutMs ?? Number.POSITIVE_INFINITY, 'no lease was granted')
+    wait.endAfter(Number.POSITIVE_INFINITY, 'the grant has the timeout')
     try {
       return await new Promise((resolve, reject) => {
         wait.signal.throwIfAborted()
