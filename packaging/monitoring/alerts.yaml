@@ -203,7 +203,7 @@ groups:
             reached quorate.backlog.bytes.
       - alert: QuorateConsumersFallBehind
         expr: |-
-          sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"}) > 1000
+          sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*",topic!~".*[.]jobs[.]delayed"}) > 1000
           and sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"})
           > sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum{job=~".*quorate.*"} offset 10m)
         for: 15m
