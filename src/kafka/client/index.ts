@@ -13,7 +13,7 @@
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
  * `login`, `client` (leaders, retries), `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`,
  * `transactional-producer`; `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions` and
- * `consumer`; `share-session`, `share-consumer`, `share-groups`; `delete-records`.
+ * `consumer`; `share-session`, `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
  *
  * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *
@@ -51,7 +51,7 @@ export { Publisher } from './publisher.ts'
 export { type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
-export type { HeldRecord } from './share-session.ts'
+export type { HeldRecord } from './share-locks.ts'
 export { positionsAt, type Start } from './start-positions.ts'
 export {
   configureTopic,

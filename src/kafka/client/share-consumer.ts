@@ -4,10 +4,13 @@ import { errorCodes, type ShareGroupHeartbeatResponse } from '../codec/index.ts'
 import { calls } from './calls.ts'
 import type { ClusterTopic, KafkaClient } from './client.ts'
 import { check } from './refusals.ts'
-import { expected, type HeldRecord, type ShareOptions, ShareSession } from './share-session.ts'
+import { type HeldRecord, ShareLocks } from './share-locks.ts'
+import { type ShareOptions, ShareSession } from './share-session.ts'
 
 export interface ShareConsumerOptions extends ShareOptions {
   readonly topic: string
+  /** Renews locks until their records are acknowledged. Otherwise a member that hangs loses them. */
+  readonly renews?: boolean
 }
 
 const waitMs = 500
@@ -29,6 +32,7 @@ export class ShareConsumer {
   readonly #client: KafkaClient
   readonly #options: ShareConsumerOptions
   readonly #sessions = new Map<number, ShareSession>()
+  readonly #locks: ShareLocks
   /** The number of records that each pending fetch may bring, by leader. */
   readonly #fetching = new Map<number, number>()
   #arrived: HeldRecord[] = []
@@ -48,6 +52,7 @@ export class ShareConsumer {
   constructor(client: KafkaClient, options: ShareConsumerOptions) {
     this.#client = client
     this.#options = options
+    this.#locks = new ShareLocks(client.time, options.renews ? (failed) => this.#reopen(failed) : undefined)
   }
 
   /** Whether `poll` may return records without asking for more. */
@@ -106,6 +111,7 @@ export class ShareConsumer {
     this.#memberEpoch = leaving
     this.#heartbeat?.cancel()
     await Promise.all(Array.from(this.#sessions.values(), (session) => session.close()))
+    this.#locks.end(new QuorateError('stopped', 'the member has left its group'))
     await this.#beat()
   }
 
@@ -113,8 +119,7 @@ export class ShareConsumer {
   end(): void {
     this.#memberEpoch = leaving
     this.#heartbeat?.cancel()
-    for (const session of this.#sessions.values())
-      session.end(new QuorateError('stopped', 'the member has stopped'))
+    this.#locks.end(new QuorateError('stopped', 'the member has stopped'))
     this.stop()
   }
 
@@ -158,8 +163,8 @@ export class ShareConsumer {
     if (this.#memberEpoch === leaving) return
     this.#heartbeat = this.#client.time.startTimer(delayMs, () => {
       this.#beat().catch((error: unknown) => {
-        expected(error)
-        if ((error as QuorateError).code !== 'stopped') this.#beatAfter(joiningHeartbeatMs)
+        if (!(error instanceof QuorateError)) throw error
+        if (error.code !== 'stopped') this.#beatAfter(joiningHeartbeatMs)
       })
     })
   }
@@ -195,30 +200,51 @@ export class ShareConsumer {
       if (count <= 0 || this.#memberEpoch === leaving) return
       room -= count
       const partitions = (byLeader.get(broker) ?? []).map(({ partition }) => partition)
-      let session = this.#sessions.get(broker)
-      if (session === undefined || session.failure !== undefined) {
-        session = new ShareSession(this.#client, broker, topic, this.#options)
-        this.#sessions.set(broker, session)
-      }
-      this.#fetching.set(broker, count)
-      void this.#receive(
-        broker,
-        session.fetch(partitions, count, countMax < leaders.length ? turnMs : waitMs),
-      )
+      const maxWaitMs = countMax < leaders.length ? turnMs : waitMs
+      void this.#fetch(broker, this.#sessionAt(broker, topic), { partitions, count, maxWaitMs })
     }
   }
 
-  async #receive(broker: number, fetched: Promise<readonly HeldRecord[]>): Promise<void> {
-    try {
-      const records = await fetched
-      this.responseCount++
-      this.#arrived = this.#arrived.concat(records)
-      if (records.length > 0) this.#arrivedMs = this.#client.time.monotonicMs()
-    } catch (error) {
-      this.#failure = error
+  async #fetch(
+    broker: number,
+    session: ShareSession,
+    { partitions, count, maxWaitMs }: { partitions: readonly number[]; count: number; maxWaitMs: number },
+  ): Promise<void> {
+    const { time } = this.#client
+    const sentMs = time.monotonicMs()
+    this.#fetching.set(broker, count)
+    const records = await session.fetch(partitions, count, maxWaitMs)
+    this.#fetching.delete(broker)
+    if (session.failure === undefined) this.responseCount++
+    else {
+      this.#failure = session.failure
       this.#topic = undefined
     }
-    this.#fetching.delete(broker)
+    // After a failure, only a renewal keeps them.
+    if (records.length > 0 && (session.failure === undefined || this.#options.renews)) {
+      this.#arrived = this.#arrived.concat(records.map((record) => this.#locks.hold(session, record, sentMs)))
+      this.#arrivedMs = time.monotonicMs()
+    }
     this.#wake()
+  }
+
+  #sessionAt(broker: number, topic: ClusterTopic): ShareSession {
+    const known = this.#sessions.get(broker)
+    if (known !== undefined && known.failure === undefined) return known
+    const session = new ShareSession(this.#client, broker, topic, this.#options)
+    this.#sessions.set(broker, session)
+    return session
+  }
+
+  async #reopen(failed: ShareSession): Promise<(partition: number) => ShareSession | undefined> {
+    const [topic] = await this.#client.topics([failed.topic.name])
+    if (topic?.id !== failed.topic.id)
+      throw new QuorateError('topic-not-found', `topic ${failed.topic.name} was deleted`)
+    return (partition) => {
+      const leader = topic.partitions[partition]?.leader
+      return leader === undefined || this.#memberEpoch === leaving
+        ? undefined
+        : this.#sessionAt(leader, topic)
+    }
   }
 }

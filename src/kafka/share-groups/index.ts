@@ -17,7 +17,8 @@
  * 4. Memory depends on the number of records that are not done (`openMax`), and not on how far they are apart.
  *
  * The saved state has no holders, and counts what they hold as delivered. So the next leader of the partition delivers it again
- * with a higher count. A count of 1 therefore proves that no member has seen the record before.
+ * with a higher count. A count of 1 therefore proves that no member has seen the record before. In a group with a
+ * redelivery delay, a renewal takes back a record that waits: so a member keeps its work through a change of the leader.
  *
  * The members of a group, and what they subscribe to, are in `consumer-groups`, with the members of all other groups.
  *

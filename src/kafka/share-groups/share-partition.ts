@@ -172,12 +172,13 @@ export class SharePartition {
         return errorCodes.invalidRequest
       if (acknowledgeTypes.some((type) => type < types.gap || type > types.renew))
         return errorCodes.invalidRequest
-      if (!this.#holds(member, firstOffset, lastOffset + 1)) return errorCodes.invalidRecordState
+      const isRenewal = acknowledgeTypes.every((type) => type === types.renew)
+      if (!this.#holds(member, firstOffset, lastOffset + 1, isRenewal)) return errorCodes.invalidRecordState
       position = lastOffset + 1
     }
     for (const batch of batches)
       for (const { first, end, type } of runsOf(batch)) {
-        this.#deliveries.update(first, end, (state) => this.#acknowledged(state, type, nowMs))
+        this.#deliveries.update(first, end, (state) => this.#acknowledged(member, state, type, nowMs))
         this.counts.acknowledged[typeNames[type] ?? 'gap'] += end - first
       }
     this.#advance()
@@ -286,23 +287,28 @@ export class SharePartition {
     return taken
   }
 
-  #holds(member: string, first: number, end: number): boolean {
+  #holds(member: string, first: number, end: number, isRenewal: boolean): boolean {
     if (end <= this.#deletedEnd) return true
     if (Math.max(first, this.#deletedEnd) < this.#startOffset || end > this.#deliveries.end) return false
     return this.#deliveries
       .within(first, end)
-      .every(({ state }) => state.kind === 'held' && state.member === member)
+      .every(({ state }) =>
+        state.kind === 'available'
+          ? isRenewal && state.count > 0 && this.limits.retryDelayMs > 0
+          : state.kind === 'held' && state.member === member,
+      )
   }
 
-  #acknowledged(state: Delivery, type: number, nowMs: number): Delivery {
-    if (state.kind !== 'held') return state
+  #acknowledged(member: string, state: Delivery, type: number, nowMs: number): Delivery {
+    if (state.kind !== 'held' && state.kind !== 'available') return state
     switch (type) {
       case types.release:
         return this.#returned(state, nowMs)
       case types.reject:
         return this.#givenUp(state.count, 'rejected')
       case types.renew:
-        return { ...state, untilMs: nowMs + this.limits.lockMs }
+        this.dueMs = Math.min(this.dueMs, nowMs + this.limits.lockMs)
+        return { kind: 'held', count: state.count, member, untilMs: nowMs + this.limits.lockMs }
       default:
         return done
     }

@@ -9,7 +9,7 @@ export type JobsOptions<Data> = Pick<TopicOptions<Data>, 'format'>
  * A queue of background jobs. Its first call creates its topics.
  *
  * Delivery is at least once: after `add` has resolved, the job stays until a handler has finished it or it is a dead letter. It
- * can run again, also during another run, after a worker, a connection or a node has failed. Jobs can overtake each other.
+ * can run again, also during another run, after a worker has died or lost contact. Jobs can overtake each other.
  */
 export interface Jobs<Data> {
   readonly name: string
@@ -26,7 +26,7 @@ export interface Jobs<Data> {
   work(handler: (job: Job<Data>) => unknown, options?: WorkOptions<Data>): Promise<JobWorker>
   /** A job on its way from one state to another may count twice, but none is left out. */
   counts(options?: Pick<CallOptions, 'signal'>): Promise<JobCounts>
-  /** The dead letters at the time of the call. */
+  /** The dead letters at the time of the call. Removing some meanwhile can end it with the error `offset-out-of-range`. */
   deadLetters(options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<DeadLetter<Data>>
   /** Adds dead letters to the queue again, with their ids and all attempts. Resolves with their number. */
   retryDeadLetters(options?: DeadLetterOptions<Data>): Promise<number>

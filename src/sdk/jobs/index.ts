@@ -6,7 +6,8 @@
  * 1. A job is durable in its next place before it leaves the last. A failure in between repeats it, and never loses it.
  * 2. A record runs at most once. A retry, or a delivery after a crash, writes a new record with the counts in its headers.
  *    So a job that waits holds no place in the share group, and uses none of its deliveries.
- * 3. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
+ * 3. A change of the leader interrupts no job. The groups delay a redelivery, and meanwhile the worker renews its locks.
+ * 4. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
  *
  * Delays: a partition can be read only in order, so one topic for all delays would make a job wait behind a later one. Each
  * partition of NAME.jobs.delayed is therefore a level that keeps every record equally long, twice as long as the one below. A job

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { deleteRecords, findOffsets, type HeldRecord, offsetAt } from '../../kafka/client/index.ts'
 import { Failures, type Member, pause } from './member.ts'
-import { levelCount, type Move, moveOf, releaseMs, stateOf } from './rules.ts'
+import { levelCount, type Move, moveOf, movesAlong, releaseMs, stateOf } from './rules.ts'
 import type { JobStore } from './store.ts'
 
 /** The wall clock may jump, so a long wait looks at it again. */
@@ -49,9 +49,7 @@ async function moveLevel(
         if (start > first.offset) break
         const { records, end } = await store.read(client, { ...place, offset: start })
         const nowMs = time.wallMs()
-        const early = records.find(
-          (record) => record.offset > first.offset && releaseMs(record, nowMs) > nowMs,
-        )
+        const early = records.find((record) => record.offset > first.offset && !movesAlong(record, nowMs))
         const due = records.filter(({ offset }) => offset < (early?.offset ?? end))
         page = {
           unwritten: new Set(due.map((record) => moveOf(record, stateOf(record), nowMs))),

@@ -91,6 +91,15 @@ export function releaseMs(record: StoredJob, nowMs: number): number {
   return Math.min(stateOf(record).dueMs, record.timestamp + firstLevelMs * 2 ** record.partition)
 }
 
+/**
+ * Whether a record moves along with an earlier one of its level. It may go a quarter of its time early, because it keeps its due
+ * time. Otherwise each record of a steady stream would cost a page to read.
+ */
+export function movesAlong(record: StoredJob, nowMs: number): boolean {
+  const earlyMs = record.partition === 0 ? 0 : (firstLevelMs * 2 ** record.partition) / 4
+  return releaseMs(record, nowMs) <= nowMs + earlyMs
+}
+
 export interface RetryPolicy {
   readonly attempts: number
   readonly backoffMs: number

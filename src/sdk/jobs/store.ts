@@ -98,25 +98,32 @@ export class JobStore {
         'errors.deadletterqueue.topic.name': dead,
         'errors.deadletterqueue.copy.record.enable': 'true',
         'share.partition.max.record.locks': '10000',
+        // The time in which a worker renews its locks at a new leader. It waits ten seconds for a silent one.
+        'share.redelivery.delay.ms': '15000',
         // Only for a record that no worker manages to write back.
         'share.delivery.count.limit': '20',
       },
       {
         ...fromStart,
         'share.partition.max.record.locks': '1',
+        'share.redelivery.delay.ms': '1000',
         'share.delivery.count.limit': '1000',
         'share.record.lock.duration.ms': '10000',
       },
     ]
-    const found = await groupSettings(client, [ready, delayed])
+    const found = await groupSettings(client, [ready, delayed]).catch((error: unknown) => {
+      // Before Kafka 4, groups have no settings.
+      if (isQuorateError(error, 'invalid-argument')) return []
+      throw error
+    })
     for (const [i, group] of [ready, delayed].entries()) {
       const values = new Map(found[i]?.map(({ name, value }) => [name, value]))
-      if (!values.has('errors.deadletterqueue.topic.name'))
-        throw new QuorateError(
-          'unimplemented',
-          'jobs need share groups with dead letters, which this server lacks',
-        )
       const changes = Object.entries(wanted[i] ?? {}).filter(([name, value]) => values.get(name) !== value)
+      const lacking = changes.map(([name]) => name).filter((name) => !values.has(name))
+      if (lacking.length > 0) {
+        const text = `jobs need a Quorate server; the share groups of this one lack ${lacking.join(', ')}`
+        throw new QuorateError('unimplemented', text)
+      }
       if (changes.length > 0) await configureGroup(client, group, new Map(changes))
     }
   }
@@ -148,18 +155,22 @@ export class JobStore {
     return { records: batches.flat(), end }
   }
 
-  /** The dead letters that exist at the start of the call. The caller may delete a page before it takes the next. */
+  /**
+   * The dead letters that exist at the start of the call. The caller may delete a page before it takes the next. Error
+   * `offset-out-of-range` if another call may have moved unread ones to the end.
+   */
   async *deadPages(client: KafkaClient): AsyncGenerator<Page & TopicPartition, void, undefined> {
     const places = await partitionsOf(client, this.topics.dead)
+    const starts = await findOffsets(client, places, offsetAt.start)
     const ends = await findOffsets(client, places, offsetAt.end)
     for (const [i, place] of places.entries()) {
-      for (let offset = 0, end = ends[i] ?? 0; offset < end; ) {
-        offset = Math.max(offset, ...(await findOffsets(client, [place], offsetAt.start)))
-        if (offset >= end) break
-        const page = await this.read(client, { ...place, offset }).catch((error: unknown) => {
-          // Another program has just removed these.
+      for (let offset = starts[i] ?? 0, end = ends[i] ?? 0; offset < end; ) {
+        const page = await this.read(client, { ...place, offset }).catch(async (error: unknown) => {
           if (!isQuorateError(error, 'offset-out-of-range')) throw error
-          return { records: [], end: offset + 1 }
+          const [start = 0] = await findOffsets(client, [place], offsetAt.start)
+          const [endNow] = await findOffsets(client, [place], offsetAt.end)
+          if (start > offset && endNow === end) return { records: [], end: start }
+          throw new QuorateError(error.code, 'another call has removed dead letters meanwhile; begin again')
         })
         offset = Math.min(page.end, end)
         yield { ...place, records: page.records.filter((record) => record.offset < end), end: offset }

@@ -4,9 +4,9 @@ import test from 'node:test'
 import { JobProgram } from '../../../test/support/kafka/job-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { present } from '../../base/util/index.ts'
-import { findOffsets, offsetAt, setPartitionCount } from '../../kafka/client/index.ts'
-import type { DeadLetter, JobCounts, Jobs } from './index.ts'
+import { emptyBytes, present } from '../../base/util/index.ts'
+import { findOffsets, offsetAt, ShareConsumer, setPartitionCount } from '../../kafka/client/index.ts'
+import type { DeadLetter, Job, JobCounts, Jobs } from './index.ts'
 
 const dayMs = 86_400_000
 const forever = new Promise<never>(() => undefined)
@@ -114,7 +114,7 @@ test('a job for tomorrow outlasts many workers and holds up no other; no job run
   )
   for (let i = 0; i < 104; i++) {
     const { program } = await story.worker(`brief${i}`, () => assert.fail('nothing is due'))
-    await story.cluster.pass(50)
+    await story.cluster.pass(1_200)
     program.machine.kill()
   }
   // The workers could not use up the deliveries of the first record, because they wrote it anew.
@@ -190,6 +190,97 @@ test('a job that throws is retried with growing waits; dead letters can be read,
   assert.deepEqual(await story.deadLetters(), [])
 })
 
+test('a reader of dead letters is told when a removal has moved the rest', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  await story.worker('w', () => assert.fail('broken'), { attempts: 1 })
+  await story.add(['a', 'b', 'c'].map((letter) => letter.repeat(200_000)))
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 3 })
+  const { jobs } = story.adder
+  const removeEach = async (): Promise<void> => {
+    for await (const { id } of jobs.deadLetters())
+      await jobs.deleteDeadLetters({ where: (each) => each.id === id })
+  }
+  await assert.rejects(story.complete(removeEach()), /another call has removed dead letters/)
+})
+
+test('changes of the leader and broken connections neither interrupt nor repeat a job', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<number>(3)
+  const { cluster } = story
+  const [runs, aborted]: [number[], number[]] = [[], []]
+  const over = Promise.withResolvers<void>()
+  const handler = async ({ data, signal }: Job<number>): Promise<void> => {
+    runs.push(data)
+    signal.addEventListener('abort', () => aborted.push(data))
+    await (data < 4 ? over.promise : cluster.scheduler.wait(data % 1_000))
+  }
+  // The first has no free slot, so it fetches nothing. The second would take whatever the first loses.
+  await story.worker('busy', handler, { concurrency: 2, interruptions: 1 })
+  await story.add([0, 1])
+  await cluster.until(() => runs.length === 2, 'two jobs run')
+  await story.worker('free', handler, { concurrency: 20, interruptions: 1 })
+  await story.add([2, 3])
+  const added = [0, 1, 2, 3]
+  for (const fault of ['kill', 'power', 'cut', 'isolate', 'kill'] as const) {
+    const leader = cluster.nodeOf((await cluster.partition('mail.jobs')).leaderId)
+    // They end before, during and after the fault.
+    const brief = [100, 290, 300, 310, 900].map((ms) => 1_000 * added.length + ms)
+    added.push(...brief)
+    await story.add(brief)
+    await cluster.pass(300)
+    const others = cluster.nodes.filter((node) => node !== leader).map(({ name }) => name)
+    if (fault === 'kill') leader.machine.kill()
+    if (fault === 'power') cluster.crash(leader)
+    if (fault === 'cut')
+      for (const name of ['busy', 'free']) cluster.network.cutConnections(name, leader.name)
+    if (fault === 'isolate') cluster.network.partition([leader.name], others, 'both')
+    await cluster.pass(35_000)
+    assert.deepEqual([fault, aborted, runs.length], [fault, [], added.length])
+    cluster.network.heal()
+    await cluster.startAll()
+    await cluster.pass(5_000)
+  }
+  over.resolve()
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+  assert.deepEqual([aborted, runs.toSorted((left, right) => left - right)], [[], added])
+})
+
+test('a worker that loses one lock keeps the others', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<number>(1)
+  const aborted: number[] = []
+  let runCount = 0
+  const handler = ({ data, signal }: Job<number>): Promise<void> => {
+    runCount++
+    signal.addEventListener('abort', () => aborted.push(data))
+    return forever
+  }
+  await story.add([0, 1, 2, 3, 4])
+  const { program } = await story.worker('slow', handler, { concurrency: 5 })
+  await story.cluster.until(() => runCount === 5, 'all run')
+  program.machine.pause()
+  story.cluster.network.cutConnections('slow', 'n1')
+  const options = { group: 'mail.jobs', topic: 'mail.jobs', memberId: 'other', decompress: () => emptyBytes }
+  const other = new ShareConsumer((await story.complete(story.adder.link.client())).fork(), options)
+  await story.complete(other.join().then(() => other.take(() => 1).next()))
+  program.machine.resume()
+  await story.cluster.pass(60_000)
+  assert.deepEqual(aborted, [0])
+})
+
+test('a steady stream of delayed jobs costs a few reads for each job', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  let [runCount, count] = [0, 0]
+  const { program } = await story.worker('w', () => void runCount++, { concurrency: 100 })
+  const data = 'x'.repeat(1_000)
+  for (; count < 300; count++) await story.add([data], 16_000).then(() => story.cluster.pass(50))
+  await story.cluster.until(() => runCount === count, 'all have run')
+  const reads = program.receivedBytes / (count * data.length)
+  assert.ok(reads < 40, `each job was read ${reads} times`)
+})
+
 test('a worker that dies at any step between a failure and its retry loses no job', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.start<number>(1)
@@ -212,7 +303,7 @@ test('a worker that dies at any step between a failure and its retry loses no jo
     await story.cluster.until(
       () => retried.has(steps),
       `the job is retried after a death at step ${steps}`,
-      20_000,
+      40_000,
     )
   }
   assert.ok(retried.size > 10, 'the retry has many steps')
@@ -237,7 +328,7 @@ test('a job that kills its workers becomes a dead letter, and the jobs beside it
     await program.jobs.work(handler, { concurrency: 10 })
   }
   await story.complete(start())
-  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 })
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 }, 180_000)
   const letters = (await story.deadLetters()).map(({ data, error }) => [data, error])
   assert.deepEqual(letters, [['killer', 'its worker died or lost the lock 6 times']])
   assert.deepEqual([killCount, finished.sort()], [6, ['a', 'b', 'c', 'd']])

@@ -1,0 +1,158 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import type { DeliveredRecord, Place, ShareSession } from './share-session.ts'
+
+/** A record that no other member gets while this one has its lock. */
+export interface HeldRecord extends DeliveredRecord {
+  /** Aborted when the member learns that it has lost the lock, or could not renew it in time. */
+  readonly lost: AbortSignal
+  /** `release` gives it to another member. Resolves with false unless the server has confirmed this; never rejects. */
+  acknowledge(type: 'accept' | 'release'): Promise<boolean>
+}
+
+/** Returns the session with the present leader of each partition, if it has one. Errors: those of `KafkaClient.topics`. */
+type Reopen = (failed: ShareSession) => Promise<(partition: number) => ShareSession | undefined>
+
+interface Lock extends Place {
+  readonly lost: AbortController
+  session: ShareSession
+  /** When the last request that confirmed it was sent. So it ends here no later than on the server. */
+  sinceMs: number
+  outcome: { readonly type: 'accept' | 'release'; stored(isStored: boolean): void } | undefined
+  /** Its outcome is under way. */
+  isSending: boolean
+  isRenewing: boolean
+}
+
+const tickMs = 250
+/** A renewal writes nothing, and it is how a busy member learns that the leader has changed. So it is frequent. */
+const renewalMsMax = 1_000
+
+/**
+ * The locks of a member of a share group, until their acknowledgements are stored. A lock outlives its session: the member renews
+ * it at the next leader, which Quorate allows while the record waits for its redelivery.
+ */
+export class ShareLocks {
+  readonly #time: Time
+  readonly #reopen: Reopen | undefined
+  readonly #locks = new Map<string, Lock>()
+  #timer: Timer | undefined
+  #end: QuorateError | undefined
+
+  /** Without `reopen`, no lock is renewed. */
+  constructor(time: Time, reopen: Reopen | undefined) {
+    this.#time = time
+    this.#reopen = reopen
+  }
+
+  /** `sinceMs` is when the fetch was sent. */
+  hold(session: ShareSession, record: DeliveredRecord, sinceMs: number): HeldRecord {
+    const { partition, offset } = record
+    const lock: Lock = {
+      ...{ partition, offset, session, sinceMs, lost: new AbortController() },
+      ...{ outcome: undefined, isSending: false, isRenewing: false },
+    }
+    const earlier = this.#locks.get(keyOf(lock))
+    if (earlier !== undefined) this.#lose(earlier, new QuorateError('timeout', 'it was delivered again'))
+    this.#locks.set(keyOf(lock), lock)
+    if (this.#end === undefined) this.#schedule()
+    else this.#lose(lock, this.#end)
+    const acknowledge: HeldRecord['acknowledge'] = (type) =>
+      new Promise((stored) => {
+        if (!this.#has(lock) || lock.outcome !== undefined) return stored(false)
+        lock.outcome = { type, stored }
+        void this.#sendOutcome(lock)
+      })
+    return { ...record, lost: lock.lost.signal, acknowledge }
+  }
+
+  end(cause: QuorateError): void {
+    this.#end ??= cause
+    this.#timer?.cancel()
+    for (const lock of this.#locks.values()) this.#lose(lock, cause)
+  }
+
+  #has(lock: Lock): boolean {
+    return this.#locks.get(keyOf(lock)) === lock
+  }
+
+  /** After a failure, the next renewal sends it again. */
+  async #sendOutcome(lock: Lock): Promise<void> {
+    if (lock.outcome === undefined || lock.isSending || !this.#has(lock)) return
+    lock.isSending = true
+    const isStored = await lock.session.acknowledge(lock, lock.outcome.type)
+    lock.isSending = false
+    if (!isStored && this.#reopen !== undefined) return
+    if (this.#has(lock)) this.#locks.delete(keyOf(lock))
+    lock.outcome.stored(isStored)
+  }
+
+  #lose(lock: Lock, cause: QuorateError): void {
+    if (!this.#has(lock)) return
+    this.#locks.delete(keyOf(lock))
+    const text = `the lock was lost, and another consumer may have the record: ${cause.message}`
+    if (lock.outcome === undefined) lock.lost.abort(new QuorateError('lease-not-found', text, { cause }))
+    else lock.outcome.stored(false)
+  }
+
+  #schedule(): void {
+    if (this.#locks.size === 0 || this.#timer !== undefined) return
+    const [first] = this.#locks.values()
+    this.#timer = this.#time.startTimer(Math.min(tickMs, (first?.session.lockMs ?? 0) / 4), () => {
+      this.#timer = undefined
+      this.#tick(this.#time.monotonicMs())
+      this.#schedule()
+    })
+  }
+
+  #tick(nowMs: number): void {
+    for (const lock of this.#locks.values())
+      if (lock.sinceMs + lock.session.lockMs <= nowMs + Math.min(tickMs, lock.session.lockMs / 4))
+        this.#lose(lock, lock.session.failure ?? new QuorateError('timeout', 'it was not renewed in time'))
+    if (this.#reopen === undefined) return
+    const idle = [...this.#locks.values()].filter(({ isSending, isRenewing }) => !isSending && !isRenewing)
+    for (const [session, locks] of Map.groupBy(idle, (lock) => lock.session)) {
+      const dueMs = nowMs - Math.min(renewalMsMax, session.lockMs / 4)
+      if (session.failure !== undefined || locks.some(({ sinceMs }) => sinceMs <= dueMs))
+        void this.#renewAll(session, locks, this.#reopen)
+    }
+  }
+
+  async #renewAll(session: ShareSession, locks: readonly Lock[], reopen: Reopen): Promise<void> {
+    for (const lock of locks) lock.isRenewing = true
+    try {
+      const sessionOf = session.failure === undefined ? () => session : await reopen(session)
+      const bySession = Map.groupBy(locks, ({ partition }) => sessionOf(partition))
+      await Promise.all(Array.from(bySession, ([next, theirs]) => next && this.#renew(next, theirs)))
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error
+      if (!error.retriable) for (const lock of locks) this.#lose(lock, error)
+    }
+    for (const lock of locks) lock.isRenewing = false
+  }
+
+  /** A refusal does not say which record it means, so the halves are tried one after the other. */
+  async #renew(session: ShareSession, wanted: readonly Lock[]): Promise<void> {
+    const locks = wanted.filter((lock) => this.#has(lock) && !lock.isSending)
+    if (locks.length === 0) return
+    const sinceMs = this.#time.monotonicMs()
+    const renewedIn = await session.renew(locks)
+    for (const lock of locks.filter(({ partition }) => renewedIn.has(partition))) {
+      lock.session = session
+      lock.sinceMs = sinceMs
+      void this.#sendOutcome(lock)
+    }
+    if (session.failure !== undefined) return
+    const refused = locks.filter(({ partition }) => !renewedIn.has(partition))
+    const half = refused.length >> 1
+    if (half > 0) {
+      await this.#renew(session, refused.slice(0, half))
+      await this.#renew(session, refused.slice(half))
+    } else
+      for (const lock of refused) this.#lose(lock, new QuorateError('timeout', 'its renewal was refused'))
+  }
+}
+
+function keyOf({ partition, offset }: Place): string {
+  return `${partition} ${offset}`
+}
