@@ -69,6 +69,8 @@ export interface Task {
   drain(): Promise<TaskOutput>
   /** About the size of what `drain` would return. */
   readonly pendingBytes: number
+  /** Grows with each record or timer that is begun, so a call that is slow can be told from one that hangs. */
+  readonly stepCount: number
   /** The input has ended, and `drain` has returned the last output. A task with a changelog also knows it after a restore. */
   readonly isFinished: boolean
   /** -Infinity before the first one. */

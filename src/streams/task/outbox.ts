@@ -34,6 +34,8 @@ interface Shuffled {
 /** The output of a task since its last drain. All that one record has caused can be taken back. */
 export class Outbox {
   pendingBytes = 0
+  /** The calls of `keep`. */
+  keepCount = 0
   readonly routes: readonly Route[]
   #records: OutputRecord[] = []
   #shuffled: Shuffled[] = []
@@ -93,6 +95,7 @@ export class Outbox {
 
   /** `takeBack` will return to this point. */
   keep(): void {
+    this.keepCount++
     this.#keptRecords = this.#records.length
     this.#keptShuffled = this.#shuffled.length
     this.#changedCount = 0

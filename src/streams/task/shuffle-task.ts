@@ -79,6 +79,10 @@ export class ShuffleTask implements Task {
     return this.#core.pendingBytes
   }
 
+  get stepCount(): number {
+    return this.#core.outbox.keepCount
+  }
+
   get watermarkMs(): number {
     return this.#time.watermarkMs
   }

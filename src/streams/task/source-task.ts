@@ -33,6 +33,10 @@ export class SourceTask implements Task {
     return this.#core.pendingBytes
   }
 
+  get stepCount(): number {
+    return this.#core.outbox.keepCount
+  }
+
   get watermarkMs(): number {
     return this.#time.mark.watermarkMs
   }
