@@ -146,5 +146,8 @@ export function newRaft<Result>({
       return group === 0 ? windowBytesMax : windowBytesMax * host.memoryShare
     },
   }
-  return createRaft(options, restore)
+  const raft = createRaft(options, restore)
+  // The parts of a group keep `restore` for good. Only Raft may keep the entries, because it releases them.
+  restore.recent.length = 0
+  return raft
 }

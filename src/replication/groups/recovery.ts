@@ -235,7 +235,7 @@ async function readAll<Machine extends StateMachine<unknown>>(
   { log, group }: RecoveryOptions<Machine>,
   first: number,
   end: number,
-): Promise<readonly Entry[]> {
+): Promise<Entry[]> {
   const all: Entry[] = []
   for (let next = first; next < end; ) {
     const { entries } = await log.read(group, next, end, readBytesMax)

@@ -274,7 +274,7 @@ export interface RaftRestore {
    * before max(hardState.commit, applied), because all entries that may still be truncated, and the one before them,
    * must be known.
    */
-  readonly recent: readonly Entry[]
+  readonly recent: Entry[]
   /** The configuration at the base and every later one in the log, oldest first. */
   readonly configurations: readonly { index: number; configuration: Configuration }[]
   /** The durable applied index of the state machine. `committed` starts after it. */
