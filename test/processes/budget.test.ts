@@ -65,14 +65,15 @@ async function fillCache(client: LineClient): Promise<number> {
 }
 
 for (const [limit, flags, environment] of [
-  ['budget', ['--memory-budget=200MiB'], {}],
+  ['budget', ['--memory-budget=300MiB'], {}],
   ['heap', [], { NODE_OPTIONS: '--max-old-space-size=256' }],
 ] as const) {
   test(`a cache that fills the ${limit} of one member fails for Redis clients only, until keys are deleted`, async (t) => {
     if (isLeftOut(t)) return
     const { first, second, produce, redisAt } = await startTwoOfThree(t, flags, environment)
     const count = await fillCache(await redisAt(0))
-    assert.ok(count > 1_000, `${count} keys`)
+    // Then the data certainly fills the smaller budget below, whatever part of this one was garbage.
+    assert.ok(count > 1_500, `${count} keys`)
     await writeKeyWithLease(first)
     await produce('events', 10)
     assert.match(second.program.stderr, /"memory-short"/)
