@@ -3,15 +3,15 @@ import test from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
 import { GapHistory } from './gaps.ts'
 
-/** Listens for ten minutes to a member that sends once a second, with a delay of up to `jitterMs`. */
+/** Listens for ten minutes to a member whose gaps are a second and up to `jitterMs`. */
 function listen(jitterMs: number): { gaps: GapHistory; lastMs: number; phiMax: number } {
   const random = new SeededRandom(1)
   const gaps = new GapHistory(1000, 0)
   let phiMax = 0
   let lastMs = 0
-  for (let sentMs = 1000; sentMs <= 600_000; sentMs += 1000) {
-    lastMs = sentMs + random.between(0, jitterMs + 1)
-    phiMax = Math.max(phiMax, gaps.phi(lastMs))
+  while (lastMs < 600_000) {
+    lastMs += 1000 + random.between(0, jitterMs + 1)
+    phiMax = Math.max(phiMax, gaps.phi(lastMs, 1000))
     gaps.heard(lastMs)
   }
   return { gaps, lastMs, phiMax }
@@ -20,7 +20,7 @@ function listen(jitterMs: number): { gaps: GapHistory; lastMs: number; phiMax: n
 /** Silence until phi is 8. */
 function silenceMs({ gaps, lastMs }: { gaps: GapHistory; lastMs: number }): number {
   let ms = 0
-  while (gaps.phi(lastMs + ms) < 8) ms += 10
+  while (gaps.phi(lastMs + ms, 1000) < 8) ms += 10
   return ms
 }
 
@@ -30,15 +30,15 @@ test('phi stays low under the usual jitter, and reaches 8 later on a link with m
   assert.ok(calm.phiMax < 3, `calm: ${calm.phiMax}`)
   assert.ok(rough.phiMax < 5, `rough: ${rough.phiMax}`)
   const [calmMs, roughMs] = [silenceMs(calm), silenceMs(rough)]
-  assert.ok(calmMs > 1500 && calmMs < 3000, `calm: ${calmMs} ms`)
+  assert.ok(calmMs > 1500 && calmMs < 4000, `calm: ${calmMs} ms`)
   assert.ok(roughMs > calmMs + 500, `rough: ${roughMs} ms, calm: ${calmMs} ms`)
 })
 
 test('phi of a silent member grows without end, and never falls', () => {
   const { gaps, lastMs } = listen(400)
-  let before = gaps.phi(lastMs)
+  let before = gaps.phi(lastMs, 1000)
   for (let ms = 100; ms < 100_000_000; ms = Math.ceil(ms * 1.1)) {
-    const phi = gaps.phi(lastMs + ms)
+    const phi = gaps.phi(lastMs + ms, 1000)
     assert.ok(phi > before && Number.isFinite(phi), `${ms} ms: ${before}, then ${phi}`)
     before = phi
   }
@@ -47,8 +47,8 @@ test('phi of a silent member grows without end, and never falls', () => {
 test('the pause of the listener is not the silence of the others', () => {
   const { gaps, lastMs } = listen(0)
   gaps.excuse(10_000)
-  assert.ok(gaps.phi(lastMs + 10_500) < 1)
+  assert.ok(gaps.phi(lastMs + 10_500, 1000) < 1)
   gaps.heard(lastMs + 11_000)
-  assert.ok(gaps.phi(lastMs + 11_500) < 1)
-  assert.ok(gaps.phi(lastMs + 15_000) > 8, 'the pause is not learnt as a gap either')
+  assert.ok(gaps.phi(lastMs + 11_500, 1000) < 1)
+  assert.ok(gaps.phi(lastMs + 15_000, 1000) > 8, 'the pause is not learnt as a gap either')
 })

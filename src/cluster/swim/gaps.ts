@@ -1,7 +1,7 @@
 import { assert } from '../../base/util/index.ts'
 
 const gapsMax = 64
-/** The estimate stands in for gaps that are missing to this number. */
+/** The expected gap stands in for gaps that are missing to this number. */
 const gapsTrusted = 8
 
 /**
@@ -13,14 +13,13 @@ const gapsTrusted = 8
  */
 export class GapHistory {
   readonly #gaps: number[] = []
-  readonly #estimateMs: number
+  readonly #periodMs: number
   #next = 0
   #lastMs: number
 
-  /** `estimateMs` stands for the gaps that were not observed yet. */
-  constructor(estimateMs: number, nowMs: number) {
-    assert(estimateMs > 0, 'the estimated gap is positive')
-    this.#estimateMs = estimateMs
+  constructor(periodMs: number, nowMs: number) {
+    assert(periodMs > 0, 'the period is positive')
+    this.#periodMs = periodMs
     this.#lastMs = nowMs
   }
 
@@ -29,7 +28,7 @@ export class GapHistory {
     const gap = nowMs - this.#lastMs
     this.#lastMs = nowMs
     // Several messages of one exchange are one sign of life.
-    if (gap < this.#estimateMs / 100) return
+    if (gap < this.#periodMs / 100) return
     this.#gaps[this.#next] = gap
     this.#next = (this.#next + 1) % gapsMax
   }
@@ -39,8 +38,9 @@ export class GapHistory {
     this.#lastMs += pausedMs
   }
 
-  phi(nowMs: number): number {
-    const { mean, deviation } = this.#distribution()
+  /** `expectedMs` is the mean gap of the pings alone, which grows with the cluster. */
+  phi(nowMs: number, expectedMs: number): number {
+    const { mean, deviation } = this.#distribution(expectedMs)
     const y = (nowMs - this.#lastMs - mean) / deviation
     // The tail of the normal distribution is close to 1 / (1 + e^z), with an error below 0.0002.
     const z = y * (1.5976 + 0.070566 * y * y)
@@ -48,15 +48,16 @@ export class GapHistory {
     return z > 30 ? z / Math.LN10 : Math.log10(1 + Math.exp(z))
   }
 
-  #distribution(): { mean: number; deviation: number } {
+  #distribution(expectedMs: number): { mean: number; deviation: number } {
     const missing = Math.max(0, gapsTrusted - this.#gaps.length)
     const count = this.#gaps.length + missing
-    let sum = missing * this.#estimateMs
+    let sum = missing * expectedMs
     for (const gap of this.#gaps) sum += gap
-    const mean = sum / count
-    let squares = missing * (mean - this.#estimateMs) ** 2
+    // News causes bursts of messages, above all while members start. Only the pings go on.
+    const mean = Math.max(sum / count, expectedMs)
+    let squares = missing * (mean - expectedMs) ** 2
     for (const gap of this.#gaps) squares += (gap - mean) ** 2
-    // Very regular gaps would make the smallest delay look like a failure.
-    return { mean, deviation: Math.max(Math.sqrt(squares / count), mean / 4) }
+    // Pings come in a random order, so gaps that were regular so far do not stay so.
+    return { mean, deviation: Math.max(Math.sqrt(squares / count), mean / 2) }
   }
 }

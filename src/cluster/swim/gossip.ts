@@ -232,7 +232,9 @@ function membersOf(core: Core, nowMs: number): MemberView[] {
     const member = core.members.get(id)
     if (member === undefined) return []
     const { generation, incarnation, status, address } = member.record
-    const phi = member === core.own ? 0 : member.gaps.phi(Math.max(nowMs, core.nowMs))
+    // A member pings each other one once in a round, and is pinged as often.
+    const expectedMs = (core.options.timings.periodMs * (core.aliveCount + 1)) / 2
+    const phi = member === core.own ? 0 : member.gaps.phi(Math.max(nowMs, core.nowMs), expectedMs)
     const sinceMs = member.endedMs ?? member.sinceMs
     return [{ id, generation, incarnation, status, address, sinceMs, phi, entries: member.entries.values() }]
   })

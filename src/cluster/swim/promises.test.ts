@@ -135,6 +135,19 @@ test('when the oldest fails again and again, all name the same next one, and who
   coordinate(5n)
 })
 
+test('phi of live members stays low while a cluster starts', () => {
+  const cluster = new TestCluster(1)
+  for (const id of range(1, 6)) {
+    cluster.start(id)
+    cluster.pass(100)
+  }
+  for (let step = 0; step < 100; step++) {
+    cluster.pass(periodMs / 5)
+    for (const { gossip } of cluster.running)
+      for (const { phi } of gossip.members(cluster.nowMs)) assert.ok(phi < 8, `step ${step}: ${phi}`)
+  }
+})
+
 test('phi of a failed member rises, and a pause of this member raises it for nobody', () => {
   const cluster = startCluster(5)
   const phi = (id: number): number => {

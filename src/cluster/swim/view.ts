@@ -160,8 +160,7 @@ function joinRound(core: Core, id: NodeId): void {
 }
 
 function newGaps(core: Core): GapHistory {
-  // A member pings each other one once in a round, and is pinged as often.
-  return new GapHistory((core.options.timings.periodMs * (core.aliveCount + 1)) / 2, core.nowMs)
+  return new GapHistory(core.options.timings.periodMs, core.nowMs)
 }
 
 /** The same standing from another source. */
