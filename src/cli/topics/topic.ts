@@ -29,12 +29,14 @@ export async function runList(client: KafkaClient, args: ClientArguments): Promi
 
 export async function runCreate(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the topic')
-  await createTopic(client, {
+  const outcome = await createTopic(client, {
     name,
     partitions: args.count('partitions', 1),
     replicas: args.count('replicas', 1),
     configuration: settingsOf(args.texts('config')),
   })
+  if (outcome === 'found')
+    process.stderr.write('quorate: a response was lost, and the topic exists now; check its settings\n')
   await describe(client, args, name)
 }
 

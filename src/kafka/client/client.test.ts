@@ -15,6 +15,7 @@ import {
   commitOffsets,
   createTopic,
   deleteGroup,
+  deleteTopic,
   describeGroup,
   groupLag,
   KafkaClient,
@@ -22,6 +23,7 @@ import {
   Producer,
   type ReceivedRecord,
   RecordReader,
+  setPartitionCount,
 } from './index.ts'
 
 const address: Address = { host: 'localhost', port: 9092 }
@@ -122,6 +124,37 @@ test('records arrive once and in order, although an acknowledgement is lost and 
     assert.deepEqual(ofKey.map(textOf), expected)
     assert.equal(new Set(ofKey.map(({ partition }) => partition)).size, 1, 'a key has one partition')
   }
+})
+
+test('a change of a topic whose response is lost is not refused as a second one', async (t) => {
+  const { network } = await startCluster(t)
+  // The same server under a second name stands for the next node.
+  const other = { ...address, host: 'other' }
+  const viaAlias: Network = {
+    listen: network.listen,
+    connect: (_, timeoutMs) => network.connect(address, timeoutMs),
+  }
+  const options = { network: viaAlias, time: createNodeTime(), clientId: 'test', timeoutMs: 10_000 }
+  const client = new KafkaClient({ ...options, brokers: [address, other] })
+  t.after(() => client.close())
+  const losing = async <Result>(change: () => Promise<Result>): Promise<Result> => {
+    await client.topics()
+    network.losesResponse = true
+    return await change()
+  }
+  assert.equal(await losing(() => createTopic(client, newTopic('orders', 2))), 'found')
+  await assert.rejects(createTopic(client, newTopic('orders', 2)), { code: 'topic-exists' })
+  await assert.rejects(
+    losing(() => createTopic(client, newTopic('orders', 5))),
+    { code: 'topic-exists' },
+  )
+  await losing(() => setPartitionCount(client, 'orders', 3))
+  await assert.rejects(
+    losing(() => setPartitionCount(client, 'orders', 1)),
+    { code: 'invalid-argument' },
+  )
+  await losing(() => deleteTopic(client, 'orders'))
+  await assert.rejects(deleteTopic(client, 'orders'), { code: 'topic-not-found' })
 })
 
 test('a producer with a full queue waits until records are acknowledged', async (t) => {

@@ -216,8 +216,12 @@ export class KafkaClient {
     return await this.#callAt(address, call, request, responseMs)
   }
 
-  /** Asks any server that can be reached. */
-  async callAny<Request, Response>(call: KafkaCall<Request, Response>, request: Request): Promise<Response> {
+  /** Asks any server that can be reached. `onUnanswered` is called for each that may have got the request, and does not respond. */
+  async callAny<Request, Response>(
+    call: KafkaCall<Request, Response>,
+    request: Request,
+    onUnanswered?: () => void,
+  ): Promise<Response> {
     const known = [this.#lastResponder, ...this.#brokers.values(), ...this.#options.brokers, ...this.#found]
     const addresses = new Map(known.flatMap((address) => (address ? [[nameOf(address), address]] : [])))
     let failure: unknown
@@ -229,6 +233,7 @@ export class KafkaClient {
         return response
       } catch (error) {
         if (!isRetriableError(error)) throw error
+        if (error.code !== 'connect-failed') onUnanswered?.()
         failure = error
       }
     }

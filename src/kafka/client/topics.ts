@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
-import { calls } from './calls.ts'
+import { calls, type KafkaCall } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
 import { check, refusalOf } from './refusals.ts'
 
@@ -24,48 +24,77 @@ export interface ConfigurationValue {
   readonly isOwn: boolean
 }
 
-/** Resolves when the topic can be used. Errors: `topic-exists`, `invalid-argument`. */
-export async function createTopic(client: KafkaClient, topic: NewTopic): Promise<void> {
+/**
+ * Resolves when the topic can be used. `found`: a server did not respond, and the next one had such a topic, so this call has
+ * probably created it. Errors: `topic-exists`, `invalid-argument`.
+ */
+export async function createTopic(client: KafkaClient, topic: NewTopic): Promise<'created' | 'found'> {
   const { name, partitions = -1, replicas = -1, configuration } = topic
   const configs = [...configuration].map(([key, value]) => ({ name: key, value }))
   const wanted = { name, numPartitions: partitions, replicationFactor: replicas, assignments: [], configs }
   const request = { topics: [wanted], timeoutMs: client.timeoutMs, validateOnly: false }
-  await client.retryRefused(async () => {
-    const { topics } = await client.callAny(calls.createTopics, request)
+  const doubt = await change(client, calls.createTopics, request, ({ topics }) => {
     for (const { errorCode, errorMessage } of topics) check(errorCode, `topic ${name}`, errorMessage)
   })
+  if (doubt !== undefined && doubt.code !== 'topic-exists') throw doubt
   // The other servers learn of it a little later, and elect leaders.
-  const started = client.retry(async () => {
+  await client.retry(async () => {
     const [created] = await client.topics([name]).catch((error: unknown) => {
       if (isQuorateError(error, 'topic-not-found')) return []
       throw error
     })
+    if (doubt !== undefined && created !== undefined && ![-1, created.partitions.length].includes(partitions))
+      throw doubt
     const hasLeaders = created?.partitions.every(({ leader }) => leader !== undefined)
     if (hasLeaders !== true) throw new QuorateError('no-leader', `topic ${name} has no leaders yet`)
   })
-  await started
+  return doubt === undefined ? 'created' : 'found'
 }
 
 export async function deleteTopic(client: KafkaClient, name: string): Promise<void> {
   const request = { topics: [], topicNames: [name], timeoutMs: client.timeoutMs }
-  await client.retryRefused(async () => {
-    const { responses } = await client.callAny(calls.deleteTopics, request)
+  const doubt = await change(client, calls.deleteTopics, request, ({ responses }) => {
     for (const { errorCode, errorMessage } of responses) {
       if (errorCode === errorCodes.unknownTopicOrPartition)
         throw new QuorateError('topic-not-found', `there is no topic ${name}`)
       check(errorCode, `topic ${name}`, errorMessage)
     }
   })
+  if (doubt !== undefined && doubt.code !== 'topic-not-found') throw doubt
 }
 
 /** `count` is the new number of partitions. */
 export async function setPartitionCount(client: KafkaClient, name: string, count: number): Promise<void> {
   const topics = [{ name, count, assignments: undefined }]
   const request = { topics, timeoutMs: client.timeoutMs, validateOnly: false }
-  await client.retryRefused(async () => {
-    const { results } = await client.callAny(calls.createPartitions, request)
+  const doubt = await change(client, calls.createPartitions, request, ({ results }) => {
     for (const { errorCode, errorMessage } of results) check(errorCode, `topic ${name}`, errorMessage)
   })
+  if (doubt !== undefined && (await client.topics([name]))[0]?.partitions.length !== count) throw doubt
+}
+
+/**
+ * Sends a change that a server refuses the second time. If an earlier server may have made it without responding, the refusal is
+ * returned, and otherwise thrown.
+ */
+async function change<Request, Response>(
+  client: KafkaClient,
+  call: KafkaCall<Request, Response>,
+  request: Request,
+  checkResponse: (response: Response) => void,
+): Promise<QuorateError | undefined> {
+  let mayBeDone = false
+  const onUnanswered = (): void => {
+    mayBeDone = true
+  }
+  try {
+    await client.retryRefused(async () => checkResponse(await client.callAny(call, request, onUnanswered)))
+    return undefined
+  } catch (error) {
+    if (mayBeDone && isQuorateError(error, 'topic-exists', 'topic-not-found', 'invalid-argument'))
+      return error
+    throw error
+  }
 }
 
 export async function topicConfiguration(

@@ -52,7 +52,10 @@ export interface Published {
 /** A topic with values of one type. */
 export interface Topic<Value> {
   readonly name: string
-  /** Creates the topic, and resolves when it can be used. False: it exists, and stays as it is. */
+  /**
+   * Creates the topic, and resolves when it can be used. False: it exists, and stays as it is. That can be the work of this call, if
+   * a response was lost.
+   */
   create(options?: CreateTopicOptions): Promise<boolean>
   /**
    * Resolves when the record is durable. It is stored once, and behind those of earlier calls in its partition, awaited or not.

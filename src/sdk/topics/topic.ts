@@ -65,8 +65,9 @@ export class OpenTopic<Value> implements Topic<Value> {
       const client = await this.link.client()
       return await client.retry(async () => {
         try {
-          await createTopic(client, { name, partitions, replicas, configuration: settings })
-          return true
+          return (
+            (await createTopic(client, { name, partitions, replicas, configuration: settings })) === 'created'
+          )
         } catch (error) {
           if (isQuorateError(error, 'topic-exists')) return false
           // A second attempt finds the topic of the first one.
