@@ -20,7 +20,7 @@ export type ProblemKind = 'twin' | 'ahead' | 'behind' | 'away'
 /** A message for the operator, with the remedy. */
 export function describeProblem(kind: ProblemKind, member: NodeId): string {
   const id = formatId(member)
-  const replace = `remove it (etcdctl member remove ${id}) and add it again with an empty data directory`
+  const replace = `remove it (quorate members remove ${id}) and add it again with an empty data directory`
   switch (kind) {
     case 'twin':
       return `member ${id} takes no part in the data of Redis clients, because its id is like that of another one: ${replace}`

@@ -26,5 +26,5 @@ test('the progress of a node counts only within its epoch', () => {
 test('of two nodes with the same actor id, one takes no part', () => {
   const twin = 2n ** 40n + 7n
   assert.deepEqual(participantsOf([twin, 8n, 7n]), [8n, 7n])
-  assert.match(describeProblem('twin', twin), /etcdctl member remove 0000010000000007/)
+  assert.match(describeProblem('twin', twin), /quorate members remove 0000010000000007/)
 })

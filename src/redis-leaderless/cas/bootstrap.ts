@@ -62,7 +62,7 @@ export class Bootstrap {
     if (local.acceptors.isBootstrapped || time.monotonicMs() - this.#beganMs < patienceMs) return []
     const ids = this.#missing.map(formatId).join(', ') || 'the others'
     const what = `this member does not decide about locks yet, because it must first hear from ${ids}`
-    return [`${what}: start them, or remove those that are lost (etcdctl member remove)`]
+    return [`${what}: start them, or remove those that are lost (quorate members remove)`]
   }
 
   stop(): void {

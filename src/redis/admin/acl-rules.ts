@@ -104,7 +104,7 @@ export function planSetUser(
   if (keepsPassword && credentials !== undefined && !isSamePassword(user.credentials, credentials))
     return refuse(onePassword)
   if (others.length > 0 && (cleared.has('keys') || cleared.has('channels')))
-    return refuse("A reset would leave the permissions of the user's other roles: revoke those with etcdctl")
+    return refuse("A reset would leave the permissions of the user's other roles: see quorate user revoke")
   const permissions = permissionsAfter(before, rules)
   if ('error' in permissions) return { changes: [], reply: permissions }
 
@@ -116,7 +116,7 @@ export function planSetUser(
     ? put(rolePrefix + role, roleValue, encodeRole({ permissions }, roleValue))
     : []
   if (roleChanges.length > 0 && rolesOfOthers(catalog, [name]).has(role))
-    return refuse("Another user has this user's role too, and would change with it: revoke it with etcdctl")
+    return refuse("Another user has this user's role too, and would change with it: see quorate user revoke")
   return { changes: [...userChanges, ...roleChanges], reply: { status: 'OK' } }
 }
 

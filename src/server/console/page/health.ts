@@ -163,7 +163,7 @@ function aboutMember(member: ReportedMember, leader: ReportedMember | undefined,
         next:
           'Look at the end of its log, and start it again with its old arguments. ' +
           'If its disk is lost, remove it and add a new one:',
-        command: `etcdctl member remove ${member.id}`,
+        command: `quorate members remove ${member.id}`,
       },
     ]
   }
@@ -243,7 +243,7 @@ function aboutReport(
       `${name} is a learner`,
       'It has all data, and does not count for the majority.',
       'Make it a full member when you want:',
-      `etcdctl member promote ${id}`,
+      `quorate members promote ${id}`,
     )
   }
   if (loopLagMs > loopLagMsMax) {

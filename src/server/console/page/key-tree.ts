@@ -159,7 +159,7 @@ export class KeyTree {
 
   #emptyText(): string {
     return this.#root === ''
-      ? 'There are no etcd keys yet. Try: etcdctl put hello world'
+      ? 'There are no etcd keys yet. Try: quorate put hello world'
       : 'No etcd key begins with this.'
   }
 
