@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { connect } from 'node:tls'
 import { createCertificate } from '../../src/base/platform/index.ts'
-import { ClientArguments } from '../../src/cli/shared/client-arguments.ts'
-import { connectMember, etcdClientFlags } from '../../src/cli/shared/member-flags.ts'
+import { ClientArguments, connectionFlags } from '../../src/cli/shared/client-arguments.ts'
+import { connectMember } from '../../src/cli/shared/member-flags.ts'
 import { encodeAuthUserAddRequest, encodeAuthUserGrantRoleRequest } from '../../src/etcd/codec/index.ts'
 import { connectKafkajs } from '../clients/kafka/kafkajs.ts'
 import { freePorts } from '../support/ports.ts'
@@ -172,7 +172,7 @@ test('only root saves a member with TLS and users, and a restore refuses all but
   const login = (user: string): string[] => [...secured, '--user', user, '--password-file', path('word')]
   for (const flags of [secured, login('ann')]) {
     assert.equal((await attempt('backup', 'save', backup, ...flags)).code, 1)
-    const client = connectMember(new ClientArguments(flags, etcdClientFlags, {}))
+    const client = connectMember(new ClientArguments(flags, connectionFlags, {}))
     await assert.rejects(
       client.call('/quorate.Backup/Redis', new Uint8Array()),
       /user name is empty|permission denied/,
@@ -315,7 +315,7 @@ test('the shards of Redis Cluster have TLS and users, and a backup restores them
 })
 
 async function enableUsers(flags: readonly string[], names: readonly string[]): Promise<void> {
-  const client = connectMember(new ClientArguments(flags, etcdClientFlags, {}))
+  const client = connectMember(new ClientArguments(flags, connectionFlags, {}))
   const call = (name: string, request: Uint8Array): Promise<unknown> =>
     client.call(`/etcdserverpb.Auth/${name}`, request)
   for (const name of names)

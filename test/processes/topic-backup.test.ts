@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { utf8Encode } from '../../src/base/util/index.ts'
-import { ClientArguments } from '../../src/cli/shared/client-arguments.ts'
-import { connectMember, etcdClientFlags } from '../../src/cli/shared/member-flags.ts'
+import { ClientArguments, connectionFlags } from '../../src/cli/shared/client-arguments.ts'
+import { connectMember } from '../../src/cli/shared/member-flags.ts'
 import { encodeTransactRequest } from '../../src/etcd/codec/index.ts'
 import { connectKafkajs, createTopic, kafkajsClient } from '../clients/kafka/kafkajs.ts'
 import { allKeys, messagesOf } from '../support/keys.ts'
@@ -74,7 +74,7 @@ async function transact(brokers: readonly string[], name: string, isOver: () => 
 
 /** Each call sets a key and publishes its name. */
 async function publish(endpoint: string, isOver: () => boolean): Promise<void> {
-  const client = connectMember(new ClientArguments(['--endpoints', endpoint], etcdClientFlags, {}))
+  const client = connectMember(new ClientArguments(['--endpoints', endpoint], connectionFlags, {}))
   for (let i = 0; !isOver(); i++) {
     const key = utf8Encode(`event ${i}`)
     const put = { key, value: key, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }

@@ -10,6 +10,7 @@ import {
   encodeAuthUserGrantRoleRequest,
   encodeAuthUserRevokeRoleRequest,
 } from '../../etcd/codec/index.ts'
+import { invalid } from '../shared/client-arguments.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import { printJson, printLine, printResult, printTable } from '../shared/output.ts'
 import { askForPassword } from '../shared/typed-password.ts'
@@ -145,8 +146,4 @@ async function rolesOf(call: AuthCall, name: string): Promise<readonly string[]>
 
 async function grantRole(call: AuthCall, user: string, role: string): Promise<void> {
   await call('UserGrantRole', encodeAuthUserGrantRoleRequest({ user, role }))
-}
-
-function invalid(text: string): QuorateError {
-  return new QuorateError('flag-invalid', text)
 }

@@ -7,8 +7,7 @@ import { configFromFlags, parseFlags, type ServerConfig } from '../../server/mai
 import { restoredImages, restoredRedisCatalog } from '../../server/redis/index.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { readDataNodes } from '../node/data-nodes.ts'
-import { ClientArguments } from '../shared/client-arguments.ts'
-import { etcdClientFlags } from '../shared/member-flags.ts'
+import { ClientArguments, connectionFlags } from '../shared/client-arguments.ts'
 import { printJson } from '../shared/output.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
 import { setAside } from './old-cluster.ts'
@@ -27,7 +26,7 @@ import { checkTopicDirectory } from './topics-part.ts'
 const isSet = { type: 'boolean' } as const
 
 export async function runBackup([verb = '', ...args]: readonly string[]): Promise<void> {
-  if (verb === 'save') await runSave(new ClientArguments(args, { ...etcdClientFlags, json: isSet }, {}))
+  if (verb === 'save') await runSave(new ClientArguments(args, { ...connectionFlags, json: isSet }, {}))
   else if (verb === 'status') await runStatus(new ClientArguments(args, { json: isSet }, {}))
   else if (verb === 'restore') {
     const flags = {

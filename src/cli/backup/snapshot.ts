@@ -3,8 +3,8 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
-import { ClientArguments, withoutEtcdctl } from '../shared/client-arguments.ts'
-import { connectMember, endpointsOf, etcdClientFlags, findEndpoint } from '../shared/member-flags.ts'
+import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
+import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { passwordWarning } from './keys-part.ts'
 import { hasManifest } from './manifest.ts'
@@ -20,7 +20,7 @@ const noTopics = 'Topics are not in it: no records, groups or webhooks.'
 
 export async function runSnapshot([verb = '', ...args]: readonly string[]): Promise<void> {
   if (verb === 'save')
-    await runSave(new ClientArguments(args, { ...etcdClientFlags, topics: text }, {}, withoutEtcdctl))
+    await runSave(new ClientArguments(args, { ...connectionFlags, topics: text }, {}, withoutEtcdctl))
   else if (verb === 'status') await runStatus(new ClientArguments(args, { json: isSet, topics: text }, {}))
   else if (verb === 'restore')
     await runRestore(

@@ -3,9 +3,8 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { readPassword } from '../../base/platform/index.ts'
-import { QuorateError } from '../../base/util/index.ts'
 import { readEndpoints } from '../../sdk/client/index.ts'
-import { ClientArguments, type Flags } from '../shared/client-arguments.ts'
+import { ClientArguments, type Flags, invalid } from '../shared/client-arguments.ts'
 import {
   type Context,
   type Contexts,
@@ -174,8 +173,4 @@ function warnOfVariables(): void {
     if (process.env[name])
       process.stderr.write(`quorate: ${name} is set, and wins over the current context\n`)
   }
-}
-
-function invalid(text: string): QuorateError {
-  return new QuorateError('flag-invalid', text)
 }

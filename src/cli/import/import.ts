@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
 import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
-import { ClientArguments, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'
-import { connectMember, etcdClientFlags, findEndpoint } from '../shared/member-flags.ts'
+import { ClientArguments, connectionFlags, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'
+import { connectMember, findEndpoint } from '../shared/member-flags.ts'
 import { onStop, Progress } from '../shared/output.ts'
 import { copyAccess } from './access-copy.ts'
 import { BackupSource } from './backup-source.ts'
@@ -27,7 +27,7 @@ const flags: Flags = {
 }
 
 export async function runImport(values: readonly string[]): Promise<void> {
-  const args = new ClientArguments(values, flags, etcdClientFlags, withoutEtcdctl)
+  const args = new ClientArguments(values, flags, connectionFlags, withoutEtcdctl)
   if (isRedisImport(args)) return runRedisImport(args)
   if (args.has('merge')) throw new QuorateError('flag-invalid', '--merge is only for Redis data')
   const from = args.text('from')

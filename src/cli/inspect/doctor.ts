@@ -30,8 +30,7 @@ interface Report {
 
 /** Prints what is unsafe or broken in a running cluster. The exit code is 1 after an error or a warning. */
 export async function runDoctor(args: KeyArguments): Promise<void> {
-  const [unexpected] = args.names
-  if (unexpected !== undefined) throw new QuorateError('flag-invalid', `unexpected argument "${unexpected}"`)
+  args.exactly()
   const report = await diagnose(args)
   if (args.isJson) printJson(report)
   else for (const line of reportLines(report)) printLine(line)

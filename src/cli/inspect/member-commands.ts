@@ -80,6 +80,7 @@ async function runRemove(args: KeyArguments): Promise<void> {
 
 /** Lists the members, with their liveness as one of them sees it. etcd has no such failure detector. */
 async function printMembers(args: KeyArguments): Promise<void> {
+  if (args.names.length > 0) args.exactly('list')
   const { members, view } = await readMembers(args)
   const placement = view && (await activePlacement(args))
   const seen = new Map(view?.members.map((member) => [member.id, member]))

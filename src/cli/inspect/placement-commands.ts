@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { NodeView, PlacementView, SettingChanges } from '../../cluster/controller/index.ts'
 import {
   decodePlacementViewResponse,
@@ -9,9 +9,9 @@ import {
 } from '../../etcd/codec/index.ts'
 import { placementFlags, placementSettingsOf } from '../../server/main/index.ts'
 import type { Flags } from '../shared/client-arguments.ts'
-import { type KeyArguments, shownText } from '../shared/key-arguments.ts'
-import { callMember } from '../shared/member-flags.ts'
-import { printJson, printTable } from '../shared/output.ts'
+import type { KeyArguments } from '../shared/key-arguments.ts'
+import { atFirstMember, callMember } from '../shared/member-flags.ts'
+import { printJson, printLine, printTable } from '../shared/output.ts'
 
 export const settingFlags: Flags = Object.fromEntries(
   placementFlags.map((name) => [name, { type: 'string' }]),
@@ -25,7 +25,7 @@ export async function runSettings(args: KeyArguments): Promise<void> {
   const changes = placementSettingsOf(
     Object.fromEntries(placementFlags.map((name) => [name, args.text(name) ?? ''])),
   )
-  expectNames(args, 0)
+  args.exactly()
   if (Object.keys(changes).length > 0) await configure(args, changes)
   const { settings } = await placementView(args)
   if (args.isJson) return printJson(settings)
@@ -44,12 +44,12 @@ export async function runSettings(args: KeyArguments): Promise<void> {
 }
 
 export async function runPause(args: KeyArguments, isPaused: boolean): Promise<void> {
-  expectNames(args, 0)
+  args.exactly()
   await configure(args, { isPaused })
 }
 
 export async function runCancel(args: KeyArguments): Promise<void> {
-  const [group = ''] = expectNames(args, 1)
+  const [group = ''] = args.exactly('GROUP')
   if (!/^\d{1,10}$/.test(group))
     throw new QuorateError('flag-invalid', `"${group}" is not the number of a group`)
   await callAny(args, '/quorate.Placement/Cancel', encodeCancelMoveRequest({ group: Number(group) }))
@@ -93,7 +93,8 @@ export async function drainForRemoval(args: KeyArguments, name: string): Promise
 
 /** Error `unimplemented`: the member runs etcd or an older release. */
 export async function placementView(args: KeyArguments): Promise<PlacementView> {
-  return JSON.parse(decodePlacementViewResponse(await callAny(args, '/quorate.Placement/View')).json)
+  const response = await atFirstMember(args, (member) => member.call('/quorate.Placement/View', emptyBytes))
+  return JSON.parse(decodePlacementViewResponse(response).json)
 }
 
 /** Prints a line whenever the progress has changed. */
@@ -111,7 +112,7 @@ async function awaitDrain(args: KeyArguments, { id }: NodeView): Promise<void> {
     const { name, replicas, hasRedisSlots } = node
     const line = progressText({ ...node, bytesLeft, obstacle })
     if (line !== shown && args.isJson) printJson({ name, replicas, bytesLeft, hasRedisSlots, obstacle })
-    else if (line !== shown) process.stdout.write(`${shownText(Buffer.from(line))}\n`)
+    else if (line !== shown) printLine(line)
     if (replicas === 0 && !hasRedisSlots) return
     shown = line
   }
@@ -174,12 +175,4 @@ async function callAny(args: KeyArguments, path: string, request?: Uint8Array): 
     }
   }
   throw failure
-}
-
-function expectNames({ names }: KeyArguments, count: number): readonly string[] {
-  if (names.length === count) return names
-  throw new QuorateError(
-    'flag-invalid',
-    names.length < count ? 'the number of a group is needed' : `unexpected argument "${names[count]}"`,
-  )
 }

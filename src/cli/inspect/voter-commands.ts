@@ -1,4 +1,5 @@
 /** Changes of the voters. Each goes to one member that has a majority, and is not repeated if its outcome is unknown. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import {
@@ -10,6 +11,7 @@ import {
   encodeMoveLeaderRequest,
   type Member,
 } from '../../etcd/codec/index.ts'
+import { invalid } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { callMember, clientUrlOf, withMember } from '../shared/member-flags.ts'
 import { printJson, printLine, printResult } from '../shared/output.ts'
@@ -112,8 +114,4 @@ function peerUrlsOf(text: string): readonly string[] {
   const wrong = urls.find((url) => !/^https?:\/\/[^/]+:\d+$/.test(url))
   if (wrong === undefined) return urls
   throw new QuorateError('address-invalid', `"${wrong}" is no peer URL such as http://10.0.0.4:2380`)
-}
-
-function invalid(text: string): QuorateError {
-  return new QuorateError('flag-invalid', text)
 }

@@ -5,8 +5,8 @@ import { isIP } from 'node:net'
 import { join, resolve, sep } from 'node:path'
 import { domainToASCII } from 'node:url'
 import { createCertificate, type KeyPair } from '../../base/platform/index.ts'
-import { messageOf, QuorateError } from '../../base/util/index.ts'
-import { ClientArguments } from '../shared/client-arguments.ts'
+import { messageOf } from '../../base/util/index.ts'
+import { ClientArguments, invalid } from '../shared/client-arguments.ts'
 
 const dayMs = 86_400_000
 const authorityDays = 3_650
@@ -120,8 +120,4 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>):
   } catch (error) {
     throw invalid(`cannot write to ${directory}: ${messageOf(error)}`)
   }
-}
-
-function invalid(message: string): QuorateError {
-  return new QuorateError('flag-invalid', message)
 }

@@ -3,10 +3,9 @@ import { createInterface } from 'node:readline'
 import { isQuorateError, QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { splitInline } from '../../redis/codec/index.ts'
 import { exitCode } from '../exit-codes.ts'
-import { ClientArguments, type Flags } from '../shared/client-arguments.ts'
+import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
 import { connectionHelp } from '../shared/connection-help.ts'
 import { linesOf, readInput } from '../shared/input-text.ts'
-import { etcdClientFlags } from '../shared/member-flags.ts'
 import { onStop, printBytes, printJson } from '../shared/output.ts'
 import { findRedis } from '../shared/redis-address.ts'
 import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
@@ -33,7 +32,7 @@ In a pipe, a string is printed with its exact bytes and a line feed, and a missi
 ${connectionHelp(30)}`
 
 const flags: Flags = {
-  ...etcdClientFlags,
+  ...connectionFlags,
   db: { type: 'string', short: 'n' },
   stdin: { type: 'boolean', short: 'x' },
   json: { type: 'boolean' },

@@ -65,7 +65,7 @@ export class ClientArguments {
     } catch (error) {
       const text = error instanceof Error ? (error.message.split('. To specify')[0] ?? '') : String(error)
       const unknown = /^Unknown option '-*([^']*)'/.exec(text)?.[1]
-      if (unknown === undefined) throw new QuorateError('flag-invalid', text)
+      if (unknown === undefined) throw invalid(text)
       const near = nearest(unknown, Object.keys({ ...common, ...flags }))
       throw new QuorateError('flag-unknown', near === undefined ? text : `${text}; did you mean --${near}?`)
     }
@@ -74,10 +74,8 @@ export class ClientArguments {
   /** The only name, for example that of a topic. */
   name(what: string): string {
     const [name, unexpected] = this.names
-    if (name === undefined || name === '')
-      throw new QuorateError('flag-invalid', `the name of ${what} is missing`)
-    if (unexpected !== undefined)
-      throw new QuorateError('flag-invalid', `unexpected argument "${unexpected}"`)
+    if (name === undefined || name === '') throw invalid(`the name of ${what} is missing`)
+    if (unexpected !== undefined) throw invalid(`unexpected argument "${unexpected}"`)
     return name
   }
 
@@ -89,7 +87,7 @@ export class ClientArguments {
       names.length < words.length
         ? `${words[names.length]} is missing`
         : `unexpected argument "${names[words.length]}"`
-    throw new QuorateError('flag-invalid', text)
+    throw invalid(text)
   }
 
   has(flag: string): boolean {
@@ -133,10 +131,7 @@ export class ClientArguments {
     if (text === undefined) return undefined
     const value = Number(text)
     if (/^\d+$/.test(text) && value >= min && Number.isSafeInteger(value)) return value
-    throw new QuorateError(
-      'flag-invalid',
-      `--${flag} is "${text}", but must be a whole number from ${min} on`,
-    )
+    throw invalid(`--${flag} is "${text}", but must be a whole number from ${min} on`)
   }
 
   /** A duration of at least `minMs`. A number means seconds. */
@@ -146,7 +141,7 @@ export class ClientArguments {
     const ms = Math.ceil(secondsOrDurationMs(text))
     if (ms >= minMs && Number.isSafeInteger(ms)) return ms
     const forms = `a number of seconds, or a duration such as 500ms or 2m${minMs > 0 ? ', and not 0' : ''}`
-    throw new QuorateError('flag-invalid', `--${flag} is "${text}", but must be ${forms}`)
+    throw invalid(`--${flag} is "${text}", but must be ${forms}`)
   }
 
   get timeoutMs(): number {
@@ -167,7 +162,7 @@ export class ClientArguments {
     try {
       return path === undefined ? undefined : readFileSync(path)
     } catch (error) {
-      throw new QuorateError('flag-invalid', `--${flag}: ${messageOf(error)}`)
+      throw invalid(`--${flag}: ${messageOf(error)}`)
     }
   }
 
@@ -187,21 +182,22 @@ export class ClientArguments {
       this.#file(`${prefix}key-file`),
     ]
     if ((cert === undefined) !== (key === undefined)) {
-      throw new QuorateError(
-        'flag-invalid',
-        `--${prefix}cert-file and --${prefix}key-file are needed together`,
-      )
+      throw invalid(`--${prefix}cert-file and --${prefix}key-file are needed together`)
     }
     if (ca === undefined && cert === undefined) return undefined
     return { ...(ca && { ca }), ...(cert && key && { cert, key }) }
   }
 }
 
+export function invalid(text: string): QuorateError {
+  return new QuorateError('flag-invalid', text)
+}
+
 /** A number means seconds. Error: `flag-invalid`. */
 export function wholeSeconds(what: string, text: string): number {
   const seconds = secondsOrDurationMs(text) / 1_000
   if (Number.isSafeInteger(seconds) && seconds >= 1) return seconds
-  throw new QuorateError('flag-invalid', `${what} is "${text}", but must be whole seconds, such as 60 or 10m`)
+  throw invalid(`${what} is "${text}", but must be whole seconds, such as 60 or 10m`)
 }
 
 /** Negative for any other text. */
@@ -214,7 +210,7 @@ export function namedValues(texts: readonly string[]): ReadonlyMap<string, strin
   return new Map(
     texts.map((text) => {
       const end = text.indexOf('=')
-      if (end < 1) throw new QuorateError('flag-invalid', `"${text}" is not of the form NAME=VALUE`)
+      if (end < 1) throw invalid(`"${text}" is not of the form NAME=VALUE`)
       return [text.slice(0, end), text.slice(end + 1)]
     }),
   )

@@ -1,8 +1,8 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { connect } from '../../sdk/client/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
-import { ClientArguments, type Flags } from './client-arguments.ts'
-import { endpointsOf, etcdClientFlags, loginOf } from './member-flags.ts'
+import { ClientArguments, connectionFlags, type Flags } from './client-arguments.ts'
+import { endpointsOf, loginOf } from './member-flags.ts'
 
 export { shownText } from './shown-text.ts'
 
@@ -11,7 +11,7 @@ const timeoutMsDefault = 10_000
 /** The arguments of a command for keys, leases, locks or members. */
 export class KeyArguments extends ClientArguments {
   constructor(args: readonly string[], flags: Flags) {
-    super(args, flags, { ...etcdClientFlags, json: { type: 'boolean' } })
+    super(args, flags, { ...connectionFlags, json: { type: 'boolean' } })
   }
 
   get endpoints(): readonly string[] {

@@ -2,13 +2,10 @@ import { readPassword } from '../../base/platform/index.ts'
 import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import { decodeMembersResponse, encodeMemberListRequest, type Member } from '../../etcd/codec/index.ts'
 import { type Endpoint, MemberClient, readEndpoints } from '../../sdk/client/index.ts'
-import { type ClientArguments, connectionFlags, type Flags } from './client-arguments.ts'
+import type { ClientArguments } from './client-arguments.ts'
 
 const defaultEndpoint = '127.0.0.1:2379'
 const timeoutMsDefault = 30_000
-
-/** The flags of commands that connect to a server of etcd's API. */
-export const etcdClientFlags: Flags = connectionFlags
 
 interface MemberFlags {
   readonly server?: string

@@ -15,7 +15,9 @@ type Cell = string | number | undefined
 export function printTable(titles: readonly string[], rows: readonly (readonly Cell[])[]): void {
   const textOf = (cell: Cell): string => (cell === undefined ? '-' : shownText(Buffer.from(String(cell))))
   const texts = [titles, ...rows.map((row) => row.map(textOf))]
-  const widths = titles.map((_, column) => Math.max(...texts.map((row) => row[column]?.length ?? 0)))
+  const widths = titles.map((_, column) =>
+    texts.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0),
+  )
   const isNumber = titles.map((_, column) => rows.some((row) => typeof row[column] === 'number'))
   for (const row of texts) {
     const cells = row.map((text, column) => {
