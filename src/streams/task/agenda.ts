@@ -22,6 +22,8 @@ export class Agenda {
   #unread: string | undefined
   /** Undefined: not known. */
   #firstMs: number | undefined
+  /** Most calls in a row are for one window, and a `set` follows a `get`. The same string is hashed only once. */
+  readonly #last = { timeMs: -1, start: '', id: '', key: '' }
 
   constructor(state: State, prefix: string) {
     this.#state = state
@@ -30,18 +32,17 @@ export class Agenda {
   }
 
   get(timeMs: number, id: string): string | undefined {
-    return this.#state.get(this.#prefix + sortable(timeMs) + id)
+    return this.#state.get(this.#keyOf(timeMs, id))
   }
 
   set(timeMs: number, id: string, value: string, isNew = false): void {
-    const key = this.#prefix + sortable(timeMs) + id
-    if (!this.#state.isWritten(key)) push(this.#heap, key)
-    this.#state.set(key, value, isNew)
+    const key = this.#keyOf(timeMs, id)
+    if (!this.#state.set(key, value, isNew)) push(this.#heap, key)
     if (this.#firstMs !== undefined && timeMs < this.#firstMs) this.#firstMs = timeMs
   }
 
   delete(timeMs: number, id: string): void {
-    this.#state.delete(this.#prefix + sortable(timeMs) + id)
+    this.#state.delete(this.#keyOf(timeMs, id))
     this.#firstMs = undefined
   }
 
@@ -64,6 +65,16 @@ export class Agenda {
   reset(): void {
     this.#heap = []
     this.#unread = this.#prefix
+  }
+
+  #keyOf(timeMs: number, id: string): string {
+    const last = this.#last
+    if (timeMs !== last.timeMs) last.start = this.#prefix + sortable(timeMs)
+    else if (id === last.id) return last.key
+    last.timeMs = timeMs
+    last.id = id
+    last.key = last.start + id
+    return last.key
   }
 
   #first(): Item | undefined {

@@ -1,6 +1,7 @@
-import { copyBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { copyBytes } from '../../base/util/index.ts'
 import type { KafkaRecord } from '../../kafka/codec/index.ts'
 import type { RecordInfo } from '../plan/index.ts'
+import { bytesOf, decoded } from './state.ts'
 import { invalid } from './values.ts'
 
 /** What travels with a value through the steps of a stage. Key and headers are decoded only for a handler that reads them. */
@@ -19,20 +20,20 @@ export class Element implements RecordInfo {
 
   get key(): string | undefined {
     if (this.#key !== undefined || this.source?.key === undefined) return this.#key
-    this.#key = utf8Decode(this.source.key)
+    this.#key = decoded(this.source.key)
     if (this.#key === undefined)
       throw invalid('the key is not text in UTF-8; group by a function of keyBytes')
     return this.#key
   }
 
   get keyBytes(): Uint8Array | undefined {
-    return this.#key === undefined ? this.source?.key : utf8Encode(this.#key)
+    return this.#key === undefined ? this.source?.key : bytesOf(this.#key)
   }
 
   get headers(): RecordInfo['headers'] {
     const headers = this.source?.headers ?? []
     return Object.fromEntries(
-      headers.map(({ key, value }) => [key, value && (utf8Decode(value) ?? copyBytes(value))]),
+      headers.map(({ key, value }) => [key, value && (decoded(value) ?? copyBytes(value))]),
     )
   }
 }

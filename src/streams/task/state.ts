@@ -16,7 +16,8 @@ const beyondAscii = /[\u0080-\uffff]/
 export class State {
   pendingBytes = 0
   readonly #store: Store
-  readonly #written = new Map<string, string | undefined>()
+  /** A deleted key has the empty text, which no value is. */
+  readonly #written = new Map<string, string>()
   /** Written keys that the store does not have. If they are deleted again, the changelog never sees them. */
   readonly #created = new Set<string>()
   /** The entries of `keysInStore`, which are about to be read. */
@@ -28,7 +29,7 @@ export class State {
 
   get(key: string): string | undefined {
     const written = this.#written.get(key)
-    if (written !== undefined || this.#written.has(key)) return written
+    if (written !== undefined) return written === '' ? undefined : written
     try {
       const bytes = this.#scanned.get(key) ?? this.#store.get(bytesFromLatin1(key))
       return bytes && textOf(bytes)
@@ -37,22 +38,19 @@ export class State {
     }
   }
 
-  isWritten(key: string): boolean {
-    return this.#written.get(key) !== undefined
-  }
-
-  /** `isNew`: the caller knows that the key has no value. */
-  set(key: string, value: string, isNew = false): void {
-    if (isNew && !this.#written.has(key)) this.#created.add(key)
+  /** Returns whether it replaces a value of this commit. `isNew`: the caller knows that the key has no value. */
+  set(key: string, value: string, isNew = false): boolean {
     const old = this.#written.get(key)
+    if (isNew && old === undefined) this.#created.add(key)
     this.pendingBytes += value.length + (old === undefined ? key.length + overheadBytes : -old.length)
     this.#written.set(key, value)
+    return Boolean(old)
   }
 
   delete(key: string): void {
     this.pendingBytes += key.length + overheadBytes
     if (this.#created.delete(key)) this.#written.delete(key)
-    else this.#written.set(key, undefined)
+    else this.#written.set(key, '')
   }
 
   /** As of the last drain. */
@@ -67,7 +65,7 @@ export class State {
   drain(): StateChange[] {
     const changes = Array.from(this.#written, ([key, value]) => ({
       key: bytesFromLatin1(key),
-      value: value === undefined ? undefined : bytesOf(value),
+      value: value === '' ? undefined : bytesOf(value),
     }))
     this.#written.clear()
     this.#created.clear()
@@ -88,7 +86,9 @@ export function fromStored(key: string): string {
 
 /** Sorts like the number, which is whole and below 2^52. */
 export function sortable(count: number): string {
-  return count.toString(16).padStart(sortableLength, '0')
+  // In two halves, because V8 converts a small integer many times faster.
+  const high = Math.floor(count / 0x1000_0000)
+  return high.toString(16).padStart(6, '0') + ((count - high * 0x1000_0000) | 0).toString(16).padStart(7, '0')
 }
 
 export const sortableLength = 13
@@ -98,8 +98,14 @@ export function bytesOf(text: string): Uint8Array {
   return beyondAscii.test(text) ? utf8Encode(text) : bytesFromLatin1(text)
 }
 
+/** Undefined if the bytes are not UTF-8. */
+export function decoded(bytes: Uint8Array): string | undefined {
+  const text = latin1FromBytes(bytes)
+  return beyondAscii.test(text) ? utf8Decode(bytes) : text
+}
+
 function textOf(bytes: Uint8Array): string {
-  const text = utf8Decode(bytes)
+  const text = decoded(bytes)
   if (text === undefined) throw new QuorateError('data-damaged', 'the state of a task is not text in UTF-8')
   return text
 }

@@ -19,6 +19,7 @@ export const timeMsMax = 253_402_300_799_999
  */
 export function freeze(value: unknown): string {
   if (value === undefined) return ''
+  if (Number.isFinite(value)) return String(value)
   const text = isJson(value, 0) ? JSON.stringify(value) : `!${JSON.stringify(tag(value, 0))}`
   if (exceeds(text, valueBytesMax))
     throw invalid(`a value to shuffle or store has more than ${valueBytesMax} bytes`)
