@@ -1,6 +1,8 @@
 // Runs the programs in examples/ as their README says.
 import assert from 'node:assert/strict'
-import { resolve } from 'node:path'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { openQuorate, type Quorate } from '../src/index.ts'
 import { type Program, startProgram } from './processes/harness.ts'
@@ -84,4 +86,41 @@ event for order 1: ordered a book
 event for order 2: ordered a pen
 `,
   )
+})
+
+test('the first program of the page about streams counts orders per customer and minute', async (t) => {
+  if (isLeftOut(t)) return
+  const path = resolve('examples/orders-per-minute.ts')
+  assert.ok(readFileSync('docs/use/streams.md', 'utf8').includes(readFileSync(path, 'utf8')))
+  const quorate = await openNode(t)
+  const [orders, counts] = [quorate.topic('orders'), quorate.topic('orders-per-minute')]
+  for (const topic of [orders, counts]) await topic.create({ partitions: 1 })
+  for (const [customer, timeMs] of [
+    ['ada', 0],
+    ['bob', 1],
+    ['ada', 59_999],
+    ['ada', 65_000],
+  ] as const)
+    await orders.publish({ customer }, { timeMs })
+
+  // The worker keeps its state in the working directory.
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-example-'))
+  const environment = { QUORATE_ENDPOINTS: quorate.clientUrl ?? '', NODE_OPTIONS: nodeOptions }
+  const program = startProgram([], environment, ['sh', '-c', 'cd "$0" && exec "$@"', directory], path)
+  const consumer = counts.consume()
+  const ended = program.ended(120_000).finally(() => consumer.stop())
+  const results: unknown[] = []
+  try {
+    for await (const { value } of consumer) if (results.push(value) === 2) break
+  } finally {
+    program.send('SIGKILL')
+    await ended
+    rmSync(directory, { recursive: true })
+  }
+  const minute = { startMs: 0, endMs: 60_000 }
+  const expected = [
+    { key: 'ada', ...minute, value: 2 },
+    { key: 'bob', ...minute, value: 1 },
+  ]
+  assert.deepEqual(results, expected, program.stderr)
 })
