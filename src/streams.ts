@@ -1,5 +1,6 @@
 /** The package `quorate/streams`: typed programs over topics, as streams and as batch jobs. */
 
+export type { BatchProgress, BatchResult, OffsetRange } from './streams/batch/index.ts'
 export {
   type TestDriver,
   type TestDriverOptions,
@@ -28,8 +29,11 @@ export {
   type Within,
 } from './streams/program/index.ts'
 export {
+  type BatchOptions,
+  cancelBatch,
   type QueryOptions,
   resetProgram,
+  runBatch,
   type StreamWorker,
   startWorker,
   type WorkerOptions,

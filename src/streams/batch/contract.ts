@@ -1,0 +1,60 @@
+import type { KeyStore } from '../../sdk/api/index.ts'
+import type { Plan } from '../plan/index.ts'
+import type { StateStores } from '../state/index.ts'
+import type { WorkerSettings } from '../worker/index.ts'
+
+/** The offsets from `start` up to but excluding `end`. */
+export interface OffsetRange {
+  readonly topic: string
+  readonly partition: number
+  readonly start: number
+  readonly end: number
+}
+
+/** The name and the input of a batch job. Without a range, it reads all that its topics have at its first start. */
+export interface BatchInput {
+  /** Workers with one name share a job, and its output is published once. With `until`, the default is the time range. */
+  readonly job?: string | undefined
+  /** Only records with a timestamp from this time on. Tables are read from their start. A number is milliseconds since 1970. */
+  readonly from?: Date | number | undefined
+  /** Only records with an earlier timestamp. It must not be in the future. */
+  readonly until?: Date | number | undefined
+  /** Of a topic that is named here, only these ranges are read. */
+  readonly offsets?: readonly OffsetRange[] | undefined
+  /** By source topic, a prefix of keys. The job reads these keys and their values instead of the topic. */
+  readonly keys?: Readonly<Record<string, string>> | undefined
+  /** Of the keys. Default: the current one at the first start. */
+  readonly revision?: number | undefined
+}
+
+export interface BatchProgress {
+  readonly job: string
+  readonly phase: 'preparing' | 'running' | 'publishing'
+  /** Of the input, as committed by all workers. Markers of transactions and filtered records have offsets, too. */
+  readonly offsetsRead: number
+  readonly offsetCount: number
+  readonly tasksFinished: number
+  readonly taskCount: number
+}
+
+export interface BatchResult {
+  readonly job: string
+  /** The number of records that each output topic has got. */
+  readonly outputs: Readonly<Record<string, number>>
+  readonly publishedAtMs: number
+  /** The job had ended before this call, which has added nothing. */
+  readonly wasPublished: boolean
+}
+
+/** What the worker of a job needs. */
+export interface JobSettings extends Omit<WorkerSettings, 'plan' | 'stores' | 'bounds'> {
+  readonly job: string
+  /** Compiles the program. `name` is the prefix of its internal topics. */
+  planOf(name?: string): Plan
+  /** Undefined for a client of brokers. */
+  readonly keyStore: Pick<KeyStore, 'list'> | undefined
+  openStores(name: string): Promise<StateStores>
+  removeStores(name: string): Promise<void>
+  readonly signal?: AbortSignal | undefined
+  readonly onProgress?: ((progress: BatchProgress) => void) | undefined
+}

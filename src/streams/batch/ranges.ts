@@ -1,0 +1,87 @@
+import { QuorateError } from '../../base/util/index.ts'
+import {
+  type ClusterTopic,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+  type TopicPartition,
+} from '../../kafka/client/index.ts'
+import type { Plan } from '../plan/index.ts'
+import { findTopics, isSame } from '../worker/index.ts'
+import type { OffsetRange } from './contract.ts'
+import type { Opened } from './journal.ts'
+import { invalid, type Request } from './request.ts'
+
+/**
+ * Finds the offsets of a request. Timestamps need not grow with offsets, so a range of time reaches to the end of each partition,
+ * and the workers filter it. That end includes open transactions: records behind them may be acknowledged already.
+ */
+export async function findRanges(
+  client: KafkaClient,
+  plan: Plan,
+  request: Request,
+  warn: (text: string) => void,
+): Promise<Pick<Opened, 'ranges' | 'topicIds'>> {
+  const { fromMs, offsets, keys } = request
+  const sources = sourcesOf(plan)
+  for (const { topic } of [...offsets, ...keys])
+    if (!sources.includes(topic))
+      throw invalid(`${plan.name} does not read ${topic}, but ${sources.join(', ')}`)
+  for (const topic of sources)
+    if (plan.outputs.includes(topic)) throw invalid(`a batch job cannot read its own output ${topic}`)
+  const names = sources.filter((source) => !keys.some(({ topic }) => topic === source))
+  const topics = await topicsNamed(client, names)
+  const partitions = partitionsOf(topics)
+  for (const wanted of offsets)
+    if (!partitions.some((each) => isSame(each, wanted)))
+      throw new QuorateError('topic-not-found', `topic ${wanted.topic} has no partition ${wanted.partition}`)
+  const firsts = await findOffsets(client, partitions, offsetAt.start)
+  const ends = await findOffsets(client, partitions, offsetAt.end)
+  const starts = fromMs === undefined ? firsts : await findOffsets(client, partitions, fromMs)
+  const ranges = partitions.map((place, i): OffsetRange => {
+    const [first = 0, start = 0, end = 0] = [firsts[i], starts[i], ends[i]]
+    const what = `partition ${place.partition} of ${place.topic}`
+    if (offsets.some(({ topic }) => topic === place.topic)) {
+      const range = offsets.find((each) => isSame(each, place)) ?? { ...place, start: end, end }
+      if (range.start >= first && range.end <= end) return range
+      const text = `${what} has the offsets ${first} to ${end}, and not ${range.start} to ${range.end}`
+      throw new QuorateError('offset-out-of-range', text)
+    }
+    if (isTable(plan, place.topic)) return { ...place, start: first, end }
+    if (fromMs !== undefined && start === first && first > 0)
+      warn(`${what} has lost its records before offset ${first}, and some may belong to the range of the job`)
+    return { ...place, start: Math.min(start, end), end }
+  })
+  return { ranges, topicIds: Object.fromEntries(topics.map(({ name, id }) => [name, id])) }
+}
+
+function sourcesOf({ stages }: Plan): readonly string[] {
+  return stages.filter(({ kind }) => kind === 'source').map(({ topic }) => topic)
+}
+
+export function isTable({ stages }: Plan, topic: string): boolean {
+  return stages.some((stage) => stage.kind === 'source' && stage.topic === topic && stage.isTableSource)
+}
+
+/** The partitions of these topics, each from offset 0 to its present end. */
+export async function wholeTopics(client: KafkaClient, names: readonly string[]): Promise<OffsetRange[]> {
+  const partitions = partitionsOf(await topicsNamed(client, names))
+  const ends = await findOffsets(client, partitions, offsetAt.end)
+  return partitions.map((place, i) => ({ ...place, start: 0, end: ends[i] ?? 0 }))
+}
+
+/** Error `invalid-argument`: the offsets of the job are those of another topic. */
+export async function checkTopicIds(client: KafkaClient, { topicIds }: Opened): Promise<void> {
+  for (const { name, id } of await topicsNamed(client, Object.keys(topicIds)))
+    if (topicIds[name] !== id) throw invalid(`${name} was deleted and created again; cancel the job`)
+}
+
+async function topicsNamed(client: KafkaClient, names: readonly string[]): Promise<readonly ClusterTopic[]> {
+  return names.length === 0 ? [] : await findTopics(client, names)
+}
+
+function partitionsOf(topics: readonly ClusterTopic[]): TopicPartition[] {
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map((_, partition) => ({ topic: name, partition })),
+  )
+}
