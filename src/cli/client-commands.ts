@@ -27,6 +27,8 @@ import {
 import { certificatesHelp, runCertificates } from './node/certificates.ts'
 import { redisHelp, runRedis } from './redis/redis-command.ts'
 import { endWithError } from './report-error.ts'
+import { runHelp } from './run/help.ts'
+import { runProgram } from './run/run.ts'
 import { ClientArguments, type Flags } from './shared/client-arguments.ts'
 import * as acl from './topics/acl.ts'
 import { runConsume } from './topics/consume.ts'
@@ -102,6 +104,7 @@ const backupCommands: ReadonlyMap<string, (args: readonly string[]) => Promise<v
   ['certificates', runCertificates],
   ['context', runContext],
   ['redis', runRedis],
+  ['run', runProgram],
 ])
 
 const helpTexts: ReadonlyMap<string, string> = new Map([
@@ -111,6 +114,7 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
   ['acl', aclHelp],
   ['produce', produceHelp],
   ['consume', consumeHelp],
+  ['run', runHelp],
   ['get', keysHelp],
   ['put', keysHelp],
   ['del', keysHelp],

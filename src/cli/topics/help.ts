@@ -1,7 +1,7 @@
 /** The texts of `--help` for the commands for topics. */
 import { connectionHelp } from '../shared/connection-help.ts'
 
-const common = `
+export const brokerHelp: string = `
 ${connectionHelp(30)}  --brokers HOST:PORT,...
         Kafka addresses, in place of --endpoints (or the variable QUORATE_BROKERS; without any address: 127.0.0.1:9092)
   --sasl-mechanism SCRAM-SHA-256|SCRAM-SHA-512|PLAIN|OAUTHBEARER
@@ -30,7 +30,7 @@ Usage:
         Restores the default of this setting
   --json
         Prints one JSON value per line
-${common}`
+${brokerHelp}`
 
 export const groupHelp: string = `Shows and changes consumer groups and share groups. Works with Quorate and Kafka.
 
@@ -49,7 +49,7 @@ A group can be reset or deleted only while it has no members. It can be configur
         Restores the default of a setting. Can be given several times
   --json
         Prints one JSON value per line
-${common}`
+${brokerHelp}`
 
 export const webhookHelp: string = `Delivers the records of a topic to an HTTP endpoint. Only Quorate has webhooks, not Kafka.
 
@@ -74,7 +74,7 @@ Usage:
         Restores the default of this setting
   --json
         Prints one JSON value per line
-${common}`
+${brokerHelp}`
 
 export const aclHelp: string = `Manages the ACLs of topics and groups. They apply while access control is on.
 
@@ -96,7 +96,7 @@ Usage:
         For clients with this IP address only
   --json
         Prints one JSON value per line
-${common}`
+${brokerHelp}`
 
 export const produceHelp: string = `Sends each line of standard input as a record. Ends with code 0 when all are acknowledged.
 Lines end with LF or CRLF. With --key-separator or --json, blank lines are skipped.
@@ -111,7 +111,7 @@ Usage:
   --json
         Each line is a record as "quorate consume --json" prints it. Only its key, value, headers and timestamp are used.
         To store other JSON, leave this flag out
-${common}`
+${brokerHelp}`
 
 export const consumeHelp: string = `Prints records, one a line, and then waits for new ones until Ctrl-C.
 
@@ -134,4 +134,4 @@ Usage:
         Prints the key and a tab before each value
   --json
         Prints a JSON object for each record, with topic, partition, offset, timestamp, key, value and headers
-${common}`
+${brokerHelp}`

@@ -6,7 +6,7 @@ import { scramLogin } from '../../sdk/messaging/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { servedAddresses } from '../shared/served-addresses.ts'
 
-const defaultBrokers = '127.0.0.1:9092'
+export const defaultBrokers = '127.0.0.1:9092'
 const defaultPort = 9092
 const mechanisms = ['SCRAM-SHA-256', 'SCRAM-SHA-512', 'PLAIN', 'OAUTHBEARER'] as const
 

@@ -1,0 +1,78 @@
+import { QuorateError } from '../../base/util/index.ts'
+import type { BatchInput, OffsetRange } from '../../streams/batch/index.ts'
+import type { WorkerOptions } from '../../streams/start/index.ts'
+import { ClientArguments, namedValues } from '../shared/client-arguments.ts'
+
+const text = { type: 'string' } as const
+const texts = { type: 'string', multiple: true } as const
+const isSet = { type: 'boolean' } as const
+const dayMs = 86_400_000
+
+export class RunArguments extends ClientArguments {
+  /** When the command was given. Its workers get this time, so that "today" is the same for all, and after a restart. */
+  readonly startMs: number
+
+  constructor(args: readonly string[]) {
+    super(args, {
+      ...{
+        workers: text,
+        restarts: text,
+        partitions: text,
+        'state-dir': text,
+        'state-in-memory': isSet,
+        'worker-since': text,
+      },
+      ...{ job: text, from: text, until: text, offsets: texts, keys: texts, revision: text, cancel: isSet },
+    })
+    this.startMs = this.count('worker-since', 0) ?? Date.now()
+  }
+
+  get file(): string {
+    return this.exactly('FILE')[0] ?? ''
+  }
+
+  get workerOptions(): WorkerOptions {
+    const [directory, isInMemory] = [this.text('state-dir'), this.has('state-in-memory')]
+    if (directory !== undefined && isInMemory)
+      throw new QuorateError('flag-invalid', '--state-dir and --state-in-memory exclude each other')
+    return { stateDirectory: isInMemory ? false : directory, partitions: this.count('partitions', 1) }
+  }
+
+  /** Undefined for a stream. */
+  get batch(): BatchInput | undefined {
+    const [job, from, until] = [this.text('job'), this.#time('from'), this.#time('until')]
+    const [offsets, keys] = [this.texts('offsets').map(rangeOf), namedValues(this.texts('keys'))]
+    const revision = this.count('revision', 1)
+    if ((job ?? until) !== undefined)
+      return { job, from, until, offsets, keys: Object.fromEntries(keys), revision }
+    if ((from ?? revision) === undefined && offsets.length + keys.size === 0 && !this.has('cancel'))
+      return undefined
+    throw new QuorateError('flag-invalid', 'a batch job needs a name (--job) or an end (--until)')
+  }
+
+  #time(flag: string): number | undefined {
+    const given = this.text(flag)
+    const ms = given === undefined ? undefined : timeOf(given, this.startMs)
+    if (!Number.isNaN(ms)) return ms
+    const forms =
+      'yesterday, today, a day such as 2026-12-24, or a time with its zone such as 2026-12-24T08:00Z'
+    throw new QuorateError('flag-invalid', `--${flag} is "${given}", but must be ${forms}`)
+  }
+}
+
+/** NaN for a text that other machines, or a later start, would read differently. */
+function timeOf(given: string, nowMs: number): number {
+  const daysAgo = ['today', 'yesterday'].indexOf(given.toLowerCase())
+  if (daysAgo >= 0) return (Math.floor(nowMs / dayMs) - daysAgo) * dayMs
+  const [, day] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d[:.\d]*(?:Z|[+-]\d\d:?\d\d))?$/i.exec(given) ?? []
+  // `Date` would turn February 30 into a day of March.
+  const isDay = day !== undefined && new Date(day).toJSON()?.startsWith(day)
+  return isDay ? Date.parse(given) : Number.NaN
+}
+
+function rangeOf(given: string): OffsetRange {
+  const [, topic, partition, start, end] = /^(.+):(\d+):(\d+)-(\d+)$/.exec(given) ?? []
+  if (topic !== undefined)
+    return { topic, partition: Number(partition), start: Number(start), end: Number(end) }
+  throw new QuorateError('flag-invalid', `--offsets is "${given}", but must be like orders:0:100-200`)
+}
