@@ -27,6 +27,12 @@ const greetings: Readonly<Record<Advertised['protocol'], Greeting>> = {
   },
   Redis: redis,
   'Redis Cluster': redis,
+  // Any status will do: the registry may want a login.
+  'Schema registry': {
+    request: Buffer.from('OPTIONS / HTTP/1.0\r\n\r\n'),
+    response: /^HTTP\//,
+    responseBytes: 5,
+  },
 }
 
 /** Resolves with the reason why clients fail at this address. Undefined: it works. */

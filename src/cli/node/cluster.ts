@@ -5,7 +5,13 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { listenAt, refuseForeignDirectory } from '../../base/platform/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { configFromFlags, type FlagName, type FlagValues, parseFlags } from '../../server/main/index.ts'
+import {
+  configFromFlags,
+  type FlagName,
+  type FlagValues,
+  parseFlags,
+  schemaRegistryPath,
+} from '../../server/main/index.ts'
 import { exitCode, isRestartable } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
 import { ClusterLog } from './cluster-log.ts'
@@ -20,6 +26,7 @@ interface NodePlan {
   /** The same for Redis clients. */
   readonly redisUrl: string
   readonly redisClusterUrl: string
+  readonly registryUrl: string
   /** The arguments of its process. */
   readonly args: readonly string[]
   readonly isVoter: boolean
@@ -30,6 +37,7 @@ const kafkaPorts = [9092, 19092, 29092]
 const kafkaUrls = kafkaPorts.map((port) => `kafka://127.0.0.1:${port}?optional`)
 const redisPorts = [6379, 16379, 26379]
 const redisClusterPorts = [7379, 17379, 27379]
+const registryPorts = [8081, 18081, 28081]
 /** Flags that take one URL per node, with their defaults. */
 const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
   ['listen-client-urls', localUrls(2379, 22379, 32379)],
@@ -40,6 +48,7 @@ const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
   ['listen-kafka-urls', kafkaUrls],
   ['listen-redis-urls', ['', '', '']],
   ['listen-redis-cluster-urls', ['', '', '']],
+  ['listen-schema-registry-urls', ['', '', '']],
 ])
 /** Flags that `quorate cluster` sets for each node. Users cannot set them. */
 const reservedFlags: readonly FlagName[] = [
@@ -50,6 +59,7 @@ const reservedFlags: readonly FlagName[] = [
   'advertise-kafka-urls',
   'advertise-redis-urls',
   'advertise-redis-cluster-url',
+  'advertise-schema-registry-url',
   'force-new-cluster',
   'join',
 ]
@@ -61,6 +71,7 @@ const overrides: readonly string[] = [
     '--advertise-kafka-urls=',
     '--advertise-redis-urls=',
     '--advertise-redis-cluster-url=',
+    '--advertise-schema-registry-url=',
     '--peer-dial=',
     '--join=',
   ],
@@ -92,10 +103,11 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   const freeRedisPorts = await freePorts(redisPorts)
   const silentUrls = redisUrls.filter((_, i) => !freeRedisPorts.includes(redisPorts[i] as number))
   // Who moves or closes the ports of Redis expects no further ones.
-  const freeClusterPorts = values.given.has('listen-redis-urls') ? [] : await freePorts(redisClusterPorts)
-  const clusterUrlOf = (port: number): string =>
-    freeClusterPorts.includes(port) ? `redis://127.0.0.1:${port}?optional` : ''
-  defaults.set('listen-redis-cluster-urls', redisClusterPorts.map(clusterUrlOf))
+  if (!values.given.has('listen-redis-urls'))
+    defaults.set('listen-redis-cluster-urls', await optionalUrls('redis', redisClusterPorts))
+  // The same holds for the client ports, which also serve the schema registry.
+  if (!values.given.has('listen-client-urls'))
+    defaults.set('listen-schema-registry-urls', await optionalUrls('http', registryPorts))
   const plans = planNodes(given, dataDirectory, defaults, dataNodes)
   // Not an argument, which every user of the machine could read.
   if (dataNodes.length > 0) process.env.QUORATE_JOIN_TOKEN ||= randomUUID()
@@ -157,6 +169,12 @@ async function freePorts(ports: readonly number[]): Promise<readonly number[]> {
   return free
 }
 
+/** Empty for a port that is in use. */
+async function optionalUrls(scheme: string, ports: readonly number[]): Promise<string[]> {
+  const free = await freePorts(ports)
+  return ports.map((port) => (free.includes(port) ? `${scheme}://127.0.0.1:${port}?optional` : ''))
+}
+
 /** Derives the arguments of each node from the arguments of `quorate cluster`. Error `flag-invalid`. */
 function planNodes(
   values: FlagValues,
@@ -213,6 +231,7 @@ function planNodes(
       kafkaUrl,
       redisUrl,
       redisClusterUrl,
+      registryUrl: urlOf('listen-schema-registry-urls', i),
       args,
       isVoter,
     }
@@ -256,6 +275,9 @@ function welcome(
   const [, redisPort] = /:(\d+)(?:,|$)/.exec(redis) ?? []
   const redisText = redis || `not served, because the ports ${redisPorts.join(', ')} are in use`
   const sharded = placesOf(plans.map((plan) => plan.redisClusterUrl).filter((url) => url !== ''))
+  const registry =
+    plans.flatMap(({ registryUrl }) => registryUrl.replace('?optional', '') || []).join(',') ||
+    `${plans[0]?.clientUrl.replace(/\/$/, '')}${schemaRegistryPath}`
   const redisExample =
     redisPort === undefined
       ? ''
@@ -292,6 +314,7 @@ function welcome(
   etcd API:  ${endpoints}
   Kafka:     ${kafkaText}
   Redis:     ${redisText}${sharded && `\n  Sharded:   ${sharded} (redis-cli -c)`}
+  Schemas:   ${registry}
 
   Try it with any etcd client, for example Debian's etcd-client:
     export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=${endpoints}

@@ -23,6 +23,8 @@
 export type { BrowserRules } from './browser-rules.ts'
 export { Gateway, type JsonCall, type JsonResult, type JsonRoute } from './gateway.ts'
 export { createClientHandler } from './http-handler.ts'
+export { grpcErrorOf, sendPieces } from './http-response.ts'
 export { bytesFromBase64 } from './json-request.ts'
 export { JsonError, type JsonValue, readJson } from './json-text.ts'
 export { createReflectionServices } from './reflection.ts'
+export { readBody } from './request-body.ts'

@@ -16,6 +16,8 @@ export interface QuorateOptions {
   readonly listenKafka?: string | number | URL | false | undefined
   /** The same for Redis clients. Default: `false`. */
   readonly listenRedis?: string | number | URL | false | undefined
+  /** A further port, only for the schema registry. Default: `false`. */
+  readonly listenSchemaRegistry?: string | number | URL | false | undefined
   /** The mode of Redis database 0, as `--redis-mode`. Default: the one that the cluster has recorded, else always writable. */
   readonly redisMode?: 'consistent' | 'always-writable' | undefined
   /** Flags of the executable without dashes, such as `{ 'initial-cluster': ... }`. Default: a cluster with one member. */
@@ -34,6 +36,8 @@ export interface Quorate extends Client {
   readonly kafkaBroker?: string | undefined
   /** The URL for Redis clients, such as "redis://127.0.0.1:6379"; undefined if the node does not listen for them. */
   readonly redisUrl?: string | undefined
+  /** The URL for clients of Confluent's schema registry; undefined if no port serves them. */
+  readonly schemaRegistryUrl?: string | undefined
   status(): ServerStatus
   /** Ends watches and leases, lets pending calls finish, and stops the node. Later calls fail with `stopped`. */
   close(): Promise<void>

@@ -6,6 +6,7 @@ import {
   type Server,
   type ServerEnvironment,
   type ServerStatus,
+  schemaRegistryPath,
   startServer,
   urlOf,
 } from '../../server/main/index.ts'
@@ -130,6 +131,14 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
   get redisUrl(): string | undefined {
     const address = this.#server.redisAddresses[0]
     return address === undefined ? undefined : localUrl(address).replace(/^http/, 'redis')
+  }
+
+  get schemaRegistryUrl(): string | undefined {
+    const [own] = this.#server.schemaRegistry.addresses
+    if (own !== undefined) return localUrl(own)
+    return this.#settings.config.hasGateway && this.clientUrl
+      ? this.clientUrl + schemaRegistryPath
+      : undefined
   }
 
   async findRedisUrl(options?: Pick<CallOptions, 'signal'>): Promise<string> {

@@ -30,12 +30,13 @@ export function settingsOf(options: unknown, caller = 'openQuorate'): Settings {
     listen: optional(listenUrl),
     listenKafka: optional(listenUrl),
     listenRedis: optional(listenUrl),
+    listenSchemaRegistry: optional(listenUrl),
     redisMode: optional(redisModeOf),
     flags: flagTexts,
     logger: optional(loggerOf),
     onFailed: optional(listener),
   })
-  const { flags, logger } = given
+  const { flags, logger, listenSchemaRegistry: registryUrl } = given
   // An option overrides the flag with the same meaning.
   const directory = given.directory ?? flags['data-dir']
   const clientUrl = given.listen ?? flags['listen-client-urls']
@@ -49,6 +50,7 @@ export function settingsOf(options: unknown, caller = 'openQuorate'): Settings {
         ...(isInMemory ? memoryDefaults : {}),
         ...flags,
         ...(given.redisMode !== undefined && { 'redis-mode': given.redisMode }),
+        ...(registryUrl !== undefined && { 'listen-schema-registry-urls': registryUrl }),
         'data-dir': directory ?? 'memory',
         'listen-client-urls': clientUrl || 'http://127.0.0.1:0',
         'listen-kafka-urls': (kafkaUrl ?? (clientUrl === '' ? '' : '127.0.0.1:0')).replace(

@@ -11,6 +11,7 @@ const flags: Readonly<Record<Advertised['protocol'], string>> = {
   Kafka: '--listen-kafka-urls and --advertise-kafka-urls',
   Redis: '--listen-redis-urls and --advertise-redis-urls',
   'Redis Cluster': '--listen-redis-cluster-urls and --advertise-redis-cluster-url',
+  'Schema registry': '--listen-schema-registry-urls and --advertise-schema-registry-url',
 }
 
 /** `isNear`: the caller has reached the cluster on its own machine. The addresses of a node that is down are left out. */

@@ -27,7 +27,7 @@ export interface CheckedNode {
 }
 
 export interface Advertised {
-  readonly protocol: 'etcd' | 'Kafka' | 'Redis' | 'Redis Cluster'
+  readonly protocol: 'etcd' | 'Kafka' | 'Redis' | 'Redis Cluster' | 'Schema registry'
   readonly host: string
   readonly port: number
   readonly isSecure: boolean
@@ -54,6 +54,7 @@ export interface NodeFacts {
   readonly budget?: { readonly freeBytes: number; readonly reserveBytes: number }
   /** `quotaBytes` 0: no quota. */
   readonly store: { readonly usedBytes: number; readonly quotaBytes: number }
+  readonly schemas?: NodeFacts['store']
   /** The durable writes to the log since the start. Those at place n took up to 2^n ms, and the last ones any time. */
   readonly syncCounts: readonly number[]
   /** Only while it has keys in an always-writable database. */

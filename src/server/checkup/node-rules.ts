@@ -116,7 +116,7 @@ function* aboutFileSystem({ fileSystem }: NodeFacts, checkup: Checkup): Iterable
   }
 }
 
-function* aboutSpace({ volume, budget, store }: NodeFacts): Iterable<Own> {
+function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Own> {
   const remedy = 'Enlarge the disk or --disk-budget, shorten the retention of topics, or add data nodes.'
   if (budget !== undefined && budget.freeBytes < budget.reserveBytes) {
     const problem = `Producers are refused: only ${sizeText(budget.freeBytes)} of disk space are left.`
@@ -134,6 +134,13 @@ function* aboutSpace({ volume, budget, store }: NodeFacts): Iterable<Own> {
       check: 'quota',
       problem: `The keys use ${sizeText(store.usedBytes)} of their quota of ${sizeText(store.quotaBytes)}.`,
       remedy: 'Set --auto-compaction-retention, delete keys, or raise --quota-backend-bytes.',
+    }
+  if (schemas !== undefined && schemas.usedBytes > quotaShareMax * schemas.quotaBytes)
+    yield {
+      level: 'warning',
+      check: 'schemas',
+      problem: `The schema registry uses ${sizeText(schemas.usedBytes)} of its ${sizeText(schemas.quotaBytes)}.`,
+      remedy: 'Delete unused subjects permanently.',
     }
 }
 

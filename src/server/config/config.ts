@@ -30,6 +30,7 @@ import { withJoinDefaults } from './join-defaults.ts'
 import { placementSettingsOf } from './placement-flags.ts'
 import { redisSettingsOf } from './redis-settings.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
+import { type SchemaRegistryConfig, schemaRegistryAddresses, schemaRegistryOf } from './schema-registry.ts'
 import { initialRootOf, withTlsDirectory } from './secure-start.ts'
 import { peerTlsConfigOf, type TlsConfig, tlsConfigOf } from './tls-config.ts'
 
@@ -41,6 +42,7 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
   readonly httpAddresses: readonly ClientAddress[]
   /** For a read-only web console. */
   readonly webAddresses: readonly ClientAddress[]
+  readonly schemaRegistry?: SchemaRegistryConfig
   /** Undefined if no address uses TLS. */
   readonly tls: TlsConfig | undefined
   /** Between members. Undefined if this member has no certificate for that. */
@@ -76,7 +78,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
   const members = initialCluster(values)
   const peerUrls = members.find(({ name }) => name === values.name)?.peerUrls ?? []
   const peerAddresses = peerListeners(values, peerUrls)
-  const { heartbeatMs, electionMs } = raftTimesOf(values)
+  const raftTimes = raftTimesOf(values)
   // etcd's tools show a member without a name as one that was never started.
   if (values.name === '') throw invalid(values, 'name', 'a name is needed')
   if (values['data-dir'] === '') throw invalid(values, 'data-dir', 'a path is needed')
@@ -105,6 +107,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     'listen-redis-cluster-urls': redis.redisCluster?.addresses ?? [],
     'listen-kafka-urls': kafkaListen,
     'listen-redis-urls': redis.redisAddresses,
+    'listen-schema-registry-urls': schemaRegistryAddresses(values),
     'listen-client-urls': clientAddresses,
     'listen-metrics-urls': clientUrls(values, 'listen-metrics-urls'),
     'listen-client-http-urls': clientUrls(values, 'listen-client-http-urls'),
@@ -148,14 +151,14 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
       advertised.urls,
       networkInterfaces(),
     ),
+    ...schemaRegistryOf(values, advertised.urls),
     webhookNetworks: webhookNetworks(values),
     ...logConfigOf(values),
     compaction: compactionPolicy(values),
     // Zero stands for the default, as in etcd.
     snapshotCount: number(values, 'snapshot-count', 0, 1e12) || 10_000,
     snapshotLogBytesMin: size(values, 'snapshot-log-bytes', 0, 1e12),
-    heartbeatMs,
-    electionMs,
+    ...raftTimes,
     http2Library: choice(values, 'http2-library', ['own', 'node']),
     hasGateway: values['enable-grpc-gateway'] === 'true',
     browserRules: browserRulesOf(values),

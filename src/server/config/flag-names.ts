@@ -32,6 +32,8 @@ export type FlagName =
   | 'kafka-auto-create-topics'
   | 'kafka-delete-topics'
   | 'kafka-transaction-max-timeout'
+  | 'listen-schema-registry-urls'
+  | 'advertise-schema-registry-url'
   | 'listen-redis-urls'
   | 'advertise-redis-urls'
   | 'listen-redis-cluster-urls'

@@ -224,6 +224,20 @@ export const flagSpecs: readonly FlagSpec[] = [
     "Longest timeout of a transaction, as Kafka's transaction.max.timeout.ms. Flink asks for 1h.",
   ),
   flag(
+    'listen-schema-registry-urls',
+    '',
+    'Member',
+    'URLS',
+    'URLs to listen on for clients of the schema registry, which the client URLs also serve at /schema-registry. Default: none.',
+  ),
+  flag(
+    'advertise-schema-registry-url',
+    '',
+    'Member',
+    'URL',
+    'URL that these clients are told; default: the first of --listen-schema-registry-urls.',
+  ),
+  flag(
     'listen-redis-urls',
     'redis://127.0.0.1:6379?optional',
     'Member',

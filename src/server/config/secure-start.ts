@@ -13,6 +13,7 @@ const filesByFlag = [
 
 const clientListeners: readonly (readonly [flag: FlagName, scheme: string, secure: RegExp])[] = [
   ['listen-kafka-urls', 'SASL_SSL', /^(?:sasl_)?ssl:/i],
+  ['listen-schema-registry-urls', 'https', /^https:/i],
   ['listen-redis-urls', 'rediss', /^rediss:/i],
   ['listen-redis-cluster-urls', 'rediss', /^rediss:/i],
 ]

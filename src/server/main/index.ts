@@ -7,6 +7,7 @@
  * - `environment`: the I/O that callers may replace. `platform` adds TLS, cryptography and measurements.
  * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
  *   `snapshot-download`.
+ * - `schema-registry`: the ways into the schema registry, with `load-registry`.
  * - `endpoint-client`: HTTP requests of webhooks. `record-*`: the codecs for Kafka records that need Node's zlib.
  */
 export { describeEntry } from '../../etcd/server/index.ts'
@@ -28,4 +29,5 @@ export { type LocalReply, readReply } from '../redis/index.ts'
 export { etcdVersion, quorateVersion } from '../wiring/index.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { recordCompression } from './record-compression.ts'
+export { schemaRegistryPath } from './schema-registry.ts'
 export { type Server, startServer } from './server.ts'

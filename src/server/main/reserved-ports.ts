@@ -11,6 +11,7 @@ type ListenFlag =
   | 'listen-redis-urls'
   | 'listen-redis-cluster-urls'
   | 'listen-kafka-urls'
+  | 'listen-schema-registry-urls'
 
 type ListenConfig = Pick<
   ServerConfig,
@@ -22,6 +23,7 @@ type ListenConfig = Pick<
   | 'redisCluster'
   | 'kafkaAddresses'
   | 'isKafkaRequired'
+  | 'schemaRegistry'
 >
 
 /**
@@ -49,6 +51,8 @@ export class ReservedPorts {
       await this.#hold('listen-kafka-urls', address)
     for (const address of config.redisCluster?.isRequired ? config.redisCluster.addresses : [])
       await this.#hold('listen-redis-cluster-urls', address)
+    for (const address of config.schemaRegistry?.isRequired ? config.schemaRegistry.addresses : [])
+      await this.#hold('listen-schema-registry-urls', address)
     for (const address of config.redisAddresses) {
       await this.#hold('listen-redis-urls', address).catch((error: unknown) => {
         if (config.isRedisRequired || !isQuorateError(error, 'address-in-use')) throw error

@@ -27,6 +27,7 @@ import { createEnvironment, type ServerEnvironment } from './environment.ts'
 import { topicsOverHttp } from './http-topics.ts'
 import { createPlatform } from './platform.ts'
 import { ReservedPorts } from './reserved-ports.ts'
+import { SchemaRegistry } from './schema-registry.ts'
 import { removeOldDownloads } from './snapshot-download.ts'
 
 export interface ServerEvents {
@@ -40,6 +41,7 @@ export interface Server {
   readonly clientAddresses: readonly ClientAddress[]
   readonly kafkaAddresses: readonly Address[]
   readonly redisAddresses: readonly Address[]
+  readonly schemaRegistry: Pick<SchemaRegistry, 'addresses' | 'call'>
   readonly node: QuorateNode<Applied>
   readonly core: ConsistentCore
   readonly catalog: Catalog
@@ -140,16 +142,20 @@ async function open(
   await listen(config.httpAddresses, (request, response) => http(request, response))
 
   await wired.ready()
-  const clients = createClientServer(config, environment, { wired, monitor }, status)
+  const schemaRegistry = parts.add(new SchemaRegistry(config, { wired, monitor, budget }))
+  const others = schemaRegistry.before(status)
+  const clients = createClientServer(config, environment, { wired, monitor }, others)
   await ports.release('listen-client-urls')
   const clientAddresses = await listenForClients(clients.grpc, config.clientAddresses, tls, parts)
   parts.add({ stop: () => clients.gateway?.close() })
-  const api = createClientHandler(config.browserRules, clients.gateway, status)
+  const api = createClientHandler(config.browserRules, clients.gateway, others)
   http = clients.withConsole(api, { isReadOnly: false })
   const notFound: HttpHandler = (_, response) => response.writeHead(404).end()
   await listen(config.webAddresses, clients.withConsole(notFound, { isReadOnly: true }))
   logServing(logger, clientAddresses)
 
+  await ports.release('listen-schema-registry-urls')
+  await schemaRegistry.listen(tls)
   await ports.release('listen-redis-urls')
   await ports.release('listen-redis-cluster-urls')
   await ports.release('listen-kafka-urls')
@@ -163,6 +169,7 @@ async function open(
     clientAddresses,
     kafkaAddresses: kafka.addresses,
     redisAddresses: redis.addresses,
+    schemaRegistry,
     node,
     core,
     catalog,

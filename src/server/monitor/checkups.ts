@@ -61,6 +61,7 @@ async function collect(wired: WiredNode, monitor: ServerMonitor): Promise<Checku
         ...clientUrls.flatMap((url) => advertisedOf('etcd', url)),
         ...advertisedOf('Kafka', told('kafka')),
         ...advertisedOf('Redis', told('redis')),
+        ...advertisedOf('Schema registry', told('schemas')),
         ...(redisCluster === undefined ? [] : [redisCluster]),
       ]
       return {

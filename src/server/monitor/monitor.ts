@@ -18,6 +18,7 @@ import { OperationCounts } from './operation-counts.ts'
 import { placementFamilies } from './placement-metrics.ts'
 import { ProbeCounts } from './probes.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
+import { schemaFamilies } from './schema-metrics.ts'
 import { securityFamilies } from './security-metrics.ts'
 import type { ServerStatus } from './status.ts'
 import type { StatusSource } from './status-http.ts'
@@ -38,6 +39,8 @@ export class ServerMonitor implements StatusSource {
   readonly health: WiredNode['health']
   readonly calls: CallCounts = new CallCounts()
   readonly probes: ProbeCounts = new ProbeCounts()
+  /** The replies of the schema registry, by their HTTP status. */
+  readonly schemaReplies: Map<number, number> = new Map()
   readonly history: History
   readonly #parts: MonitoredParts
   readonly #topics: TopicMeasures
@@ -137,6 +140,7 @@ export class ServerMonitor implements StatusSource {
         ...budgetFamilies(status.budget),
         ...damageFamilies(damageOf(wired)),
         ...placementFamilies(wired),
+        ...schemaFamilies(wired.catalog, this.schemaReplies),
         ...ofSecurity,
       ]) +
       ofTopics +

@@ -1,6 +1,7 @@
 // What a node tells `quorate doctor` about itself.
 import { statfs } from 'node:fs/promises'
 import type { Address } from '../../base/io/index.ts'
+import { storedBytesMax, usageOf } from '../../schemas/registry-usage/index.ts'
 import type { Listener, NodeFacts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
@@ -39,6 +40,7 @@ export async function nodeFactsOf(
     }),
     ...(budget.disk && { budget: budget.disk }),
     store: { usedBytes: store.used, quotaBytes: store.quota },
+    schemas: { usedBytes: usageOf(wired.catalog).bytes, quotaBytes: storedBytesMax },
     syncCounts: log.writeTimes.counts,
     ...(hasAlwaysWritableKeys && {
       alwaysWritable: { isAcknowledgedAlone: ['one', 1].includes(config.redisCopies.writes) },
@@ -71,6 +73,7 @@ function listenersOf(config: ServerConfig, { served, platform }: WiredNode): Lis
     ...of('listen-client-http-urls', config.httpAddresses),
     ...of('listen-web-urls', config.webAddresses),
     ...of('listen-kafka-urls', served?.kafka.addresses.length === 0 ? [] : config.kafkaAddresses),
+    ...of('listen-schema-registry-urls', config.schemaRegistry?.addresses ?? []),
     ...of('listen-redis-urls', served?.redis.addresses.length === 0 ? [] : config.redisAddresses),
     ...of('listen-redis-cluster-urls', config.redisCluster?.addresses ?? []),
   ]

@@ -67,6 +67,10 @@ class RunningCluster implements TestCluster {
     return this.#members.map(({ redisUrl }) => redisUrl)
   }
 
+  get schemaRegistryUrls(): string[] {
+    return this.#members.map(({ schemaRegistryUrl }) => schemaRegistryUrl)
+  }
+
   get client(): Client {
     return this.#client.client
   }

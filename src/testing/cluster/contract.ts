@@ -39,6 +39,8 @@ export interface TestNode {
   readonly broker: string
   /** "redis://host:port" for Redis clients. It never changes. */
   readonly redisUrl: string
+  /** For clients of Confluent's schema registry. It never changes. */
+  readonly schemaRegistryUrl: string
   /** A client that talks to this node only. */
   readonly client: Client
   /** The keys of Redis clients on this node, with all their concurrent values. Error `stopped` while it does not run. */
@@ -58,6 +60,8 @@ export interface TestCluster {
   readonly brokers: string[]
   /** "redis://host:port" of each node, for Redis clients. */
   readonly redisUrls: string[]
+  /** The URL of each node, for clients of Confluent's schema registry. */
+  readonly schemaRegistryUrls: string[]
   /** A client of the whole cluster. It finds another node when one fails, and it still works after `restore`. */
   readonly client: Client
 

@@ -14,6 +14,7 @@ import {
   type ServerConfig,
   type ServerEnvironment,
   type ServerStatus,
+  schemaRegistryPath,
   startServer,
 } from '../../server/main/index.ts'
 import { ClientPort } from './client-port.ts'
@@ -79,6 +80,10 @@ export class Member implements TestNode {
 
   get redisUrl(): string {
     return `redis://${this.#redisPort.address}`
+  }
+
+  get schemaRegistryUrl(): string {
+    return `http://${this.endpoint}${schemaRegistryPath}`
   }
 
   get client(): Client {

@@ -1,0 +1,92 @@
+import { createHmac, randomBytes } from 'node:crypto'
+import { systemCodeOf } from '../../base/util/index.ts'
+import { type Credentials, clusterName, isSamePassword } from '../../cluster/auth/index.ts'
+import type { KafkaAccess } from '../../kafka/server/index.ts'
+import { type Caller, errorCodes, Refusal } from '../../schemas/registry/index.ts'
+
+export type RegistryAccess = Pick<KafkaAccess, 'users' | 'authenticator' | 'rules'>
+
+/** Whom the access rules see. */
+export interface RegistryClient {
+  readonly user: string | undefined
+  /** Its IP address. */
+  readonly host: string
+}
+
+const knownMax = 1_000
+
+/** Its permissions are the current ones at each check. */
+export function callerOf({ users, rules }: RegistryAccess, client: RegistryClient): Caller {
+  const { user } = client
+  return {
+    user,
+    allows(operation, topic) {
+      if (!users.isEnabled || (user !== undefined && users.isRoot(user))) return true
+      return rules().allows(
+        client,
+        operation,
+        topic === undefined ? 'cluster' : 'topic',
+        topic ?? clusterName,
+      )
+    },
+  }
+}
+
+/** Finds the users of requests. A client sends its password with each one, and a check is slow by design. */
+export class Logins {
+  readonly #access: RegistryAccess
+  readonly #secret = randomBytes(32)
+  /** Checks that run or have succeeded, by a hash of user and password. */
+  readonly #known = new Map<string, { credentials: Credentials | undefined; isRight: Promise<boolean> }>()
+
+  constructor(access: RegistryAccess) {
+    this.#access = access
+  }
+
+  /** Refuses a wrong login, and an anonymous client without any permission. */
+  async clientOf(header: string, certificateName: string | undefined, host: string): Promise<RegistryClient> {
+    const { users, rules } = this.#access
+    if (!users.isEnabled) return { user: undefined, host }
+    if (header !== '') return { user: await this.#userOf(header), host }
+    if (certificateName !== undefined && users.user(certificateName)) return { user: certificateName, host }
+    const anonymous = { user: undefined, host }
+    if (rules().allowsAny(anonymous, 'describe', 'topic')) return anonymous
+    throw new Refusal(errorCodes.unauthenticated, 'Log in with the name and password of a user')
+  }
+
+  async #userOf(header: string): Promise<string> {
+    const [, basic] = /^basic +(.*)$/i.exec(header) ?? []
+    if (basic === undefined) return this.#userOfToken(header.replace(/^bearer +/i, ''))
+    const [user = '', ...rest] = Buffer.from(basic, 'base64').toString().split(':')
+    if (await this.#isRight(user, rest.join(':'))) return user
+    throw new Refusal(errorCodes.unauthenticated, 'The user name or the password is wrong')
+  }
+
+  #userOfToken(token: string): string {
+    try {
+      return this.#access.authenticator.userOfToken(token)
+    } catch (error) {
+      if (systemCodeOf(error) !== 'auth-token-invalid') throw error
+      throw new Refusal(errorCodes.unauthenticated, 'The token has expired or is not valid')
+    }
+  }
+
+  async #isRight(user: string, password: string): Promise<boolean> {
+    const { users, authenticator } = this.#access
+    const credentials = users.user(user)?.credentials
+    const key = createHmac('sha256', this.#secret).update(`${user}:${password}`).digest('base64')
+    let check = this.#known.get(key)
+    if (check === undefined || !isSamePassword(check.credentials, credentials)) {
+      if (this.#known.size >= knownMax) this.#known.delete(this.#known.keys().next().value ?? '')
+      check = { credentials, isRight: authenticator.verifyPassword(credentials, { user, password }) }
+      this.#known.set(key, check)
+    }
+    let isRight = false
+    try {
+      isRight = (await check.isRight) && credentials !== undefined
+      return isRight
+    } finally {
+      if (!isRight) this.#known.delete(key)
+    }
+  }
+}

@@ -1,0 +1,129 @@
+import { type Time, WorkQueue } from '../../base/io/index.ts'
+import { messageOf, systemCodeOf } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import {
+  type Answer,
+  type Caller,
+  errorCodes,
+  type Outcome,
+  type Question,
+  Refusal,
+  type RegistryReply,
+  type RegistryRequest,
+  respond,
+} from '../../schemas/registry/index.ts'
+
+export interface RegistryOptions {
+  readonly catalog: Catalog
+  readonly time: Time
+  /** The version of users and permissions. */
+  accessVersion(): number
+  /** Gets one question at a time. */
+  answer(question: Question): Promise<Answer>
+}
+
+/** One request, through all runs of the rules. */
+interface Task {
+  readonly request: RegistryRequest
+  readonly caller: Caller
+  readonly answers: Map<string, Answer>
+  /** Refuses when the time is over. */
+  leftMs(): number
+}
+
+const confirmMsMax = 7_000
+const requestMsMax = 30_000
+const waitingMax = 1_000
+
+/** Interrupts the rules. */
+class OpenQuestion extends Error {
+  readonly key: string
+  readonly question: () => Question
+
+  constructor(key: string, question: () => Question) {
+    super()
+    this.key = key
+    this.question = question
+  }
+}
+
+/** The registry on one node. Its methods throw what `refusalOf` explains. */
+export class Registry {
+  readonly #options: RegistryOptions
+  readonly #questions = new WorkQueue(waitingMax, 'too many schemas are waiting to be checked')
+  /** All changes conflict with each other, so those of this node take turns. */
+  readonly #changes = new WorkQueue(waitingMax, 'too many changes of the schema registry are waiting')
+
+  constructor(options: RegistryOptions) {
+    this.#options = options
+  }
+
+  /** Each request must begin with it. */
+  confirm(): Promise<void> {
+    return this.#options.catalog.confirm(confirmMsMax)
+  }
+
+  async run(request: RegistryRequest, caller: Caller): Promise<RegistryReply> {
+    const { time } = this.#options
+    const endMs = time.monotonicMs() + requestMsMax
+    const leftMs = (): number => {
+      const ms = endMs - time.monotonicMs()
+      if (ms > 0) return ms
+      throw new Refusal(errorCodes.timeout, `The request has not ended within ${requestMsMax} ms`)
+    }
+    const task = { request, caller, answers: new Map(), leftMs }
+    const { reply, changes } = await this.#decide(task)
+    return changes.length === 0 ? reply : await this.#changes.run(() => this.#commit(task))
+  }
+
+  async #decide({ request, caller, answers, leftMs }: Task): Promise<Outcome & { accessVersion: number }> {
+    const { catalog, accessVersion, answer } = this.#options
+    const ask = (key: string, question: () => Question): Answer => {
+      const known = answers.get(key)
+      if (known === undefined) throw new OpenQuestion(key, question)
+      return known
+    }
+    for (;;) {
+      try {
+        return { ...respond(request, { catalog, caller, ask }), accessVersion: accessVersion() }
+      } catch (error) {
+        if (!(error instanceof OpenQuestion)) throw error
+        const inTurn = (): Promise<Answer> => {
+          leftMs()
+          return answer(error.question())
+        }
+        answers.set(error.key, await this.#questions.run(inTurn))
+      }
+    }
+  }
+
+  async #commit(task: Task): Promise<RegistryReply> {
+    const { catalog } = this.#options
+    for (;;) {
+      const { reply, changes, accessVersion } = await this.#decide(task)
+      const [head] = changes
+      try {
+        if (head !== undefined) await catalog.commit(changes, { timeoutMs: task.leftMs(), accessVersion })
+        return reply
+      } catch (error) {
+        if (!['catalog-changed', 'access-changed'].includes(systemCodeOf(error))) throw error
+        // A voter has applied the change that won. With a barrier, it would always lose to a busy leader.
+        if (head && (catalog.get(head.name)?.version ?? 0) === head.expected) await this.confirm()
+      }
+    }
+  }
+}
+
+/** Undefined for a bug. The node may have another class `QuorateError` than this file of the build. */
+export function refusalOf(error: unknown): Refusal | undefined {
+  if (error instanceof Refusal) return error
+  if (!(error instanceof Error) || error.name !== 'QuorateError') return undefined
+  const codes: Readonly<Record<string, Refusal['code']>> = {
+    overloaded: errorCodes.overloaded,
+    'no-leader': errorCodes.noLeader,
+    'leader-changed': errorCodes.noLeader,
+    timeout: errorCodes.timeout,
+    'outcome-unknown': errorCodes.timeout,
+  }
+  return new Refusal(codes[systemCodeOf(error)] ?? errorCodes.storeFailed, messageOf(error))
+}
