@@ -7,7 +7,7 @@ const restoreFlags = `  --bump-revision N --mark-compacted
         A new password for the user root, if the saved one is lost`
 
 export const backupHelp: string = `Saves everything in a cluster, and starts a new cluster from it:
-keys, leases, users, topics, offsets and Redis data.
+keys, leases, users, topics, offsets, schemas and Redis data.
 
 Usage:
   quorate backup save DIRECTORY [--endpoints URL]     while clients go on; it needs a majority of the members
