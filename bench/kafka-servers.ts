@@ -206,6 +206,8 @@ async function planKafka(places: readonly Place[], classPath: string): Promise<s
       'offsets.topic.replication.factor': places.length,
       'transaction.state.log.replication.factor': places.length,
       'transaction.state.log.min.isr': majority,
+      'share.coordinator.state.topic.replication.factor': places.length,
+      'share.coordinator.state.topic.min.isr': majority,
       'group.initial.rebalance.delay.ms': 0,
     }
     const path = join(directory, 'server.properties')

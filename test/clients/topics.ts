@@ -1,6 +1,7 @@
 // The topics of the package against three nodes of Quorate, and against Apache Kafka, which needs Java and Maven.
 //   node --test --test-force-exit test/clients/topics.ts
 // TOPIC_SERVERS=quorate or kafka selects one of them.
+import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { kafkaClassPath } from '../../bench/kafka-java.ts'
 import { kafkaWord, startBrokers } from '../../bench/kafka-servers.ts'
@@ -10,9 +11,15 @@ import { program } from '../support/program.ts'
 import type { TopicClaim, TopicServers } from './topics/claim.ts'
 import { consumeClaims } from './topics/consume-claims.ts'
 import { publishClaims } from './topics/publish-claims.ts'
+import { queueClaims } from './topics/queue-claims.ts'
 import { transactionClaims } from './topics/transaction-claims.ts'
 
-const claims: readonly TopicClaim[] = [...publishClaims, ...consumeClaims, ...transactionClaims]
+const claims: readonly TopicClaim[] = [
+  ...publishClaims,
+  ...consumeClaims,
+  ...transactionClaims,
+  ...queueClaims,
+]
 const { TOPIC_SERVERS: selected = 'quorate kafka' } = process.env
 
 test('topics at three nodes of Quorate', { skip: !selected.includes('quorate') }, async (t) => {
@@ -33,6 +40,8 @@ test('topics at Kafka', { skip: !selected.includes('kafka') }, async (t) => {
     kafka.start()
     await kafka.ready()
   }
+  await using client = connect({ brokers })
+  await assert.rejects(client.jobs('mails').add(1), /jobs need a Quorate server/)
   await check(t, { brokers, connect: () => connect({ brokers }), kill })
 })
 

@@ -3,10 +3,17 @@ import {
   committedOffsets,
   describeShareGroup,
   findOffsets,
+  groupSettings,
   type KafkaClient,
   offsetAt,
+  type ShareGroup,
   type TopicPartition,
 } from '../../kafka/client/index.ts'
+
+interface ShareLag extends TopicPartition {
+  readonly start: number | undefined
+  readonly records: number | undefined
+}
 
 /** Groups that are read at once. */
 const batchSize = 32
@@ -23,8 +30,10 @@ export async function totalLags(
   const placeOf = ({ topic, partition }: TopicPartition) => topics.get(topic)?.[partition]
   const lagsOf = async (group: string): Promise<readonly (number | undefined)[]> => {
     const committed = await committedOffsets(client, group).catch(unknown)
-    if (!committed?.length)
-      return (await describeShareGroup(client, group))?.partitions.map(({ records }) => records) ?? []
+    if (!committed?.length) {
+      const shared = await describeShareGroup(client, group)
+      return shared === undefined ? [] : (await shareLags(client, shared)).map(({ records }) => records)
+    }
     // Deleted topics are left out.
     const known = committed.filter(placeOf)
     if (known.some((each) => placeOf(each)?.leader === undefined)) return []
@@ -37,6 +46,35 @@ export async function totalLags(
     totals.push(...(await Promise.all(batch.map((group) => lagsOf(group).then(sumOf, unknown)))))
   }
   return totals
+}
+
+/** A share group begins in a partition when a member first asks for it. Until then it has no start, and its settings give the lag. */
+export async function shareLags(
+  client: KafkaClient,
+  { name, partitions }: ShareGroup,
+): Promise<readonly ShareLag[]> {
+  if (partitions.length === 0) return []
+  const begun = Map.groupBy(partitions, ({ topic }) => topic)
+  const topics = (await client.topics([...begun.keys()]).catch(unknown)) ?? []
+  const others = topics.flatMap(({ name: topic, partitions: all }) => {
+    const known = new Set(begun.get(topic)?.map(({ partition }) => partition))
+    return [...all.keys()]
+      .filter((partition) => !known.has(partition))
+      .map((partition) => ({ topic, partition }))
+  })
+  if (others.length === 0) return partitions
+  const lagsOfOthers = async (): Promise<readonly number[]> => {
+    const [settings = []] = await groupSettings(client, [name])
+    const reset = settings.find((setting) => setting.name === 'share.auto.offset.reset')?.value
+    if (reset !== 'earliest') return reset === 'latest' ? others.map(() => 0) : []
+    const starts = await findOffsets(client, others, offsetAt.start)
+    return (await findOffsets(client, others, offsetAt.end)).map((end, i) => end - (starts[i] ?? 0))
+  }
+  const lags = await lagsOfOthers().catch(unknown)
+  return [
+    ...partitions,
+    ...others.map((place, i) => ({ ...place, start: undefined, records: lags?.[i] })),
+  ].sort((left, right) => left.topic.localeCompare(right.topic) || left.partition - right.partition)
 }
 
 function sumOf(lags: readonly (number | undefined)[]): number | undefined {

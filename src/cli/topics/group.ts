@@ -18,7 +18,7 @@ import {
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
-import { totalLags } from './group-lags.ts'
+import { shareLags, totalLags } from './group-lags.ts'
 import { settingsOf } from './settings.ts'
 import { parseStart, partitionsOf } from './start-position.ts'
 
@@ -41,7 +41,7 @@ export async function runDescribe(client: KafkaClient, args: ClientArguments): P
   if (group === undefined) {
     const shared = await describeShareGroup(client, name)
     if (shared === undefined) throw new QuorateError('invalid-argument', `there is no group ${name}`)
-    printShareGroup(shared, args.isJson)
+    await printShareGroup(client, shared, args.isJson)
     return
   }
   const members = new Map(
@@ -73,12 +73,13 @@ export async function runDescribe(client: KafkaClient, args: ClientArguments): P
   )
 }
 
-function printShareGroup(group: ShareGroup, isJson: boolean): void {
+async function printShareGroup(client: KafkaClient, group: ShareGroup, isJson: boolean): Promise<void> {
+  const partitions = await shareLags(client, group)
   if (isJson) {
-    printJson(group)
+    printJson({ ...group, partitions })
     return
   }
-  const { name, state, members, partitions } = group
+  const { name, state, members } = group
   process.stdout.write(`share group ${name}: ${state}, ${members.length} members\n`)
   printTable(['TOPIC', 'PARTITION', 'START', 'LAG'], partitions.map(Object.values))
 }

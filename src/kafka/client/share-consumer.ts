@@ -20,6 +20,7 @@ const recordsMax = 500
 const heartbeatMsMin = 100
 /** Until the member knows its partitions. Kafka first has to prepare those of a new group. */
 const joiningHeartbeatMs = 500
+const assignmentMsMax = 30_000
 const backoffMs = 100
 const joining = 0
 const leaving = -1
@@ -72,11 +73,17 @@ export class ShareConsumer {
     await this.#beat()
   }
 
-  /** Errors: `topic-not-found`, and errors that have not passed after the timeout of the client. */
+  /** Errors: `topic-not-found`, `timeout` if it gets no partitions, and errors that have not passed after the timeout of the client. */
   async *take(countMax: () => number): AsyncGenerator<readonly HeldRecord[], void, undefined> {
     const { time, timeoutMs } = this.#client
     let failedSinceMs: number | undefined
+    const startMs = time.monotonicMs()
     while (!this.#isStopped) {
+      const isAssigned = this.responseCount > 0 || Boolean(this.#assignment?.topicPartitions.length)
+      if (!isAssigned && time.monotonicMs() - startMs > assignmentMsMax) {
+        const hint = 'Kafka needs as many brokers as share.coordinator.state.topic.replication.factor'
+        throw new QuorateError('timeout', `share group ${this.#options.group} assigns no partitions; ${hint}`)
+      }
       try {
         const records = await this.poll(countMax())
         failedSinceMs = undefined

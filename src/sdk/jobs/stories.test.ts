@@ -269,6 +269,15 @@ test('a worker that loses one lock keeps the others', async (t) => {
   assert.deepEqual(aborted, [0])
 })
 
+test('a member that is assigned no partitions does not wait for ever', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<number>(1)
+  await story.add([0])
+  const options = { group: 'g', topic: 'mail.jobs', memberId: 'unknown', decompress: () => emptyBytes }
+  const member = new ShareConsumer(await story.complete(story.adder.link.client()), options)
+  await assert.rejects(story.complete(member.take(() => 1).next()), /assigns no partitions/)
+})
+
 test('a steady stream of delayed jobs costs a few reads for each job', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.start<string>(1)
