@@ -15,14 +15,18 @@ const deliveriesMax = 100
  */
 export async function moveDelayedJobs(store: JobStore, member: Member, stopping: AbortSignal): Promise<void> {
   setMaxListeners(0, stopping)
-  const moving = new Set<Promise<void>>()
+  // A worker that has lost a level can get it back while it still moves a page. It must not read that page again.
+  const moving = new Map<number, Promise<void>>()
   while (!stopping.aborted) {
     for (const first of await member.poll(levelCount ** 2, stopping)) {
-      const moved = moveLevel(store, member, first, stopping).finally(() => moving.delete(moved))
-      moving.add(moved)
+      const before = moving.get(first.partition) ?? Promise.resolve()
+      moving.set(
+        first.partition,
+        before.then(() => moveLevel(store, member, first, stopping)),
+      )
     }
   }
-  await Promise.all(moving)
+  await Promise.all(moving.values())
 }
 
 /** Waits for the time of `first`, and moves it with the records behind it whose time has come too. */

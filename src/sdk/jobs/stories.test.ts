@@ -278,6 +278,25 @@ test('a member that is assigned no partitions does not wait for ever', async (t)
   await assert.rejects(story.complete(member.take(() => 1).next()), /assigns no partitions/)
 })
 
+test('a worker that stalls past the lock of a level, at any step of a move, repeats no job', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  const runs: string[] = []
+  const { program } = await story.worker('w', ({ id }) => void runs.push(id), { concurrency: 100 })
+  for (let steps = 0; steps < 60; steps += 6) {
+    const dueMs = story.nowMs + 2_000
+    // Many batches, so that the move takes several requests.
+    await story.add(Array(20).fill('x'.repeat(10_000)), 2_000)
+    await story.cluster.pass(dueMs - story.nowMs)
+    for (let left = steps; left > 0; left--) await story.cluster.scheduler.step()
+    program.machine.pause()
+    await story.cluster.pass(12_000)
+    program.machine.resume()
+    await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+    assert.deepEqual([steps, runs.splice(0).length], [steps, 20])
+  }
+})
+
 test('a steady stream of delayed jobs costs a few reads for each job', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.start<string>(1)
