@@ -32,6 +32,7 @@ const common = {
     { name: 'lmdb when it is needed', setup: replaceLmdb },
     { name: 'packages when they are needed', setup: replaceLazyPackages },
     { name: 'schema languages when they are needed', setup: replaceSchemaLanguages },
+    { name: 'the schema registry when it is needed', setup: replaceSchemaRegistry },
   ],
   logLevel: 'warning',
 }
@@ -39,6 +40,7 @@ await buildExecutable()
 await buildLmdb()
 await buildLazyPackages()
 const schemaPackages = await buildSchemaLanguages()
+await buildSchemaRegistry()
 await buildPage()
 await buildPatterns()
 if (part !== '--executable') {
@@ -112,6 +114,25 @@ function replaceSchemaLanguages({ onResolve, onLoad }) {
   }))
   const filter = new RegExp(`^\\./(${schemaLanguages.join('|')})\\.cjs$`)
   onResolve({ filter }, ({ path }) => ({ path, external: true }))
+}
+
+async function buildSchemaRegistry() {
+  const folder = 'src/server/schema-registry'
+  await build({
+    ...common,
+    plugins: [...common.plugins, { name: 'only what is used', setup: dropUnused }],
+    entryPoints: { 'schema-registry': `${folder}/index.ts`, 'schema-worker': `${folder}/worker.ts` },
+    outdir: dirname(executable),
+    outExtension: { '.js': '.cjs' },
+  })
+}
+
+/** With `require`, because Jest has no `import()`. */
+function replaceSchemaRegistry({ onResolve, onLoad }) {
+  onLoad({ filter: /main[\\/]load-registry\.ts$/ }, () => ({
+    contents: "export const loadRegistry = async () => require('./schema-registry.cjs')",
+  }))
+  onResolve({ filter: /^\.\/schema-registry\.cjs$/ }, ({ path }) => ({ path, external: true }))
 }
 
 function packagesOf(metafile) {
