@@ -150,7 +150,8 @@ function contentLines({ parts: { keys, topics, redis, consistent } }: Manifest):
     `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
       `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
     `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
-      `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes`,
+      `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes` +
+      (topics.schemas === undefined ? '' : `, ${counted(topics.schemas, 'schema')}`),
     `  Redis   ${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, ${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
     ...(absent === ''
       ? []

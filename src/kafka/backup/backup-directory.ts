@@ -24,6 +24,8 @@ export interface TopicBackupStatus {
   readonly partitions: number
   readonly groups: number
   readonly bytes: number
+  /** In the schema registry, if there are any. */
+  readonly schemas?: number
 }
 
 /** Called with the number of bytes since the last call. */
@@ -85,9 +87,11 @@ export function topicBackupStatus({ rows, revision }: TopicBackup): TopicBackupS
     if (row.kind === 'offset' || row.kind === 'group' || row.kind === 'share') groups.add(row.group)
     if (row.kind === 'partition') for (const file of row.files ?? []) bytes += file.bytes
   }
-  const topics = rows.filter((row) => row.kind === 'catalog' && row.name.startsWith('topic/')).length
+  const countOf = (prefix: string): number =>
+    rows.filter((row) => row.kind === 'catalog' && row.name.startsWith(prefix)).length
+  const [topics, schemas] = [countOf('topic/'), countOf('schemas/id/')]
   const partitions = rows.filter(({ kind }) => kind === 'partition').length
-  return { revision, topics, partitions, groups: groups.size, bytes }
+  return { revision, topics, partitions, groups: groups.size, bytes, ...(schemas > 0 && { schemas }) }
 }
 
 /**
