@@ -31,7 +31,6 @@ export type {
   Reference,
   RegistryReply,
   RegistryRequest,
-  Surroundings,
 } from './contract.ts'
 export { errorCodes, Refusal } from './refusal.ts'
 export { respond } from './routes.ts'

@@ -1,7 +1,7 @@
 // Reads the parts of a request. Every function throws a `Refusal` that names the mistake.
 import { messageOf, utf8Encode } from '../../base/util/index.ts'
 import type { SchemaType } from '../values/index.ts'
-import type { Reference, Surroundings } from './contract.ts'
+import type { Reference, RegistryRequest, Surroundings } from './contract.ts'
 import { errorCodes, Refusal, unsupported } from './refusal.ts'
 import type { Store } from './store.ts'
 
@@ -9,7 +9,7 @@ import type { Store } from './store.ts'
 export interface Call extends Pick<Surroundings, 'caller' | 'ask'> {
   readonly store: Store
   readonly query: ReadonlyMap<string, string>
-  readonly body: string
+  readonly request: RegistryRequest
 }
 
 /** The body of a request with a schema. */
@@ -39,6 +39,9 @@ const unsupportedFields = [
   'schemaTagsToRemove',
   'propagateSchemaTags',
 ]
+
+/** The rules may run many times for one request. */
+const parsed = new WeakMap<RegistryRequest, Fields>()
 
 export function splitPath(path: string): { segments: string[]; query: Map<string, string> } {
   const [, place = '', search = ''] = /^([^?]*)\??(.*)$/s.exec(path) ?? []
@@ -105,7 +108,13 @@ export function pageOf<Item>(
   return items.slice(offset, offset + (limit || usualLimit))
 }
 
-export function readFields({ body }: Call): Fields {
+export function readFields({ request }: Call): Fields {
+  const fields = parsed.get(request) ?? parseBody(request.body ?? '')
+  parsed.set(request, fields)
+  return fields
+}
+
+function parseBody(body: string): Fields {
   if (tokensIn(body) > tokensMax)
     throw new Refusal(errorCodes.malformed, 'The body has too many fields. Is the schema in it a string?')
   let fields: unknown

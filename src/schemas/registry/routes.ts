@@ -66,7 +66,7 @@ export function respond(request: RegistryRequest, { catalog, caller, ask }: Surr
     if (query.get('format') === 'logical') throw unsupported('format=logical')
     const store = new Store(catalog)
     const [first = '', second = ''] = named
-    const body = handler({ store, caller, ask, query, body: request.body ?? '' }, first, second)
+    const body = handler({ store, caller, ask, query, request }, first, second)
     return { reply: { status: 200, body }, changes: store.finish() }
   } catch (error) {
     if (!(error instanceof Refusal)) throw error
