@@ -17,7 +17,7 @@ export interface BatchInput {
   readonly job?: string | undefined
   /** Only records with a timestamp from this time on. Tables are read from their start. A number is milliseconds since 1970. */
   readonly from?: Date | number | undefined
-  /** Only records with an earlier timestamp. It must not be in the future. */
+  /** Only records with an earlier timestamp, except in tables with a `time` of their own. It must not be in the future. */
   readonly until?: Date | number | undefined
   /** Of a topic that is named here, only these ranges are read. */
   readonly offsets?: readonly OffsetRange[] | undefined

@@ -21,9 +21,9 @@ const wordCount = 40
 const lineOf = (n: number): string => `w${n % wordCount} w${(n * n) % wordCount} w${n % 7}`
 
 /** Counts words, and joins each count with the weight of its word. */
-function wordCounts(pause: () => Promise<void>): Program {
+function wordCounts(pause: () => Promise<void>, time?: () => number): Program {
   const words = program('words')
-  const weights = words.table<number>('weights')
+  const weights = words.table<number>('weights', { time })
   words
     .stream<string>('lines')
     .flatMap(async (line) => {
@@ -255,6 +255,14 @@ test('a range of time has its records wherever they lie in the partitions, and t
   assert.equal(job, '2023-11-14T21:56:40.050Z..2023-11-14T21:56:40.100Z')
   const inRange = [...Array(lineCount).keys()].filter((n) => timeOf(n) >= from && timeOf(n) < until)
   assert.deepEqual(await site.scores(), scoresOf(inRange))
+
+  // Newer rows count only in a table with times of its own.
+  await site.complete(site.user.topic('weights').publishTombstone('w0'))
+  const outputsOf = async (name: string, time?: () => number): Promise<number> => {
+    const words = wordCounts(async () => undefined, time)
+    return (await site.resultOf(site.startWorker({ job: name, from, until }, 0, words))).outputs.scores ?? 0
+  }
+  assert.equal((await outputsOf('stamped')) - (await outputsOf('own', () => 0)), 1)
 
   const other = program('words')
   other.stream('lines').to('scores')

@@ -5,7 +5,7 @@ import { type Bounds, isPassing, isSame, ProgramWorker, type TaskStatus } from '
 import type { BatchProgress, BatchResult, JobSettings, OffsetRange } from './contract.ts'
 import { hasEnded, type Run } from './journal.ts'
 import { Pace, type Share } from './pace.ts'
-import { checkTopicIds, isTable, wholeTopics } from './ranges.ts'
+import { checkTopicIds, timeFilter, wholeTopics } from './ranges.ts'
 import { invalid, type Request } from './request.ts'
 import { Steps } from './steps.ts'
 import { Turn } from './turn.ts'
@@ -172,32 +172,17 @@ class Participant {
 
   async #startWorker(): Promise<{ worker: ProgramWorker; ranges: OffsetRange[]; pace: Pace }> {
     const [steps, run, client] = [this.#steps, this.#run, this.#client]
-    const { fromMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY, keys } = run.opened.request
     const topicOf = (topic: string): string => steps.topicOf(run, topic)
     await checkTopicIds(client, run.opened)
     // The worker would create a staged topic that somebody has deleted, and the job would publish a part of its output.
     await wholeTopics(client, steps.plan.outputs.map(topicOf))
-    const ranges = [
-      ...run.opened.ranges,
-      ...(await wholeTopics(
-        client,
-        keys.map(({ topic }) => topicOf(topic)),
-      )),
-    ]
-    const firstMs = new Map(
-      Object.keys(run.opened.topicIds).map((topic) => [
-        topic,
-        isTable(steps.plan, topic) ? Number.NEGATIVE_INFINITY : fromMs,
-      ]),
-    )
+    const keyTopics = run.opened.request.keys.map(({ topic }) => topicOf(topic))
+    const ranges = [...run.opened.ranges, ...(await wholeTopics(client, keyTopics))]
     const bounds: Bounds = {
       topicOf,
       rangeOf: (topic, partition) =>
         ranges.find((range) => isSame(range, { topic, partition })) ?? { start: 0, end: 0 },
-      keeps: ({ topic, timestamp }) => {
-        const startMs = firstMs.get(topic)
-        return startMs === undefined || (timestamp >= startMs && timestamp < untilMs)
-      },
+      keeps: timeFilter(steps.plan, run.opened.request),
     }
     const name = steps.nameOf(run)
     const plan = this.#settings.planOf(name)

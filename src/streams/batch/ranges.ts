@@ -6,8 +6,8 @@ import {
   offsetAt,
   type TopicPartition,
 } from '../../kafka/client/index.ts'
-import type { Plan } from '../plan/index.ts'
-import { findTopics, isSame } from '../worker/index.ts'
+import type { Plan, SourceStage } from '../plan/index.ts'
+import { type Bounds, findTopics, isSame } from '../worker/index.ts'
 import type { OffsetRange } from './contract.ts'
 import type { Opened } from './journal.ts'
 import { invalid, type Request } from './request.ts'
@@ -23,7 +23,7 @@ export async function findRanges(
   warn: (text: string) => void,
 ): Promise<Pick<Opened, 'ranges' | 'topicIds'>> {
   const { fromMs, offsets, keys } = request
-  const sources = sourcesOf(plan)
+  const sources = sourcesOf(plan).map(({ topic }) => topic)
   for (const { topic } of [...offsets, ...keys])
     if (!sources.includes(topic))
       throw invalid(`${plan.name} does not read ${topic}, but ${sources.join(', ')}`)
@@ -47,7 +47,8 @@ export async function findRanges(
       const text = `${what} has the offsets ${first} to ${end}, and not ${range.start} to ${range.end}`
       throw new QuorateError('offset-out-of-range', text)
     }
-    if (isTable(plan, place.topic)) return { ...place, start: first, end }
+    if (sourcesOf(plan).some(({ topic, isTable }) => isTable && topic === place.topic))
+      return { ...place, start: first, end }
     if (fromMs !== undefined && start === first && first > 0)
       warn(`${what} has lost its records before offset ${first}, and some may belong to the range of the job`)
     return { ...place, start: Math.min(start, end), end }
@@ -55,12 +56,23 @@ export async function findRanges(
   return { ranges, topicIds: Object.fromEntries(topics.map(({ name, id }) => [name, id])) }
 }
 
-function sourcesOf({ stages }: Plan): readonly string[] {
-  return stages.filter(({ kind }) => kind === 'source').map(({ topic }) => topic)
+/**
+ * Whether a record is in the range of time. A table needs its older rows. If it has event times of its own, it may also have been
+ * loaded after the range, and still belong to it.
+ */
+export function timeFilter(plan: Plan, request: Request): Bounds['keeps'] {
+  const { fromMs = Number.NEGATIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = request
+  const firstMsOf = new Map<string, number>()
+  for (const { topic, isTable, time } of sourcesOf(plan))
+    if (!isTable || time === undefined) firstMsOf.set(topic, isTable ? Number.NEGATIVE_INFINITY : fromMs)
+  return ({ topic, timestamp }) => {
+    const firstMs = firstMsOf.get(topic)
+    return firstMs === undefined || (timestamp >= firstMs && timestamp < untilMs)
+  }
 }
 
-export function isTable({ stages }: Plan, topic: string): boolean {
-  return stages.some((stage) => stage.kind === 'source' && stage.topic === topic && stage.isTableSource)
+function sourcesOf({ stages }: Plan): readonly SourceStage['node'][] {
+  return stages.flatMap((stage) => (stage.kind === 'source' ? [stage.node] : []))
 }
 
 /** The partitions of these topics, each from offset 0 to its present end. */

@@ -20,7 +20,6 @@ interface StageBase {
 export interface SourceStage extends StageBase {
   readonly kind: 'source'
   readonly node: SourceNode
-  readonly isTableSource: boolean
 }
 
 export interface ShuffleStage extends StageBase {
@@ -77,8 +76,8 @@ export function compile(graph: Graph, name: string): Plan {
   }
   for (const node of graph.sources.toReversed()) {
     const own = stepsOf(node.next)
-    const { topic, isTable: isTableSource } = node
-    steps.set({ kind: 'source', ...common(`from-${topic}`, own), topic, node, isTableSource }, own)
+    const { topic } = node
+    steps.set({ kind: 'source', ...common(`from-${topic}`, own), topic, node }, own)
   }
   const stages = [...steps.keys()].reverse()
   for (const stage of stages)
@@ -128,7 +127,7 @@ function checkNames(stages: readonly Stage[]): void {
 }
 
 function signatureOf(stage: Stage, steps: ReadonlyMap<Stage, Step[]>): string {
-  if (stage.kind === 'source') return `${stage.name}: ${stage.isTableSource ? 'table' : 'stream'}`
+  if (stage.kind === 'source') return `${stage.name}: ${stage.node.isTable ? 'table' : 'stream'}`
   const { operator, isOrdered } = stage.node
   const words: (string | number)[] = [operator.kind]
   if ('fold' in operator) words.push(operator.fold.name, operator.fold.merge ? 'combined' : 'uncombined')
