@@ -20,6 +20,7 @@ Usage:
   quorate user, role, auth   manage users, permissions and access control; see quorate user --help
   quorate acl                manage the ACLs of topics and groups; see quorate acl --help
   quorate produce, consume   write and read the records of a topic; see quorate consume --help
+  quorate run                run a program of quorate/streams as a stream or a batch job; see quorate run --help
   quorate log                show the entries of the replicated log; see quorate log --help
   quorate backup             save everything in a directory, and restore it; see quorate backup --help
   quorate snapshot           save and restore keys in the format of etcd; see quorate snapshot --help
