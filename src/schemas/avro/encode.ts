@@ -186,6 +186,6 @@ function shapeOfValue(value: unknown): string {
 function timestampOf(type: AvroType, value: unknown): unknown {
   if (typeof value !== 'object' || tagOf(value) !== 'Date') return value
   const units = unitsPerMs.get(type.attributes.logicalType as string)
-  const timeMs = (value as Date).getTime()
+  const timeMs = Number(value)
   return units === undefined || Number.isNaN(timeMs) ? value : BigInt(timeMs) * units
 }

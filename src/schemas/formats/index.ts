@@ -3,4 +3,4 @@
  *
  * Invariants: parsing, comparing and decoding never turn a schema into code, take bounded work, and fetch nothing.
  */
-export { parseSchema } from './parse-schema.ts'
+export { explained, parseSchema } from './parse-schema.ts'

@@ -1,4 +1,4 @@
-/** Each language is loaded with its first schema. The build replaces this file, and makes one of each language with its packages. */
+/** Each language is loaded with its first schema. The build replaces this file, and bundles each with its packages. */
 import type { AvroSchema } from '../avro/index.ts'
 import type { JsonSchema } from '../json-schema/index.ts'
 import type { ProtobufSchema } from '../protobuf/index.ts'

@@ -2,8 +2,8 @@
  * schemas/json-schema: JSON Schema from draft 4 to 2020-12, without `$dynamicRef` and `$recursiveRef`.
  *
  * A reader is compatible if it provably allows all that the writer does. As with Confluent, it may require a property that has a
- * default. Confluent compares keyword by keyword and overlooks some, such as `format`, `if`, `patternProperties`, and alternatives
- * of `oneOf` that overlap; here those changes are refused unless they are proven.
+ * default. Confluent compares keyword by keyword and overlooks some, such as `format`, `if`, `patternProperties`, and
+ * alternatives of `oneOf` that overlap; here those changes are refused unless they are proven.
  *
  * Invariant: parsing, comparing and decoding run no pattern on JavaScript's engine, which can take exponential time.
  *

@@ -1,7 +1,8 @@
-import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { utf8Encode } from '../../base/util/index.ts'
 import type { DecodeOptions, Schema, SchemaSource } from '../values/index.ts'
 import {
   compactJson,
+  decodeJson,
   invalid,
   isPlainObject,
   otherType,
@@ -55,9 +56,7 @@ export class JsonSchema implements Schema {
   decoder({ reader, valuesMax }: DecodeOptions): (bytes: Uint8Array) => unknown {
     if (reader !== undefined && !(#root in reader)) throw invalid(otherType(reader, this))
     return (bytes) => {
-      const text = utf8Decode(bytes)
-      if (text === undefined) throw invalid('it is not UTF-8')
-      const value = parseJson(text)
+      const value = decodeJson(bytes)
       if (reader !== undefined) fillDefaults(new Walk(valuesMax), reader.#root, value)
       return value
     }

@@ -116,7 +116,7 @@ function keyOf(text: string): unknown {
   return text === 'true' || text === 'false' ? text === 'true' : text
 }
 
-function isZero(type: ValueType, value: unknown): boolean {
+export function isZero(type: ValueType, value: unknown): boolean {
   if (type.kind === 'enum') return value === 0 || type.numbers.get(value as string) === 0
   if (type.kind === 'string') return value === ''
   if (type.kind === 'bytes') return value instanceof Uint8Array && value.length === 0

@@ -97,7 +97,7 @@ function entryOf({ name, keyType = '', type }: Field, syntax: ProtoFile['syntax'
   }
 }
 
-/** The same message without map fields. Their entries come last, as with Confluent, so that no other message changes its index. */
+/** The same message without map fields. Their entries come last, as with Confluent, so that other messages keep their indexes. */
 export function withEntries(message: Message, syntax: ProtoFile['syntax']): Message {
   const messages = [...message.messages]
   const fields = message.fields.map((field): Field => {

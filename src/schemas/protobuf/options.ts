@@ -1,7 +1,7 @@
 /** Options as they are written, and as values of the messages of descriptor.proto, such as FieldOptions. */
 import { isQuorateError } from '../../base/util/index.ts'
 import { invalid, isBytes, narrow, own, setOwn } from '../values/index.ts'
-import { encodeMessage } from './encode.ts'
+import { encodeMessage, isZero } from './encode.ts'
 import type { Option, OptionValue } from './file.ts'
 import { quote, unquote, unquoteText } from './literals.ts'
 import type { FieldType, MessageType, Types, ValueType } from './types.ts'
@@ -83,9 +83,10 @@ function fieldsOf(type: MessageType, value: Fields): Option[] {
   return Object.keys(value)
     .sort()
     .flatMap((name) => {
-      const { type: inner, label } = type.byName.get(name) as FieldType
+      const { type: inner, label, hasPresence } = type.byName.get(name) as FieldType
       const given = value[name]
-      if (label !== 'repeated') return { name, value: textOf(inner, given) }
+      if (label !== 'repeated')
+        return !hasPresence && isZero(inner, given) ? [] : { name, value: textOf(inner, given) }
       const items = Array.isArray(given)
         ? given
         : Object.entries(given as Fields).map(([key, item]) => ({ key, value: item }))

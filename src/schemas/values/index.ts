@@ -14,7 +14,7 @@ export {
   type SchemaType,
   schemaLimits,
 } from './contract.ts'
-export { base64Of, bytesFromBase64, compactJson, isBytes, parseJson, printJson } from './json.ts'
+export { base64Of, bytesFromBase64, compactJson, decodeJson, isBytes, parseJson, printJson } from './json.ts'
 export {
   bytesOf,
   floatOf,

@@ -1,5 +1,5 @@
 /** JSON that keeps every digit of an integer. */
-import { bytesFromLatin1, latin1FromBytes, messageOf } from '../../base/util/index.ts'
+import { bytesFromLatin1, latin1FromBytes, messageOf, utf8Decode } from '../../base/util/index.ts'
 import { schemaLimits } from './contract.ts'
 import { invalid, isPlainObject, tagOf } from './walk.ts'
 
@@ -28,6 +28,12 @@ export function parseJson(given: string): unknown {
     if (typeof part !== 'string') return part
     return part.startsWith('n') ? BigInt(part.slice(1)) : part.slice(1)
   })
+}
+
+export function decodeJson(bytes: Uint8Array): unknown {
+  const text = utf8Decode(bytes)
+  if (text === undefined) throw invalid('it is not UTF-8')
+  return parseJson(text)
 }
 
 /** Valid JSON without its layout. Numbers stay as they are written. */

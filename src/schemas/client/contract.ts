@@ -1,0 +1,48 @@
+import type { SchemaType } from '../values/index.ts'
+
+/** One request of Confluent's REST API. It throws a retriable error if there is no answer. */
+export type RegistryCall = (request: {
+  readonly method: 'GET' | 'POST'
+  readonly path: string
+  readonly body?: string
+}) => Promise<{ readonly status: number; readonly body: string }>
+
+export interface SchemaReference {
+  /** The full name of an Avro type, the path in a Protobuf import, or the URL in a `$ref`. */
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
+/** A schema as the registry has it. */
+export interface Definition {
+  readonly type: SchemaType
+  readonly text: string
+  readonly references: readonly SchemaReference[]
+}
+
+export interface CodecSettings {
+  readonly subject: string
+  /** Values are written and read as this schema. Without it, they are written as `version` and read as they were written. */
+  readonly definition?: Definition | undefined
+  /** Otherwise the definition must be a version of the subject already. */
+  readonly isRegistering?: boolean | undefined
+  /** Default: the latest. */
+  readonly version?: number | undefined
+  readonly message?: string | undefined
+  readonly isJson?: boolean | undefined
+  readonly isBigint?: boolean | undefined
+  readonly valuesMax?: number | undefined
+  /** Decoders return the JSON of a value. */
+  readonly isPrinted?: boolean | undefined
+}
+
+/** Both throw `invalid-argument`, and only for a fault of the value or the record. */
+export type Encoder = (value: unknown) => Uint8Array
+export type Decoder = (bytes: Uint8Array) => unknown
+
+/** It returns a promise while it has to ask the registry. If that rejects, the value or the record is not the cause. */
+export interface SchemaCodec {
+  encoder(): Encoder | Promise<Encoder>
+  decoderOf(bytes: Uint8Array): Decoder | Promise<Decoder>
+}

@@ -1,0 +1,83 @@
+import type { RequestOptions } from 'node:http'
+import type { ConnectionOptions } from 'node:tls'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
+import type { RegistryCall } from './contract.ts'
+import { isTemporary } from './requests.ts'
+
+const attemptMsMax = 10_000
+/** A schema of the largest size, with every character escaped. */
+const replyBytesMax = 8 * 1024 * 1024
+const mediaType = 'application/vnd.schemaregistry.v1+json'
+
+export interface RegistryAddress {
+  /** As in errors. */
+  readonly text: string
+  readonly isSecure: boolean
+  readonly at: { readonly host: string; readonly port: number } | { readonly path: string }
+  /** The path before `/subjects`. */
+  readonly root: string
+}
+
+export interface RemoteRegistry {
+  /** At least one. */
+  readonly addresses: readonly RegistryAddress[]
+  readonly login: { readonly name: string; readonly password: string } | undefined
+  /** Called for each connection with TLS. */
+  tls(): ConnectionOptions
+}
+
+/** Stays with an address until it fails. It follows no redirects, which would take the password elsewhere. */
+export function callOverHttp({ addresses, login, tls }: RemoteRegistry): RegistryCall {
+  const basic = login && `Basic ${Buffer.from(`${login.name}:${login.password}`).toString('base64')}`
+  const headers = { accept: mediaType, 'content-type': mediaType, ...(basic && { authorization: basic }) }
+  let current = 0
+  return async ({ method, path, body }) => {
+    const index = current
+    const { text, isSecure, at, root } = addresses[index] as RegistryAddress
+    const place = 'path' in at ? { socketPath: at.path } : at
+    const options = { ...place, ...(isSecure && tls()), method, path: root + path, headers }
+    const moveOn = (): void => {
+      current = (index + 1) % addresses.length
+    }
+    try {
+      const reply = await exchange(isSecure, options as RequestOptions, body)
+      if (isTemporary(reply.status)) moveOn()
+      return reply
+    } catch (error) {
+      moveOn()
+      throw new QuorateError('connect-failed', `${text}: ${messageOf(error) || 'no connection'}`)
+    }
+  }
+}
+
+function exchange(
+  isSecure: boolean,
+  options: RequestOptions,
+  body: string | undefined,
+): ReturnType<RegistryCall> {
+  const { request } = isSecure
+    ? process.getBuiltinModule('node:https')
+    : process.getBuiltinModule('node:http')
+  return new Promise((resolve, reject) => {
+    const signal = AbortSignal.timeout(attemptMsMax)
+    const fail = (error: Error): void =>
+      reject(signal.aborted ? new Error(`no answer within ${attemptMsMax} ms`) : error)
+    const outgoing = request({ ...options, agent: false, signal }, (response) => {
+      const parts: Buffer[] = []
+      let size = 0
+      response.on('data', (part: Buffer) => {
+        size += part.length
+        if (size > replyBytesMax)
+          response.destroy(new Error(`the reply has more than ${replyBytesMax} bytes`))
+        else parts.push(part)
+      })
+      response.on('error', fail)
+      response.on('end', () =>
+        resolve({ status: response.statusCode ?? 0, body: Buffer.concat(parts).toString() }),
+      )
+    })
+    // The call that waits for the schema keeps the program alive, and one that was given up must not.
+    outgoing.on('socket', (socket) => socket.unref())
+    outgoing.on('error', fail).end(body)
+  })
+}

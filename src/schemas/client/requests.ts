@@ -1,0 +1,145 @@
+import { sleep, type Time } from '../../base/io/index.ts'
+import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  invalid,
+  isPlainObject,
+  type SchemaImport,
+  type SchemaSource,
+  schemaLimits,
+} from '../values/index.ts'
+import type { Definition, RegistryCall, SchemaReference } from './contract.ts'
+
+const pauseMsMin = 50
+const pauseMsMax = 1000
+const schemaNotFound = 40403
+const refusals: Readonly<Record<number, ErrorCode>> = { 401: 'auth-failed', 403: 'permission-denied' }
+
+export interface RegistryOptions {
+  readonly call: RegistryCall
+  readonly time: Time
+  /** A request is retried for this long. */
+  readonly timeoutMs: number
+  /** Ends the retries. */
+  isClosed?(): boolean
+}
+
+type Json = Readonly<Record<string, unknown>>
+
+/**
+ * The requests that a client needs; all of them can be repeated. Errors: `timeout`, `auth-failed`, `permission-denied`,
+ * `unimplemented` if the server is no registry, and `invalid-argument` with the registry's reason.
+ */
+export class RegistryRequests {
+  readonly #options: RegistryOptions
+
+  constructor(options: RegistryOptions) {
+    this.#options = options
+  }
+
+  /** Undefined if no schema has the id. */
+  async byId(id: number): Promise<Definition | undefined> {
+    const reply = await this.#request(
+      `schema ${id}`,
+      { method: 'GET', path: `/schemas/ids/${id}` },
+      schemaNotFound,
+    )
+    return reply.error_code === schemaNotFound ? undefined : definitionOf(reply)
+  }
+
+  async idOfVersion(subject: string, version: number | undefined): Promise<number> {
+    const path = `${pathOf(subject)}/versions/${version ?? 'latest'}`
+    return idOf(await this.#request(`the subject ${subject}`, { method: 'GET', path }))
+  }
+
+  async idOf(
+    subject: string,
+    { type, text, references }: Definition,
+    isRegistering: boolean,
+  ): Promise<number> {
+    const path = pathOf(subject) + (isRegistering ? '/versions' : '')
+    const body = JSON.stringify({ schemaType: type, schema: text, references })
+    return idOf(await this.#request(`the schema for ${subject}`, { method: 'POST', path, body }))
+  }
+
+  /** The definition with all that it refers to. */
+  async resolve({ type, text, references }: Definition): Promise<SchemaSource> {
+    const imports: SchemaImport[] = []
+    const seen = new Set<string>()
+    const add = async ({ name, subject, version }: SchemaReference): Promise<void> => {
+      if (seen.has(name)) return
+      if (seen.add(name).size > schemaLimits.importsMax)
+        throw invalid(`the schema has more than ${schemaLimits.importsMax} references`)
+      const path = `${pathOf(subject)}/versions/${version}?deleted=true`
+      const found = definitionOf(await this.#request(`the reference ${name}`, { method: 'GET', path }))
+      for (const reference of found.references) await add(reference)
+      imports.push({ name, text: found.text })
+    }
+    for (const reference of references) await add(reference)
+    return { type, text, imports }
+  }
+
+  async #request(what: string, request: Parameters<RegistryCall>[0], expectedCode?: number): Promise<Json> {
+    const { call, time, timeoutMs, isClosed } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    for (let pauseMs = pauseMsMin; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+      try {
+        const { status, body } = await call(request)
+        const reply = objectOf(body)
+        if (reply !== undefined && (status === 200 || (expectedCode && reply.error_code === expectedCode)))
+          return reply
+        throw refusalOf(what, status, reply)
+      } catch (error) {
+        if (!isQuorateError(error) || !error.retriable || isClosed?.() === true) throw error
+        if (time.monotonicMs() + pauseMs > endMs)
+          throw new QuorateError(
+            'timeout',
+            `the schema registry is not available for ${what}: ${error.message}`,
+          )
+      }
+      await sleep(time, pauseMs)
+    }
+  }
+}
+
+export function isTemporary(status: number): boolean {
+  return status >= 500 || status === 408 || status === 429
+}
+
+function refusalOf(what: string, status: number, reply: Json | undefined): QuorateError {
+  const reason = typeof reply?.message === 'string' ? reply.message.slice(0, 4000) : `HTTP status ${status}`
+  if (isTemporary(status)) return new QuorateError('overloaded', reason)
+  // Only the API's own codes speak of a schema. Any other 404 comes from a wrong address.
+  const isOfApi = typeof reply?.error_code === 'number' && (status !== 404 || reply.error_code > 40400)
+  const code = refusals[status] ?? (isOfApi ? 'invalid-argument' : undefined)
+  return code === undefined
+    ? noRegistry(reason)
+    : new QuorateError(code, `the registry refuses ${what}: ${reason}`)
+}
+
+function noRegistry(reason: string): QuorateError {
+  return new QuorateError('unimplemented', `the server does not answer as a schema registry: ${reason}`)
+}
+
+function pathOf(subject: string): string {
+  return `/subjects/${encodeURIComponent(subject)}`
+}
+
+function objectOf(body: string): Json | undefined {
+  try {
+    const json: unknown = JSON.parse(body)
+    return isPlainObject(json) ? json : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function idOf({ id }: Json): number {
+  if (typeof id === 'number' && (id | 0) === id && id >= 0) return id
+  throw noRegistry('its reply has no id')
+}
+
+function definitionOf({ schemaType: type = 'AVRO', schema: text, references }: Json): Definition {
+  const isKnown = type === 'AVRO' || type === 'PROTOBUF' || type === 'JSON'
+  if (!isKnown || typeof text !== 'string') throw noRegistry('its reply has no schema of a known type')
+  return { type, text, references: Array.isArray(references) ? references : [] }
+}

@@ -1,0 +1,353 @@
+// Cases for the three languages. A change is [the writer, the reader, the reason why it cannot read, if it cannot].
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { bytesFromHex, hexFromBytes } from '../../base/util/index.ts'
+import { parseJson, printJson, type Schema, type SchemaImport } from '../values/index.ts'
+import { parseSchema } from './index.ts'
+
+type Change<Source> = readonly [Source, Source, RegExp?]
+
+const avro = (json: unknown, imports?: SchemaImport[]): Schema =>
+  parseSchema({ type: 'AVRO', text: printJson(json), imports })
+const json = (value: unknown, imports?: SchemaImport[]): Schema =>
+  parseSchema({ type: 'JSON', text: printJson(value), imports })
+const proto = (text: string, imports?: SchemaImport[]): Schema =>
+  parseSchema({ type: 'PROTOBUF', text, imports })
+const proto3 = (body: string): Schema => proto(`syntax = "proto3"; ${body}`)
+const record = (name: string, ...fields: object[]): object => ({ type: 'record', name, fields })
+const order = (type: unknown, more?: object): object => record('Order', { name: 'total', type, ...more })
+const decimal = (precision: number, scale: number): object => ({
+  type: 'bytes',
+  logicalType: 'decimal',
+  precision,
+  scale,
+})
+const closed = (properties: object, more?: object): object => ({
+  type: 'object',
+  properties,
+  additionalProperties: false,
+  ...more,
+})
+const roundTrip = (schema: Schema, value: unknown): unknown => schema.decoder({})(schema.encoder({})(value))
+
+function checkChanges<Source>(parse: (source: Source) => Schema, changes: readonly Change<Source>[]): void {
+  for (const [writer, reader, reason] of changes) {
+    const what = `${printJson(writer)} to ${printJson(reader)}`
+    assert.match(parse(reader).whyCannotRead(parse(writer)).join('\n'), reason ?? /^$/, what)
+    assert.deepEqual(parse(reader).whyCannotRead(parse(reader)), [], what)
+  }
+}
+
+test('Avro: which changes a reader can read', () => {
+  const suit = (more: object, ...symbols: string[]): object => ({
+    type: 'enum',
+    name: 'Suit',
+    symbols,
+    ...more,
+  })
+  const list = (type: string): object =>
+    record('List', { name: 'item', type }, { name: 'next', type: ['null', 'List'] })
+  checkChanges<unknown>(avro, [
+    [order('int'), order('long')],
+    [order('long'), order('int'), /^Order\.total: the reader's int cannot read the writer's long$/],
+    [order('string'), order(['null', 'bytes'])],
+    [order(['null', 'int']), order('int'), /total.*null/],
+    [order('int'), record('Order')],
+    [record('Order'), order('int', { default: 0 })],
+    [record('Order'), order('int'), /total: the writer lacks this field, and the reader has no default/],
+    [record('Order'), order('int', { default: null }), /total.*invalid default/],
+    [order('int'), record('Order', { name: 'sum', type: 'int', aliases: ['total'] })],
+    [order('int'), { ...order('int'), namespace: 'shop' }],
+    [order('int'), { ...order('int'), name: 'Sale' }, /record Sale cannot read the writer's record Order/],
+    [order('int'), { ...order('int'), name: 'Sale', aliases: ['Order'] }],
+    [suit({}, 'A', 'B'), suit({}, 'A'), /Suit lacks B/],
+    [suit({}, 'A', 'B'), suit({ default: 'A' }, 'A')],
+    [{ type: 'fixed', name: 'Id', size: 4 }, { type: 'fixed', name: 'Id', size: 8 }, /8 bytes/],
+    [{ type: 'map', values: 'double' }, { type: 'map', values: 'float' }, /float cannot read/],
+    [list('int'), list('long')],
+    [list('long'), list('int'), /^List\.item: [^\n]*$/],
+    [order(decimal(5, 2)), order(decimal(9, 2))],
+    [order(decimal(5, 2)), order(decimal(5, 3)), /decimal\(5, 3\) cannot read/],
+    [
+      { type: 'long', logicalType: 'timestamp-millis' },
+      { type: 'long', logicalType: 'timestamp-micros' },
+      /micros/,
+    ],
+  ])
+})
+
+test('Avro: the canonical text has the order of Java, and names what a reference defines', () => {
+  const item = '{"type":"record","name":"Item","namespace":"shop","fields":[]}'
+  const fields = [
+    { z: 1, a: 2, default: 2n ** 63n - 1n, type: { type: 'long' }, name: 'id' },
+    { name: 'item', type: 'shop.Item' },
+  ]
+  const schema = avro({ fields, name: 'shop.Order', type: 'record' }, [{ name: 'shop.Item', text: item }])
+  const text = (attributes: string, type: string): string =>
+    '{"type":"record","name":"Order","namespace":"shop","fields":[' +
+    `{"name":"id","type":"long","default":9223372036854775807,${attributes}},{"name":"item","type":${type}}]}`
+  assert.equal(schema.canonical, text('"z":1,"a":2', '"Item"'))
+  assert.equal(schema.normalized(), text('"a":2,"z":1', '"Item"'))
+  assert.equal(schema.formatted('resolved'), text('"z":1,"a":2', item.replace(',"namespace":"shop"', '')))
+})
+
+test('Avro: a value comes back as it was, or is refused', () => {
+  for (const [type, value] of [
+    ['long', -(2n ** 63n)],
+    ['long', Number.MAX_SAFE_INTEGER],
+    [decimal(30, 2), '-1234567890123456789012345678.90'],
+    [['null', 'int', 'long'], { long: 1 }],
+    [['string', 'bytes'], { bytes: Uint8Array.of(0xff) }],
+    [{ type: 'map', values: 'int' }, JSON.parse('{"__proto__":1,"constructor":2}')],
+  ])
+    assert.deepEqual(roundTrip(avro(type), value), value)
+  assert.equal(roundTrip(avro({ type: 'long', logicalType: 'timestamp-micros' }), new Date(5)), 5000)
+  for (const [type, value, reason] of [
+    ['long', 2 ** 60, /total: .*use a bigint/],
+    ['int', 2 ** 31, /32 bits/],
+    ['float', 1e39, /32 bits/],
+    ['string', '\ud800', /surrogate/],
+    ['bytes', 'text', /Uint8Array/],
+    [decimal(5, 2), '1.005', /2 after it/],
+    [['int', 'long'], 1, /\{ "int": \.\.\. \} or \{ "long": \.\.\. \}/],
+    [{ type: 'map', values: 'int' }, new Map([['a', 1]]), /not a Map/],
+  ] as const)
+    assert.throws(() => roundTrip(avro(order(type)), { total: value }), reason)
+  assert.throws(() => roundTrip(avro(order('int', { default: 0 })), { totl: 1 }), /has no field "totl"/)
+  assert.throws(() => avro('string').decoder({})(bytesFromHex('02ff')), /not UTF-8/)
+  assert.throws(() => avro('int').decoder({})(bytesFromHex('0202')), /1 bytes follow/)
+})
+
+test("Avro: a reader gets its own fields from an older writer's record", () => {
+  const writer = avro(record('Order', { name: 'gone', type: 'string' }, { name: 'total', type: 'int' }))
+  const added = { name: 'tags', type: { type: 'array', items: 'string' }, default: ['new'] }
+  const reader = avro(record('Order', { name: 'sum', type: ['null', 'long'], aliases: ['total'] }, added))
+  const bytes = writer.encoder({})({ gone: 'x', total: 7 })
+  assert.deepEqual(writer.decoder({ reader, isBigint: true })(bytes), { sum: 7n, tags: ['new'] })
+})
+
+test('Protobuf: which changes a reader can read', () => {
+  const of = (fields: string): string => `syntax = "proto3"; message Order { ${fields} }`
+  const old = (fields: string): string => `message Order { ${fields} }`
+  checkChanges<string>(proto, [
+    [of('int32 a = 1;'), of('int64 renamed = 1; string b = 2;')],
+    [of('int32 a = 1;'), of('')],
+    [
+      of('int32 a = 1;'),
+      of('sint32 a = 1;'),
+      /^Order\.a: the reader's sint32 cannot read the writer's int32$/,
+    ],
+    [of('string a = 1;'), of('repeated bytes a = 1;')],
+    [of('int32 a = 1;'), of('enum E { X = 0; } E a = 1;')],
+    [of('repeated int32 a = 1;'), of('int32 a = 1;'), /singular, and the writer's repeated/],
+    [of('map<string, int32> a = 1;'), of('map<string, int64> b = 1;')],
+    [of('map<string, int32> a = 1;'), of('map<string, string> a = 1;'), /AEntry\.value/],
+    [of('int32 a = 1;'), of('oneof o { int32 a = 1; int32 b = 2; }')],
+    [of('int32 a = 1; int32 b = 2;'), of('oneof o { int32 a = 1; int32 b = 2; }'), /both a and b/],
+    [
+      of('oneof o { int32 a = 1; int32 b = 2; }'),
+      of('oneof o { int32 a = 1; }'),
+      /lacks the field b of the oneof o/,
+    ],
+    [of('message Item {}'), of(''), /lacks the message Order\.Item/],
+    [of('Order next = 1; float a = 2;'), of('Order next = 1; double a = 2;'), /^Order\.a: [^\n]*$/],
+    [
+      of('message A {} message B {} A a = 1;'),
+      of('message A {} message B {} B a = 1;'),
+      /Order\.B cannot read/,
+    ],
+    [of(''), `${of('')} package shop;`, /package/],
+    [old('optional string a = 1;'), old('required string a = 1;'), /requires this field/],
+    [old('required string a = 1;'), old(''), /lacks the required field a/],
+  ])
+})
+
+test('Protobuf: text and descriptor keep every option, and have one normalized form', () => {
+  const schema = proto(String.raw`
+    syntax = 'proto3'; package shop; /* a comment */ option go_package = "a\"b" "\x41";
+    message Order {
+      map<string, Item> items = 2; ;
+      google.protobuf.Timestamp at = 1 [(confluent.field_meta) = { rules: [{ name: "r" }] }, (limit) = 9007199254740993];
+      optional google.type.Money price = 3; reserved 5 to max, 4; reserved "old";
+      message Item { oneof kind { string name = 1 [json_name = "Name"]; } }
+    }
+    extend google.protobuf.FieldOptions { int64 limit = 50000; }
+    service Shop { rpc Buy (stream Order) returns (Order.Item); }
+    import public "google/protobuf/timestamp.proto"; import "confluent/meta.proto"; import "google/type/money.proto";`)
+  const fromDescriptor = proto(schema.formatted('serialized'))
+  for (const text of [schema.canonical, fromDescriptor.canonical])
+    for (const part of [
+      String.raw`"a\"bA"`,
+      '9007199254740993',
+      '{ rules: [{ name: "r" }] }',
+      'import public',
+      '"Name"',
+    ])
+      assert.ok(text.includes(part), `${part} in ${text}`)
+  assert.equal(fromDescriptor.normalized(), schema.normalized())
+  assert.equal(proto(schema.canonical).canonical, schema.canonical)
+})
+
+test('Protobuf: a record names its message, and no integer is cut', () => {
+  const schema = proto3(
+    'message A { uint64 n = 1; } message B { message C { map<int64, bool> m = 1; optional int32 n = 2; } }',
+  )
+  assert.equal(hexFromBytes(schema.encoder({})({ n: 1 })), '000801')
+  assert.equal(hexFromBytes(schema.encoder({ message: 'B.C' })({ n: 0 })), '0402001000')
+  assert.deepEqual(schema.decoder({})(bytesFromHex('040200')), { m: {} })
+  assert.deepEqual(roundTrip(schema, { n: 2n ** 64n - 1n }), { n: 2n ** 64n - 1n })
+  assert.throws(() => schema.decoder({})(bytesFromHex('0204')), /name no message/)
+  const narrow = schema.decoder({ reader: proto3('message A { int32 n = 1; }') })
+  assert.deepEqual(narrow(schema.encoder({})({ n: 5 })), { n: 5 })
+  assert.throws(() => narrow(schema.encoder({})({ n: 2 ** 31 })), /n: expected a signed integer of 32 bits/)
+  assert.throws(
+    () => roundTrip(proto3('message A { oneof o { int32 a = 1; int32 b = 2; } }'), { a: 0, b: 0 }),
+    /only one/,
+  )
+})
+
+test('JSON Schema: which changes a reader can read', (t) => {
+  if (isLeftOut(t)) return
+  const [text, number] = [{ type: 'string' }, { type: 'number' }]
+  const event = (kind: string): object => ({
+    type: 'object',
+    properties: { kind: { const: kind } },
+    required: ['kind'],
+  })
+  const tree = (leaf: object): object => closed({ leaf, children: { type: 'array', items: { $ref: '#' } } })
+  const modern = {
+    $schema: 'https://json-schema.org/draft/2020-12/schema',
+    type: 'object',
+    unevaluatedProperties: false,
+  }
+  const when = (demand: object): object => JSON.parse(`{"if":{"minLength":3},"then":${printJson(demand)}}`)
+  checkChanges<unknown>(json, [
+    [{ type: 'integer' }, number],
+    [
+      closed({ total: number }),
+      closed({ total: { type: 'integer' } }),
+      /^total: the reader's integer cannot read/,
+    ],
+    [closed({}), closed({ a: text })],
+    [closed({ a: text }), closed({}), /^a: the writer allows it, and the reader does not$/],
+    [{ properties: {} }, { properties: { a: text } }, /^a: .*open content model/],
+    [{ properties: { a: text } }, { properties: {} }],
+    [closed({}), closed({ a: text }, { required: ['a'] }), /requires "a"/],
+    [closed({}), closed({ a: { default: '' } }, { required: ['a'] })],
+    [{ enum: ['a'] }, { type: 'string', pattern: '^a+$' }],
+    [{ enum: ['a', 'b'] }, { enum: ['a'] }, /"b" is not among/],
+    [{ maximum: 2n ** 63n }, { maximum: 2n ** 63n - 1n }, /at most 9223372036854775807/],
+    [{ multipleOf: 0.3 }, { multipleOf: 0.1 }],
+    [text, { ...text, format: 'email' }, /format "email"/],
+    [text, { oneOf: [{ type: 'null' }, text] }],
+    [{ oneOf: [event('a'), event('b')] }, { oneOf: [event('a'), event('b'), event('c')] }],
+    [{ oneOf: [text] }, { oneOf: [text, { maxLength: 3 }] }, /several alternatives/],
+    [tree({ type: 'integer' }), tree(number)],
+    [tree(number), tree(text), /^leaf: /],
+    [closed({ xa: text }), closed({}, { patternProperties: { '^x': text } })],
+    [closed({ xa: text }), closed({}, { patternProperties: { '^(?=x)': text } }), /cannot decide.*pattern/],
+    [
+      { ...modern, allOf: [{ properties: { a: text } }] },
+      { ...modern, properties: { a: text, b: text } },
+    ],
+    [when({ maxLength: 5 }), when({ maxLength: 6 })],
+    [text, when({ maxLength: 5 }), /cannot decide.*"if"/],
+  ])
+})
+
+test('JSON Schema: references, drafts, and values', (t) => {
+  if (isLeftOut(t)) return
+  const item = printJson({
+    $schema: 'http://json-schema.org/draft-04/schema#',
+    definitions: { n: { minimum: 0, exclusiveMinimum: true } },
+  })
+  const properties = {
+    n: { $ref: 'item.json#/definitions/n' },
+    at: { type: 'string' },
+    kind: { default: 'x' },
+  }
+  const schema = json({ $id: 'https://shop.example/order.json', properties }, [
+    { name: 'item.json', text: item },
+  ])
+  assert.deepEqual(roundTrip(schema, { n: 2n ** 60n, at: new Date(0) }), {
+    n: 2n ** 60n,
+    at: '1970-01-01T00:00:00.000Z',
+  })
+  assert.throws(() => roundTrip(schema, { n: 0 }), /n: expected more than 0/)
+  assert.throws(() => roundTrip(schema, { other: Number.NaN }), /other: expected a value that JSON can hold/)
+  const reader = json(closed({ kind: { default: 'x' } }, { required: ['kind'] }))
+  assert.deepEqual(schema.decoder({ reader })(schema.encoder({})({})), { kind: 'x' })
+  assert.equal(
+    parseSchema({ type: 'JSON', text: '\ufeff{ "b" : 1.10,\r\n"a": " " }' }).canonical,
+    '{"b":1.10,"a":" "}',
+  )
+  assert.throws(() => json({ $ref: 'https://shop.example/other.json' }), /URLs are not fetched/)
+  assert.throws(() => json(closed({ a: { type: 'text' } })), /#\/properties\/a\/type must be .*string/)
+  assert.throws(() => json({ allOf: [{ $ref: '#' }] }), /refers to itself/)
+})
+
+test('JSON keeps long integers', () => {
+  const text =
+    '{"n1":[9007199254740993,-9007199254740993,1234567890123456,0.12345678901234566],"s":"n\\":1234567890123456789"}'
+  assert.equal(printJson(parseJson(text)), text)
+})
+
+test('an invalid schema is refused with its cause', () => {
+  assert.throws(() => avro(order('Item')), /invalid Avro schema: total: the type "Item" is not defined/)
+  assert.throws(() => avro(record('A', { name: 'a){}', type: 'int' })), /expected a name/)
+  assert.throws(() => proto3('message A {\nint32 a = ; }'), /invalid Protobuf schema: .*line 2/)
+  assert.throws(() => proto3('message A { B b = 1; }'), /"B" in A is not defined/)
+  assert.throws(() => proto3('import "other.proto";'), /neither a reference nor well known/)
+  assert.throws(() => proto('import "a";', [{ name: 'a', text: 'import "a";' }]), /imports itself/)
+  assert.match(
+    String(avro('int').whyCannotRead(proto3(''))),
+    /type AVRO cannot read one of the type PROTOBUF/,
+  )
+})
+
+test('a schema or record that would take unbounded work ends at a limit', (t) => {
+  if (isLeftOut(t)) return
+  const range = (count: number): number[] => Array.from({ length: count }, (_, i) => i)
+  for (const type of ['AVRO', 'JSON'] as const)
+    assert.throws(() => parseSchema({ type, text: '['.repeat(100_000) }), /200 levels/)
+  assert.throws(() => proto('message A {'.repeat(50_000)), /32 levels/)
+  assert.throws(() => proto(' '.repeat(2 ** 20 + 1)), /more than 1048576 bytes/)
+  assert.throws(
+    () =>
+      proto3(
+        `message A { ${range(9000)
+          .map((i) => `bool f${i} = ${i + 1};`)
+          .join('')} }`,
+      ),
+    /too many fields/,
+  )
+  // Each record has two of the one before, and no bytes.
+  const doubling = range(60).reduce<object>(
+    (inner, i) =>
+      record(`R${i + 1}`, { name: 'a', type: inner, default: {} }, { name: 'b', type: `R${i}`, default: {} }),
+    record('R0'),
+  )
+  assert.throws(() => avro(doubling).decoder({ valuesMax: 1000 })(new Uint8Array(0)), /more than 1000 steps/)
+  assert.match(String(avro(doubling).whyCannotRead(avro(record('R60')))), /invalid default.*steps/)
+  assert.throws(
+    () => avro({ type: 'array', items: 'null' }).decoder({ valuesMax: 1000 })(bytesFromHex('feffffff0f00')),
+    /steps/,
+  )
+  assert.throws(
+    () => avro(record('A', { name: 'a', type: 'A' })).decoder({})(new Uint8Array(0)),
+    /200 levels/,
+  )
+  const choices = range(40).map((i) => ({ anyOf: [{ required: [`a${i}`] }, { required: [`b${i}`] }] }))
+  assert.match(
+    String(json({ minProperties: 0 }).whyCannotRead(json({ allOf: choices }))),
+    /cannot decide.*steps/,
+  )
+  const chain = Object.fromEntries(range(5000).map((i) => [i, { $ref: `#/definitions/${i + 1}` }]))
+  assert.throws(() => json({ definitions: { ...chain, 5000: true } }), /chain of more than 200/)
+  const slow = closed({}, { patternProperties: { '^(a+)+$': true } })
+  assert.match(
+    String(json(slow).whyCannotRead(json(closed({ [`${'a'.repeat(60)}!`]: true })))),
+    /the reader does not/,
+  )
+})
