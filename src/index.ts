@@ -120,6 +120,7 @@ export type {
   Published,
   PublishOptions,
   RecordOptions,
+  SchemaOptions,
   SkippedRecords,
   Topic,
   TopicConsumer,

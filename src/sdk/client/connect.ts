@@ -1,6 +1,7 @@
 import type { Address } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
+import { type RemoteRegistry, readRegistryUrls, registryOfMembers } from '../../schemas/client/index.ts'
 import { callFields, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
 import { Calls, createQuietTime, createVersions, Holdings, lazyMessaging } from '../embedded/index.ts'
 import { type Messaging, remoteRoute, type SaslMechanism } from '../messaging/index.ts'
@@ -15,6 +16,8 @@ import { Members } from './members.ts'
 import { RemoteRedis } from './redis.ts'
 import { RemoteStore } from './remote-store.ts'
 
+type RegistryUrls = string | readonly string[]
+
 export interface ClientOptions {
   /** The user and the password, if the cluster has users. */
   readonly user?: string | undefined
@@ -25,6 +28,11 @@ export interface ClientOptions {
   readonly brokers?: string | readonly string[] | undefined
   /** How brokers get the password. Default: SCRAM-SHA-256, which does not send it. */
   readonly sasl?: SaslMechanism | undefined
+  /** URLs of a schema registry, which gets only the user and password in them. Default: that of the members. */
+  readonly schemaRegistry?:
+    | RegistryUrls
+    | { readonly url: RegistryUrls; readonly tls?: ClientTlsOptions | undefined }
+    | undefined
 }
 
 /** A client of Kafka brokers. It has no keys. */
@@ -67,6 +75,11 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const findBrokers = async (): Promise<readonly Address[]> =>
     settings.brokers ?? (await toldBrokers({ view, endpoints }))
   const route = async () => ({ ...routeOf(settings, await findBrokers()), findBrokers })
+  const registry = settings.registry ?? {
+    addresses: registryOfMembers(endpoints),
+    login,
+    tls: () => tlsOptionsOf(tls ?? {}),
+  }
   const time = createQuietTime()
   const redis: RemoteRedis = new RemoteRedis({ view, endpoints, login, tls: tls ?? {} })
   const redisCalls: Pick<Client, 'versions' | 'findRedisUrl'> = {
@@ -74,18 +87,18 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
     findRedisUrl: async (given) =>
       calls.run(readFields('findRedisUrl', given, { signal: callFields.signal }).signal, () => redis.url()),
   }
-  return Object.assign(store, recipes, redisCalls, lazyMessaging({ route, calls, time }, holdings))
+  return Object.assign(store, recipes, redisCalls, lazyMessaging({ route, registry, calls, time }, holdings))
 }
 
 function connectToBrokers(settings: Settings): BrokerClient {
-  const { brokers } = settings
+  const { brokers, registry } = settings
   if (brokers === undefined) throw new QuorateError('address-invalid', 'connect: brokers has no address')
   const calls = new Calls()
   const holdings = new Holdings(calls, () => Promise.resolve(), new AbortController())
   const route = async () => routeOf(settings, brokers)
   const close = (): Promise<void> => holdings.close('this client is closed', () => undefined)
   return {
-    ...lazyMessaging({ route, calls, time: createQuietTime() }, holdings),
+    ...lazyMessaging({ route, registry, calls, time: createQuietTime() }, holdings),
     close,
     [Symbol.asyncDispose]: close,
   }
@@ -109,15 +122,17 @@ interface Settings {
   readonly tls: ClientTlsOptions | undefined
   readonly brokers: readonly Address[] | undefined
   readonly sasl: SaslMechanism
+  readonly registry: RemoteRegistry | undefined
 }
 
 function readOptions(options: unknown): Settings {
-  const { user, password, tls, brokers, sasl } = readFields('connect', options, {
+  const { user, password, tls, brokers, sasl, schemaRegistry } = readFields('connect', options, {
     user: optional(text),
     password: optional(text),
     tls: readTls,
     brokers: (given) => given,
     sasl: optional(readSasl),
+    schemaRegistry: optional(readRegistry),
   })
   if ((user === undefined) !== (password === undefined)) {
     throw invalid('connect: user and password are needed together')
@@ -128,7 +143,22 @@ function readOptions(options: unknown): Settings {
     tls,
     brokers: brokers === undefined ? undefined : readBrokers(brokers, 'connect: brokers', tls !== undefined),
     sasl: sasl ?? 'SCRAM-SHA-256',
+    registry: schemaRegistry,
   }
+}
+
+function readRegistry(given: unknown, name: string): RemoteRegistry {
+  const urls = (list: unknown): string =>
+    [list]
+      .flat()
+      .map((one) => text(one, name))
+      .join()
+  const isUrls = typeof given !== 'object' || Array.isArray(given)
+  const { url, tls } = readFields(name, isUrls ? { url: given } : given, { url: urls, tls: readTls })
+  const registry = readRegistryUrls(url, name)
+  if (tls !== undefined && !registry.addresses.every(({ isSecure }) => isSecure))
+    throw invalid(`${name}: tls needs URLs with https`)
+  return { ...registry, tls: () => tlsOptionsOf(tls ?? {}) }
 }
 
 function readSasl(given: unknown, name: string): SaslMechanism {

@@ -115,7 +115,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
 
   static messagingOf(node: EmbeddedNode): Messaging {
     const owner = { route: node.#server.openKafkaRoute, calls: node.#calls, time: node.#environment.time }
-    return lazyMessaging(owner, node.#holdings)
+    return lazyMessaging({ ...owner, registry: node.#server.schemaRegistry.call }, node.#holdings)
   }
 
   get clientUrl(): string | undefined {

@@ -1,5 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import { createNodeEntropy } from '../../base/platform/index.ts'
+import { callOverHttp, type RegistryCall, type RemoteRegistry } from '../../schemas/client/index.ts'
 import { recordCompression } from '../../server/main/index.ts'
 import { type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
 import {
@@ -36,6 +37,7 @@ export interface Messaging {
 /** The node or client whose calls these are. */
 export interface MessagingOwner {
   route(): Promise<BrokerRoute>
+  readonly registry?: RegistryCall | RemoteRegistry | undefined
   readonly calls: PendingCalls
   /** Its timers do not keep the program alive. */
   readonly time: Time
@@ -48,6 +50,7 @@ export function openMessaging(owner: MessagingOwner): {
 } {
   const link = new KafkaLink({
     ...owner,
+    registry: typeof owner.registry === 'object' ? callOverHttp(owner.registry) : owner.registry,
     entropy: createNodeEntropy(),
     compression: recordCompression,
     warn: (text) => process.emitWarning(text, 'QuorateWarning'),

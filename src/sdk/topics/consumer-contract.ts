@@ -47,7 +47,7 @@ export interface ConsumedRecord<Value> {
 
 export interface SkippedRecords {
   /**
-   * `undecodable`: the format of the topic refuses a value. `deleted`: retention was faster than the consumer. `unreadable`: a
+   * `undecodable`: the format or the schema refuses a value. `deleted`: retention was faster than the consumer. `unreadable`: a
    * producer has written a malformed batch. `truncated`: the partition has lost its end, and is read again from its start.
    */
   readonly reason: 'undecodable' | 'tombstone' | 'deleted' | 'unreadable' | 'truncated'
@@ -65,7 +65,7 @@ export interface SkippedRecords {
  * The records of a topic for one `for await` loop, in the order of each partition. A record is finished when the loop asks for
  * the next one, and only finished records are committed. So the record in hand comes again after `break`, `return`, an exception
  * or a crash. The loop throws only what will not pass: `topic-not-found`, `permission-denied`, `auth-failed`, `data-damaged`,
- * and at its start `offset-out-of-range` or the failure to reach the cluster.
+ * a refusal of the schema registry, and at its start `offset-out-of-range` or the failure to reach the cluster.
  */
 export interface TopicConsumer<Value> extends AsyncIterable<ConsumedRecord<Value>> {
   /** For a loop over the records that have arrived together. They finish together. */

@@ -1,3 +1,4 @@
+import { sleep } from '../../base/io/index.ts'
 import { copyBytes, isQuorateError, messageOf } from '../../base/util/index.ts'
 import {
   Consumer,
@@ -6,6 +7,7 @@ import {
   type Position,
   type ReceivedRecord,
 } from '../../kafka/client/index.ts'
+import type { Decoder, SchemaCodec } from '../../schemas/client/index.ts'
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
 import { type ConsumeSettings, positive, readConsumeOptions } from './consume-options.ts'
 import { consumedRecord } from './consumed-records.ts'
@@ -16,7 +18,6 @@ import type {
   SkippedRecords,
   TopicConsumer,
 } from './consumer-contract.ts'
-import type { Codec } from './contract.ts'
 import type { KafkaLink } from './link.ts'
 import { SparseWarnings } from './sparse-warnings.ts'
 
@@ -31,13 +32,15 @@ const batchDefaults: BatchLimits = { maxRecords: 1_000, maxBytes: 256 * 1024 }
 const oneRecord: BatchLimits = { ...batchDefaults, maxRecords: 1 }
 /** A loop that awaits no I/O would keep heartbeats and an embedded node from running, so it is interrupted after this time. */
 const turnMs = 10
+/** While it waits for a schema, the consumer looks this often whether it must stop or give up its partitions. */
+const schemaWaitMs = 200
 const over: IteratorReturnResult<undefined> = { done: true, value: undefined }
 
 /** Turns the events of a `Consumer` into a loop over values, and tells it what the loop has finished. */
 export class OpenConsumer<Value> implements TopicConsumer<Value> {
   readonly #link: KafkaLink
   readonly #topic: string
-  readonly #codec: Codec<Value>
+  readonly #codec: Pick<SchemaCodec, 'decoderOf'>
   readonly #settings: ConsumeSettings
   readonly #skipWarnings: SparseWarnings
   readonly #stallWarnings: SparseWarnings
@@ -51,6 +54,8 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
   #at = 0
   /** What is finished when the loop asks for more. Of the positions of a partition, the last one counts. */
   readonly #inHand: Position[] = []
+  /** The request for the schema of a record, and then its decoder. */
+  #fetched: { readonly record: ReceivedRecord; decoder: Decoder | Promise<Decoder> } | undefined
   #turnEndMs = 0
   #hasLoop = false
   #isWaiting = false
@@ -58,7 +63,12 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
   #failure: unknown
 
   /** It does no I/O. Error `invalid-argument`. */
-  constructor(link: KafkaLink, topic: string, codec: Codec<Value>, options: ConsumeOptions | undefined) {
+  constructor(
+    link: KafkaLink,
+    topic: string,
+    codec: Pick<SchemaCodec, 'decoderOf'>,
+    options: ConsumeOptions | undefined,
+  ) {
     this.#link = link
     this.#topic = topic
     this.#codec = codec
@@ -194,7 +204,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     if (received === undefined || this.#isWaiting || this.#consumer?.isRevoking !== false) return undefined
     if (this.#link.time.monotonicMs() > this.#turnEndMs) return undefined
     const record = this.#decode(received)
-    if ('reason' in record) return undefined
+    if (record === undefined || 'reason' in record) return undefined
     // All that is in hand is the record before it, whose place it takes.
     for (const position of this.#inHand) this.#consumer.finish(position)
     this.#pass(received)
@@ -248,7 +258,13 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
       // What was skipped needs no loop.
       if (taken.length === 0) this.#finish()
       isComplete = false
-      if (this.#at < this.#received.length) {
+      const next = this.#received[this.#at]
+      if (next !== undefined && typeof this.#decoderOf(next) === 'object') {
+        isComplete = taken.length > 0
+        if (!isComplete) await this.#awaitSchema()
+        continue
+      }
+      if (next !== undefined) {
         bytes += await this.#takeReceived(taken, maxRecords - taken.length, maxBytes - bytes)
         continue
       }
@@ -265,17 +281,41 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     return []
   }
 
+  /** Undefined for a tombstone. A promise while the registry is asked. */
+  #decoderOf(record: ReceivedRecord): Decoder | Promise<Decoder> | undefined {
+    if (this.#fetched?.record === record) return this.#fetched.decoder
+    const decoder = record.value && this.#codec.decoderOf(record.value)
+    if (typeof decoder === 'object') this.#fetched = { record, decoder }
+    return decoder
+  }
+
+  /** A registry that does not answer is asked again and again: the record is not to blame. */
+  async #awaitSchema(): Promise<void> {
+    const fetched = this.#fetched
+    if (fetched === undefined) return
+    try {
+      fetched.decoder =
+        (await Promise.race([fetched.decoder, sleep(this.#link.time, schemaWaitMs)])) ?? fetched.decoder
+    } catch (error) {
+      this.#fetched = undefined
+      if (this.#isStopped) return
+      if (!isQuorateError(error) || !error.retriable) throw error
+      this.#stallWarnings.add(`the consumer of ${this.#topic} keeps trying: ${error.message}`)
+    }
+  }
+
   /** After a stop, the error is that of the last commit, and `close` has it too. */
   #unlessStopped(error: unknown): typeof over {
     if (!this.#isStopped) throw error
     return over
   }
 
-  /** Takes records from the present batch, up to one that is skipped. Returns the bytes of their values. */
+  /** Takes records from the present batch, up to one that is skipped or must wait. Returns the bytes of their values. */
   async #takeReceived(taken: ConsumedRecord<Value>[], maxRecords: number, maxBytes: number): Promise<number> {
     let bytes = 0
     for (const received of this.#received.slice(this.#at, this.#at + maxRecords)) {
       const record = this.#decode(received)
+      if (record === undefined) break
       if ('reason' in record) await this.#skip(record)
       else taken.push(record)
       this.#pass(received)
@@ -293,14 +333,17 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
     else this.#skipWarnings.add(skipped.message)
   }
 
-  #decode(received: ReceivedRecord): ConsumedRecord<Value> | SkippedRecords {
+  /** Undefined: its schema is not known yet. */
+  #decode(received: ReceivedRecord): ConsumedRecord<Value> | SkippedRecords | undefined {
     const { value } = received
     if (value === undefined) {
       if (this.#settings.hasTombstones) return consumedRecord(received, undefined as Value)
       return skippedRecord(received, 'tombstone', 'it has no value, and the option "tombstones" is not set')
     }
+    const decode = this.#decoderOf(received)
+    if (typeof decode !== 'function') return undefined
     try {
-      return consumedRecord(received, this.#codec.decode(value))
+      return consumedRecord(received, decode(value) as Value)
     } catch (error) {
       return skippedRecord(received, 'undecodable', messageOf(error))
     }

@@ -6,9 +6,34 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value
 }
 
+/** Values in Confluent's wire format. With `avro`, `protobuf` or `json`, they are written and read as that schema. */
+export interface SchemaOptions {
+  readonly avro?: string | object | undefined
+  /** The text of a .proto file. */
+  readonly protobuf?: string | undefined
+  /** A JSON Schema. */
+  readonly json?: string | object | undefined
+  /** `name` is the full name of an Avro type, the path in a Protobuf import, or the URL in a `$ref`. */
+  readonly references?:
+    | readonly { readonly name: string; readonly subject: string; readonly version: number }[]
+    | undefined
+  /** False: the schema must be a version of the subject already. Default: the first value registers it. */
+  readonly register?: boolean | undefined
+  /** Default: the name of the topic and "-value". */
+  readonly subject?: string | undefined
+  /** In place of a schema, values are written as this version, and read as they were written. Default: the latest. */
+  readonly version?: number | undefined
+  /** The Protobuf message that is written. Default: the first of the file. */
+  readonly message?: string | undefined
+  /** Avro's and Protobuf's integers of 64 bits are always read as bigints. Default: only those that a number cannot hold. */
+  readonly bigint?: boolean | undefined
+}
+
 export interface TopicOptions<Value> {
   /** How values are stored. Default: JSON, whose type is what the caller expects; it is not checked. */
   readonly format?: 'json' | 'text' | 'bytes' | Codec<Value> | undefined
+  /** In place of `format`. `true`: by the schemas that the registry has for the topic. */
+  readonly schema?: boolean | SchemaOptions | undefined
   /** Of the batches that this program sends. Default: none. Before Node 22.15, `zstd` sends gzip. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
   /** A record is retried for this long. Default: 60 seconds. */

@@ -4,6 +4,7 @@
  *
  * Files in reading order: `contract` (the types that programs use), `topic`, `formats` (the codecs of values),
  * `new-records`, `transactions`, `link` (the client that all topics of a program share, and its end).
+ * Schemas: `schema-options`, `held-records` (the order of records that wait for the registry).
  * Consuming: `consumer-contract`, `consume-options`, `consumer`, `consumed-records`, `text`, `sparse-warnings`.
  */
 export type {
@@ -20,6 +21,7 @@ export type {
   Published,
   PublishOptions,
   RecordOptions,
+  SchemaOptions,
   Topic,
   TopicOptions,
   TopicTransaction,
@@ -28,6 +30,7 @@ export type {
 export { readFormat } from './formats.ts'
 export { type BrokerRoute, KafkaLink, type PendingCalls } from './link.ts'
 export { recordFields, recordOf } from './new-records.ts'
+export { readSchema } from './schema-options.ts'
 export { SparseWarnings } from './sparse-warnings.ts'
 export { OpenTopic } from './topic.ts'
 export { TopicTransactions } from './transactions.ts'

@@ -3,6 +3,8 @@ import { QuorateError } from '../../base/util/index.ts'
 import type { Delivery, OutgoingRecord, Receipt } from '../../kafka/client/index.ts'
 import { type ClientLogin, KafkaClient, Publisher } from '../../kafka/client/index.ts'
 import type { RecordCompression } from '../../kafka/compression/index.ts'
+import { type RegistryCall, RegistryClient } from '../../schemas/client/index.ts'
+import { HeldRecords } from './held-records.ts'
 
 /** An operation other than publishing is retried for this long. Elections and restarts take less. */
 const timeoutMs = 30_000
@@ -32,6 +34,8 @@ export interface PendingCalls {
 export interface LinkOptions {
   /** Called again after it has failed. */
   route(): Promise<BrokerRoute>
+  /** Undefined: there is no schema registry. */
+  readonly registry?: RegistryCall | undefined
   readonly calls: PendingCalls
   readonly time: Time
   readonly entropy: Entropy
@@ -49,6 +53,8 @@ export class KafkaLink {
   readonly warn: LinkOptions['warn']
   /** Add records through `publish`. */
   readonly publisher: Publisher
+  readonly held: HeldRecords = new HeldRecords()
+  readonly schemas: RegistryClient
   readonly #route: LinkOptions['route']
   readonly #beforeClose = new Set<() => Promise<void>>()
   #client: Promise<KafkaClient> | undefined
@@ -64,6 +70,8 @@ export class KafkaLink {
     this.compression = options.compression
     this.warn = options.warn
     this.#route = options.route
+    const call = options.registry ?? withoutRegistry
+    this.schemas = new RegistryClient({ call, time: this.time, timeoutMs, isClosed: () => this.#isEnded })
     const client = (): Promise<KafkaClient> => this.fork('records')
     this.publisher = new Publisher({ time: this.time, client, compress: this.compression.compress })
   }
@@ -147,6 +155,13 @@ export class KafkaLink {
     this.#beforeClose.clear()
     await Promise.allSettled(stops.map((stop) => stop()))
   }
+}
+
+async function withoutRegistry(): Promise<never> {
+  throw new QuorateError(
+    'invalid-argument',
+    'a client of brokers needs the option schemaRegistry for schemas',
+  )
 }
 
 function closed(): QuorateError {

@@ -1,6 +1,13 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { createTopic, type Delivery, type OutgoingRecord, SharedReceipt } from '../../kafka/client/index.ts'
+import {
+  copyOf,
+  createTopic,
+  type Delivery,
+  type OutgoingRecord,
+  SharedReceipt,
+} from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
+import type { SchemaCodec } from '../../schemas/client/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
 import { OpenConsumer } from './consumer.ts'
 import type { ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
@@ -16,6 +23,7 @@ import type {
 import { readFormat } from './formats.ts'
 import type { KafkaLink } from './link.ts'
 import { bytesOf, keylessFields, recordFields, recordOf } from './new-records.ts'
+import { readSchema, snapshot } from './schema-options.ts'
 
 const deliveryTimeoutMsDefault = 60_000
 const signalField = { signal: optional(abortSignal) }
@@ -25,12 +33,15 @@ const newRecordFields = { ...recordFields, value: (given: unknown) => given }
 /** `publishAll` lets other work run after this many records. */
 const recordsPerTurn = 4_096
 
+type Encode = (value: unknown) => Uint8Array | string
+
 /** Checks the arguments of each call, and hands it to the shared client. */
 export class OpenTopic<Value> implements Topic<Value> {
   readonly name: string
   readonly codec: Codec<Value>
   readonly delivery: Delivery
   readonly link: KafkaLink
+  readonly #schema: SchemaCodec | undefined
 
   /** It does no I/O. Error `invalid-argument`. */
   constructor(link: KafkaLink, name: string, options?: TopicOptions<Value>) {
@@ -42,15 +53,28 @@ export class OpenTopic<Value> implements Topic<Value> {
       deliveryTimeoutMs = deliveryTimeoutMsDefault,
     } = readFields('topic', options, {
       format: readFormat,
+      schema: () => undefined,
       compression: oneOf(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
       deliveryTimeoutMs: optional(timeout),
     })
     this.codec = format as Codec<Value>
+    const schema = readSchema('topic', name, options)
+    this.#schema = schema && link.schemas.codec(schema)
     this.delivery = { topic: name, codec: compressionCodec[compression], timeoutMs: deliveryTimeoutMs }
   }
 
+  /** A promise until the id of the schema is known. */
+  encoder(): Encode | Promise<Encode> {
+    return this.#schema?.encoder() ?? (this.codec.encode as Encode)
+  }
+
   consume(options?: ConsumeOptions): TopicConsumer<Value> {
-    return new OpenConsumer(this.link, this.name, this.codec, options)
+    return new OpenConsumer(
+      this.link,
+      this.name,
+      this.#schema ?? { decoderOf: () => this.codec.decode },
+      options,
+    )
   }
 
   async create(options?: CreateTopicOptions): Promise<boolean> {
@@ -80,7 +104,11 @@ export class OpenTopic<Value> implements Topic<Value> {
   publish(value: Value, options?: PublishOptions): Promise<Published> {
     try {
       const fields = readFields('publish', options, publishFields)
-      return this.#publish(recordOf(fields, this.codec.encode(value)), fields.signal)
+      const encode = this.encoder()
+      if (typeof encode === 'function') return this.#publish(recordOf(fields, encode(value)), fields.signal)
+      const copy = snapshot(value)
+      const encoded = encode.then((fetched) => () => fetched(copy))
+      return this.#hold(recordOf(fields, undefined), encoded, fields.signal)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -96,7 +124,26 @@ export class OpenTopic<Value> implements Topic<Value> {
   }
 
   #publish(record: OutgoingRecord, signal: AbortSignal | undefined): Promise<Published> {
-    if (signal !== undefined) return this.link.calls.run(signal, () => this.#publish(record, undefined))
+    if (this.link.held.tailOf(this.name) !== undefined) return this.#hold(record, undefined, signal)
+    return signal === undefined ? this.#add(record) : this.link.calls.run(signal, () => this.#add(record))
+  }
+
+  /** `later` takes the place of the record's value. */
+  #hold(
+    given: OutgoingRecord,
+    later: Promise<() => Uint8Array | string> | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Published> {
+    const { calls, held, time } = this.link
+    const record = copyOf(given, time.wallMs())
+    // It is awaited only when the record has its turn.
+    later?.catch(() => undefined)
+    const add = (encode: Awaited<typeof later>): Promise<Published> =>
+      this.#add({ ...record, value: encode?.() ?? record.value })
+    return calls.run(signal, () => this.link.beforeEnd(held.hold(this.name, later, add)))
+  }
+
+  #add(record: OutgoingRecord): Promise<Published> {
     return new Promise((resolve, failed) => {
       this.link.publish(this.delivery, record, {
         stored: (partition, offset) => resolve({ partition, offset }),
@@ -115,8 +162,13 @@ export class OpenTopic<Value> implements Topic<Value> {
       throw invalid(`publishAll needs an array or another iterable of records, not ${describe(records)}`)
     await this.link.calls.run(signal, async () => {
       const receipt = new SharedReceipt()
+      const isOver = (): boolean => receipt.failure !== undefined || signal?.aborted === true
+      const addAll = (encode: Encode): Promise<void> => this.#addAll(records, encode, receipt, isOver)
+      const { held } = this.link
+      const encoder = this.encoder()
       try {
-        await this.#addAll(records, receipt, () => receipt.failure !== undefined || signal?.aborted === true)
+        if (typeof encoder === 'function' && held.tailOf(this.name) === undefined) await addAll(encoder)
+        else await held.hold(this.name, encoder, addAll)
       } finally {
         await receipt.settled()
       }
@@ -126,13 +178,14 @@ export class OpenTopic<Value> implements Topic<Value> {
 
   async #addAll(
     records: Iterable<NewRecord<Value>> | AsyncIterable<NewRecord<Value>>,
+    encode: Encode,
     receipt: SharedReceipt,
     isOver: () => boolean,
   ): Promise<void> {
     const { publisher, time } = this.link
     const add = (record: NewRecord<Value>): void => {
       const fields = readFields('publishAll: a record', record, newRecordFields)
-      this.link.publish(this.delivery, recordOf(fields, this.codec.encode(fields.value as Value)), receipt)
+      this.link.publish(this.delivery, recordOf(fields, encode(fields.value)), receipt)
       receipt.addedCount++
     }
     const mustWait = (): boolean =>

@@ -12,6 +12,7 @@ import { commitConsumed, OpenConsumer } from './consumer.ts'
 import type { TopicTransaction, TopicTransactionOptions } from './contract.ts'
 import type { KafkaLink } from './link.ts'
 import { bytesOf, keylessFields, recordFields, recordOf } from './new-records.ts'
+import { snapshot } from './schema-options.ts'
 import { OpenTopic } from './topic.ts'
 
 /** The memory of the records of one transaction. */
@@ -126,14 +127,19 @@ async function collect(
   const records: Transaction['records'][number][] = []
   let bytes = 0
   let isOpen = true
-  const add = ({ delivery }: OpenTopic<unknown>, record: OutgoingRecord): void => {
-    if (!isOpen) throw invalid('the function of this transaction has ended; it has to await all its work')
-    if (bytes + costOf(record) > transactionBytesMax)
+  /** For the values that wait for the id of their schema. */
+  const completions: (() => Promise<void>)[] = []
+  const count = (cost: number): void => {
+    if (bytes + cost > transactionBytesMax)
       throw new QuorateError(
         'request-too-large',
         `the records of a transaction need more than ${transactionBytesMax} bytes`,
       )
-    bytes += costOf(record)
+    bytes += cost
+  }
+  const add = ({ delivery }: OpenTopic<unknown>, record: OutgoingRecord): void => {
+    if (!isOpen) throw invalid('the function of this transaction has ended; it has to await all its work')
+    count(costOf(record))
     records.push({ delivery, record: copyOf(record, link.time.wallMs()) })
   }
   const own = (topic: unknown): OpenTopic<unknown> => {
@@ -145,10 +151,16 @@ async function collect(
   try {
     await work({
       publish(topic, value, options) {
-        add(
-          own(topic),
-          recordOf(readFields('publish', options, recordFields), own(topic).codec.encode(value)),
-        )
+        const [fields, encode] = [readFields('publish', options, recordFields), own(topic).encoder()]
+        if (typeof encode === 'function') return add(own(topic), recordOf(fields, encode(value)))
+        const [copy, index] = [snapshot(value), records.length]
+        add(own(topic), recordOf(fields, undefined))
+        completions.push(async () => {
+          const { delivery, record } = records[index] as (typeof records)[number]
+          const encoded = (await encode)(copy)
+          count(encoded.length)
+          records[index] = { delivery, record: { ...record, value: encoded } }
+        })
       },
       publishTombstone(topic, key, options) {
         const fields = readFields('publishTombstone', options, keylessFields)
@@ -158,6 +170,7 @@ async function collect(
   } finally {
     isOpen = false
   }
+  for (const complete of completions) await complete()
   return records
 }
 

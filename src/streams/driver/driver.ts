@@ -1,4 +1,5 @@
 import { utf8Decode } from '../../base/util/index.ts'
+import { testSchemas } from '../../schemas/client/index.ts'
 import {
   booleanValue,
   describe,
@@ -7,10 +8,17 @@ import {
   readFields,
   wholeNumber,
 } from '../../sdk/arguments/index.ts'
-import { type RecordOptions, readFormat, recordFields, recordOf } from '../../sdk/topics/index.ts'
+import { type RecordOptions, recordFields, recordOf } from '../../sdk/topics/index.ts'
 import type { Plan } from '../plan/index.ts'
-import { type FormatOptions, type Program, planOf, type StoredTable } from '../program/index.ts'
-import { partitionOfRow, readRow, thaw } from '../task/index.ts'
+import {
+  encodingFields,
+  type FormatOptions,
+  type Program,
+  planOf,
+  readEncoding,
+  type StoredTable,
+} from '../program/index.ts'
+import { codecOf, partitionOfRow, readRow, thaw } from '../task/index.ts'
 import { MemoryJob } from './memory-job.ts'
 
 const partitionCountMax = 1_000
@@ -81,7 +89,9 @@ class Driver implements TestDriver {
       if ((fields.partition ?? 0) >= this.#job.partitionCountOf(topic))
         throw invalid(`${topic} has no partition ${fields.partition}; set the option partitions`)
       const isEncoded = value === undefined || ArrayBuffer.isView(value)
-      const encoded = isEncoded ? (value as Uint8Array | undefined) : await stage.node.codec.encode(value)
+      const encoded = isEncoded
+        ? (value as Uint8Array | undefined)
+        : await codecOf(stage.node, testSchemas).encode(value)
       this.#job.append({ topic, ...recordOf(fields, encoded) })
       await this.#settle()
     })
@@ -107,7 +117,8 @@ class Driver implements TestDriver {
 
   read<Value>(topic: string, options?: FormatOptions<Value>): Promise<TestRecord<Value>[]> {
     return this.#inTurn(async () => {
-      const { format } = readFields('read', options, { format: readFormat })
+      readFields('read', options, encodingFields)
+      const format = codecOf(readEncoding('read', topic, options), testSchemas)
       const { outputs } = this.#plan
       if (!outputs.includes(topic))
         throw invalid(`the program writes no topic ${topic}, only: ${outputs.join(', ')}`)

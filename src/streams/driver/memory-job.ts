@@ -1,5 +1,6 @@
 import { latin1FromBytes, present, utf8Encode } from '../../base/util/index.ts'
 import { type KafkaRecord, partitionOfKey } from '../../kafka/codec/index.ts'
+import { testSchemas } from '../../schemas/client/index.ts'
 import type { Plan, Stage } from '../plan/index.ts'
 import {
   createTask,
@@ -97,7 +98,15 @@ export class MemoryJob {
 
   #taskOf({ stage, partition, store }: Pick<Slot, 'stage' | 'partition' | 'store'>): Task {
     const { partitionCountOf } = this
-    return createTask({ plan: this.#plan, stage, partition, partitionCountOf, store, isBatch: this.#isBatch })
+    return createTask({
+      plan: this.#plan,
+      stage,
+      partition,
+      partitionCountOf,
+      store,
+      schemas: testSchemas,
+      isBatch: this.#isBatch,
+    })
   }
 
   #logOf(topic: string, partition: number): KafkaRecord[] {

@@ -1,3 +1,4 @@
+import type { CodecSettings } from '../../schemas/client/index.ts'
 import type { Windows } from './windows.ts'
 
 export type Awaitable<Value> = Value | PromiseLike<Value>
@@ -47,6 +48,12 @@ export interface ValueCodec {
   decode(bytes: Uint8Array): unknown
 }
 
+/** Of the values of a source or sink. A schema takes the place of the codec. */
+export interface Encoding {
+  readonly codec: ValueCodec
+  readonly schema?: CodecSettings | undefined
+}
+
 /** It may return a promise. */
 export type Handler = (value: unknown, record: RecordInfo) => unknown
 
@@ -58,7 +65,7 @@ export type Step =
   | { readonly kind: 'map' | 'filter' | 'flatMap' | 'key'; readonly handler: Handler; readonly next: Outlet }
   | { readonly kind: 'merge'; readonly next: Outlet }
   | { readonly kind: 'branch'; readonly test: Handler; readonly next: Outlet; readonly rest: Outlet }
-  | { readonly kind: 'sink'; readonly topic: string; readonly codec: ValueCodec }
+  | (Encoding & { readonly kind: 'sink'; readonly topic: string })
   /** `port` tells the two inputs of a join apart. */
   | { readonly kind: 'send'; readonly to: KeyedNode; readonly port: 0 | 1 }
 
@@ -96,9 +103,8 @@ export interface KeyedNode {
   readonly late: Outlet
 }
 
-export interface SourceNode {
+export interface SourceNode extends Encoding {
   readonly topic: string
-  readonly codec: ValueCodec
   /** Its tombstones are records, and a batch job reads it from its start. */
   readonly isTable: boolean
   /** Default: the timestamp of the record. */

@@ -9,6 +9,7 @@
  */
 export type {
   Awaitable,
+  Encoding,
   Fold,
   Graph,
   Handler,

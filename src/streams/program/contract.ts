@@ -17,6 +17,7 @@ export interface ProgramOptions {
 export interface FormatOptions<Value> {
   /** As for a topic. Default: JSON. */
   readonly format?: TopicOptions<Value>['format']
+  readonly schema?: TopicOptions<Value>['schema']
 }
 
 export interface SourceOptions<Value> extends FormatOptions<Value> {

@@ -22,4 +22,5 @@ export type {
   WindowResult,
   Within,
 } from './contract.ts'
+export { encodingFields, readEncoding } from './options.ts'
 export { isProgram, planOf, program } from './program.ts'

@@ -1,6 +1,6 @@
 import { describe, integer, invalid, optional, type Reader, readFields } from '../../sdk/arguments/index.ts'
-import { readFormat } from '../../sdk/topics/index.ts'
-import type { Fold, Handler, SourceNode, Windows } from '../plan/index.ts'
+import { readFormat, readSchema } from '../../sdk/topics/index.ts'
+import type { Encoding, Fold, Handler, SourceNode, Windows } from '../plan/index.ts'
 
 /** A hundred years. */
 const durationMsMax = 3_155_760_000_000
@@ -45,6 +45,22 @@ export function readName(what: string, options: unknown): string | undefined {
   return readFields(what, options, nameField).name
 }
 
+/** They only allow the options, which `readEncoding` reads. */
+export const encodingFields: Readonly<Record<'format' | 'schema', Reader<undefined>>> = {
+  format: () => undefined,
+  schema: () => undefined,
+}
+
+export function readEncoding(
+  what: string,
+  given: unknown,
+  options: unknown,
+): Encoding & { readonly topic: string } {
+  const topic = topicName(given, `${what}: topic`)
+  const codec = readFormat((options as { format?: unknown } | undefined)?.format, `${what}: format`)
+  return { topic, codec, schema: readSchema(what, topic, options) }
+}
+
 /** A table has no delay: its records count in the order of their partition. */
 export function readSource(
   topic: unknown,
@@ -53,15 +69,15 @@ export function readSource(
 ): SourceNode & { name: string | undefined } {
   const what = isTable ? 'table' : 'stream'
   const common = {
-    format: readFormat,
+    ...encodingFields,
     time: optional(callable),
     idleMs: durationOrNever(1, 10_000),
     aheadMsMax: durationOrNever(0, 600_000),
   }
-  const { format, ...fields } = isTable
+  const { format, schema, ...fields } = isTable
     ? { ...readFields(what, options, { ...common, ...nameField }), delayMs: 0 }
     : { ...readFields(what, options, { ...common, delayMs: duration(0, 5_000) }), name: undefined }
-  return { ...fields, topic: topicName(topic, `${what}: topic`), codec: format, isTable, next: [] }
+  return { ...fields, ...readEncoding(what, topic, options), isTable, next: [] }
 }
 
 export function readWindows(options: unknown): Windows {

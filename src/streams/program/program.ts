@@ -1,5 +1,4 @@
 import { describe, invalid, oneOf, optional, readFields } from '../../sdk/arguments/index.ts'
-import { readFormat } from '../../sdk/topics/index.ts'
 import {
   compile,
   type Fold,
@@ -16,13 +15,14 @@ import type { Program, ProgramOptions } from './contract.ts'
 import {
   callable,
   duration,
+  encodingFields,
   folds,
   nameField,
   plainName,
+  readEncoding,
   readName,
   readSource,
   readWindows,
-  topicName,
 } from './options.ts'
 
 /** By a global symbol, so that a command finds the plan of a program that has its own copy of this package. */
@@ -185,11 +185,8 @@ function streamOf(builder: Builder, outlet: Outlet): object {
     },
     groupBy: (key?: unknown) => groupedOf(builder, keyed(optional(callable)(key, 'the argument of groupBy'))),
     to(topic: unknown, options?: unknown) {
-      const { format: codec, key } = readFields('to', options, {
-        format: readFormat,
-        key: optional(callable),
-      })
-      const step = { kind: 'sink' as const, topic: topicName(topic, 'to: topic'), codec }
+      const { key } = readFields('to', options, { ...encodingFields, key: optional(callable) })
+      const step = { kind: 'sink' as const, ...readEncoding('to', topic, options) }
       builder.add(keyed(key), step)
     },
   }
@@ -290,8 +287,8 @@ function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[])
       storedTableOf(builder, builder.keyed({ kind: 'table' }, readName('store', options), [outlet]), tables),
     changes: () => streamOf(builder, outlet),
     to(topic: unknown, options?: unknown) {
-      const { format: codec } = readFields('to', options, { format: readFormat })
-      builder.add(outlet, { kind: 'sink', topic: topicName(topic, 'to: topic'), codec })
+      readFields('to', options, encodingFields)
+      builder.add(outlet, { kind: 'sink', ...readEncoding('to', topic, options) })
     },
   }
   return builder.register(api, 'table', outlet, tables)

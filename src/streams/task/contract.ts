@@ -1,6 +1,7 @@
 import type { OutgoingRecord } from '../../kafka/client/index.ts'
 import type { KafkaRecord } from '../../kafka/codec/index.ts'
 import type { Plan, Stage } from '../plan/index.ts'
+import type { Schemas } from './codecs.ts'
 
 /** The state of one task, as of its last `drain`. A key has at most 1,100 bytes, and begins with a letter. */
 export interface Store {
@@ -26,6 +27,7 @@ export interface TaskOptions {
   readonly partition: number
   /** Of the input topic of each stage. The counts must stay the same for as long as the state exists. */
   readonly partitionCountOf: (topic: string) => number
+  readonly schemas: Schemas
   /** The task only reads it. */
   readonly store: Store
   /** In a batch job no partition is idle, timers of the clock do not fire, and tables emit only their final values. */

@@ -47,6 +47,7 @@ export class Core<Progress> {
         promisedMs: promised?.[i] ?? Number.NEGATIVE_INFINITY,
         lastMark: undefined,
       })),
+      options.schemas,
     )
   }
 

@@ -15,6 +15,7 @@
  * Files in reading order: `contract`, `create`, `source-task`, `watermarks`, `steps`, `outbox`, `packs`, `shuffle-task`, `agenda`;
  * `operator` with `tables`, `windows`, `joins` and `process`; `core`, `state`, `values`, `element`, `pending`, `failures`.
  */
+export { codecOf } from './codecs.ts'
 export type {
   OutputRecord,
   StateChange,

@@ -1,5 +1,6 @@
 import { partitionOfKey } from '../../kafka/codec/index.ts'
 import { floorTo, type ShuffleStage } from '../plan/index.ts'
+import type { Schemas } from './codecs.ts'
 import type { OutputRecord } from './contract.ts'
 import { type EntryKind, entryLine, markText, writePacks } from './packs.ts'
 import { bytesOf, overheadBytes } from './state.ts'
@@ -37,6 +38,8 @@ export class Outbox {
   /** The calls of `keep`. */
   keepCount = 0
   readonly routes: readonly Route[]
+  /** For the records of sinks. */
+  readonly schemas: Schemas
   #records: OutputRecord[] = []
   #shuffled: Shuffled[] = []
   #keptRecords = 0
@@ -45,7 +48,8 @@ export class Outbox {
   readonly #changed: { cell: Cell; total: Cell['total']; timeMs: number }[] = []
   #changedCount = 0
 
-  constructor(routes: readonly Route[]) {
+  constructor(routes: readonly Route[], schemas: Schemas) {
+    this.schemas = schemas
     this.routes = routes
   }
 

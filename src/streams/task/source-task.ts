@@ -1,5 +1,6 @@
 import type { KafkaRecord } from '../../kafka/codec/index.ts'
-import type { SourceNode, SourceStage } from '../plan/index.ts'
+import type { SourceNode, SourceStage, ValueCodec } from '../plan/index.ts'
+import { codecOf } from './codecs.ts'
 import type { Task, TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
 import { Core } from './core.ts'
 import { Element } from './element.ts'
@@ -16,6 +17,7 @@ export class SourceTask implements Task {
   readonly #node: SourceNode
   readonly #core: Core<[latestMs: number, readMs: number, hasEnded: boolean]>
   readonly #time: SourceTime
+  readonly #codec: ValueCodec
   readonly #run: Run
 
   constructor(options: TaskOptions, { node }: SourceStage) {
@@ -25,6 +27,7 @@ export class SourceTask implements Task {
     this.#time = new SourceTime(node)
     const { restored } = this.#core
     if (restored !== undefined) [this.#time.latestMs, this.#time.readMs, this.#time.hasEnded] = restored
+    this.#codec = codecOf(node, options.schemas)
     this.#run = runOf(node.next, this.#core.outbox, this.#time)
     this.isFinished = this.#time.hasEnded
   }
@@ -46,12 +49,11 @@ export class SourceTask implements Task {
   }
 
   feed(record: KafkaRecord, nowMs: number): Pending {
-    const { codec, isTable } = this.#node
-    if (record.value === undefined && !isTable) return undefined
+    if (record.value === undefined && !this.#node.isTable) return undefined
     this.#time.nowMs = nowMs
     this.#core.outbox.keep()
     try {
-      const pending = after(record.value && ofCodec(codec.decode(record.value)), this.#onValue, record)
+      const pending = after(record.value && ofCodec(this.#codec.decode(record.value)), this.#onValue, record)
       return pending && this.#guard(pending, record)
     } catch (error) {
       return this.#fail(error, record)

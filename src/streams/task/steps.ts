@@ -1,5 +1,6 @@
 import { present } from '../../base/util/index.ts'
 import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step } from '../plan/index.ts'
+import { codecOf } from './codecs.ts'
 import { Element } from './element.ts'
 import { ofCodec } from './failures.ts'
 import type { Cell, Outbox } from './outbox.ts'
@@ -50,7 +51,8 @@ export function checkedTotal(total: unknown): unknown {
 function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
   if (step.kind === 'send') return sendOf(step.to, step.port, outbox, origin)
   if (step.kind === 'sink') {
-    const { topic, codec } = step
+    const { topic } = step
+    const codec = codecOf(step, outbox.schemas)
     const publish = (encoded: unknown, { keyBytes: key, timeMs, source }: Element): undefined => {
       if (encoded === undefined && key === undefined)
         throw invalid(`a record for ${topic} has neither key nor value`)

@@ -97,7 +97,7 @@ export class Runner {
     this.#keeps = sourceBounds && ((record) => sourceBounds.keeps(record))
     this.#state = new Uncommitted(store)
     this.#task = createTask({
-      ...{ plan, stage, partition, store: this.#state, isBatch: bounds !== undefined },
+      ...{ plan, stage, partition, store: this.#state, schemas: link.schemas, isBatch: bounds !== undefined },
       partitionCountOf: (name) => host.layout.tasks.filter((each) => each.stage.topic === name).length,
     })
   }
