@@ -47,6 +47,7 @@ interface Command {
 const text = { type: 'string' } as const
 const texts = { type: 'string', multiple: true } as const
 const isSet = { type: 'boolean' } as const
+const schemaFlags = { schema: isSet, 'schema-registry': text }
 
 /** By command name. */
 const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
@@ -78,7 +79,13 @@ const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['acl allow', { flags: { prefix: isSet, host: text }, run: acl.runAllow }],
   ['acl deny', { flags: { prefix: isSet, host: text }, run: acl.runDeny }],
   ['acl remove', { flags: { prefix: isSet, host: text }, run: acl.runRemove }],
-  ['produce', { flags: { 'key-separator': text, header: texts }, run: runProduce }],
+  [
+    'produce',
+    {
+      flags: { 'key-separator': text, header: texts, subject: text, message: text, ...schemaFlags },
+      run: runProduce,
+    },
+  ],
   [
     'consume',
     {
@@ -90,6 +97,7 @@ const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
         count: text,
         keys: isSet,
         'until-end': isSet,
+        ...schemaFlags,
       },
       run: runConsume,
     },

@@ -1,7 +1,8 @@
 // The commands for topics against a node: what people and programs see, exit codes, pipes and Ctrl-C.
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import test from 'node:test'
+import { startTestCluster } from '../../src/testing.ts'
 import { freePorts } from '../support/ports.ts'
 import { command } from '../support/program.ts'
 import { isLeftOut } from '../support/slow.ts'
@@ -88,4 +89,39 @@ PARTITION  LEADER  START  END  REPLICAS  IN SYNC
   waiting.send('SIGINT')
   assert.deepEqual(await waiting.ended(), { code: 0, signal: null })
   assert.equal(waiting.stderr, '')
+})
+
+test('produce encodes by a subject, and consume decodes when it is asked to', async (t) => {
+  if (isLeftOut(t)) return
+  await using cluster = await startTestCluster({ nodes: 1 })
+  const avro = {
+    type: 'record',
+    name: 'Order',
+    fields: [
+      { name: 'id', type: 'long' },
+      { name: 'tag', type: 'bytes' },
+    ],
+  }
+  const orders = cluster.client.topic('orders', { schema: { avro } })
+  await orders.create({ partitions: 1 })
+  await orders.publish({ id: 1, tag: Uint8Array.of(0xff) }, { key: new Uint8Array(8) })
+  const run = (line: string, input = '') =>
+    new Promise<string>((resolve) => {
+      const env = { ...process.env, QUORATE_ENDPOINTS: cluster.endpoints.join() }
+      execFile('sh', ['-c', `${command} ${line}`], { env }, (error, stdout, stderr) =>
+        resolve(`${stdout}${stderr}${error?.code ?? 0}`),
+      ).stdin?.end(input)
+    })
+  const lines = '{"id":1,"tag":"/w=="}\n{"id":9223372036854775807,"tag":""}\n'
+  assert.match(
+    await run('produce orders --schema', `${lines.split('\n')[1]}\r\n\n{"id":1.5}`),
+    /^quorate: line 3: the value does not fit the schema of orders-value: id: expected an integer, not 1.5\n[12]$/,
+  )
+  assert.match(await run('consume orders --count 1 --json'), /"valueBase64":"AAAAAAECAv8="/)
+  await cluster.client.topic('orders', { format: 'bytes' }).publish(Uint8Array.of(0, 0, 0, 0, 1, 2))
+  const cause = 'is undecodable: it cannot be read with its schema 1: tag: the record ends too early'
+  assert.equal(
+    (await run('consume orders --schema')).slice(0, -1),
+    `${lines}quorate: the record at offset 2 in partition 0 of orders ${cause}\n`,
+  )
 })

@@ -12,7 +12,7 @@ import { parseStart, partitionsOf } from './start-position.ts'
 export async function runConsume(client: KafkaClient, args: ClientArguments): Promise<void> {
   const topic = args.name('the topic')
   const start = parseStart(args.text('from') ?? 'start', client.time.wallMs())
-  const printer = new RecordPrinter(args)
+  const printer = new RecordPrinter(args, client.time)
   const [group, queue] = [args.text('group'), args.text('queue')]
   if (queue !== undefined) {
     refuseWith(args, 'queue', ['group', 'partition', 'until-end', 'from'])

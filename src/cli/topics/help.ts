@@ -98,6 +98,9 @@ Usage:
         Prints one JSON value per line
 ${brokerHelp}`
 
+const schemaRegistry = `  --schema-registry URL,...
+        Like --schema, with another registry than that of the endpoints. A URL may have USER:PASSWORD@`
+
 export const produceHelp: string = `Sends each line of standard input as a record. Ends with code 0 when all are acknowledged.
 Lines end with LF or CRLF. With --key-separator or --json, blank lines are skipped.
 
@@ -111,6 +114,11 @@ Usage:
   --json
         Each line is a record as "quorate consume --json" prints it. Only its key, value, headers and timestamp are used.
         To store other JSON, leave this flag out
+  --schema
+        Each value is JSON, and is stored by the latest schema of the subject TOPIC-value. Bytes are base64
+  --subject NAME, --message NAME
+        Like --schema, with another subject, or another Protobuf message than the first
+${schemaRegistry}
 ${brokerHelp}`
 
 export const consumeHelp: string = `Prints records, one a line, and then waits for new ones until Ctrl-C.
@@ -134,4 +142,7 @@ Usage:
         Prints the key and a tab before each value
   --json
         Prints a JSON object for each record, with topic, partition, offset, timestamp, key, value and headers
+  --schema
+        Prints keys and values in Confluent's wire format as JSON. An undecodable value ends the command
+${schemaRegistry}
 ${brokerHelp}`

@@ -6,10 +6,12 @@ import { linesOf } from '../shared/input-text.ts'
 import { Progress } from '../shared/output.ts'
 import { recordFromJson } from '../shared/record-json.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
+import { valueEncoder } from './schema-registry.ts'
 
 /** Sends each line of standard input as a record, and ends when all are acknowledged. */
 export async function runProduce(client: KafkaClient, args: ClientArguments): Promise<void> {
   const recordOf = recordParser(args)
+  const encode = await valueEncoder(args, client.time)
   const producer = await Producer.open(client, args.name('the topic'))
   const progress = new Progress(() => `${producer.acknowledgedCount} records acknowledged`)
   // Lines that were already read are still sent.
@@ -18,7 +20,9 @@ export async function runProduce(client: KafkaClient, args: ClientArguments): Pr
   try {
     for await (const line of linesOf(process.stdin)) {
       lineNumber++
-      const record = recordOf(line, lineNumber)
+      let record = encode !== undefined && isBlank(line) ? undefined : recordOf(line, lineNumber)
+      if (encode !== undefined && record?.value !== undefined)
+        record = { ...record, value: encode(record.value, lineNumber) }
       if (record !== undefined && !producer.add(record)) await producer.hasRoom()
     }
     await producer.flush()

@@ -1,7 +1,9 @@
+import type { Time } from '../../base/io/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { Progress, printBytes } from '../shared/output.ts'
 import { recordJson } from '../shared/record-json.ts'
+import { recordDecoder } from './schema-registry.ts'
 
 const lineFeed = Buffer.from('\n')
 const tab = Buffer.from('\t')
@@ -9,11 +11,13 @@ const tab = Buffer.from('\t')
 /** Prints as many records as wanted. */
 export class RecordPrinter {
   readonly #bytesOf: (record: ReceivedRecord) => readonly Uint8Array[]
+  readonly #decode: ReturnType<typeof recordDecoder>
   readonly #progress: Progress | undefined
   #left: number
   #printedCount = 0
 
-  constructor(args: ClientArguments) {
+  constructor(args: ClientArguments, time: Time) {
+    this.#decode = recordDecoder(args, time)
     this.#bytesOf = printer(args)
     this.#left = args.count('count', 1) ?? Number.POSITIVE_INFINITY
     // On a terminal, the records themselves show the progress.
@@ -33,7 +37,12 @@ export class RecordPrinter {
   async print(records: readonly ReceivedRecord[]): Promise<ReceivedRecord | undefined> {
     const wanted = records.slice(0, this.#left)
     this.#left -= wanted.length
-    await printBytes(Buffer.concat(wanted.flatMap(this.#bytesOf)))
+    const shown = this.#decode === undefined ? wanted : []
+    try {
+      if (this.#decode !== undefined) for (const record of wanted) shown.push(await this.#decode(record))
+    } finally {
+      await printBytes(Buffer.concat(shown.flatMap(this.#bytesOf)))
+    }
     this.#printedCount += wanted.length
     return wanted.at(-1)
   }
