@@ -81,6 +81,7 @@ else {
   const visitor = new Visitor(tab, sample)
   testRecords(visitor)
   testLists(visitor)
+  testSchemas(visitor)
   testTrouble(visitor)
 }
 
@@ -107,6 +108,34 @@ async function fill({ broker, run, put }: SampleCluster): Promise<void> {
     await put(key, 'x')
   run(['group', 'configure', 'order-mailers', 'share.auto.offset.reset=earliest'])
   run(['consume', 'orders', '--queue', 'order-mailers', '--count', '20'])
+}
+
+function testSchemas(visitor: Visitor): void {
+  const { tab, sample } = visitor
+  test('records with a schema are shown and searched as JSON, and an undecodable one says why', async () => {
+    const registry = `${sample.url}/schema-registry`
+    const schema = 'syntax = "proto3"; message Payment { uint64 id = 1; string note = 2; }'
+    const body = JSON.stringify({ schemaType: 'PROTOBUF', schema })
+    assert.ok((await fetch(`${registry}/subjects/paid-value/versions`, { method: 'POST', body })).ok)
+    sample.run(['topic', 'create', 'paid', '--partitions', '1'])
+    sample.run(
+      ['produce', 'paid', '--schema-registry', registry],
+      '{"id":18446744073709551615,"note":"<b>"}\n{"id":7}',
+    )
+    sample.run(['produce', 'paid', '--json'], `{"valueBase64":"${base64('\0\0\0\0\x63?')}"}`)
+    await visitor.visit('#topic/paid')
+    await tab.until(`${rows}[2] === '{"id":18446744073709551615,"note":"<b>"}'`)
+    await tab.read("for (const one of document.querySelectorAll('.records summary')) one.click()")
+    await visitor.shows(
+      '.records',
+      /as it is stored: the registry has no schema with its id 99.*decoded with schema 1/,
+    )
+    await visitor.picture('schemas')
+    await visitor.fill('Search records', '"id":7')
+    await tab.press('Enter')
+    await tab.until(`${rows}.join() === '{"id":7,"note":""}'`)
+    await tab.sees('Some values were searched as they are stored')
+  })
 }
 
 function testRecords(visitor: Visitor): void {

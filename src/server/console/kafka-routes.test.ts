@@ -37,12 +37,13 @@ test('topics, groups and records are read from a cluster in which no node has al
   const source = {
     connect: () => cluster.newClient(5_000),
     decompress: () => assert.fail('nothing is compressed'),
+    registry: () => () => assert.fail('nothing has a schema'),
   }
   const ask = <Report>(path: string, query = ''): Promise<Report> => {
     const client = source.connect()
     const route = present(kafkaRoutes.get(`/page/${path}`), 'the route exists')
     return cluster.complete(
-      route(client, new URLSearchParams(query), source).finally(() => client.close()),
+      route(client, new URLSearchParams(query), source, source.registry()).finally(() => client.close()),
     ) as Promise<Report>
   }
   /** The numbers of the records of all steps. */

@@ -7,10 +7,12 @@ import {
   offsetAt,
   type ReadOptions,
 } from '../../kafka/client/index.ts'
+import type { RegistryCall } from '../../schemas/client/index.ts'
 import { moveGroup } from './group-changes.ts'
 import { groupNames, type ListQuestion, pageOf, readGroup, readGroups } from './group-reader.ts'
 import { searchedParts } from './record-match.ts'
 import { parsePlaces, type ScanQuestion, scanRecords } from './record-scan.ts'
+import { RecordSchemas } from './record-schemas.ts'
 import { searchedLengthMax } from './text-pattern.ts'
 import { mergedPartitionsMax, type NamesReport, type RecordsReport } from './topic-data.ts'
 import { readTopics, userTopics } from './topic-reader.ts'
@@ -18,10 +20,17 @@ import { readTopics, userTopics } from './topic-reader.ts'
 export interface TopicSource {
   /** A client of this server for one request, with the token of the user. Error: a GrpcError without a needed token. */
   connect(token: string | undefined): KafkaClient
+  /** The schema registry, with the permissions of the same user. */
+  registry(token: string | undefined, host: string): RegistryCall
   readonly decompress: ReadOptions['decompress']
 }
 
-type Route = (client: KafkaClient, query: URLSearchParams, source: TopicSource) => Promise<unknown>
+type Route = (
+  client: KafkaClient,
+  query: URLSearchParams,
+  source: TopicSource,
+  registry: RegistryCall,
+) => Promise<unknown>
 
 const recordsDefault = 50
 const recordsMax = 1_000
@@ -44,7 +53,13 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/page/groups', (client, query) => readGroups(client, listQuestion(query, namesMax))],
   ['/page/groups/names', async (client, query) => namesOf(await groupNames(client), query)],
   ['/page/group', (client, query) => readGroup(client, query.get('group') ?? '')],
-  ['/page/scan', (client, query, source) => scan(client, scanQuestion(query), source)],
+  [
+    '/page/scan',
+    (client, query, source, registry) => {
+      const schemas = query.has('schemas') ? new RecordSchemas(registry, client.time) : undefined
+      return scan(client, { ...scanQuestion(query), schemas }, source)
+    },
+  ],
   ['/page/records', readPartition],
   [
     '/page/groups/move',
@@ -65,11 +80,18 @@ export async function askKafka(
   query: URLSearchParams,
   response: ServerResponse,
 ): Promise<unknown> {
-  const { method, headers } = response.req
+  const { method, headers, socket } = response.req
   const client = source.connect(headers.authorization)
   if (method !== 'POST') response.once('close', () => client.close())
   try {
-    return (await route(client, query, source)) ?? {}
+    return (
+      (await route(
+        client,
+        query,
+        source,
+        source.registry(headers.authorization, socket.remoteAddress ?? ''),
+      )) ?? {}
+    )
   } finally {
     client.close()
   }

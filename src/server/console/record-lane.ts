@@ -1,6 +1,7 @@
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { Offsets } from './partial-reads.ts'
 import { reported, reportedBytes, sizeOf } from './record-match.ts'
+import type { RecordSchemas } from './record-schemas.ts'
 import type { ReportedRecord } from './topic-data.ts'
 
 /** A record that was read. Only one that matches keeps its content. */
@@ -19,6 +20,8 @@ export type ReadBatches = (
 export interface LaneOptions {
   readonly isBackward: boolean
   readonly matches: (record: ReceivedRecord) => boolean
+  /** Undefined: records stay as they are stored. */
+  readonly schemas?: RecordSchemas | undefined
   /** Offsets of the first window. */
   readonly span: number
   /** What a lane holds in memory, unless its only record is larger. */
@@ -31,6 +34,8 @@ const growth = 4
 /** Aborted transactions fill responses, but have no records. */
 const responsesMax = 16
 const seenBytes = 64
+/** A short record can take long to decode. */
+const decodingMsMax = 500
 
 /**
  * The way through one partition, in either direction. Kafka reads only forward, so a lane reads *windows* of offsets. Sizes of
@@ -93,18 +98,23 @@ export class Lane {
 
   /** Stops before `to` when `load`, the share of its limits that the window has used, is over 1. */
   async #readWindow(from: number, to: number): Promise<{ seen: Seen[]; reached: number; load: number }> {
-    const { matches, keptBytesMax } = this.#options
+    const { matches, keptBytesMax, schemas } = this.#options
+    const busyMs = schemas?.busyMs ?? 0
     const seen: Seen[] = []
-    let [bytes, kept, responses, reached] = [0, 0, 0, from]
-    const load = (): number => Math.max(bytes / (growth * windowBytes), kept / keptBytesMax)
+    let [bytes, kept, decodingMs, responses, reached] = [0, 0, 0, 0, from]
+    const load = (): number =>
+      Math.max(bytes / (growth * windowBytes), kept / keptBytesMax, decodingMs / decodingMsMax)
     for await (const { records, next } of this.#read(from)) {
-      for (const record of records) {
-        const { offset, timestamp } = record
+      for (const stored of records) {
+        const { offset, timestamp } = stored
         if (offset >= to) break
         if (load() > 1) return { seen, reached: offset, load: load() }
+        const decoding = schemas?.decode(stored)
+        const record = decoding === undefined ? stored : await decoding
+        decodingMs = (schemas?.busyMs ?? 0) - busyMs
         const match = matches(record) ? reported(record) : undefined
         const size = sizeOf(record)
-        seen.push({ offset, timestamp, bytes: size, match })
+        seen.push({ offset, timestamp, bytes: record === stored ? size : sizeOf(stored), match })
         bytes += size
         kept += seenBytes + (match === undefined ? 0 : reportedBytes(record))
       }

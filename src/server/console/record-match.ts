@@ -1,5 +1,6 @@
 import { emptyBytes, utf8Encode } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
+import type { DecodedRecord } from './record-schemas.ts'
 import { textPattern } from './text-pattern.ts'
 import type { ReportedRecord } from './topic-data.ts'
 
@@ -45,7 +46,8 @@ export function reported({
   key,
   value,
   headers,
-}: ReceivedRecord): ReportedRecord {
+  schema,
+}: DecodedRecord): ReportedRecord {
   const shown: ReportedRecord['headers'][number][] = []
   let room = partBytesMax
   for (const { key: name, value: bytes = emptyBytes } of headers) {
@@ -56,6 +58,7 @@ export function reported({
   }
   return {
     ...{ partition, offset, timestamp, valueBytes: value?.length ?? 0, headers: shown },
+    ...(schema !== undefined && { schema }),
     ...(key !== undefined && { key: base64(key, partBytesMax) }),
     ...(value !== undefined && { value: base64(value, partBytesMax) }),
     ...((room < 0 || (key?.length ?? 0) > partBytesMax) && { isCut: true }),

@@ -7,6 +7,7 @@ import { findOffsets, type KafkaClient, type ReadOptions, RecordReader } from '.
 import { atEachLeader, attempt, type LedPartition, partitionsOf, readOffsets } from './partial-reads.ts'
 import { Lane, type ReadBatches, type Seen } from './record-lane.ts'
 import { recordMatcher, type SearchedPart } from './record-match.ts'
+import type { RecordSchemas } from './record-schemas.ts'
 import { mergedPartitionsMax, type ReportedRecord, type ScanReport } from './topic-data.ts'
 
 export interface ScanQuestion {
@@ -23,6 +24,8 @@ export interface ScanQuestion {
   readonly text: string
   readonly part: SearchedPart
   readonly limit: number
+  /** Undefined: records are searched and shown as they are stored. */
+  readonly schemas?: RecordSchemas | undefined
 }
 
 /** A step ends after this much work. The time counts from when each partition has its first window. */
@@ -75,6 +78,7 @@ export async function scanRecords(
   }
   return {
     ...{ records, scanned },
+    ...(question.schemas?.problem !== undefined && { undecoded: question.schemas.problem }),
     left: ways.reduce((sum, { lane }) => sum + (lane?.left ?? 0), 0),
     next: ways.map(({ lane, place }) => lane?.place ?? place ?? '').join('_'),
     skipped: ways.flatMap(({ lane, partition, reason }) =>
@@ -92,7 +96,7 @@ export function parsePlaces(next: string): ScanQuestion['places'] | undefined {
 
 async function openWays(
   client: KafkaClient,
-  { topic, first, count, isBackward, start, places, text, part, limit }: ScanQuestion,
+  { topic, first, count, isBackward, start, places, text, part, limit, schemas }: ScanQuestion,
   decompress: ReadOptions['decompress'],
 ): Promise<readonly Way[]> {
   const [found] = await client.topics([topic])
@@ -110,6 +114,7 @@ async function openWays(
   ])
   const options = {
     isBackward,
+    schemas,
     matches: recordMatcher(text, part),
     // One more, for the marker at the end of a transaction.
     span: text === '' ? Math.min(Math.ceil((2 * limit) / ways.length), limit) + 1 : searchSpan,

@@ -149,7 +149,7 @@ test('the options of an address choose records, or get an error that names them'
     const result = scanQuery(recordChoiceOf(new URLSearchParams(options)))
     return typeof result === 'string'
       ? result
-      : String(new URLSearchParams(result)).replace('text=&in=all', '')
+      : String(new URLSearchParams(result)).replace('text=&in=all&schemas=', '')
   }
   assert.equal(query(''), '&backward=')
   assert.equal(query('partition=2&start=offset&at=1,200'), '&first=2&count=1&offset=1200')

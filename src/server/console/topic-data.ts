@@ -107,6 +107,8 @@ export interface ScanReport {
   readonly scanned: { readonly records: number; readonly bytes: number }
   /** Offsets that are still ahead, without those of `skipped`. */
   readonly left: number
+  /** Why a value in the wire format of schemas was not decoded. */
+  readonly undecoded?: string | undefined
   /** The next step continues here, and tries the skipped partitions again. */
   readonly next: string
   readonly skipped: readonly { readonly partition: number; readonly reason: string }[]
@@ -131,6 +133,10 @@ export interface ReportedRecord {
   /** Size of the whole value in bytes. */
   readonly valueBytes: number
   readonly headers: readonly { readonly name: string; readonly value: string }[]
+  /** The value is in Confluent's wire format. Without a `problem`, `value` and `valueBytes` are those of its JSON. */
+  readonly schema?:
+    | { readonly id: number; readonly storedBytes: number; readonly problem?: string }
+    | undefined
   /** A part of the key or the headers is left out. */
   readonly isCut?: true
 }

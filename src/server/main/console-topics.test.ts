@@ -10,7 +10,12 @@ test('the console of a voter without an address for Kafka clients reads topics a
   const cluster = new PlacedCluster(1, ['--roles=etcd', '--listen-kafka-urls='])
   await cluster.startAll()
   const voter = cluster.wired('n1')
-  const source = topicsForConsole(voter, undefined, { plain: voter.platform.kafkaNetwork, secure: undefined })
+  const source = topicsForConsole(
+    voter,
+    undefined,
+    { plain: voter.platform.kafkaNetwork, secure: undefined },
+    { call: () => assert.fail() },
+  )
   assert.throws(() => source.connect(undefined), /No running node has an address for Kafka clients/)
   await cluster.addDataNodes(['d1'])
   await cluster.until(() => voter.broker.brokers().length === 1, 'the data node is a broker')

@@ -6,6 +6,7 @@ import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import type { TopicSource } from '../console/index.ts'
 import type { OwnBroker, WiredNode } from '../wiring/index.ts'
 import { recordCompression } from './record-compression.ts'
+import type { SchemaRegistry } from './schema-registry.ts'
 
 const timeoutMs = 5_000
 
@@ -23,10 +24,18 @@ export function topicsForConsole(
   wired: WiredNode,
   own: OwnBroker | undefined,
   networks: Networks,
+  schemas: Pick<SchemaRegistry, 'call'>,
 ): TopicSource {
   const { time } = wired.platform
   return {
     decompress: recordCompression.decompress,
+    registry: (token, host) => async (request) => {
+      const { control, authenticator } = wired.access
+      return await schemas.call(request, {
+        user: control.isEnabled ? authenticator.userOfToken(token ?? '') : undefined,
+        host,
+      })
+    },
     connect(token) {
       if (token === undefined && wired.access.control.isEnabled) {
         throw new GrpcError(grpcStatus.invalidArgument, 'etcdserver: user name is empty')

@@ -161,7 +161,7 @@ async function open(
   await ports.release('listen-kafka-urls')
   const { kafka, redis } = await wired.serve()
   const networks = { plain: environment.network, secure: platform.redis.secureNetwork }
-  clients.showTopics(topicsForConsole(wired, kafka.own, networks))
+  clients.showTopics(topicsForConsole(wired, kafka.own, networks, schemaRegistry))
   clients.addRoutes(parts.add(topicsOverHttp(wired, kafka, networks, budget)).routes)
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
   if (urls !== config.advertisedClientUrls) wired.cluster.advertise(urls)

@@ -15,6 +15,8 @@ interface Progress {
   /** Also counts those that gave way. */
   readonly found: number
   readonly scanned: ScanReport['scanned']
+  /** Of any step. */
+  readonly undecoded?: ScanReport['undecoded']
   /** Undefined before the first step. */
   readonly last: ScanReport | undefined
 }
@@ -97,6 +99,7 @@ export class RecordBrowser {
           records: scanned.records + last.scanned.records,
           bytes: scanned.bytes + last.scanned.bytes,
         },
+        undecoded: progress.undecoded ?? last.undecoded,
         last,
       }
       this.progress = progress

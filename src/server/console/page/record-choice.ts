@@ -41,6 +41,7 @@ export function scanQuery(choice: RecordChoice): Readonly<Record<string, string>
   const query: Record<string, string> = {
     text: q,
     in: choice.in || 'all',
+    schemas: '',
     ...(isBackward(choice) && { backward: '' }),
   }
   if (partition !== '') {

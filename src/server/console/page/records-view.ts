@@ -59,6 +59,13 @@ export function recordsView(
     h('h3', {}, 'Records'),
     formView(form, partitions),
     error !== undefined && h('p', { class: 'notice bad', role: 'alert' }, error.message),
+    choice.q !== '' &&
+      progress.undecoded !== undefined &&
+      h(
+        'p',
+        { class: 'notice warning' },
+        `Some values were searched as they are stored: ${progress.undecoded}.`,
+      ),
     skipped.length > 0 && h('p', { class: 'notice warning' }, skippedText(skipped)),
     h(
       'div',
@@ -241,7 +248,7 @@ function excerpt(text: string, pattern: RegExp | undefined): ComponentChild {
 }
 
 function contentView(record: ReportedRecord, topic: string): ComponentChild {
-  const { partition, offset, key, valueBytes, headers, isCut } = record
+  const { partition, offset, key, valueBytes, headers, isCut, schema } = record
   const value = shownBytes(record)
   return [
     h(
@@ -252,8 +259,11 @@ function contentView(record: ReportedRecord, topic: string): ComponentChild {
         { href: addressText('topic', topic, { partition, start: 'offset', at: offset }) },
         `Partition ${partition}, offset ${countText(offset)}`,
       ),
-      `, ${sizeText(valueBytes)}`,
+      `, ${sizeText(schema?.storedBytes ?? valueBytes)}`,
+      schema !== undefined && schema.problem === undefined && `, decoded with schema ${schema.id}`,
     ),
+    schema?.problem !== undefined &&
+      h('p', { class: 'notice warning' }, `The value is shown as it is stored: ${schema.problem}.`),
     key !== undefined &&
       h('p', {}, h('span', { class: 'quiet-text' }, 'Key '), h('code', {}, nameOf(fromBase64(key)))),
     headers.map((header) =>

@@ -1,0 +1,89 @@
+import type { Time } from '../../base/io/index.ts'
+import { isQuorateError, utf8Encode } from '../../base/util/index.ts'
+import type { ReceivedRecord } from '../../kafka/client/index.ts'
+import {
+  RecordViewer,
+  type RegistryCall,
+  RegistryClient,
+  schemaIdOf,
+  type Viewed,
+} from '../../schemas/client/index.ts'
+import type { ReportedRecord } from './topic-data.ts'
+
+/** The node parses and decodes between its requests, so these are far below the limits of a client. */
+const schemaLengthMax = 200_000
+const valuesMax = 200_000
+const schemasMax = 100
+const turnMs = 5
+const timeoutMs = 2_000
+
+export interface DecodedRecord extends ReceivedRecord {
+  readonly schema?: ReportedRecord['schema']
+}
+
+/** Decodes the records of one request. It shares no cache with others, whose users may not see the same schemas. */
+export class RecordSchemas {
+  /** The time that it has taken so far, with the waits for the registry. */
+  busyMs = 0
+  /** Of the first value that was not decoded. */
+  problem: string | undefined
+  readonly #time: Time
+  readonly #viewer: RecordViewer
+  /** Why the registry gave no answer for an id; empty if it did. */
+  readonly #asked = new Map<number, string>()
+  #outage: string | undefined
+  #turnEndMs = 0
+
+  constructor(call: RegistryCall, time: Time) {
+    this.#time = time
+    this.#viewer = new RecordViewer(new RegistryClient({ call, time, timeoutMs }, schemaLengthMax), valuesMax)
+  }
+
+  /** The record with JSON in place of what is in the wire format. Undefined if nothing is. */
+  decode(record: ReceivedRecord): Promise<DecodedRecord> | undefined {
+    const isFramed = (bytes: Uint8Array | undefined): boolean =>
+      bytes !== undefined && schemaIdOf(bytes) !== undefined
+    return isFramed(record.value) || isFramed(record.key) ? this.#decode(record) : undefined
+  }
+
+  async #decode(record: ReceivedRecord): Promise<DecodedRecord> {
+    if (this.#time.monotonicMs() > this.#turnEndMs) {
+      await this.#time.yieldTurn()
+      this.#turnEndMs = this.#time.monotonicMs() + turnMs
+    }
+    const startMs = this.#time.monotonicMs()
+    const [value, key] = [await this.#view(record.value), await this.#view(record.key)]
+    this.busyMs += this.#time.monotonicMs() - startMs
+    if (value !== undefined && 'problem' in value) this.problem ??= value.problem
+    const storedBytes = record.value?.length ?? 0
+    return {
+      ...record,
+      // A key that is a binary number also begins with zeros.
+      ...(key !== undefined && 'json' in key && { key: utf8Encode(key.json) }),
+      ...(value !== undefined && 'json' in value && { value: utf8Encode(value.json) }),
+      schema: value && {
+        id: value.schemaId,
+        storedBytes,
+        ...('problem' in value && { problem: value.problem }),
+      },
+    }
+  }
+
+  async #view(bytes: Uint8Array | undefined): Promise<Viewed | undefined> {
+    const schemaId = bytes && schemaIdOf(bytes)
+    if (schemaId === undefined) return undefined
+    const tooMany =
+      this.#asked.size >= schemasMax ? `these records have more than ${schemasMax} schemas` : undefined
+    const problem = this.#asked.get(schemaId) ?? this.#outage ?? tooMany
+    if (problem) return { schemaId, problem }
+    this.#asked.set(schemaId, '')
+    try {
+      return await this.#viewer.view(bytes)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      if (error.retriable) this.#outage = error.message
+      this.#asked.set(schemaId, error.message)
+      return { schemaId, problem: error.message }
+    }
+  }
+}
