@@ -2,15 +2,17 @@
 //   npm run build && node test/browser/pictures.ts [NAME...]
 import { statSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from '../../src/index.ts'
 import { BrowserTab, chromium } from './browser.ts'
 import { startSampleCluster } from './sample-cluster.ts'
+import { redisAt, redisFlag } from './sample-redis.ts'
 
 const bytesMax = 150_000
 /** Writes during this time fill the charts. */
-const writingMs = 70_000
+const writingMs = 5 * 60_000
 
 if (chromium === undefined) throw new Error('there is no Chromium')
-const { cluster, url, put } = await startSampleCluster()
+const { cluster, url } = await startSampleCluster([redisFlag, '--election-timeout=4000'])
 const tab = await BrowserTab.open(chromium)
 const names = process.argv.slice(2)
 
@@ -49,19 +51,44 @@ try {
     await sleep(750)
     await tab.read("document.querySelector('.icon.pause').click()")
   })
-  await picture('cluster', 880, async () => {
+  await picture('cluster', 1020, async () => {
     await tab.go(`${url}/`)
-    const endMs = performance.now() + writingMs
-    for (let i = 0; performance.now() < endMs; i++) {
-      // A load that comes and goes.
-      const writers = Math.round(12 + 8 * Math.sin(i / 25))
-      await Promise.all(
-        Array.from({ length: writers }, (_, k) => put(`/orders/${(i * 31 + k) % 500}`, String(i))),
-      )
-      await sleep(60)
-    }
+    await tab.sees('5 min')
+    await tab.read("document.querySelector('.charts-head button').click()")
+    await Promise.all(cluster.nodes.map((_, index) => load(index)))
   })
 } finally {
   await tab.close()
   await cluster.stop()
+}
+
+/** Clients of all three protocols at one node, with a load that comes and goes. */
+async function load(index: number): Promise<void> {
+  const [client, redis] = [connect(cluster.node(index).endpoint), await redisAt(cluster, index)]
+  const clicks = client.topic<number>(`clicks-${index}`)
+  await clicks.create()
+  await redis.must('SELECT 1')
+  const consumer = clicks.consume({ group: `statistics-${index}` })
+  const reading = (async () => {
+    for await (const _ of consumer.batches());
+  })()
+  for (const endMs = performance.now() + writingMs; performance.now() < endMs; await sleep(250)) {
+    const times = (
+      mean: number,
+      periodMs: number,
+      work: (at: number) => Promise<unknown>,
+    ): Promise<unknown>[] => {
+      const length = mean * (1 - index / 4) * (1 + Math.sin(performance.now() / periodMs + index) / 2)
+      return Array.from({ length }, (_, at) => work(at))
+    }
+    await Promise.all([
+      ...times(20, 20_000, (at) => client.put(`/orders/${at}`, 'open')),
+      ...times(200, 35_000, (at) => clicks.publish(at)),
+      ...times(80, 15_000, (at) => redis.must(`INCR views:${at}`)),
+    ])
+  }
+  consumer.stop()
+  await reading
+  redis.close()
+  await client.close()
 }

@@ -16,11 +16,11 @@ export interface SampleCluster {
   put(key: string, value: string, lease?: string): Promise<void>
 }
 
-export async function startSampleCluster(): Promise<SampleCluster> {
+export async function startSampleCluster(flags: readonly string[] = []): Promise<SampleCluster> {
   const cluster = await startCluster(command, {
     label: 'page',
     size: 3,
-    extraFlags: ['--listen-kafka-urls=kafka://127.0.0.1:0'],
+    extraFlags: ['--listen-kafka-urls=kafka://127.0.0.1:0', ...flags],
   })
   const url = `http://${cluster.endpoints[0]}`
   const call = async (path: string, body: unknown): Promise<Record<string, string>> => {
