@@ -80,7 +80,10 @@ test('a context reaches all three protocols with TLS and users, while a node is 
       's',
     ),
   )
-  assert.match(await run('quorate topic create orders --config retention.ms=7d'), /retention.ms=604800000/)
+  assert.match(
+    await run('quorate topic create orders --config retention.ms=7d'),
+    new RegExp(`retention.ms=604800000.*\nbrokers: .*\\d 127.0.0.1:${ports[4]}`, 's'),
+  )
   await run('seq 5 | quorate produce orders && quorate group reset billing --topic orders --to start')
   assert.equal(await run('quorate group list --json'), '{"name":"billing","state":"Empty","lag":5}\n')
 
@@ -99,6 +102,20 @@ test('a context reaches all three protocols with TLS and users, while a node is 
   assert.equal(await run('quorate redis incrby app/n -1 --db 2'), '9007199254740992\n')
   assert.match(await run('quorate backup save backup'), /2 users.*1 topic.*Redis +2 keys/s)
 
+  const asAlice = (password: string, words: string): string =>
+    `QUORATE_USER=alice QUORATE_PASSWORD=${password} quorate ${words}`
+  const steps = [
+    ['echo newer | quorate user passwd alice', /^changed the password/],
+    [asAlice('wonder', 'put app/a 1'), /authentication failed.*exit 1$/s],
+    [asAlice('newer', 'put app/a 1'), /^$/],
+    ['quorate role revoke app app/ --prefix', /^revoked/],
+    [asAlice('newer', 'redis set app/a 1'), /NOPERM/],
+    ['quorate user revoke alice app && quorate user describe alice', /user alice: no roles/],
+    ['quorate role delete app && quorate role describe app', /^deleted role app\n.*exit 1$/s],
+    ['quorate user delete alice && quorate user list', /^deleted user alice\nUSER +ROLES\nroot +root\n$/],
+  ] as const
+  for (const [line, output] of steps) assert.match(await run(line), output, line)
+
   // The login of the context does not follow another address.
   assert.match(
     await run(`quorate redis ping --endpoints ${cluster.node(1).endpoint}`),
@@ -108,7 +125,7 @@ test('a context reaches all three protocols with TLS and users, while a node is 
   assert.deepEqual(readdirSync(path('.config/quorate/saved-passwords')), [])
 })
 
-test('a voter is added, promoted, made the leader, and the old one removed, all by name', async (t) => {
+test('a voter is added, promoted, readdressed, made the leader, and the old one removed, all by name', async (t) => {
   if (isLeftOut(t)) return
   const silent = ['--listen-kafka-urls=', '--listen-redis-urls=']
   const cluster = await planCluster(t, 1, silent)
@@ -125,6 +142,9 @@ test('a voter is added, promoted, made the leader, and the old one removed, all 
   next.flags = [...silent, ...(/--initial-cluster-state.*\n.*/.exec(printed)?.[0].split(/[\s\\]+/) ?? [])]
   await next.startReady()
   assert.equal(await members('promote n2'), 'n2 is a voter\n')
+  const urls = `${next.peerUrl},${next.peerUrl.replace('127.0.0.1', 'localhost')}`
+  assert.equal(await members(`update n2 ${urls}`), `the others now reach n2 at ${urls}\n`)
+  assert.match(await members('list'), /\n\w+ +n1 .*\n\w+ +n2 .*http:\/\/localhost/)
   assert.equal(await members('move-leader n2'), 'n2 is the leader\n')
   assert.equal((await next.status()).group.role, 'leader')
   assert.equal(await members('remove n1'), '')
