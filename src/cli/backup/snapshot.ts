@@ -3,6 +3,7 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { viewOf } from '../inspect/status.ts'
 import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
@@ -51,7 +52,12 @@ async function runSave(args: ClientArguments): Promise<void> {
       }))
       // The topics come later than the keys. So they have all records that were published together with these keys.
       const saved = topics === undefined ? noTopics : await saveTopicDirectory(client, topics, revision)
-      lines.push(`saved ${path}: revision ${revision}, ${totalSize} bytes`, saved, noRedis)
+      // etcd has no view of its members, and no data but keys.
+      const isEtcd = topics === undefined && (await viewOf(client).catch(() => 'unknown')) === undefined
+      lines.push(
+        `saved ${path}: revision ${revision}, ${totalSize} bytes`,
+        ...(isEtcd ? [] : [saved, noRedis]),
+      )
       if (warning !== undefined) lines.push(warning)
     })
     process.stdout.write(`${lines.join('\n')}\n`)

@@ -8,7 +8,7 @@ import {
 import type { Flags } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { atFirstMember, callMember, findEndpoint, memberList } from '../shared/member-flags.ts'
-import { printJson, printTable } from '../shared/output.ts'
+import { byName, printJson, printTable } from '../shared/output.ts'
 import { livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
@@ -85,7 +85,7 @@ async function printMembers(args: KeyArguments): Promise<void> {
   const placement = view && (await activePlacement(args))
   const seen = new Map(view?.members.map((member) => [member.id, member]))
   // etcd has neither a failure detector nor data members.
-  const all = [...members, ...dataMembersIn(view)]
+  const all = [...members.toSorted(byName), ...dataMembersIn(view).toSorted(byName)]
   const rows = all.map(({ id, name, isLearner, clientUrls, peerUrls }) => ({
     id: hexId(id),
     name,

@@ -2,7 +2,7 @@
 import { isQuorateError } from '../../base/util/index.ts'
 import type { MoveView, NodeView, PlacementView } from '../../cluster/controller/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
-import { printTable } from '../shared/output.ts'
+import { byName, printTable } from '../shared/output.ts'
 import { placementView } from './placement-commands.ts'
 
 const mebibyte = 1024 * 1024
@@ -32,12 +32,11 @@ export function placementOf({ nodes, moves, isMeasured }: PlacementView, id: str
 
 export function printPlacement(view: PlacementView): void {
   const { nodes, moves, isMeasured } = view
-  const size = (bytes: number): number | undefined => (isMeasured ? Math.ceil(bytes / mebibyte) : undefined)
   process.stdout.write('\n')
   printTable(
     ['NAME', 'ROLES', 'ZONE', 'HOST', 'STATE', 'REPLICAS', 'LEADERS', 'MIB'],
     nodes
-      .toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }))
+      .toSorted(byName)
       .map((node) => [
         ...[
           node.name || node.id,
@@ -46,21 +45,38 @@ export function printPlacement(view: PlacementView): void {
           node.host,
           stateText(node),
         ],
-        ...[node.replicas, node.leaders, size(node.bytes)],
+        ...[node.replicas, node.leaders, mebibytesOf(node.bytes, isMeasured)],
       ]),
   )
   if (moves.length > 0) {
     process.stdout.write('\n')
-    printTable(
-      ['GROUP', 'FROM', 'TO', 'REASON', 'MIB', 'PROGRESS'],
-      moves.map((move) => [
-        ...[move.group, move.from.join() || undefined, move.to.join() || undefined, move.reason || undefined],
-        ...[size(move.bytes), progressText(move, isMeasured)],
-      ]),
-    )
+    printTable(['GROUP', 'FROM', 'TO', 'REASON', 'MIB', 'PROGRESS'], moveRows(view))
   }
   const notes = notesOn(view)
   if (notes.length > 0) process.stdout.write(`\n${notes.join('\n')}\n`)
+}
+
+/** Moves that wait for the same reason share a row: a silent node has one for each of its groups. */
+export function moveRows({
+  moves,
+  isMeasured,
+}: Pick<PlacementView, 'moves' | 'isMeasured'>): (string | number | undefined)[][] {
+  const alike = Map.groupBy(moves, (move) =>
+    move.isRunning ? move : JSON.stringify([move.from, move.to, move.reason, move.obstacle]),
+  )
+  return [...alike.values()].map((some) => {
+    const move = some[0] as MoveView
+    const bytes = some.reduce((sum, each) => sum + each.bytes, 0)
+    return [
+      some.length === 1 ? move.group : `${some.length} groups`,
+      ...[move.from.join() || undefined, move.to.join() || undefined, move.reason || undefined],
+      ...[mebibytesOf(bytes, isMeasured), progressText(move, isMeasured)],
+    ]
+  })
+}
+
+function mebibytesOf(bytes: number, isMeasured: boolean): number | undefined {
+  return isMeasured ? Math.ceil(bytes / mebibyte) : undefined
 }
 
 function rolesOf({ isVoter, roles }: NodeView): readonly string[] {

@@ -9,7 +9,7 @@ import {
 import { type MemberClient, type NodeAddresses, nodeAddressesOf } from '../../sdk/client/index.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { atFirstMember, clientUrlOf, connectMember, memberList } from '../shared/member-flags.ts'
-import { printJson, printTable } from '../shared/output.ts'
+import { byName, printJson, printTable } from '../shared/output.ts'
 
 interface Report {
   readonly id: bigint
@@ -34,7 +34,7 @@ export async function runStatus(args: KeyArguments): Promise<void> {
     const { id, joined, isUp } = told
     return joined ? [{ id, name: joined.name, role: 'data', told, problems: isUp ? [] : ['is down'] }] : []
   })
-  const reports = [...ofMembers, ...ofOthers]
+  const reports = [...ofMembers.toSorted(byName), ...ofOthers.toSorted(byName)]
   if (args.isJson) for (const report of reports) printJson(jsonOf(report))
   else
     printTable(

@@ -311,6 +311,7 @@ function welcome(
       : 'The cluster cannot lose another node. Stop it with Ctrl-C, remove the cause, and start it again.'
   return `${state}
 
+  Console:   ${plans[0]?.clientUrl.replace(/\/?$/, '/')}
   etcd API:  ${endpoints}
   Kafka:     ${kafkaText}
   Redis:     ${redisText}${sharded && `\n  Sharded:   ${sharded} (redis-cli -c)`}

@@ -28,6 +28,11 @@ export function printTable(titles: readonly string[], rows: readonly (readonly C
   }
 }
 
+/** Sorts rows so that n2 comes before n10. */
+export function byName(one: { readonly name: string }, other: { readonly name: string }): number {
+  return one.name.localeCompare(other.name, 'en', { numeric: true })
+}
+
 /** Control characters are written out, because the line may have names from other clients. */
 export function printLine(text: string): void {
   process.stdout.write(`${shownText(Buffer.from(text))}\n`)

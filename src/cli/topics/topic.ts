@@ -11,7 +11,7 @@ import {
   topicConfiguration,
 } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { printJson, printTable } from '../shared/output.ts'
+import { printJson, printLine, printTable } from '../shared/output.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { settingsOf } from './settings.ts'
 
@@ -89,6 +89,12 @@ async function describe(client: KafkaClient, args: ClientArguments, name: string
       ...[replicas.join(','), inSync.join(',')],
     ]),
   )
+  // The ids of brokers follow neither the names of the nodes nor their order.
+  const ids = [...new Set(partitions.flatMap(({ replicas }) => replicas))].sort((one, other) => one - other)
+  if (ids.length > 1)
+    printLine(
+      `brokers: ${ids.map((id) => `${id} ${client.brokerAddress(id) ?? 'not available'}`).join(', ')}`,
+    )
 }
 
 async function describePartitions(client: KafkaClient, { name, partitions }: ClusterTopic) {

@@ -133,6 +133,12 @@ export class KafkaClient {
     return [...this.#brokers.keys()]
   }
 
+  /** `host:port` of a server, after `topics` was called. Undefined while it is down. */
+  brokerAddress(id: number): string | undefined {
+    const address = this.#brokers.get(id)
+    return address && nameOf(address)
+  }
+
   /** The server that manages a consumer group or a transactional id. */
   async coordinator(key: string, kind: 'group' | 'transaction' = 'group'): Promise<number> {
     const request = { key, keyType: kind === 'group' ? 0 : 1, coordinatorKeys: [] }

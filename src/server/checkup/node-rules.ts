@@ -35,7 +35,7 @@ function* aboutListeners({ listeners }: NodeFacts, { hasUsers }: Checkup): Itera
       check: 'peers-unchecked',
       problem: 'Whoever reaches the peer port can act as a member, and so read and change all data.',
       remedy:
-        'Use only https:// peer URLs, with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file.',
+        'Use only https:// peer URLs, with --tls-dir (see "quorate certificates") or --peer-trusted-ca-file.',
     }
   const forClients = exposed.filter(({ flag }) => flag !== peerFlag)
   const flagsOf = (some: typeof forClients): string =>
@@ -54,7 +54,8 @@ function* aboutListeners({ listeners }: NodeFacts, { hasUsers }: Checkup): Itera
       level: 'warning',
       check: 'no-tls',
       problem: `Data and passwords cross the network without TLS at ${plain}.`,
-      remedy: 'Set --cert-file and --key-file, and write https://, ssl:// or rediss:// in these flags.',
+      remedy:
+        'Set --tls-dir, or --cert-file and --key-file, and write https://, ssl:// or rediss:// in these flags.',
     }
 }
 
