@@ -63,6 +63,14 @@ export type {
   TransactionInput,
   WatchOptions,
 } from './sdk/api/index.ts'
+export type {
+  Channel,
+  ChannelEvent,
+  ChannelOptions,
+  ChannelPublisher,
+  ChannelSubscription,
+  Channels,
+} from './sdk/channels/index.ts'
 export {
   type Addresses,
   type BrokerClient,

@@ -25,7 +25,7 @@ for (const name of ['@platformatic', '@types', 'kafkajs'])
   symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name))
 const manual = [
   'README.md',
-  ...['embedding', 'coordination', 'client', 'topics', 'jobs', 'migrating'].map(
+  ...['embedding', 'coordination', 'client', 'topics', 'jobs', 'channels', 'migrating'].map(
     (page) => `docs/use/${page}.md`,
   ),
 ]

@@ -15,6 +15,9 @@ const lazyPackages = ['re2js']
 /** Likewise, each with the packages that it needs. */
 const schemaLanguages = ['avro', 'protobuf', 'json-schema']
 
+/** The same for modules of src/sdk, with the functions that others import. */
+const lazyModules = { messaging: ['openMessaging', 'remoteRoute'], channels: ['openChannel'] }
+
 /** A plain object, whose functions tests can replace, and which is also the default export. */
 const plainExports = 'module.exports = { ...module.exports }'
 
@@ -228,12 +231,12 @@ function replaceLmdb({ onResolve }) {
 
 /**
  * What `quorate` exports is one file: the client, which is a tenth of the library, and the class of all errors. The library takes
- * that class from there, and is loaded when a node is opened; a third file with the first topic. CommonJS, because it loads
- * faster, every test runner takes it, and a file can look at its Node before it asks for anything.
+ * that class from there, and is loaded when a node is opened; others with the first topic or channel. CommonJS, because it
+ * loads faster, every test runner takes it, and a file can look at its Node before it asks for anything.
  */
 async function buildEntries() {
   const lazyNode = { name: 'the node when one is opened', setup: replaceNode }
-  const lazyMessaging = { name: 'topics when they are used', setup: replaceMessaging }
+  const lazyMessaging = { name: 'topics and channels when they are used', setup: replaceLazyModules }
   const sharedErrors = { name: 'errors of the entry', setup: shareErrors }
   const onlyWhatIsUsed = { name: 'only what is used', setup: dropUnused }
   await build({
@@ -248,8 +251,8 @@ async function buildEntries() {
   await build({
     ...common,
     plugins: [...common.plugins, sharedErrors, onlyWhatIsUsed],
-    entryPoints: ['src/sdk/messaging/index.ts'],
-    outfile: 'dist/messaging.cjs',
+    entryPoints: Object.keys(lazyModules).map((name) => ({ in: `src/sdk/${name}/index.ts`, out: name })),
+    ...{ outdir: 'dist', outExtension: { '.js': '.cjs' } },
   })
   await build({
     ...common,
@@ -303,13 +306,18 @@ function replaceNode({ onResolve, onLoad }) {
   onLoad({ filter: /^node$/, namespace: 'lazy' }, () => ({ contents }))
 }
 
-function replaceMessaging({ onResolve, onLoad }) {
-  onResolve({ filter: /^\.\.\/messaging\/index\.ts$/ }, () => ({ path: 'messaging', namespace: 'lazy' }))
-  onResolve({ filter: /^\.\/messaging\.cjs$/ }, ({ path }) => ({ path, external: true }))
-  const contents = ['openMessaging', 'remoteRoute']
-    .map((name) => `export const ${name} = (given) => require('./messaging.cjs').${name}(given)`)
-    .join('\n')
-  onLoad({ filter: /^messaging$/, namespace: 'lazy' }, () => ({ contents }))
+function replaceLazyModules({ onResolve, onLoad }) {
+  for (const [path, names] of Object.entries(lazyModules)) {
+    onResolve({ filter: new RegExp(`^\\.\\./${path}/index\\.ts$`) }, () => ({ path, namespace: 'lazy' }))
+    onResolve({ filter: new RegExp(`^\\./${path}\\.cjs$`) }, (found) => ({
+      path: found.path,
+      external: true,
+    }))
+    const contents = names
+      .map((name) => `export const ${name} = (...given) => require('./${path}.cjs').${name}(...given)`)
+      .join('\n')
+    onLoad({ filter: new RegExp(`^${path}$`), namespace: 'lazy' }, () => ({ contents }))
+  }
 }
 
 function shareErrors({ onResolve }) {

@@ -53,6 +53,12 @@ assert.equal(isLoaded(), true)
 await orders.create()
 assert.equal((await orders.publish('apples')).offset, 0)
 await assert.rejects(() => orders.publish(undefined), QuorateError)
+assert.ok(!Object.keys(require.cache).some((path) => path.endsWith('channels.cjs')))
+const ticks = await cluster.client.channel('ticks').subscribe()
+const ticker = await cluster.client.channel('ticks').publisher()
+assert.throws(() => ticker.publish(undefined), QuorateError)
+ticker.publish(1)
+assert.equal((await ticks[Symbol.asyncIterator]().next()).value.value, 1)
 await cluster.close()
 `
 

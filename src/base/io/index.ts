@@ -5,6 +5,7 @@
  */
 
 export { type NodeBudget, type Shortage, unlimitedBudget, type Writer } from './budget.ts'
+export type { DatagramSocket, Datagrams } from './datagrams.ts'
 export type { Disk, DiskFile, OpenOptions } from './disk.ts'
 export { type Entropy, randomU32, randomU64 } from './entropy.ts'
 export { type LogFields, type Logger, type LogLevel, silentLogger, withoutRepeats } from './logger.ts'

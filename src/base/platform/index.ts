@@ -11,9 +11,9 @@
  * 4. A handler that throws closes its own connection and affects no other.
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
- * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `listen`; `tls-server`, `certificate-trust`,
- * `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`. The lock: `directory-lock`,
- * `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
+ * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `listen`, `datagrams`; `tls-server`,
+ * `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`. The lock:
+ * `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
  *
@@ -21,6 +21,7 @@
  * preallocation writes zeros), full support of Windows (no O_DSYNC, no sync of directories: for development only).
  */
 export { type CertificateOptions, createCertificate, isValidFor, type KeyPair } from './certificate.ts'
+export { createNodeDatagrams } from './datagrams.ts'
 export { type DerItem, derItemsOf } from './der.ts'
 export { type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
 export { confirmOwnership, createNodeDisk } from './disk.ts'

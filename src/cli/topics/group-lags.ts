@@ -48,7 +48,7 @@ export async function totalLags(
   return totals
 }
 
-/** A share group begins in a partition when a member first asks for it. Until then it has no start, and its settings give the lag. */
+/** A share group begins in a partition when a member first asks for it. Until then its settings give the lag. */
 export async function shareLags(
   client: KafkaClient,
   { name, partitions }: ShareGroup,

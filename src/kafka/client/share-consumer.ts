@@ -73,7 +73,7 @@ export class ShareConsumer {
     await this.#beat()
   }
 
-  /** Errors: `topic-not-found`, `timeout` if it gets no partitions, and errors that have not passed after the timeout of the client. */
+  /** Errors: `topic-not-found`, `timeout` without partitions, and those that outlast the timeout of the client. */
   async *take(countMax: () => number): AsyncGenerator<readonly HeldRecord[], void, undefined> {
     const { time, timeoutMs } = this.#client
     let failedSinceMs: number | undefined

@@ -3,6 +3,7 @@ import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { type RemoteRegistry, readRegistryUrls, registryOfMembers } from '../../schemas/client/index.ts'
 import { callFields, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
+import { openChannel } from '../channels/index.ts'
 import { Calls, createQuietTime, createVersions, Holdings, lazyMessaging } from '../embedded/index.ts'
 import { type Messaging, remoteRoute, type SaslMechanism } from '../messaging/index.ts'
 import { type Client, createCoordination } from '../recipes/index.ts'
@@ -87,7 +88,11 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
     findRedisUrl: async (given) =>
       calls.run(readFields('findRedisUrl', given, { signal: callFields.signal }).signal, () => redis.url()),
   }
-  return Object.assign(store, recipes, redisCalls, lazyMessaging({ route, registry, calls, time }, holdings))
+  const hosts = endpoints.flatMap(({ at }) => ('host' in at ? at.host : []))
+  const channel: Client['channel'] = (name, given) =>
+    openChannel({ recipes, closing: closing.signal, hosts }, name, given)
+  const messaging = lazyMessaging({ route, registry, calls, time }, holdings)
+  return Object.assign(store, recipes, redisCalls, { ...messaging, channel })
 }
 
 function connectToBrokers(settings: Settings): BrokerClient {

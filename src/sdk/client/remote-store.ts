@@ -67,7 +67,7 @@ import { Watch } from './watch.ts'
 
 /** The keys of a cluster that runs elsewhere. The calls check and copy their arguments like those of an embedded node. */
 export class RemoteStore
-  implements Omit<Client, keyof Coordination | keyof Messaging | 'versions' | 'findRedisUrl'>
+  implements Omit<Client, keyof Coordination | keyof Messaging | 'channel' | 'versions' | 'findRedisUrl'>
 {
   readonly #members: Members
   readonly #credentials: Credentials

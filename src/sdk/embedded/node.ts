@@ -29,6 +29,7 @@ import type {
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
 import { callFields, leaseId, readFields, wholeNumber } from '../arguments/index.ts'
+import { openChannel } from '../channels/index.ts'
 import type { Messaging } from '../messaging/index.ts'
 import { type Coordination, createCoordination, TtlLeases } from '../recipes/index.ts'
 import { Calls, stopped } from './calls.ts'
@@ -76,14 +77,24 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
       entropy: environment.entropy,
       closing: closing.signal,
     })
-    return Object.assign(node, recipes, EmbeddedNode.messagingOf(node))
+    const channel: Quorate['channel'] = (name, given) =>
+      openChannel({ recipes, closing: closing.signal, hosts: ownHosts(settings) }, name, given)
+    return Object.assign(node, recipes, EmbeddedNode.messagingOf(node), { channel })
   } catch (error) {
     calls.release()
     throw error
   }
 }
 
-class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging> {
+/** Where other members, or else clients, reach this node. */
+function ownHosts({ config }: Settings): string[] {
+  const urls = config.peerAddresses.length > 0 ? config.peerUrls : config.advertisedClientUrls
+  return urls
+    .filter((url) => url.startsWith('http'))
+    .map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ''))
+}
+
+class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging | 'channel'> {
   readonly versions: Versions
   readonly #settings: Settings
   readonly #environment: ServerEnvironment

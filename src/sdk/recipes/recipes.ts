@@ -11,6 +11,7 @@ import type {
   Versions,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
+import type { Channels } from '../channels/index.ts'
 import type { Messaging } from '../messaging/index.ts'
 import { barrier } from './barrier.ts'
 import type { CoordinationEnvironment } from './environment.ts'
@@ -110,7 +111,7 @@ export interface Coordination {
 }
 
 /** A program's access to a cluster, whether it runs a member of it or not. */
-export interface Client extends KeyStore, Coordination, Messaging {
+export interface Client extends KeyStore, Coordination, Messaging, Channels {
   /** The keys of Redis clients with all their concurrent values. An embedded node needs no Redis port for them. */
   readonly versions: Versions
   /**

@@ -1,0 +1,274 @@
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import { isIP } from 'node:net'
+import type { Address, DatagramSocket, Datagrams, Entropy, Time, Timer } from '../../base/io/index.ts'
+import {
+  bytesFromHex,
+  concatBytes,
+  hexFromBytes,
+  isQuorateError,
+  QuorateError,
+} from '../../base/util/index.ts'
+import { type Body, readDatagram, senderOf, writeDatagram } from '../replay/index.ts'
+
+const idBytes = 8
+const secretBytes = 32
+const macBytes = 16
+const sweepMs = 1_000
+const silentMs = 10_000
+/** By then, the lease of a program that has died is over. */
+const unreachableMs = 15_000
+/** One that returns continues where it was, and its old datagrams stay replays. */
+const departedMax = 10_000
+
+/** The node or client whose channels these are. */
+export interface ChannelOwner {
+  readonly recipes: {
+    register(name: string, description: unknown, options: { readonly id: string }): Promise<Registration>
+    follow(prefix: string): Promise<Listing>
+  }
+  /** Aborted when it is about to close. */
+  readonly closing: AbortSignal
+  /** Hosts of the cluster. The first one that has a route selects the address. */
+  readonly hosts: readonly string[]
+  /** These default to those of the real machine. */
+  readonly time?: Time
+  readonly entropy?: Entropy
+  readonly datagrams?: Datagrams
+  warn?(text: string): void
+}
+
+/** What is used of the recipes, which import this module for the type of a client. */
+interface Registration {
+  readonly signal: AbortSignal
+  release(): Promise<void>
+}
+
+interface Listing extends ReadonlyMap<string, string> {
+  readonly signal: AbortSignal
+  onChange(listener: (change: { readonly key: string; readonly value: string | undefined }) => void): unknown
+  close(): void
+}
+
+export interface Place {
+  readonly owner: Required<ChannelOwner>
+  readonly name: string
+  readonly host: string | undefined
+}
+
+/** A program on the other side. */
+export interface Peer<State> {
+  readonly state: State
+  readonly address: Address
+  readonly key: Uint8Array
+  /** Of its newest datagram. 0: none has arrived. */
+  counter: number
+  heardMs: number
+  isListed: boolean
+  isReported: boolean
+}
+
+/** What differs between a publisher and a subscriber. */
+export interface Side<State> {
+  readonly role: 'publishers' | 'subscribers'
+  /** Returns the state for a new peer. */
+  meet(id: string): State
+  /** A datagram that is not `isNewest` is late or a replay, and must get no answer. */
+  receive(peer: Peer<State>, body: Body, isNewest: boolean): void
+  /** Called after a peer has come or gone, and every second. */
+  changed(): void
+  silent?(peer: Peer<State>): void
+}
+
+/** The socket and the registration of a publisher or subscriber, and its peers. */
+export class Endpoint<State> {
+  readonly id: string
+  /** Those that are listed, or were heard lately. */
+  readonly peers: Map<string, Peer<State>> = new Map()
+  readonly #place: Place
+  readonly #side: Side<State>
+  readonly #secret: Uint8Array
+  readonly #departed = new Map<string, Peer<State>>()
+  readonly #over = new AbortController()
+  readonly #waiting = new Set<() => void>()
+  #socket: DatagramSocket | undefined
+  #registration: Registration | undefined
+  #listed: Listing | undefined
+  #sweep: Timer | undefined
+  #counter = 0
+
+  constructor(place: Place, side: Side<State>) {
+    const random = new Uint8Array(idBytes + secretBytes)
+    place.owner.entropy.fill(random)
+    this.id = hexFromBytes(random.subarray(0, idBytes))
+    this.#secret = random.subarray(idBytes)
+    this.#place = place
+    this.#side = side
+  }
+
+  /** Aborted with `stopped` after a close, or with the error that has ended the registration or the watch. */
+  get signal(): AbortSignal {
+    return this.#over.signal
+  }
+
+  /** Errors: `address-invalid`, and those of keys. */
+  async open(): Promise<void> {
+    const { owner, name, host } = this.#place
+    const { role } = this.#side
+    const prefix = `${name}/${role === 'publishers' ? 'subscribers' : 'publishers'}/`
+    try {
+      this.#socket = await owner.datagrams.open(host ?? (await routedHost(owner)), (bytes) =>
+        this.#receive(bytes),
+      )
+      const entry = { ...this.#socket.address, secret: hexFromBytes(this.#secret) }
+      this.#registration = await owner.recipes.register(`${name}/${role}`, entry, { id: this.id })
+      this.#listed = await owner.recipes.follow(prefix)
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+    for (const source of [owner.closing, this.#registration.signal, this.#listed.signal]) {
+      const end = (): void => void this.close(owner.closing.aborted ? undefined : source.reason)
+      if (source.aborted) end()
+      else source.addEventListener('abort', end, { signal: this.signal })
+    }
+    this.signal.throwIfAborted()
+    for (const [key, text] of this.#listed) this.#list(key.slice(prefix.length), text)
+    this.#listed.onChange(({ key, value }) => {
+      this.#list(key.slice(prefix.length), value)
+      this.#changed()
+    })
+    this.#look()
+  }
+
+  send({ key, address }: Peer<State>, body: Body): void {
+    const bytes = writeDatagram({ sender: this.id, counter: ++this.#counter, body })
+    this.#socket?.send(concatBytes([bytes, macOf(key, bytes)]), address)
+  }
+
+  /** Resolves when `holds` is true for each listed peer, and after `limitMs` or the end at the latest. */
+  async until(holds: (peer: Peer<State>) => boolean, limitMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const check = (): void => {
+      if (this.signal.aborted || [...this.peers.values()].every((peer) => !peer.isListed || holds(peer)))
+        resolve()
+    }
+    const timer = this.#place.owner.time.startTimer(limitMs, resolve)
+    this.#waiting.add(check)
+    check()
+    await promise
+    this.#waiting.delete(check)
+    timer.cancel()
+  }
+
+  async close(
+    reason: unknown = new QuorateError('stopped', `channel ${this.#place.name} is closed`),
+  ): Promise<void> {
+    if (this.signal.aborted) return
+    this.#over.abort(reason)
+    this.#sweep?.cancel()
+    this.#socket?.close()
+    this.#listed?.close()
+    for (const check of this.#waiting) check()
+    await this.#registration?.release()
+  }
+
+  #list(id: string, text: string | undefined): void {
+    const peer = this.peers.get(id) ?? this.#departed.get(id) ?? this.#meet(id, text)
+    if (peer === undefined) return
+    peer.isListed = text !== undefined
+    this.#departed.delete(id)
+    this.peers.set(id, peer)
+  }
+
+  /** Undefined for a key that no channel has written. */
+  #meet(id: string, text: string | undefined): Peer<State> | undefined {
+    const entry = /^[\da-f]{16}$/.test(id) ? readEntry(text ?? '') : undefined
+    if (entry === undefined) return undefined
+    const secrets = [this.#secret, entry.secret]
+    return {
+      ...{
+        state: this.#side.meet(id),
+        address: entry.address,
+        counter: 0,
+        isListed: true,
+        isReported: false,
+      },
+      key: concatBytes(this.#side.role === 'publishers' ? secrets : secrets.reverse()),
+      heardMs: this.#place.owner.time.monotonicMs(),
+    }
+  }
+
+  #receive(bytes: Uint8Array): void {
+    const peer = this.peers.get(senderOf(bytes))
+    if (peer === undefined || bytes.length < macBytes) return
+    const signed = bytes.subarray(0, -macBytes)
+    if (!timingSafeEqual(macOf(peer.key, signed), bytes.subarray(-macBytes))) return
+    const datagram = readDatagram(signed)
+    if (datagram === undefined) return
+    const isNewest = datagram.counter > peer.counter
+    if (isNewest) {
+      peer.counter = datagram.counter
+      peer.heardMs = this.#place.owner.time.monotonicMs()
+    }
+    this.#side.receive(peer, datagram.body, isNewest)
+    for (const check of this.#waiting) check()
+  }
+
+  #look(): void {
+    const { owner, name } = this.#place
+    for (const [id, peer] of this.peers) {
+      const quietMs = owner.time.monotonicMs() - peer.heardMs
+      if (quietMs < silentMs) continue
+      this.#side.silent?.(peer)
+      if (!peer.isListed) {
+        this.peers.delete(id)
+        this.#departed.set(id, peer)
+        const [oldest = id] = this.#departed.keys()
+        if (this.#departed.size > departedMax) this.#departed.delete(oldest)
+      } else if (peer.counter === 0 && quietMs >= unreachableMs && !peer.isReported) {
+        peer.isReported = true
+        const [from, to] = [peer.address, this.#socket?.address].map(
+          (each) => `${each?.host} port ${each?.port}`,
+        )
+        owner.warn(
+          `channel ${name}: no datagram gets from ${from} to ${to}; check firewalls and the option host`,
+        )
+      }
+    }
+    this.#changed()
+    this.#sweep = owner.time.startTimer(sweepMs, () => this.#look())
+  }
+
+  #changed(): void {
+    this.#side.changed()
+    for (const check of this.#waiting) check()
+  }
+}
+
+async function routedHost({ datagrams, hosts }: Place['owner']): Promise<string> {
+  for (const [i, host] of hosts.entries()) {
+    try {
+      return await datagrams.sourceFor(host)
+    } catch (error) {
+      if (!isQuorateError(error) || i === hosts.length - 1) throw error
+    }
+  }
+  return '127.0.0.1'
+}
+
+function readEntry(text: string): { readonly address: Address; readonly secret: Uint8Array } | undefined {
+  try {
+    const { host, port, secret } = JSON.parse(text)
+    const isAddress =
+      typeof host === 'string' && isIP(host) !== 0 && Number.isInteger(port) && port > 0 && port < 65_536
+    return isAddress && /^[\da-f]{64}$/.test(secret)
+      ? { address: { host, port }, secret: bytesFromHex(secret) }
+      : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function macOf(key: Uint8Array, bytes: Uint8Array): Uint8Array {
+  return createHmac('sha256', key).update(bytes).digest().subarray(0, macBytes)
+}

@@ -1,0 +1,26 @@
+/**
+ * sdk/channels: direct channels, whose messages go from publishers to subscribers as datagrams. The cluster only introduces them:
+ * each registers its address and a random secret below NAME/publishers/ or NAME/subscribers/, and follows the other prefix. The
+ * build makes this module a file of its own, which is loaded with the first channel.
+ *
+ * Invariants
+ * 1. The key of a datagram is made of both secrets. So the permissions of the two prefixes decide who publishes and who
+ *    subscribes, and no secret outlives its program.
+ * 2. Datagrams go only to registered addresses. Nothing answers one that is foreign, or not newer than all of its sender before.
+ * 3. Each side registers before it lists the other, so at least one finds the other at once. A subscriber waits for the
+ *    publishers that it finds, and so gets what is published from then on.
+ * 4. Two programs that hear each other stay connected, whatever happens to the cluster or their leases.
+ *
+ * Files in reading order: `contract` (the types that programs use), `channel`, `endpoint` (discovery and authentication),
+ * `publisher`, `subscription`. The rules for loss and order are in sdk/replay.
+ */
+export { openChannel } from './channel.ts'
+export type {
+  Channel,
+  ChannelEvent,
+  ChannelOptions,
+  ChannelPublisher,
+  ChannelSubscription,
+  Channels,
+} from './contract.ts'
+export type { ChannelOwner } from './endpoint.ts'

@@ -1,0 +1,106 @@
+/**
+ * datagram = u8 version | u8 kind | 8 bytes sender | varint counter | body
+ * message  = varint start | varint oldest | varint end | varint sequence | payload
+ * poll     = varint start | varint oldest | varint end
+ * status   = varint next | (varint from | varint to)...
+ */
+import { ByteReader, ByteWriter, bytesFromHex, hexFromBytes, isQuorateError } from '../../base/util/index.ts'
+
+/** With all headers, a datagram fits into a packet of Ethernet, also in a tunnel. */
+export const messageBytesMax = 1_200
+export const replayCountMax = 4_096
+
+const version = 1
+const kinds = { message: 1, poll: 2, status: 3 } as const
+const senderAt = { first: 2, end: 10 } as const
+
+/** Sequence numbers from `from` up to `to`, which is not included. */
+export interface Range {
+  readonly from: number
+  readonly to: number
+}
+
+/** The messages of a publisher for one subscriber: from `start` up to `end`. It can repeat those from `oldest` on. */
+export interface Window {
+  readonly start: number
+  readonly oldest: number
+  readonly end: number
+}
+
+export interface Message extends Window {
+  readonly kind: 'message'
+  readonly sequence: number
+  readonly payload: Uint8Array
+}
+
+export interface Poll extends Window {
+  readonly kind: 'poll'
+}
+
+export interface Status {
+  readonly kind: 'status'
+  /** The subscriber needs nothing before it. */
+  readonly next: number
+  readonly missing: readonly Range[]
+}
+
+export type Body = Message | Poll | Status
+
+export interface Datagram {
+  /** 16 hex digits. */
+  readonly sender: string
+  /** It grows with each datagram of the sender, so a replay is recognised. */
+  readonly counter: number
+  readonly body: Body
+}
+
+export function writeDatagram({ sender, counter, body }: Datagram): Uint8Array {
+  const writer = new ByteWriter(64 + (body.kind === 'message' ? body.payload.length : 0))
+  writer.u8(version)
+  writer.u8(kinds[body.kind])
+  writer.raw(bytesFromHex(sender))
+  const numbers =
+    body.kind === 'status'
+      ? [body.next, ...body.missing.flatMap(({ from, to }) => [from, to])]
+      : [body.start, body.oldest, body.end]
+  for (const number of [counter, ...numbers]) writer.varint(number)
+  if (body.kind === 'message') {
+    writer.varint(body.sequence)
+    writer.raw(body.payload)
+  }
+  return writer.view()
+}
+
+/** Whose key has to be checked before the rest is read. */
+export function senderOf(bytes: Uint8Array): string {
+  return hexFromBytes(bytes.subarray(senderAt.first, senderAt.end))
+}
+
+/** Undefined if it is malformed, or of another version. */
+export function readDatagram(bytes: Uint8Array): Datagram | undefined {
+  if (bytes[0] !== version || bytes.length < senderAt.end) return undefined
+  try {
+    const reader = new ByteReader(bytes, senderAt.end)
+    const counter = reader.varint()
+    const body = readBody(bytes[1], reader)
+    return body && { sender: senderOf(bytes), counter, body }
+  } catch (error) {
+    if (isQuorateError(error)) return undefined
+    throw error
+  }
+}
+
+function readBody(kind: number | undefined, reader: ByteReader): Body | undefined {
+  if (kind === kinds.status) {
+    const next = reader.varint()
+    const missing: Range[] = []
+    while (reader.remaining > 0) missing.push({ from: reader.varint(), to: reader.varint() })
+    return { kind: 'status', next, missing }
+  }
+  const [start, oldest, end] = [reader.varint(), reader.varint(), reader.varint()]
+  if (start > oldest || oldest > end || end - oldest > replayCountMax) return undefined
+  if (kind === kinds.poll) return { kind: 'poll', start, oldest, end }
+  const sequence = reader.varint()
+  if (kind !== kinds.message || sequence >= end || reader.remaining > messageBytesMax) return undefined
+  return { kind: 'message', start, oldest, end, sequence, payload: reader.raw(reader.remaining) }
+}

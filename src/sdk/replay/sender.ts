@@ -1,0 +1,86 @@
+import { present } from '../../base/util/index.ts'
+import { type Message, type Poll, replayCountMax, type Status, type Window } from './datagram.ts'
+
+/** While the subscriber is behind. The interval doubles with each poll that gets no answer. */
+const pollMs = { min: 10, max: 1_000 } as const
+/** After so many, it gets only polls. */
+const unansweredMax = 10
+/** For one status. More would overflow the socket of the subscriber. */
+const repeatsMax = 128
+
+/** The latest messages of a publisher. */
+export class ReplayBuffer {
+  readonly #payloads: Uint8Array[] = []
+  /** The next sequence number. */
+  end = 0
+
+  /** Returns its sequence number. */
+  add(payload: Uint8Array): number {
+    this.#payloads[this.end % replayCountMax] = payload
+    return this.end++
+  }
+
+  at(sequence: number): Uint8Array {
+    return present(this.#payloads[sequence % replayCountMax], 'the message is in the buffer')
+  }
+}
+
+/** What a publisher sends to one subscriber. It begins with the next message. */
+export class Sender {
+  readonly #buffer: ReplayBuffer
+  readonly #start: number
+  #acknowledged = -1
+  #unansweredCount = 0
+  /** When `poll` has to be called. */
+  dueMs = 0
+
+  constructor(buffer: ReplayBuffer) {
+    this.#buffer = buffer
+    this.#start = buffer.end
+  }
+
+  /** The subscriber needs no message that was published. */
+  get isSettled(): boolean {
+    return Math.max(this.#acknowledged, this.#start) >= this.#buffer.end
+  }
+
+  /** Returns the message that was just added to the buffer, unless the subscriber is silent. */
+  onAdded(nowMs: number): Message | undefined {
+    this.dueMs = Math.min(this.dueMs, nowMs + this.#intervalMs())
+    return this.#unansweredCount < unansweredMax ? this.#message(this.#buffer.end - 1) : undefined
+  }
+
+  poll(nowMs: number): Poll {
+    this.#unansweredCount++
+    this.dueMs = nowMs + this.#intervalMs()
+    return { kind: 'poll', ...this.#window() }
+  }
+
+  /** Returns the messages to repeat. */
+  onStatus({ next, missing }: Status, nowMs: number): Message[] {
+    this.#acknowledged = next
+    this.#unansweredCount = 0
+    const dueMs = nowMs + this.#intervalMs()
+    this.dueMs = next < this.#buffer.end ? Math.min(this.dueMs, dueMs) : dueMs
+    const { oldest, end } = this.#window()
+    const repeats: Message[] = []
+    for (const { from, to } of missing)
+      for (let at = Math.max(from, oldest); at < Math.min(to, end) && repeats.length < repeatsMax; at++)
+        repeats.push(this.#message(at))
+    return repeats
+  }
+
+  #intervalMs(): number {
+    if (this.#acknowledged >= this.#buffer.end) return pollMs.max
+    return Math.min(pollMs.max, pollMs.min * 2 ** this.#unansweredCount)
+  }
+
+  #window(): Window {
+    const { end } = this.#buffer
+    return { start: this.#start, oldest: Math.max(this.#start, end - replayCountMax), end }
+  }
+
+  #message(sequence: number): Message {
+    return { kind: 'message', ...this.#window(), sequence, payload: this.#buffer.at(sequence) }
+  }
+}
