@@ -1,16 +1,22 @@
-// Workers of stream programs, each on a simulated machine of its own, and the reading of their results.
-import { utf8Decode } from '../../../src/base/util/index.ts'
-import { findOffsets, offsetAt, positionsAt, RecordReader } from '../../../src/kafka/client/index.ts'
+// Workers of stream programs, each on a simulated machine of its own.
+import { SeededRandom } from '../../../src/base/util/index.ts'
+import { createMemoryBackend, type MemoryBackend } from '../../../src/replication/tables/index.ts'
 import { type Program, planOf } from '../../../src/streams/program/index.ts'
-import { memoryStores, type StateStores } from '../../../src/streams/state/index.ts'
+import { Stores } from '../../../src/streams/state/index.ts'
 import { ProgramWorker, type WorkerSettings } from '../../../src/streams/worker/index.ts'
+import type { Published } from './order-program.ts'
+import { readCommitted } from './read-committed.ts'
 import { TopicProgram } from './topic-programs.ts'
 import type { WiredBrokers } from './wired-brokers.ts'
 
+/** The stores in a state directory. They outlast a worker. */
+export type StateDirectory = Map<string, MemoryBackend>
+
 export class StreamHost extends TopicProgram {
   worker: ProgramWorker | undefined
-  /** What has ended its worker. */
+  /** What has ended its worker, or kept it from starting. */
   failure: unknown
+  directory: StateDirectory = new Map()
   readonly #cluster: WiredBrokers
 
   constructor(cluster: WiredBrokers, name?: string, seed?: number) {
@@ -19,38 +25,47 @@ export class StreamHost extends TopicProgram {
     this.machine.clock.setWall(wallOf(cluster))
   }
 
-  async start(program: Program, settings: Partial<WorkerSettings> = {}): Promise<ProgramWorker> {
-    const stores: StateStores = settings.stores ?? memoryStores(this.link.time)
-    const worker = await ProgramWorker.start({ link: this.link, plan: planOf(program), ...settings, stores })
-    worker.done.catch((error: unknown) => {
+  /** The worker starts while time passes. */
+  start(program: Program, settings: Partial<WorkerSettings> = {}): this {
+    const run = async (): Promise<void> => {
+      const { link } = this
+      this.worker = await ProgramWorker.start({
+        link,
+        plan: planOf(program),
+        stores: this.#stores(),
+        sessionMs: 6_000,
+        ...settings,
+      })
+      await this.worker.done
+    }
+    run().catch((error: unknown) => {
       this.failure = error
     })
-    this.worker = worker
-    return worker
+    return this
   }
 
-  /** The committed records of a topic, by partition and in their order. Time passes until open transactions have ended. */
-  read<Value>(topic: string): Promise<{ readonly key: string | undefined; readonly value: Value }[]> {
-    const read = async () => {
-      const client = await this.link.client()
-      const [found] = await client.topics([topic])
-      const partitions = (found?.partitions ?? []).map((_, partition) => ({ topic, partition }))
-      const ends = await findOffsets(client, partitions, offsetAt.end)
-      const positions = await positionsAt(client, partitions, { timestamp: offsetAt.start })
-      const reader = new RecordReader(client, positions, { ...this.link.compression, waitMs: 10 })
-      const all = []
-      for await (const records of reader.read()) {
-        all.push(...records)
-        if (reader.positions.every(({ offset }, i) => offset >= (ends[i] ?? 0))) break
-      }
-      return all
-        .sort((left, right) => left.partition - right.partition || left.offset - right.offset)
-        .map(({ key, value }) => ({
-          key: key && utf8Decode(key),
-          value: value && JSON.parse(utf8Decode(value) ?? ''),
-        }))
+  readonly read = <Value>(topic: string): Promise<Published<Value>[]> =>
+    this.#cluster.scheduler.complete(
+      this.link.client().then((client) => readCommitted<Value>(client, topic)),
+      120_000,
+    )
+
+  #stores(): Stores {
+    const { directory } = this
+    const { time } = this.link
+    const schedule = (finish: () => void): Promise<void> => Promise.resolve().then(finish)
+    const open = async (name: string): Promise<MemoryBackend> => {
+      const backend =
+        directory.get(name)?.crash() ?? createMemoryBackend({ schedule, random: new SeededRandom(1) })
+      directory.set(name, backend)
+      return backend
     }
-    return this.#cluster.scheduler.complete(read(), 120_000)
+    const nothing = async (): Promise<void> => undefined
+    const remove = async (name: string): Promise<void> => void directory.delete(name)
+    return new Stores(
+      { names: [...directory.keys()], open, remove, closedCleanly: nothing, close: nothing },
+      time,
+    )
   }
 }
 

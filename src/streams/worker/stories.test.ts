@@ -1,0 +1,355 @@
+// Workers on whole nodes, in virtual time.
+import assert from 'node:assert/strict'
+import test, { type TestContext } from 'node:test'
+import { checkOrders, type Order, orderProgram, windowMs } from '../../../test/support/kafka/order-program.ts'
+import { StreamHost, wallOf } from '../../../test/support/kafka/stream-programs.ts'
+import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import {
+  commitOffsets,
+  configureTopic,
+  deleteGroup,
+  deleteRecords,
+  deleteTopic,
+  findOffsets,
+  type KafkaClient,
+  offsetAt,
+  setPartitionCount,
+} from '../../kafka/client/index.ts'
+import { type Program, type ProgramOptions, planOf, program } from '../program/index.ts'
+import { type ProgramStatus, removeProgram, type WorkerSettings } from './index.ts'
+
+const shuffle = { topic: 'count.counts.shuffle', partition: 0 }
+const changelog = { topic: 'count.counts.changelog', partition: 0 }
+const input = { topic: 'words', partition: 0 }
+
+/** A cluster with the topic `words`. */
+class Story {
+  readonly cluster: WiredBrokers
+  readonly user: StreamHost
+
+  static async begin(partitions: number, nodes = 1): Promise<Story> {
+    const story = new Story(await WiredBrokers.start(nodes))
+    await story.do(story.user.topic('words').create({ partitions }))
+    return story
+  }
+
+  private constructor(cluster: WiredBrokers) {
+    this.cluster = cluster
+    this.user = new StreamHost(cluster)
+  }
+
+  do<Result>(work: Promise<Result>): Promise<Result> {
+    return this.cluster.scheduler.complete(work)
+  }
+
+  admin<Result>(work: (client: KafkaClient) => Promise<Result>): Promise<Result> {
+    return this.do(this.user.link.client().then(work))
+  }
+
+  publish(text: string, partition = 0): Promise<unknown> {
+    return this.do(
+      this.user.topic<string>('words').publishAll(text.split(' ').map((value) => ({ value, partition }))),
+    )
+  }
+
+  start(given: Program = counting(), settings?: Partial<WorkerSettings>, before?: StreamHost): StreamHost {
+    const host = new StreamHost(this.cluster)
+    host.directory = before?.directory ?? host.directory
+    return host.start(given, settings)
+  }
+
+  async status(host: StreamHost): Promise<ProgramStatus> {
+    await this.cluster.until(() => (host.worker ?? host.failure) !== undefined, 'the worker starts')
+    assert.ifError(host.failure)
+    return await this.do(host.worker?.status() ?? assert.fail())
+  }
+
+  async catchUp(host: StreamHost): Promise<void> {
+    await this.cluster.eventually(async () => (await this.status(host)).lag === 0, 'there is no lag')
+  }
+
+  /** Runs a worker until it has processed everything. */
+  async runOnce(given?: Program, before?: StreamHost): Promise<StreamHost> {
+    const host = this.start(given, {}, before)
+    await this.catchUp(host)
+    await this.do(host.worker?.stop() ?? assert.fail())
+    return host
+  }
+
+  async counts(): Promise<Record<string, number>> {
+    return Object.fromEntries((await this.user.read<number>('counts')).map(({ key, value }) => [key, value]))
+  }
+
+  async fails(host: StreamHost, code: string, message: RegExp): Promise<void> {
+    await this.cluster.until(() => host.failure !== undefined, 'the worker fails', 20_000)
+    assert.ok(isQuorateError(host.failure), String(host.failure))
+    assert.match(`${host.failure.code}: ${host.failure.message}`, new RegExp(`^${code}: .*${message.source}`))
+  }
+}
+
+function counting(seen: (word: string) => unknown = () => true, options?: ProgramOptions): Program {
+  const count = program('count', options)
+  count
+    .stream<string>('words')
+    .filter(seen)
+    .groupBy((word) => word)
+    .count({ name: 'counts' })
+    .to('counts')
+  return count
+}
+
+function story(
+  name: string,
+  partitions: number,
+  tell: (story: Story) => Promise<void>,
+  nodes?: number,
+): void {
+  test(name, async (t: TestContext) => {
+    if (!isLeftOut(t)) await tell(await Story.begin(partitions, nodes))
+  })
+}
+
+story(
+  'windows close although a partition is silent, and from 2 to 5 workers no order is lost or counted twice',
+  1,
+  async (s) => {
+    const orders = s.user.topic<Order>('orders')
+    await s.do(orders.create({ partitions: 5 }))
+    const hosts = [0, 1].map(() => s.start(orderProgram(2_000)))
+    const beganMs = wallOf(s.cluster)
+    for (let id = 0; id < 60; id++) {
+      await s.do(
+        orders.publish({ id, customer: `c${id % 11}`, atMs: wallOf(s.cluster) }, { partition: id % 4 }),
+      )
+      await s.cluster.pass(200)
+      if ([15, 20, 25].includes(id)) hosts.push(s.start(orderProgram(2_000)))
+    }
+    const { watermarkMs = 0 } = await s.status(hosts[0] ?? assert.fail())
+    assert.ok(
+      (await s.user.read('windows')).length > 0,
+      `no window has closed; the watermark is at ${watermarkMs - beganMs}`,
+    )
+    for (const host of hosts) {
+      const running = (await s.status(host)).tasks.filter(({ here }) => here === 'running')
+      assert.deepEqual(running.map(({ stage }) => stage).sort(), [
+        'count-1',
+        'from-orders',
+        'process-1',
+        'totals',
+      ])
+    }
+    // Now all are silent, and the clock closes the last window.
+    await s.cluster.pass(2 * windowMs)
+    assert.equal(await checkOrders(s.user.read), 0)
+  },
+)
+
+story('a task that stays, or returns to a state directory, reads no changelog again', 2, async (s) => {
+  const words = Array.from({ length: 400 }, (_, i) => `${i}`.padEnd(900, '.'))
+  await s.publish(words.join(' '))
+  const first = await s.runOnce()
+  const restarted = s.start(counting(), {}, first)
+  await s.cluster.pass(1_000)
+  const second = s.start()
+  await s.cluster.pass(2_000)
+  assert.ok(second.receivedBytes > 150_000, `the new worker has read only ${second.receivedBytes} bytes`)
+  await s.do(second.worker?.stop() ?? assert.fail())
+  await s.publish(words.slice(0, 2).join(' '))
+  await s.catchUp(restarted)
+  assert.ok(restarted.receivedBytes < 80_000, `the old worker has read ${restarted.receivedBytes} bytes`)
+  assert.deepEqual(await s.counts(), Object.fromEntries(words.map((word, i) => [word, i < 2 ? 2 : 1])))
+})
+
+story(
+  'a worker whose handler hangs loses its tasks, and its handler does no harm when it goes on',
+  1,
+  async (s) => {
+    const hung = Promise.withResolvers<boolean>()
+    const stalled = s.start(
+      counting((word) => word !== 'b' || hung.promise),
+      { handlerTimeoutMs: 2_000 },
+    )
+    await s.publish('a b c')
+    await s.cluster.until(() => stalled.warnings.length > 0, 'it notices')
+    assert.match(
+      stalled.warnings.join(),
+      /a handler has taken 2000 ms, before offset 2 in partition 0 of words/,
+    )
+    const other = s.start()
+    await s.catchUp(other)
+    hung.resolve(true)
+    await s.cluster.pass(2_000)
+    await s.publish('b')
+    await s.catchUp(stalled)
+    assert.deepEqual(await s.counts(), { a: 1, b: 2, c: 1 })
+    assert.ok(
+      (await s.status(stalled)).tasks.some(({ here }) => here === 'running'),
+      'it has joined again',
+    )
+  },
+)
+
+story('a slow handler holds up only its partition, and few of its records wait in memory', 8, async (s) => {
+  const blocked = Promise.withResolvers<boolean>()
+  const host = s.start(counting((word) => word === 'quick' || blocked.promise))
+  for (let i = 0; i < 10; i++) await s.publish('x'.repeat(900_000))
+  await s.publish('quick', 1)
+  await s.cluster.pass(2_000)
+  assert.deepEqual(await s.counts(), { quick: 1 })
+  assert.ok(host.receivedBytes < 4_000_000, `it has fetched ${host.receivedBytes} bytes`)
+  blocked.resolve(false)
+  await s.catchUp(host)
+})
+
+story(
+  'while no commit succeeds, a worker stops processing, and after a minute without brokers it goes on',
+  1,
+  async (s) => {
+    let count = 0
+    const copy = program('copy')
+    const grow = (word: string): string => {
+      if (++count === 1) s.cluster.node(0).machine.pause()
+      return word.padEnd(count < 30 && s.cluster.node(0).machine.isPaused ? 900_000 : 0)
+    }
+    copy.stream<string>('words').map(grow).to('copies')
+    const words = Array.from({ length: 100 }, (_, i) => `${i}`)
+    await s.publish(words.join(' '))
+    const host = s.start(copy)
+    await s.cluster.pass(5_000)
+    assert.ok(count > 0 && count <= 20, `it has processed ${count} records`)
+    s.cluster.crash(s.cluster.node(0))
+    await s.cluster.pass(60_000)
+    await s.cluster.startAll()
+    await s.catchUp(host)
+    assert.deepEqual((await s.user.read<string>('copies')).map(({ value }) => value).sort(), words.sort())
+    assert.match(host.warnings.join(), /program copy: it goes on from its last commit/)
+  },
+)
+
+story('a record that fails stops the worker before it, or is counted as a dead letter', 1, async (s) => {
+  const picky = (word: string): boolean => word !== 'bad' || assert.fail('no such word')
+  await s.publish('a bad a')
+  await s.fails(
+    s.start(counting(picky)),
+    'invalid-argument',
+    /offset 1 of partition 0 of words: no such word/,
+  )
+  await s.runOnce(counting(picky, { onError: 'dead-letter' }))
+  assert.deepEqual(await s.counts(), { a: 2 })
+  assert.equal((await s.status(s.start())).deadLetters, 1)
+})
+
+story(
+  'deleted input is an error until the offset is moved forward, and lost offsets change no count',
+  1,
+  async (s) => {
+    await s.publish('a a')
+    await s.runOnce()
+    await s.admin((client) => deleteGroup(client, 'count'))
+    await s.publish('a')
+    await s.runOnce()
+    await s.publish('lost a')
+    await s.admin((client) => deleteRecords(client, [{ ...input, offset: 4 }]))
+    await s.fails(
+      s.start(),
+      'offset-out-of-range',
+      /has no offset 3: records were deleted before they were processed/,
+    )
+    await s.admin((client) => commitOffsets(client, 'count', [{ ...input, offset: 1 }]))
+    await s.fails(s.start(), 'invalid-argument', /moved back from 3, so records would count twice/)
+    await s.admin((client) => commitOffsets(client, 'count', [{ ...input, offset: 4 }]))
+    await s.runOnce()
+    assert.deepEqual(await s.counts(), { a: 4 })
+  },
+)
+
+story('a changelog that has lost records is an error, and a reset begins again', 1, async (s) => {
+  await s.publish('a b')
+  await s.runOnce()
+  const setPolicy = (policy: string): Promise<void> =>
+    s.admin((client) => configureTopic(client, changelog.topic, new Map([['cleanup.policy', policy]])))
+  await setPolicy('delete')
+  await s.fails(s.start(), 'invalid-argument', /needs cleanup.policy=compact, not delete/)
+  await s.admin((client) => deleteRecords(client, [{ ...changelog, offset: 1 }]))
+  await setPolicy('compact')
+  await s.fails(s.start(), 'data-damaged', /partition 0 of count.counts.changelog has lost records/)
+  await s.admin((client) => deleteTopic(client, changelog.topic))
+  await s.fails(s.start(), 'invalid-argument', /its topic count.counts.changelog was deleted/)
+  await s.do(
+    s.user.topic(changelog.topic).create({ partitions: 1, settings: { 'cleanup.policy': 'compact' } }),
+  )
+  await s.fails(s.start(), 'data-damaged', /has lost records/)
+  await s.admin((client) => removeProgram(client, planOf(counting())))
+  await s.publish('a')
+  await s.runOnce()
+  assert.deepEqual(await s.counts(), { a: 2, b: 1 })
+})
+
+story(
+  'a changed program, other partition counts and a new topic with the old name are errors',
+  1,
+  async (s) => {
+    const changed = program('count')
+    changed
+      .stream<string>('words')
+      .groupBy((word) => word)
+      .sum(() => 2, { name: 'counts' })
+      .to('counts')
+    await s.publish('a')
+    await s.runOnce()
+    await s.fails(s.start(changed), 'invalid-argument', /its operators have changed/)
+    await s.fails(s.start(counting(), { partitions: 2 }), 'invalid-argument', /is to have 2 partitions/)
+    const running = s.start()
+    await s.catchUp(running)
+    await assert.rejects(
+      s.admin((client) => removeProgram(client, planOf(changed))),
+      /has members/,
+    )
+    await s.admin((client) => setPartitionCount(client, 'words', 2))
+    await s.fails(running, 'invalid-argument', /words has grown from 1 to 2 partitions/)
+    await s.fails(
+      s.start(),
+      'invalid-argument',
+      /words is to have 2 partitions, but its state is divided into 1/,
+    )
+    await s.admin((client) => deleteTopic(client, 'words'))
+    await s.fails(s.start(), 'topic-not-found', /there is no topic words/)
+    await s.do(s.user.topic('words').create({ partitions: 1 }))
+    await s.publish('b b')
+    await s.fails(s.start(), 'invalid-argument', /words was deleted and created again/)
+    assert.deepEqual(await s.counts(), { a: 1 })
+  },
+)
+
+story(
+  'any worker answers a query, but not one that has lost the task; processed shuffle records are deleted',
+  1,
+  async (s) => {
+    const hosts = [s.start(), s.start()]
+    await s.publish('a a')
+    for (const host of hosts) await s.catchUp(host)
+    const get = (host: StreamHost, key: string): Promise<unknown> =>
+      host.worker?.get('counts', key, 1_000) ?? assert.fail()
+    for (const host of hosts)
+      assert.deepEqual(await s.do(Promise.all([get(host, 'a'), get(host, 'b')])), ['2', undefined])
+    if ((await s.status(hosts[0] ?? assert.fail())).tasks[1]?.here === undefined) hosts.reverse()
+    const [owner = assert.fail(), other = assert.fail()] = hosts
+    owner.machine.pause()
+    await assert.rejects(s.do(get(other, 'a')), {
+      code: 'timeout',
+      message: /no worker has answered for partition 0 of the table counts/,
+    })
+    await s.publish('a')
+    await s.catchUp(other)
+    const asked = get(owner, 'a')
+    owner.machine.resume()
+    assert.equal(await s.do(asked), '3')
+    await s.do(owner.worker?.stop() ?? assert.fail())
+    await assert.rejects(get(owner, 'a'), { code: 'stopped' })
+    await s.cluster.pass(62_000)
+    const [first = 0] = await s.admin((client) => findOffsets(client, [shuffle], offsetAt.start))
+    assert.ok(first > 0)
+  },
+)
