@@ -16,6 +16,7 @@ snapshots         900  snapshots from Quorate to etcd and back, and an import
 sdk               900  the client of the package at Quorate, etcd and Kafka
 browser           600  the console and the cluster in slow motion, in Chromium
 test-runners      180  test clusters in node:test, Vitest and Jest
+streams           600  stream workers at Quorate and Kafka while workers and brokers are killed; more runs in virtual time
 run-command       600  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
 order-flow        240  orders while everything is killed
 redis-compare     600  commands and scripts with the replies of Redis
@@ -84,6 +85,11 @@ stage_browser() {
 }
 
 stage_test_runners() { suite test/clients/test-runners.ts; }
+stage_streams() {
+  TEST_PROGRAM=$program suite test/clients/streams.ts
+  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite src/streams/worker/faults.test.ts
+}
+
 stage_run_command() { npm run --silent build && suite test/clients/run-command.ts; }
 stage_order_flow() { suite test/clients/order-flow.ts; }
 

@@ -48,7 +48,7 @@ export {
 } from './outgoing-batch.ts'
 export { Producer } from './producer.ts'
 export { Publisher } from './publisher.ts'
-export { type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
+export { keyOf, type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
 export type { HeldRecord } from './share-locks.ts'

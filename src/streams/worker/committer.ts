@@ -4,9 +4,17 @@ import { compressionCodec } from '../../kafka/codec/index.ts'
 import type { WorkerSettings } from './contract.ts'
 import type { Contribution, Runner } from './runner.ts'
 
+export interface CommitterParts {
+  readonly settings: WorkerSettings
+  readonly producer: TransactionalProducer
+  /** The part of the largest size that a transaction may have. A failure halves it, or a slow network would fail them all. */
+  readonly pace: { share: number }
+}
+
 const commitIntervalMsDefault = 100
 /** The output that waits for a transaction, as memory. As much again may be in the one that is under way. */
-const waitingBytesMax = 8 * 1024 * 1024
+const waitingBytesMax = 4 * 1024 * 1024
+const shareMin = 1 / 128
 /** A commit waits this long for a handler. After that, its task joins the next one. */
 const drainMsMax = 20
 
@@ -17,6 +25,7 @@ const drainMsMax = 20
 export class Committer {
   readonly #settings: WorkerSettings
   readonly #producer: TransactionalProducer
+  readonly #pace: CommitterParts['pace']
   readonly #generation: Generation
   readonly #runners: ReadonlyMap<string, Runner>
   readonly #deliveries = new Map<string, Delivery>()
@@ -26,20 +35,16 @@ export class Committer {
   #hurry: (() => void) | undefined
   #end: { readonly handlersMs: number } | 'abandoned' | undefined
 
-  constructor(
-    settings: WorkerSettings,
-    producer: TransactionalProducer,
-    generation: Generation,
-    runners: ReadonlyMap<string, Runner>,
-  ) {
-    this.#settings = settings
-    this.#producer = producer
+  constructor(parts: CommitterParts, generation: Generation, runners: ReadonlyMap<string, Runner>) {
+    this.#settings = parts.settings
+    this.#producer = parts.producer
+    this.#pace = parts.pace
     this.#generation = generation
     this.#runners = runners
   }
 
   get isFull(): boolean {
-    return this.#waitingBytes >= waitingBytesMax
+    return this.#waitingBytes >= this.#pace.share * waitingBytesMax
   }
 
   addWaiting(bytes: number): void {
@@ -87,7 +92,12 @@ export class Committer {
     for (const runner of this.#runners.values()) runner.wake()
     if (contributions.length === 0) return
     this.#transaction = this.#transact(contributions)
-    await this.#transaction
+    const pace = this.#pace
+    await this.#transaction.catch((error: unknown) => {
+      pace.share = Math.max(shareMin, pace.share / 2)
+      throw error
+    })
+    pace.share = Math.min(1, 1.1 * pace.share)
     await contributions[0]?.runner.store.hasRoom()
   }
 

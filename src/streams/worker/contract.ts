@@ -22,6 +22,8 @@ export interface WorkerSettings {
   readonly sessionMs?: number | undefined
   /** A worker gives up its tasks if a handler takes this long. */
   readonly handlerTimeoutMs?: number | undefined
+  /** Shuffle records stay for one or two of these intervals after they were processed. */
+  readonly purgeIntervalMs?: number | undefined
   /** Tells of a problem that the worker tries to overcome. Default: that of the link. */
   readonly warn?: ((text: string) => void) | undefined
 }
@@ -42,7 +44,7 @@ export interface ProgramStatus {
   readonly lag: number
   readonly lateRecords: number
   readonly deadLetters: number
-  /** The least one of all tasks that have one. */
+  /** The least one of the source partitions that have one. */
   readonly watermarkMs: number | undefined
   readonly tasks: readonly TaskStatus[]
 }

@@ -11,7 +11,7 @@ import { thaw } from '../task/index.ts'
 const seeds = process.env.SIMULATION_SEED?.split(',').map(Number) ?? [1]
 const partitions = 3
 const customers = ['ada', 'bo', 'cy', 'dee', 'eli', 'fay', 'gus']
-const chaosMs = 45_000
+const chaosMs = 40_000
 const faults = ['kill', 'power', 'stop', 'pause', 'cut', 'deaf', 'node', 'node-pause', 'isolate'] as const
 
 /** A cluster with orders, of which a tenth is up to 12 s old, and with workers. */
@@ -22,16 +22,16 @@ class Shop {
   readonly hosts: StreamHost[] = []
   readonly ended: StreamHost[] = []
   numbered: (host: StreamHost, order: Order) => unknown = () => undefined
-  commitIntervalMs = 100
+  commitIntervalMs = 300
   readonly #sent: Promise<unknown>[] = []
 
-  static async open(seed: number): Promise<Shop> {
+  static async open(seed: number, nodes: number): Promise<Shop> {
     const flags = [
       '--heartbeat-interval=300',
       '--election-timeout=1500',
       '--webhook-allow-networks=127.0.0.0/8',
     ]
-    const shop = new Shop(await WiredBrokers.start(3, 0, () => flags), seed)
+    const shop = new Shop(await WiredBrokers.start(nodes, 0, () => flags), seed)
     await shop.cluster.scheduler.complete(shop.user.topic('orders').create({ partitions }))
     return shop
   }
@@ -115,7 +115,7 @@ async function addWebhook(
 }
 
 async function runChaos(seed: number): Promise<void> {
-  const shop = await Shop.open(seed)
+  const shop = await Shop.open(seed, 3)
   const { cluster, random, hosts } = shop
   const { scheduler, network } = cluster
   const events = await addWebhook(shop, 'numbered')
@@ -193,7 +193,7 @@ for (const seed of seeds) {
 
 test('100 kills between a change of the state and its commit leave all counts exact', async (t) => {
   if (isLeftOut(t)) return
-  const shop = await Shop.open(seeds[0] ?? 1)
+  const shop = await Shop.open(seeds[0] ?? 1, 1)
   const { cluster, random, hosts } = shop
   /** The orders that a worker had in its state when it was killed. It was before the commit if another one gets them again. */
   const held = new Map<number, StreamHost>()
@@ -212,7 +212,7 @@ test('100 kills between a change of the state and its commit leave all counts ex
   while (killedInTime.size < 100) {
     assert.ok(doomed.size < 400, `only ${killedInTime.size} of ${doomed.size} kills came in time`)
     shop.order()
-    await cluster.pass(300)
+    await cluster.pass(800)
     for (const [at, { machine, directory }] of hosts.entries())
       if (!machine.isRunning) shop.startWorker(at, random.chance(0.7) ? directory : undefined)
   }

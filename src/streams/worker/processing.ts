@@ -1,31 +1,27 @@
 import type { Timer } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
-  deleteRecords,
   findOffsets,
   type Generation,
   type KafkaClient,
+  keyOf,
   offsetAt,
   type Position,
   RecordReader,
   type TopicPartition,
-  type TransactionalProducer,
 } from '../../kafka/client/index.ts'
 import type { StateStore } from '../state/index.ts'
-import { Committer } from './committer.ts'
-import type { WorkerSettings } from './contract.ts'
+import { Committer, type CommitterParts } from './committer.ts'
 import type { Layout, TaskPlace } from './layout.ts'
 import { isMissing, type LocalState, type Restored } from './local-state.ts'
 import { Runner, type RunnerHost } from './runner.ts'
 
 /** What lasts as long as the worker. */
-export interface WorkerParts {
-  readonly settings: WorkerSettings
+export interface WorkerParts extends CommitterParts {
   readonly layout: Layout
   readonly workerId: string
   /** To be forked. */
   readonly client: KafkaClient
-  readonly producer: TransactionalProducer
   readonly state: LocalState
   warn(text: string): void
 }
@@ -37,9 +33,7 @@ export class Stall extends QuorateError {
 
 export const handlerTimeoutMsDefault = 60_000
 const watchIntervalMs = 500
-/** A backup reads offsets before partitions, so the records behind an offset stay for this long. */
-const purgeIntervalMs = 30_000
-const prefetchBytes = 8 * 1024 * 1024
+const prefetchBytes = 6 * 1024 * 1024
 /** A partition that is resumed waits for the fetch that is under way. */
 const fetchWaitMs = 200
 /** The records that wait for handlers, in all tasks. Each task may exceed its share by one batch. */
@@ -67,13 +61,13 @@ export class Processing {
   #isOver = false
 
   constructor(parts: WorkerParts, generation: Generation, places: readonly TaskPlace[]) {
-    const { settings, client, producer } = parts
+    const { settings, client } = parts
     const { decompress } = settings.link.compression
     this.places = places
     this.#parts = parts
     this.#client = client.fork()
     this.#restoreClient = client.fork()
-    this.#committer = new Committer(settings, producer, generation, this.#runners)
+    this.#committer = new Committer(parts, generation, this.#runners)
     this.#host = { ...parts, backlog: this.#committer, progressed: (runner) => this.#resumeIfDue(runner) }
     const positions = places.map(({ topic, partition }) => ({ topic, partition, offset: 0 }))
     this.#reader = new RecordReader(this.#client, positions, {
@@ -92,7 +86,6 @@ export class Processing {
     void this.#guard(this.#read())
     this.#every(watchIntervalMs, () => this.#findEnds())
     this.#every(watchIntervalMs, this.#stallWatch())
-    this.#every(purgeIntervalMs, this.#purger())
     await this.#guard(this.#committer.run())
     this.#close()
     await restoring
@@ -178,12 +171,13 @@ export class Processing {
   /** Counts intervals, not time: a handler is not to blame if the whole process was paused. */
   #stallWatch(): () => Promise<void> {
     const { handlerTimeoutMs = handlerTimeoutMsDefault } = this.#parts.settings
-    const seen = new Map<Runner, { readonly call: unknown; count: number }>()
+    const seen = new Map<Runner, { readonly call: unknown; readonly stepCount: number; count: number }>()
     return async () => {
       for (const runner of this.#runners.values()) {
-        const { call, place, offset } = runner
+        const { call, stepCount, place, offset } = runner
         const last = seen.get(runner)
-        if (call === undefined || last?.call !== call) seen.set(runner, { call, count: 0 })
+        if (call === undefined || last?.call !== call || last.stepCount !== stepCount)
+          seen.set(runner, { call, stepCount, count: 0 })
         else if (++last.count * watchIntervalMs >= handlerTimeoutMs) {
           const where = `before offset ${offset} in partition ${place.partition} of ${place.topic}`
           this.fail(
@@ -193,18 +187,6 @@ export class Processing {
           )
         }
       }
-    }
-  }
-
-  /** Deletes the records of shuffle topics that had been processed one interval ago. */
-  #purger(): () => Promise<void> {
-    let processed: readonly Position[] = []
-    return async () => {
-      const due = processed
-      processed = [...this.#runners.values()]
-        .filter(({ place }) => place.stage.kind === 'shuffle')
-        .map(({ place: { topic, partition }, committedOffset: offset }) => ({ topic, partition, offset }))
-      await deleteRecords(this.#client, due)
     }
   }
 
@@ -233,10 +215,6 @@ export class Processing {
     this.#client.close()
     this.#restoreClient.close()
   }
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
 }
 
 function deletedInput({ topic, partition, offset }: Position): QuorateError {

@@ -52,8 +52,6 @@ export class Runner {
   call: Promise<unknown> | undefined
   /** Behind the last record that was fed. */
   offset: number
-  /** The same, as of the last commit. */
-  committedOffset: number
   readonly #host: RunnerHost
   readonly #time: Time
   readonly #state: Uncommitted
@@ -88,7 +86,7 @@ export class Runner {
     const sourceBounds = stage.kind === 'source' ? bounds : undefined
     this.place = place
     this.store = store
-    this.offset = this.committedOffset = this.#readOffset = offset
+    this.offset = this.#readOffset = offset
     this.#owesCommit = !isInGroup
     this.#host = host
     this.#time = link.time
@@ -100,6 +98,11 @@ export class Runner {
       ...{ plan, stage, partition, store: this.#state, schemas: link.schemas, isBatch: bounds !== undefined },
       partitionCountOf: (name) => host.layout.tasks.filter((each) => each.stage.topic === name).length,
     })
+  }
+
+  /** It grows while one call of the task runs many handlers. */
+  get stepCount(): number {
+    return this.#task.stepCount
   }
 
   /** No more records are needed. */
@@ -183,10 +186,9 @@ export class Runner {
   }
 
   /** `changelogOffset` lies behind the last record of the contribution. */
-  committed({ outputs, checkpoint, position }: Contribution, changelogOffset: number): void {
+  committed({ outputs, checkpoint }: Contribution, changelogOffset: number): void {
     this.store.apply([...outputs.flatMap(({ changes }) => changes), checkpoint], changelogOffset)
     for (const { changes } of outputs) this.#state.committed(changes)
-    this.committedOffset = position.offset
   }
 
   wake(): void {

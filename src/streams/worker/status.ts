@@ -27,7 +27,9 @@ export async function programStatus(
   })
   const sum = (field: 'lag' | 'lateRecords' | 'deadLetters'): number =>
     tasks.reduce((all, task) => all + task[field], 0)
-  const watermarks = tasks.flatMap(({ watermarkMs }) => watermarkMs ?? [])
+  // Those of later stages are rounded to what their operators need.
+  const sources = tasks.filter((_, i) => places[i]?.stage.kind === 'source')
+  const watermarks = sources.flatMap(({ watermarkMs }) => watermarkMs ?? [])
   return {
     ...{ lag: sum('lag'), lateRecords: sum('lateRecords'), deadLetters: sum('deadLetters') },
     watermarkMs: watermarks.length === 0 ? undefined : Math.min(...watermarks),

@@ -327,7 +327,7 @@ story(
   'any worker answers a query, but not one that has lost the task; processed shuffle records are deleted',
   1,
   async (s) => {
-    const hosts = [s.start(), s.start()]
+    const hosts = [0, 1].map(() => s.start(counting(), { purgeIntervalMs: 3_000 }))
     await s.publish('a a')
     for (const host of hosts) await s.catchUp(host)
     const get = (host: StreamHost, key: string): Promise<unknown> =>
@@ -348,7 +348,6 @@ story(
     assert.equal(await s.do(asked), '3')
     await s.do(owner.worker?.stop() ?? assert.fail())
     await assert.rejects(get(owner, 'a'), { code: 'stopped' })
-    await s.cluster.pass(62_000)
     const [first = 0] = await s.admin((client) => findOffsets(client, [shuffle], offsetAt.start))
     assert.ok(first > 0)
   },

@@ -1,14 +1,15 @@
 import { randomU64, sleep, type Time, type Timer } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { isQuorateError, messageOf, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import {
   committedOffsets,
+  deleteRecords,
   type Generation,
   GroupMember,
   type KafkaClient,
+  type Position,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
 import { assignTasks, type Holdings } from './assignment.ts'
-import { readCheckpoint } from './checkpoint.ts'
 import type { ProgramStatus, WorkerSettings } from './contract.ts'
 import { changedProgram, checkTopics, isTable, type Layout, prepareTopics } from './layout.ts'
 import { isSame, LocalState } from './local-state.ts'
@@ -20,7 +21,11 @@ const sessionMsDefault = 10_000
 /** All workers pause in a rebalance until the last one has heard of it. */
 const heartbeatMs = 500
 const retryMs = { min: 100, max: 2_000 } as const
+/** Servers learn of a new topic one after the other. */
+const unknownTopicFailuresMax = 4
 const watchIntervalMs = 1_000
+/** A backup notes the offsets first, and has this long to copy the records behind them. */
+const purgeIntervalMsDefault = 600_000
 /** The time that running handlers get before a rebalance, and before a stop. Their records come again after that. */
 const handlersMs = { rebalance: 1_000, stop: 5_000 } as const
 /** After this time, a worker that stops closes its connections. */
@@ -28,7 +33,7 @@ const stopMsMax = 10_000
 
 /** A member of a program's consumer group. It runs its share of the tasks, through all failures that can pass. */
 export class ProgramWorker {
-  /** Resolves after `stop`, and when all tasks of a batch job have finished. Rejects with what has ended the worker. */
+  /** Resolves after `stop`. Rejects with what has ended the worker. */
   readonly done: Promise<void>
   readonly #parts: WorkerParts
   readonly #time: Time
@@ -47,7 +52,9 @@ export class ProgramWorker {
   static async start(settings: WorkerSettings): Promise<ProgramWorker> {
     try {
       const client = await settings.link.client()
-      return new ProgramWorker(settings, client, await prepareTopics(client, settings))
+      const layout = await prepareTopics(client, settings)
+      settings.link.calls.assertOpen()
+      return new ProgramWorker(settings, client, layout)
     } catch (error) {
       await settings.stores.close()
       throw error
@@ -65,6 +72,7 @@ export class ProgramWorker {
         ...{ client: this.#clients.transactions, id: `${plan.name}.${workerId}`, isShared: false },
         ...{ compress: link.compression.compress, transactionMs: sessionMs },
       }),
+      pace: { share: 1 },
       warn: (text) => warn(`program ${plan.name}: ${text}`),
     }
     this.#queries = new Queries(this.#parts, () => this.#processing)
@@ -98,6 +106,7 @@ export class ProgramWorker {
   }
 
   async #run(): Promise<void> {
+    void this.#purge()
     void this.#watch().catch((error: unknown) => this.#fail(error))
     await this.#work().catch((error: unknown) => this.#fail(error))
     // Otherwise the others wait for the end of its session.
@@ -126,10 +135,11 @@ export class ProgramWorker {
       } catch (error) {
         if (!isQuorateError(error)) throw error
         const isFenced = error.code === 'session-expired'
-        if (!isFenced && !isPassing(error)) throw error
+        if (this.#time.monotonicMs() - beganMs > retryMs.max) failures = 0
+        const mayBeNew = error.code === 'topic-not-found' && failures < unknownTopicFailuresMax
+        if (!isFenced && !mayBeNew && !isPassing(error)) throw error
         if (this.#isEnding) return
         if (isFenced || error instanceof Stall) membership = undefined
-        if (this.#time.monotonicMs() - beganMs > retryMs.max) failures = 0
         if (error instanceof Stall) await this.#standBack(error)
         else if (!isFenced) this.#parts.warn(`it goes on from its last commit: ${error.message}`)
         await this.#unlessEnding(sleep(this.#time, Math.min(retryMs.min * 2 ** failures++, retryMs.max)))
@@ -162,22 +172,30 @@ export class ProgramWorker {
     this.#member = this.#newMember()
   }
 
-  /** Notices topics that have changed, and the end of a batch job. */
+  /** Notices topics that have changed. */
   async #watch(): Promise<void> {
     const { client, settings, layout } = this.#parts
-    while (!this.#isEnding) {
+    for (; !this.#isEnding; await this.#unlessEnding(sleep(this.#time, watchIntervalMs))) {
+      await checkTopics(client, settings.plan, layout).catch((error: unknown) => {
+        if (!isPassing(error)) throw error
+      })
+    }
+  }
+
+  /** Deletes the shuffle records that all tasks had processed one interval ago. Any worker may do that. */
+  async #purge(): Promise<void> {
+    const { client, settings, warn } = this.#parts
+    const { plan, purgeIntervalMs = purgeIntervalMsDefault } = settings
+    const isShuffle = ({ topic }: Position): boolean =>
+      plan.stages.some((stage) => stage.kind === 'shuffle' && stage.topic === topic)
+    for (let processed: readonly Position[] = []; !this.#isEnding; ) {
       try {
-        await checkTopics(client, settings.plan, layout)
-        const offsets =
-          settings.bounds === undefined ? [] : await committedOffsets(client, settings.plan.name)
-        const finished = offsets.filter(({ metadata }) => readCheckpoint(metadata)?.isFinished)
-        if (finished.length === layout.tasks.length) this.#end()
+        await deleteRecords(client, processed)
+        processed = (await committedOffsets(client, plan.name)).filter(isShuffle)
       } catch (error) {
-        if (!isQuorateError(error) || !error.retriable) throw error
+        if (!isPassing(error)) warn(`its shuffle topics keep growing: ${messageOf(error)}`)
       }
-      await this.#unlessEnding(
-        sleep(this.#time, settings.bounds === undefined ? watchIntervalMs : retryMs.min),
-      )
+      await this.#unlessEnding(sleep(this.#time, purgeIntervalMs))
     }
   }
 
