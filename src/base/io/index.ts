@@ -12,4 +12,3 @@ export { type LogFields, type Logger, type LogLevel, silentLogger, withoutRepeat
 export { type Maybe, type MaybePlace, maybePlaces } from './maybe.ts'
 export type { Address, Connection, ConnectionHandlers, Listener, Network } from './network.ts'
 export { sleep, type Time, type Timer } from './time.ts'
-export { WorkQueue } from './work-queue.ts'

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { WorkQueue } from '../../base/io/index.ts'
+import { WorkQueue } from '../../base/queues/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Credentials, ScramMechanism, ScramVerifier } from '../auth/index.ts'
 import { createHash, verifyHash } from './bcrypt.ts'

@@ -1,4 +1,5 @@
-import { type Time, WorkQueue } from '../../base/io/index.ts'
+import type { Time } from '../../base/io/index.ts'
+import { WorkQueue } from '../../base/queues/index.ts'
 import { messageOf, systemCodeOf } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import {
