@@ -3,6 +3,7 @@ import test from 'node:test'
 import { QuorateError } from '../../base/util/index.ts'
 import { type Grouped, type Program, planOf, program, type Stream } from '../program/index.ts'
 import { type TestDriver, testDriver } from './driver.ts'
+import { MemoryJob } from './memory-job.ts'
 
 const nowMs = 1_800_000_000_000
 const deadLetters = { onError: 'dead-letter' } as const
@@ -174,12 +175,14 @@ test('bad records become dead letters that name the cause, and move no watermark
   )
 })
 
-test('by default a program stops before a bad record, and a codec that cannot reach its registry makes no dead letter', async () => {
+test('by default a program stops before a bad record', async () => {
   const driver = counting()
   const message = 'the program stops at offset 0 of partition 0 of in: the record has no key'
   await assert.rejects(driver.publish('in', 0), { code: 'invalid-argument', message })
   await assert.rejects(driver.publish('in', 0, { key: 'k' }), { message })
+})
 
+test('a codec that cannot reach its registry makes no dead letter', async () => {
   const shop = program('shop', deadLetters)
   const answers = [
     new QuorateError('timeout', 'no registry'),
@@ -190,6 +193,33 @@ test('by default a program stops before a bad record, and a codec that cannot re
   await assert.rejects(other.publish('in', 0), { code: 'timeout' })
   await other.advance(0)
   assert.deepEqual(await reasonsOf(other), ['no schema'])
+})
+
+test('a store that fails makes no dead letter', async () => {
+  const shop = program('shop', deadLetters)
+  shop
+    .stream('in')
+    .groupBy(() => 'k')
+    .count()
+  const job = new MemoryJob(planOf(shop), () => 1, false, nowMs)
+  for (const { store } of job.slots)
+    store.get = () => {
+      throw new QuorateError('disk-failed', 'no disk')
+    }
+  job.append({ topic: 'in', value: '0' })
+  await assert.rejects(job.settle(), { code: 'disk-failed' })
+})
+
+test('a step that throws behind a window fails that result alone', async () => {
+  const shop = program('shop', deadLetters)
+  const counts = shop.stream('in').groupBy().window({ sizeMs: 10 }).count()
+  counts.to('out')
+  counts.filter(async ({ key }) => key === 'b' || Promise.reject(new Error('not b')))
+  const driver = testDriver(shop, { nowMs })
+  for (const key of ['a', 'b']) await driver.publish('in', 0, { key, timeMs: 0 })
+  await driver.end()
+  assert.deepEqual(await rowsOf(driver, 'out'), ['b {"key":"b","startMs":0,"endMs":10,"value":1}'])
+  assert.deepEqual(await rowsOf(driver, 'shop.dead'), ['a {"key":"a","startMs":0,"endMs":10,"value":1}'])
 })
 
 test('event times may be numbers, dates and texts with a zone', async () => {
@@ -261,7 +291,7 @@ test('a timer of the clock fires without a watermark, and what it emits is a cop
       order: 'arrival',
       onRecord(n, context) {
         context.state = [...(context.state ?? []), n]
-        context.setTimer(nowMs + 500, { clock: true })
+        context.setTimer(context.nowMs + 500, { clock: true })
       },
       onTimer({ state = [], emit }) {
         emit(state)

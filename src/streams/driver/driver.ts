@@ -1,13 +1,6 @@
 import { utf8Decode } from '../../base/util/index.ts'
 import { testSchemas } from '../../schemas/client/index.ts'
-import {
-  booleanValue,
-  describe,
-  invalid,
-  optional,
-  readFields,
-  wholeNumber,
-} from '../../sdk/arguments/index.ts'
+import { booleanValue, invalid, optional, readFields, wholeNumber } from '../../sdk/arguments/index.ts'
 import { type RecordOptions, recordFields, recordOf } from '../../sdk/topics/index.ts'
 import type { Plan } from '../plan/index.ts'
 import {
@@ -18,7 +11,7 @@ import {
   readEncoding,
   type StoredTable,
 } from '../program/index.ts'
-import { codecOf, partitionOfRow, readRow, thaw } from '../task/index.ts'
+import { codecOf, keyOf, partitionOfRow, readRow, thaw } from '../task/index.ts'
 import { MemoryJob } from './memory-job.ts'
 
 const partitionCountMax = 1_000
@@ -51,7 +44,7 @@ export interface TestDriver {
   end(): Promise<void>
   /** The records that the program has published to a topic since the last call for it. */
   read<Value>(topic: string, options?: FormatOptions<Value>): Promise<TestRecord<Value>[]>
-  get<Value>(table: StoredTable<Value>, key: string): Promise<Value | undefined>
+  get<Value>(table: StoredTable<Value>, key: string | number | bigint): Promise<Value | undefined>
 }
 
 /** Runs a program without a cluster, through the code that workers run. Time passes only in `advance`. */
@@ -138,12 +131,12 @@ class Driver implements TestDriver {
     })
   }
 
-  get<Value>(table: StoredTable<Value>, key: string): Promise<Value | undefined> {
+  get<Value>(table: StoredTable<Value>, given: unknown): Promise<Value | undefined> {
     return this.#inTurn(async () => {
       const slots = this.#job.slots.filter(
         ({ stage }) => stage.kind === 'shuffle' && stage.isTable && stage.name === table?.name,
       )
-      if (typeof key !== 'string') throw invalid(`a key must be a string, not ${describe(key)}`)
+      const key = keyOf(given)
       const slot = slots[partitionOfRow(key, slots.length)]
       if (slot === undefined) throw invalid('get needs a stored table of this program; see store()')
       return thaw(readRow(slot.store, key) ?? '') as Value | undefined

@@ -23,7 +23,7 @@ test('shuffle records and state have the documented format', async () => {
     ...(stage.kind === 'source' ? [] : job.recordsOf(stage.topic)).map(
       ({ value }) => value && utf8Decode(value),
     ),
-    ...[...store.entries].map(([key, { value }]) => `${key} = ${utf8Decode(value)}`).sort(),
+    ...store.entries.toArray().map(({ key, value }) => `${utf8Decode(key)} = ${value && utf8Decode(value)}`),
   ])
   assert.equal(
     shown.join('\n').replaceAll('\t', '|'),

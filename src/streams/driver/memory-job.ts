@@ -1,5 +1,6 @@
-import { latin1FromBytes, present, utf8Encode } from '../../base/util/index.ts'
+import { present, utf8Encode } from '../../base/util/index.ts'
 import { type KafkaRecord, partitionOfKey } from '../../kafka/codec/index.ts'
+import { OrderedEntries } from '../../replication/tables/index.ts'
 import { testSchemas } from '../../schemas/client/index.ts'
 import type { Plan, Stage } from '../plan/index.ts'
 import {
@@ -120,38 +121,28 @@ export class MemoryJob {
   }
 }
 
-export class MemoryStore implements Store {
-  readonly entries: Map<string, StoreEntry> = new Map()
-  /** Undefined after a change. */
-  #sortedKeys: string[] | undefined
+class MemoryStore implements Store {
+  readonly entries: OrderedEntries = new OrderedEntries()
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.entries.get(latin1FromBytes(key))?.value
+    return this.entries.get(key)?.value
   }
 
   range(first: Uint8Array, end: Uint8Array, countMax: number): StoreEntry[] {
-    this.#sortedKeys ??= [...this.entries.keys()].sort()
-    const at = this.#indexOf(first)
-    const keys = this.#sortedKeys.slice(at, Math.min(at + countMax, this.#indexOf(end)))
-    return keys.map((key) => this.entries.get(key) as StoreEntry)
+    const found: StoreEntry[] = []
+    for (
+      const cursor = this.entries.cursor({ first, end });
+      cursor.entry && found.length < countMax;
+      cursor.advance()
+    )
+      found.push(cursor.entry as StoreEntry)
+    return found
   }
 
   apply(changes: readonly StateChange[]): void {
-    for (const { key, value } of changes) {
-      if (value === undefined) this.entries.delete(latin1FromBytes(key))
-      else this.entries.set(latin1FromBytes(key), { key, value })
-      this.#sortedKeys = undefined
+    for (const change of changes) {
+      if (change.value === undefined) this.entries.remove(change.key)
+      else this.entries.set(change)
     }
-  }
-
-  #indexOf(bytes: Uint8Array): number {
-    const [keys, key] = [this.#sortedKeys ?? [], latin1FromBytes(bytes)]
-    let [low, high] = [0, keys.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((keys[middle] as string) < key) low = middle + 1
-      else high = middle
-    }
-    return low
   }
 }

@@ -404,7 +404,7 @@ async function compare(name: string, { build, expect, hasNoEnd }: Case, seed: nu
       assert.deepEqual(sorted(outputOf(job, topic, isBatch)), sorted(values), `${label}: ${topic}`)
     for (const { task, store } of job.slots) {
       assert.equal(task.isFinished, isBatch, label)
-      const waiting = [...store.entries.keys()].filter((key) => /^[ejq]/.test(key))
+      const waiting = store.entries.toArray().filter(({ key }) => /^[ejq]/.test(utf8Decode(key) ?? ''))
       assert.deepEqual(waiting, [], label)
     }
   }

@@ -24,6 +24,8 @@ export interface KeyContext<State, Out> {
   readonly key: string
   /** Of the record or the timer. */
   readonly timeMs: number
+  /** The wall clock, or that of the test driver. */
+  readonly nowMs: number
   /** In `onTimer`: it is a timer of the clock. */
   readonly isClockTimer: boolean
   /** A batch job has read all input, and is firing the remaining timers. A timer that repeats must stop then. */
@@ -39,7 +41,7 @@ export interface KeyContext<State, Out> {
 export interface Processor<Value, State, Out> {
   onRecord(value: Value, context: KeyContext<State, Out>): unknown
   onTimer?: ((context: KeyContext<State, Out>) => unknown) | undefined
-  /** Default: `time`, which holds a record until the watermark has passed it. `arrival` waits for nothing, and depends on timing. */
+  /** Default: `time`, which holds a record until the watermark has passed it. `arrival` does not wait. */
   readonly order?: 'time' | 'arrival' | undefined
 }
 
@@ -94,8 +96,8 @@ export interface KeyedNode {
   readonly name: string
   readonly operator: Operator
   /**
-   * It takes its records in the order of their times, when the watermark has passed them. A table does so if a stream looks it up,
-   * and then emits every change.
+   * It takes its records in the order of their times, when the watermark has passed them. A table does so if a stream looks it
+   * up, and then emits every change.
    */
   isOrdered: boolean
   readonly next: Outlet

@@ -1,9 +1,9 @@
 /**
  * streams/plan: the graph of a program, and the stages that it compiles to.
  *
- * Each stage reads exactly one topic: a source, or the shuffle topic of one keyed operator. Every keyed operator has a shuffle, even
- * if its input seems to be partitioned by the right key: nobody can tell which partitioner wrote a topic, and a wrong guess would
- * give wrong joins and counts silently. So joined topics need nothing in common, and any task can run on any worker.
+ * Each stage reads exactly one topic: a source, or the shuffle topic of one keyed operator. Every keyed operator has a shuffle,
+ * even if its input seems to be partitioned by the right key: nobody can tell which partitioner wrote a topic, and a wrong guess
+ * would give wrong joins and counts silently. So joined topics need nothing in common, and any task can run on any worker.
  *
  * Files in reading order: `graph`, `plan`, `windows`.
  */

@@ -18,8 +18,8 @@ export function lookupOperator({ state, emit }: Scope, join: JoinKind): KeyedOpe
 }
 
 /**
- * Joins records that are at most `withinMs` apart. Each side has a queue for each key, and a timer removes a record when it is that
- * old. So a new record matches all that are in the other queue.
+ * Joins records that are at most `withinMs` apart. Each side has a queue for each key, and a timer removes a record when it is
+ * that old. So a new record matches all that are in the other queue.
  */
 export function streamJoinOperator(
   { state, agenda, emit }: Scope,

@@ -18,6 +18,7 @@ export interface Scope {
   readonly clockAgenda: Agenda
   readonly isOrdered: boolean
   readonly isBatch: boolean
+  nowMs(): number
   /** The input of a batch job has ended, and has no record after this time. */
   isInputOver(timeMs: number): boolean
   /** The value goes through the next steps when the operator has returned. */

@@ -1,4 +1,4 @@
-// A pack is a record of a shuffle topic: what one commit of one task sends to one partition, as lines with tabs between the fields.
+// A pack is a record of a shuffle topic: what one commit of a task sends to one partition, as lines of fields between tabs.
 //
 //     pack  = head ('\n' entry)*
 //     head  = '1' sender [watermark idle-until input-end]   the mark holds after the entries; its last two fields may be empty

@@ -44,6 +44,7 @@ export function processOperator(
       timeMs,
       isClockTimer,
       isInputOver,
+      nowMs: scope.nowMs(),
       state: thaw(old ?? ''),
       emit(value) {
         // A handler may emit its state, and then change it.

@@ -69,6 +69,7 @@ export class ShuffleTask implements Task {
       clockAgenda: this.#clockAgenda,
       isOrdered: node.isOrdered,
       isBatch: options.isBatch,
+      nowMs: () => this.#origin.nowMs,
       isInputOver: (timeMs) => timeMs >= (this.#time.inputEndMs ?? Number.POSITIVE_INFINITY),
       emit: (key, timeMs, value) => void this.#emitted.push({ run, key, timeMs, value }),
     })
