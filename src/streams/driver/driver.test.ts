@@ -125,6 +125,19 @@ test('old data that is loaded into an idle program is not late because one parti
   assert.deepEqual(await valuesOf(driver, 'out'), [[0, 2]])
 })
 
+test('an idle input with an open window is not left out beyond that window', async () => {
+  const shop = program('shop')
+  const counts = shop.stream('quiet').groupBy().window({ sizeMs: 60_000 }).count()
+  const busy = shop.stream('busy', { idleMs: Number.POSITIVE_INFINITY })
+  const all = counts.merge(busy).groupBy().window({ sizeMs: 60_000 }).count()
+  all.map(({ startMs, value }) => [startMs, value]).to('out')
+  const driver = testDriver(shop, { nowMs })
+  await driver.publish('quiet', 0, { key: 'k', timeMs: 0 })
+  await driver.publish('busy', 0, { key: 'k', timeMs: 200_000 })
+  for (const durationMs of [10_000, 60_000, 2_000]) await driver.advance(durationMs)
+  assert.deepEqual(await valuesOf(driver, 'out'), [[0, 1]])
+})
+
 test('more windows than a page of the store close in order, also across a long key or an empty one', async () => {
   const shop = program('shop')
   const keys = ['', ...Array.from({ length: 700 }, (_, i) => String(1_000 + i)), 'ü'.repeat(500)]

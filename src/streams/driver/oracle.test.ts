@@ -39,7 +39,7 @@ interface Case {
   /** Streams go to the topics `out` and `late`, a table to `table`. */
   build(left: Stream<Event>, shop: Program): void
   expect(input: Input): Output
-  readonly hasNoEnd?: boolean
+  readonly isBatchOnly?: boolean
 }
 
 const source = { time: (event: Event) => event.timeMs, delayMs, idleMs }
@@ -200,7 +200,7 @@ const cases: Record<string, Case> = {
     },
   },
   'a timer that repeats until the input is over': {
-    hasNoEnd: true,
+    isBatchOnly: true,
     build(left) {
       left
         .groupBy(byKey)
@@ -271,6 +271,22 @@ const cases: Record<string, Case> = {
         `${sums.get(key)} ${priceAt(input, key, Number.POSITIVE_INFINITY)}`,
       ])
       return { table: rows.filter(([, row]) => row !== 'undefined undefined') }
+    },
+  },
+  'windows of the final rows of a table': {
+    isBatchOnly: true,
+    build(left) {
+      const counts = left.groupBy(byKey).count().changes()
+      const totals = counts
+        .groupBy(() => 'all')
+        .window({ sizeMs: 10 })
+        .sum((count) => count ?? 0)
+      totals.map(({ startMs, value }) => [startMs, value]).to('out')
+    },
+    expect({ left }) {
+      const rows = groups(read(left), byKey).map(([, own]) => own)
+      const windows = groups(rows, (own) => String(Math.floor((own.at(-1)?.timeMs ?? 0) / 10) * 10))
+      return { out: windows.map(([ms, own]) => [Number(ms), own.flat().length]) }
     },
   },
   'an outer join of two streams': {
@@ -391,11 +407,11 @@ function outputOf(job: MemoryJob, topic: string, isBatch = false): unknown[] {
 
 const sorted = (values: readonly unknown[]): string[] => values.map((value) => JSON.stringify(value)).sort()
 
-async function compare(name: string, { build, expect, hasNoEnd }: Case, seed: number): Promise<number> {
+async function compare(name: string, { build, expect, isBatchOnly }: Case, seed: number): Promise<number> {
   const random = new SeededRandom(seed)
   const input = inputOf(random)
   const expected = expect(input)
-  for (const isBatch of hasNoEnd ? [true] : [false, true]) {
+  for (const isBatch of isBatchOnly ? [true] : [false, true]) {
     const job = jobOf(build, input, isBatch, random)
     await shake(job, input, random, isBatch)
     await finish(job, isBatch)
