@@ -181,6 +181,11 @@ const cases: readonly (readonly [claim: string, given: Case, findings: string, t
     'warning quota n1',
   ],
   [
+    'the schema registry near its limit',
+    { n1: { with: { schemas: { usedBytes: 81, quotaBytes: 100 } } } },
+    'warning schemas n1',
+  ],
+  [
     'two syncs in a hundred are slow',
     { n1: { with: { syncCounts: [98, 0, 0, 0, 0, 0, 1, 1] } } },
     'warning slow-disk n1',
