@@ -25,6 +25,7 @@ redis-shards      600  clients of Redis Cluster and BullMQ while shards split an
 redis-apps        600  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
 redis-failover    900  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 tls               120  real clients with TLS
+schemas           600  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
 kafka-logins      600  Kafka clients that authenticate
 kubernetes       1500  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
 kafka-kill        240  kill -9 of nodes while Kafka clients write and read
@@ -121,6 +122,15 @@ stage_redis_failover() {
 
 stage_tls() { suite test/clients/tls.ts; }
 stage_kafka_logins() { KAFKA_CLIENTS=java suite test/clients/kafka/logins.ts; }
+
+stage_schemas() {
+  cached confluent-kafka-2.16.2 pip install -q --root-user-action=ignore \
+    'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2' grpcio-tools==1.86.0 --target
+  cached schema-clients-1.10.1-4.1.0 npm install --no-audit --no-fund --ignore-scripts \
+    @confluentinc/schemaregistry@1.10.1 @kafkajs/confluent-schema-registry@4.1.0 --prefix
+  export PYTHONPATH=$tools/confluent-kafka-2.16.2 NODE_PATH=$tools/schema-clients-1.10.1-4.1.0/node_modules
+  TEST_PROGRAM=$program suite test/clients/schemas/acceptance.ts
+}
 
 stage_kubernetes() {
   cached kubernetes-1.34 micromamba create -y -q -c conda-forge kubernetes-server=1.34 -p
