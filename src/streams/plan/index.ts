@@ -26,4 +26,4 @@ export type {
   ValueCodec,
 } from './graph.ts'
 export { compile, type Plan, type ShuffleStage, type SourceStage, type Stage } from './plan.ts'
-export { firstEndOf, floorTo, type Grid, type Windows } from './windows.ts'
+export { firstEndOf, floorTo, type Windows } from './windows.ts'

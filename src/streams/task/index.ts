@@ -24,8 +24,6 @@ export type {
   Store,
   StoreEntry,
   Task,
-  TaskCounts,
-  TaskOptions,
   TaskOutput,
 } from './contract.ts'
 export { createTask } from './create.ts'
