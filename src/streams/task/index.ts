@@ -29,4 +29,4 @@ export type {
 export { createTask } from './create.ts'
 export { partitionOfRow } from './outbox.ts'
 export { readRow } from './tables.ts'
-export { keyOf, thaw } from './values.ts'
+export { checkedKey, keyOf, thaw } from './values.ts'

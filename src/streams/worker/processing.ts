@@ -190,13 +190,13 @@ export class Processing {
     }
   }
 
-  /** These chores can wait for the next time if Kafka refuses them. */
+  /** The reader goes on silently while only some leaders fail, so the failure of a chore is told. */
   #every(intervalMs: number, chore: () => Promise<void>): void {
     const timer = this.#client.time.startTimer(intervalMs, async () => {
       this.#timers.delete(timer)
       await chore().catch((error: unknown) => {
         if (!isQuorateError(error)) this.fail(error)
-        else if (!error.retriable && !this.#isOver) this.#parts.warn(error.message)
+        else if (!this.#isOver) this.#parts.warn(`it cannot reach its input: ${error.message}`)
       })
       if (!this.#isOver) this.#every(intervalMs, chore)
     })

@@ -13,7 +13,7 @@ import {
   type TopicPartition,
 } from '../../kafka/client/index.ts'
 import { compressionCodec, partitionOfKey } from '../../kafka/codec/index.ts'
-import { partitionOfRow, readRow } from '../task/index.ts'
+import { checkedKey, partitionOfRow, readRow } from '../task/index.ts'
 import { checkpointIn, commitOf, readCheckpoint } from './checkpoint.ts'
 import { isTable, queryTopics, type TaskPlace, topicIn } from './layout.ts'
 import { isSame } from './local-state.ts'
@@ -64,7 +64,7 @@ export class Queries {
     if (this.#client.isClosed) throw stopped()
     if (this.#open.size >= pendingMax)
       throw new QuorateError('overloaded', `${pendingMax} queries wait for their answer; await some of them`)
-    const place = tasks[partitionOfRow(key, tasks.length)] as TaskPlace
+    const place = tasks[partitionOfRow(checkedKey(key), tasks.length)] as TaskPlace
     const id = `${this.#parts.workerId}-${this.#count++}`
     const answered = Promise.withResolvers<Answer | undefined>()
     const timer = this.#client.time.startTimer(timeoutMs, () => answered.resolve(undefined))
@@ -152,7 +152,7 @@ export class Queries {
       const place = places.find(
         (each) => isTable(each.stage) && each.stage.name === table && each.partition === partition,
       )
-      const answer = place && (await this.#readHere(place, (value && utf8Decode(value)) ?? ''))
+      const answer = place && (await this.#readHere(place, checkedKey(value && utf8Decode(value))))
       const receipt = { stored: () => undefined, failed: warn }
       if (answer !== undefined)
         this.#publish(this.#topics.answers, Number(answerPartition), String(id), answer.text, receipt)
