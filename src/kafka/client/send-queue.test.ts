@@ -41,9 +41,9 @@ function outcome(errorCode: number, baseOffset = -1): ProduceOutcome {
 }
 
 /** A queue whose records are numbered. `results` has the offset or the error code of each. */
-function start() {
+function start(isTransactional = false) {
   const producer = { producerId: 1, producerEpoch: 0 }
-  const owner: QueueOwner = { producer, isTransactional: false, costBytes: 0, compress: () => assert.fail() }
+  const owner: QueueOwner = { producer, isTransactional, costBytes: 0, compress: () => assert.fail() }
   const queue = new SendQueue(owner, 'orders', 0)
   const values: string[] = []
   const results: (number | string)[] = []
@@ -163,3 +163,14 @@ function run(random: SeededRandom, hasFaults: boolean) {
   assert.equal(owner.costBytes, 0)
   return { values, results, stored: partition.values }
 }
+
+test('a record of a transaction that has timed out fails at once, with an error that can pass', () => {
+  const { queue, add, results } = start(true)
+  add(0)
+  queue.onOutcome(
+    present(queue.take(0, true), 'a batch is ready'),
+    outcome(errorCodes.invalidProducerEpoch),
+    0,
+  )
+  assert.deepEqual(results, ['timeout'])
+})

@@ -32,6 +32,15 @@ const doubtfulCodes: readonly number[] = [
 ]
 /** The partition does not know the earlier batches of this producer, for example because the topic is a new one. */
 const forgottenCodes: readonly number[] = [errorCodes.outOfOrderSequenceNumber, errorCodes.unknownProducerId]
+/** The transaction cannot go on, for example because it has timed out. Another one may succeed. */
+const abortedCodes: readonly number[] = [
+  ...forgottenCodes,
+  errorCodes.invalidProducerEpoch,
+  errorCodes.producerFenced,
+  errorCodes.invalidProducerIdMapping,
+  errorCodes.invalidTxnState,
+  errorCodes.transactionAbortable,
+]
 const tooLargeCodes: readonly number[] = [errorCodes.messageTooLarge, errorCodes.recordListTooLarge]
 /** With these, a request has not left the client. */
 const unsentCodes: readonly ErrorCode[] = ['connect-failed', 'no-leader', 'auth-failed', 'unimplemented']
@@ -195,7 +204,9 @@ export class SendQueue {
     if (isAlone && forgottenCodes.includes(errorCode) && !this.#owner.isTransactional) {
       this.#gap = 'new-epoch'
       this.#retryLater(refusal, nowMs)
-    } else if (!isAlone || !this.#divide(batch, outcome, refusal))
+    } else if (batch.wasFirst && this.#owner.isTransactional && abortedCodes.includes(errorCode))
+      this.#fail(batch, new QuorateError('timeout', `the transaction was aborted: ${refusal.message}`))
+    else if (!isAlone || !this.#divide(batch, outcome, refusal))
       this.#onError(batch, refusal, doubtfulCodes.includes(errorCode), nowMs)
   }
 
