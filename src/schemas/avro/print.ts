@@ -22,6 +22,12 @@ export function printAvro(root: AvroType, imported: Iterable<string>, isSorted: 
       ? Object.fromEntries(Object.entries(attributes).sort(([a], [b]) => (a < b ? -1 : 1)))
       : attributes
   const typeJson = (type: AvroType, outer: string): unknown => {
+    walk.descend()
+    const json = ownJson(type, outer)
+    walk.ascend()
+    return json
+  }
+  const ownJson = (type: AvroType, outer: string): unknown => {
     const attributes = sorted(type.attributes)
     if (type.kind === 'union') return type.branches.map((branch) => typeJson(branch, outer))
     if ('items' in type) {

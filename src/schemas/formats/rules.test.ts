@@ -198,6 +198,11 @@ test('Protobuf: a record names its message, and no integer is cut', () => {
   assert.deepEqual(schema.decoder({})(bytesFromHex('040200')), { m: {} })
   assert.deepEqual(roundTrip(schema, { n: 2n ** 64n - 1n }), { n: 2n ** 64n - 1n })
   assert.throws(() => schema.decoder({})(bytesFromHex('0204')), /name no message/)
+  const entry = 'message E { option map_entry = true; string key = 1; string value = 2; }'
+  const disputed = proto3(`message A { ${entry} message B { int32 b = 1; } message C { int32 c = 1; } }`)
+  assert.deepEqual(disputed.decoder({})(bytesFromHex('040000')), { b: 0 })
+  assert.throws(() => disputed.decoder({})(bytesFromHex('040002')), /mean A.B or A.C/)
+  assert.deepEqual(disputed.decoder({ message: 'A.C' })(bytesFromHex('040002')), { c: 0 })
   const narrow = schema.decoder({ reader: proto3('message A { int32 n = 1; }') })
   assert.deepEqual(narrow(schema.encoder({})({ n: 5 })), { n: 5 })
   assert.throws(() => narrow(schema.encoder({})({ n: 2 ** 31 })), /n: expected a signed integer of 32 bits/)
@@ -322,6 +327,10 @@ test('a schema or record that would take unbounded work ends at a limit', (t) =>
       ),
     /too many fields/,
   )
+  const extended = range(1500).map(
+    (i) => `extend google.protobuf.FieldOptions { bool e${i} = ${1000 + i}; } message M${i} {}`,
+  )
+  assert.match(proto3(`import "google/protobuf/descriptor.proto"; ${extended.join('')}`).canonical, /e1499/)
   // Each record has two of the one before, and no bytes.
   const doubling = range(60).reduce<object>(
     (inner, i) =>

@@ -3,20 +3,20 @@ import protobuf from 'protobufjs'
 import { messageOf } from '../../base/util/index.ts'
 import { invalid, show } from '../values/index.ts'
 import type { Enum, Field, Message, Option, ProtoFile, Range, Scope } from './file.ts'
-import { prepare } from './prepare.ts'
+import { type Prepared, prepare } from './prepare.ts'
 
 type Options = Readonly<Record<string, unknown>> | undefined
 
 /** Checks the grammar, and names and numbers within each declaration. Error: `invalid-argument`. */
 export function parseProto(source: string): ProtoFile {
-  const { text, masked, ...head } = prepare(source)
+  const { text, masked, extendees, ...head } = prepare(source)
   let root: protobuf.Root
   try {
     root = protobuf.parse(text, { keepCase: true }).root
   } catch (error) {
     throw invalid(messageOf(error))
   }
-  const reader = new Reader(head.syntax, masked)
+  const reader = new Reader({ syntax: head.syntax, masked, extendees })
   const services = root.nestedArray
     .filter((nested) => nested instanceof protobuf.Service)
     .map(({ name, options, methodsArray }) => ({
@@ -41,27 +41,33 @@ export function parseProto(source: string): ProtoFile {
 export function readShipped(json: protobuf.INamespace, syntax: ProtoFile['syntax']): Scope {
   const snakeCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   const namespace = protobuf.Root.fromJSON(json).lookup('.google.protobuf') as protobuf.Namespace
-  return new Reader(syntax, [], snakeCase).scope(namespace)
+  return new Reader({ syntax, masked: [], extendees: new Map() }, snakeCase).scope(namespace)
 }
 
 class Reader {
   readonly unused: Set<Option>
   readonly #syntax: ProtoFile['syntax']
   readonly #masked: readonly Option[]
+  readonly #extendees: Prepared['extendees']
   readonly #fieldName: (name: string) => string
 
-  constructor(syntax: ProtoFile['syntax'], masked: readonly Option[], fieldName = (name: string) => name) {
+  constructor(
+    { syntax, masked, extendees }: Pick<Prepared, 'syntax' | 'masked' | 'extendees'>,
+    fieldName = (name: string) => name,
+  ) {
     this.unused = new Set(masked)
     this.#syntax = syntax
     this.#masked = masked
+    this.#extendees = extendees
     this.#fieldName = fieldName
   }
 
   scope({ nestedArray }: protobuf.NamespaceBase): Scope {
+    const types = nestedArray.filter((one) => one instanceof protobuf.Type)
     return {
-      messages: nestedArray.filter((one) => one instanceof protobuf.Type).map((one) => this.#message(one)),
+      messages: types.filter(({ name }) => !this.#extendees.has(name)).map((one) => this.#message(one)),
       enums: nestedArray.filter((one) => one instanceof protobuf.Enum).map((one) => this.#enum(one)),
-      extensions: nestedArray.filter((one) => one instanceof protobuf.Field).map((one) => this.#field(one)),
+      extensions: types.flatMap((one) => this.#extensions(one)),
     }
   }
 
@@ -71,11 +77,18 @@ class Reader {
     return found
   }
 
+  #extensions({ name, fieldsArray, nestedArray }: protobuf.Type): Field[] {
+    const extendee = this.#extendees.get(name)
+    if (extendee === undefined) return []
+    const fields = fieldsArray.map((field) => ({ ...this.#field(field), extendee }))
+    if (nestedArray.length > 0 || fields.some(({ keyType, oneof }) => keyType ?? oneof))
+      throw invalid(`an extension of ${show(extendee)} can only have plain fields`)
+    return fields
+  }
+
   #message(type: protobuf.Type): Message {
-    // protobufjs adds extensions to the message that they extend, and a oneof for each optional field.
-    const fields = type.fieldsArray
-      .filter((field) => !field.declaringField)
-      .map((field) => this.#field(field))
+    const fields = type.fieldsArray.map((field) => this.#field(field))
+    // protobufjs adds a oneof for each optional field.
     const used = new Set(fields.map(({ oneof }) => oneof))
     const oneofs = type.oneofsArray.filter(({ name }) => used.has(name))
     return {
@@ -103,7 +116,6 @@ class Reader {
       type: field.type,
       keyType,
       oneof,
-      extendee: field.extend,
     }
   }
 

@@ -1,6 +1,6 @@
 /**
  * Takes out of a .proto file what protobufjs would change or refuse: it drops `\"` from strings, rounds long integers, forgets
- * `import public`, and knows neither lists of messages in options nor empty statements.
+ * `import public`, knows neither lists of messages in options nor empty statements, and takes cubic time for extensions.
  */
 import { concatBytes } from '../../base/util/index.ts'
 import { invalid, show } from '../values/index.ts'
@@ -18,6 +18,8 @@ export interface Prepared extends Pick<ProtoFile, 'syntax' | 'package' | 'import
   /** The declarations, on their original lines. An option there is `oN = 0`, where N is its index in `masked`. */
   readonly text: string
   readonly masked: readonly Option[]
+  /** An `extend` block is a message there. By its name, this has the message that it extends. */
+  readonly extendees: ReadonlyMap<string, string>
 }
 
 /** Error: `invalid-argument`. */
@@ -27,8 +29,9 @@ export function prepare(source: string): Prepared {
   const options: Option[] = []
   const masked: Option[] = []
   let [syntax, name, text, line, fieldPairs] = ['proto2', '', '', 1, 0]
-  /** For each open block, how many fields it has. */
+  /** For each open block, how many fields its message has.  */
   const blocks: { isEnum: boolean; fields: number }[] = []
+  const extendees = new Map<string, string>()
   let statement: string[] = []
   const emit = (token: string): void => {
     text += `${'\n'.repeat(input.line - line)} ${token}`
@@ -62,6 +65,11 @@ export function prepare(source: string): Prepared {
           path: unquoteText(input.string()),
         })
       input.expect(';')
+    } else if (first === 'extend' && block?.isEnum !== true) {
+      const standIn = `_extension${extendees.size}`
+      extendees.set(standIn, input.next())
+      statement.push(first)
+      emit(`message ${standIn}`)
     } else if (token === '[') {
       const list = [mask(input.option())]
       while (input.skip(',')) list.push(mask(input.option()))
@@ -70,8 +78,12 @@ export function prepare(source: string): Prepared {
     } else {
       if (token === '__proto__') input.fail('the name __proto__ is not supported')
       if (token === '{' && statement.includes('=')) input.fail('groups are not supported; use a message')
-      if (token === '{' && blocks.push({ isEnum: statement[0] === 'enum', fields: 0 }) > depthMax)
-        input.fail(`it is nested more than ${depthMax} levels deep`)
+      if (token === '{') {
+        const [keyword] = statement
+        const shared = keyword === 'oneof' ? block : undefined
+        if (blocks.push(shared ?? { isEnum: keyword === 'enum', fields: 0 }) > depthMax)
+          input.fail(`it is nested more than ${depthMax} levels deep`)
+      }
       if (token === '}') blocks.pop()
       if (block !== undefined && ((token === '=' && !block.isEnum) || token === ',' || first === 'reserved'))
         fieldPairs += ++block.fields
@@ -84,7 +96,7 @@ export function prepare(source: string): Prepared {
   if (blocks.length > 0 || statement.length > 0) input.next()
   if (syntax !== 'proto2' && syntax !== 'proto3') throw invalid(`the syntax ${show(syntax)} is unknown`)
   if (!/^([a-z_]\w*(\.[a-z_]\w*){0,31})?$/i.test(name)) throw invalid(`${show(name)} is no name of a package`)
-  return { syntax, package: name, imports, options, masked, text: `syntax = "${syntax}";${text}` }
+  return { syntax, package: name, imports, options, masked, extendees, text: `syntax = "${syntax}";${text}` }
 }
 
 class Tokens {

@@ -74,7 +74,7 @@ export class ProtobufSchema implements Schema {
     if (!(#types in reader)) throw invalid(otherType(reader, this))
     return (bytes) => {
       const input = new ScalarReader(bytes, new Walk(options.valuesMax))
-      const writer = messageAt(input, this.#top.messages)
+      const writer = messageAt(input, this.#top.messages, options.message)
       const wanted = reader.#types.find(writer.name)
       if (wanted?.kind !== 'message') throw invalid(`the reader lacks the message ${writer.name}`)
       return decodeMessage(input, writer, wanted, options)
@@ -104,13 +104,31 @@ function search(
 
 /**
  * indexes := count index*    Zigzag varints: the path to the message through the nested ones. The count 0 is short for [0].
+ *
+ * Confluent's serializer for Python counts the entries of maps among the nested messages, and that for Node does not. Where both
+ * ways lead to a message, only the name that the reader expects can tell.
  */
-function messageAt(input: ScalarReader, top: readonly MessageType[]): MessageType {
+function messageAt(
+  input: ScalarReader,
+  top: readonly MessageType[],
+  expected: string | undefined,
+): MessageType {
   const count = input.zigzag()
-  let type = count === 0 ? top[0] : undefined
-  for (let i = 0; i < count && (i === 0 || type !== undefined); i++)
-    type = (type?.nested ?? top)[Number(input.zigzag())]
-  if (type === undefined || type.isMapEntry)
-    throw invalid('its message indexes name no message of the schema')
-  return type
+  let found = top.slice(0, count === 0 ? 1 : 0)
+  for (let i = 0; i < count && (i === 0 || found.length > 0); i++) {
+    const index = Number(input.zigzag())
+    const lists =
+      i === 0 ? [top] : found.flatMap(({ nested }) => [nested, nested.filter((one) => !one.isMapEntry)])
+    input.walk.spend(lists.reduce((sum, list) => sum + list.length, 0))
+    found = [...new Set(lists.flatMap((list) => list[index] ?? []))].filter((one) => !one.isMapEntry)
+  }
+  const type =
+    found.length === 1
+      ? found[0]
+      : found.find(({ name, localName }) => expected === name || expected === localName)
+  if (type !== undefined) return type
+  if (found.length === 0) throw invalid('its message indexes name no message of the schema')
+  throw invalid(
+    `its message indexes mean ${found[0]?.name} or ${found[1]?.name}, depending on the serializer; set the option "message"`,
+  )
 }

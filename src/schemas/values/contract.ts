@@ -40,6 +40,8 @@ export interface EncodeOptions {
 export interface DecodeOptions {
   /** The values get the fields of this schema instead of the writer's. */
   readonly reader?: Schema | undefined
+  /** The Protobuf message that is meant where serializers disagree. */
+  readonly message?: string | undefined
   /** Every 64-bit integer is a bigint. Otherwise only those that a number cannot hold. */
   readonly isBigint?: boolean | undefined
   /** Of one record. Default: `schemaLimits.valuesMax`. */

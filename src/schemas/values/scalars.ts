@@ -1,5 +1,11 @@
 /** The scalars that Avro and Protobuf share. A value that would come back as another one is refused. */
-import { ByteReader, type ByteWriter, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import {
+  ByteReader,
+  type ByteWriter,
+  latin1FromRange,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
 import { bytesFromBase64, isBytes } from './json.ts'
 import type { Walk } from './walk.ts'
 
@@ -85,10 +91,12 @@ export function writeFloat(out: ByteWriter, value: number, bits: 32 | 64): void 
 /** Reads the bytes of a record. Its errors say in which field they end or are wrong. */
 export class ScalarReader extends ByteReader {
   readonly walk: Walk
+  readonly #source: Uint8Array
 
   constructor(bytes: Uint8Array, walk: Walk) {
     super(bytes)
     this.walk = walk
+    this.#source = bytes
   }
 
   need(count: Integer): number {
@@ -133,6 +141,12 @@ export class ScalarReader extends ByteReader {
   }
 
   text(count: Integer): string {
-    return utf8Decode(this.bytes(count)) ?? this.walk.fail('the string is not UTF-8')
+    const first = this.position
+    this.skip(this.need(count))
+    const [bytes, end] = [this.#source, this.position]
+    let all = count > shortTextMax ? 0x80 : 0
+    for (let i = first; i < end && all < 0x80; i++) all |= bytes[i] as number
+    if (all < 0x80) return latin1FromRange(bytes, first, end)
+    return utf8Decode(bytes.subarray(first, end)) ?? this.walk.fail('the string is not UTF-8')
   }
 }

@@ -102,7 +102,7 @@ export function show(value: unknown): string {
 
 /** Also an instance of a class, but no Map, Date or other object whose content is not in its properties. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && tagOf(value) === 'Object'
+  return typeof value === 'object' && Object.prototype.toString.call(value) === '[object Object]'
 }
 
 /** Unlike `instanceof`, it works for the values of another realm, such as Jest's. */

@@ -50,7 +50,9 @@ export function snapshot(value: unknown, walk: Walk = new Walk()): unknown {
 }
 
 function definitionText(given: unknown, name: string): string {
-  return typeof given === 'object' && given !== null ? printJson(snapshot(given)) : text(given, name)
+  if (typeof given !== 'object' || given === null) return text(given, name)
+  // The types of avsc have it.
+  return printJson(snapshot('toJSON' in given && typeof given.toJSON === 'function' ? given.toJSON() : given))
 }
 
 function readReferences(given: unknown, name: string): SchemaReference[] {
