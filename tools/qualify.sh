@@ -130,6 +130,7 @@ stage_schemas() {
     @confluentinc/schemaregistry@1.10.1 @kafkajs/confluent-schema-registry@4.1.0 --prefix
   export PYTHONPATH=$tools/confluent-kafka-2.16.2 NODE_PATH=$tools/schema-clients-1.10.1-4.1.0/node_modules
   TEST_PROGRAM=$program suite test/clients/schemas/acceptance.ts
+  suite test/clients/schemas/values/acceptance.ts
 }
 
 stage_kubernetes() {

@@ -11,7 +11,7 @@ import {
 import type { ReportedRecord } from './topic-data.ts'
 
 /** The node parses and decodes between its requests, so these are far below the limits of a client. */
-const schemaLengthMax = 200_000
+const schemaLengthMax = 100_000
 const valuesMax = 200_000
 const schemasMax = 100
 const turnMs = 5
