@@ -72,7 +72,7 @@ export function clusterView(
 }
 
 function byName(members: readonly ReportedMember[]): readonly ReportedMember[] {
-  return members.toSorted((left, right) => (left.name < right.name ? -1 : 1))
+  return members.toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }))
 }
 
 function findingView({ tone, title, text, next, command }: Finding): ComponentChild {

@@ -2,6 +2,7 @@ import { type ComponentChild, h } from 'preact'
 import type { ReplicasReport, ReportedMove, ReportedNode, ReportedReplicaGroup } from '../page-data.ts'
 import { RequestError, readReplicas } from './api.ts'
 import { countText, durationText, sizeText } from './format.ts'
+import { staleView, tableView, waitingView } from './list-parts.ts'
 import { isShort, replicaSummary } from './replica-health.ts'
 
 /** Further moves and groups are only counted. */
@@ -31,8 +32,7 @@ export class ReplicaList {
 }
 
 export function replicasView({ report, error }: ReplicaList): ComponentChild {
-  if (report === undefined)
-    return h('p', { class: error === undefined ? 'quiet-text' : 'notice bad' }, error?.message ?? 'Reading …')
+  if (report === undefined) return waitingView(error)
   const { nodes, moves, groups, isActive, isMeasured, settings } = report
   const { tone, title, text } = replicaSummary(report)
   const hasSizes = isMeasured || !isActive
@@ -41,6 +41,7 @@ export function replicasView({ report, error }: ReplicaList): ComponentChild {
   const byName = nodes.toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }))
   return [
     h('section', { class: `summary ${tone}`, 'aria-live': 'polite' }, h('h1', {}, title), h('p', {}, text)),
+    staleView(error),
     !hasSizes &&
       h(
         'p',
@@ -102,27 +103,11 @@ function table(
   count: number,
 ): ComponentChild {
   if (count === 0) return undefined
-  const row = ([first, ...others]: readonly ComponentChild[]): ComponentChild =>
-    h(
-      'tr',
-      {},
-      h('th', { scope: 'row' }, first),
-      others.map((cell) => h('td', {}, cell)),
-    )
-  const head = h(
-    'tr',
-    {},
-    titles.map((text) => h('th', { scope: 'col' }, text)),
-  )
   return h(
     'section',
     { key: title, 'aria-label': title },
     h('h2', {}, title),
-    h(
-      'div',
-      { class: 'table', tabindex: 0 },
-      h('table', {}, h('thead', {}, head), h('tbody', {}, rows.map(row))),
-    ),
+    tableView(`Table of ${title.toLowerCase()}`, titles, rows),
     count > rows.length &&
       h('p', { class: 'quiet-text' }, `${countText(count - rows.length)} more are not shown.`),
   )
