@@ -257,7 +257,12 @@ export class Connection {
     if (this.#isClosed) return
     const wasUsable = this.isUsable
     this.#isClosed = true
-    this.#ready.reject(new Error(this.#isReady ? text : `${text}; it may not speak HTTP/2, or only with TLS`))
+    // With TLS 1.3, a server checks the client's certificate after the client has finished its handshake.
+    const guess =
+      'encrypted' in this.#socket
+        ? 'need a client certificate that it trusts'
+        : 'not speak HTTP/2, or only with TLS'
+    this.#ready.reject(new Error(this.#isReady ? text : `${text}; it may ${guess}`))
     this.#liveness.stop()
     this.#socket.destroy()
     if (wasUsable) this.#closed()

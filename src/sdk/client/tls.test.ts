@@ -52,6 +52,7 @@ test('the client uses TLS, and trusts only a server with the right name and auth
     [/does not match/, { tls: { ca, ...identity } }],
     [/certificate/, { tls: { ...identity, serverName: 'db.internal' } }],
     [/may not speak HTTP\/2, or only with TLS/, {}],
+    [/may need a client certificate/, { tls: { ca, serverName: 'db.internal' } }],
     [/no such file/, { tls: { ca: join(directory, 'missing.pem') } }],
   ]
   for (const [error, options] of cases) {
