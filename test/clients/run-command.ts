@@ -1,5 +1,5 @@
-// `quorate run` of the built package, in a project that has it installed: against three nodes of Quorate, and against Apache Kafka,
-// which needs Java and Maven.
+// `quorate run` of the built package, in a project that has it installed: against three nodes of Quorate, and against Apache
+// Kafka, which needs Java and Maven.
 //   npm run build && node --test --test-force-exit test/clients/run-command.ts
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -239,6 +239,25 @@ test('at three nodes of Quorate', async (t) => {
     assert.ok(count * 4_096 > 10 * heapBytes && peak.diskBytes > 10 * heapBytes)
     assert.ok(peak.anonymousKb > 0 && peak.anonymousKb < 300_000)
   })
+
+  await t.test(
+    'with access control, a job needs its input, its output, and the names with its prefix',
+    async (inner) => {
+      writeFileSync(join(project, 'password'), 'secret')
+      for (const args of [
+        ...['root', 'ada'].map((user) => `user add ${user} --new-password-file password`),
+        ...['topic', 'group', 'transactional-id'].map((kind) => `acl allow ada all ${kind} words. --prefix`),
+        ...['acl allow ada read topic lines', 'acl allow ada write topic counts', 'auth enable'],
+      ])
+        await new Command(inner, `${args} --endpoints ${endpoints}`).ends(0)
+      const job = 'words.ts --job guarded --offsets lines:0:0-1'
+      await run(inner, job).ends(1, /permission|log in/)
+      await run(inner, `${job} --user ada --password-file password`).ends(
+        0,
+        /^The job guarded is published: 1 record/,
+      )
+    },
+  )
 })
 
 test('at Kafka, a batch job survives the same', async (t) => {

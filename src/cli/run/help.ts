@@ -1,6 +1,7 @@
 import { brokerHelp } from '../topics/help.ts'
 
-export const runHelp: string = `Runs the program of quorate/streams that a file exports, in worker processes. Works with Quorate and Kafka.
+export const runHelp: string = `Runs the program of quorate/streams that a file exports, in worker processes.
+Works with Quorate and Kafka.
 
 Usage:
   quorate run FILE [--workers N]                        as a stream, until Ctrl-C
@@ -30,6 +31,8 @@ crash, the same command resumes it; after its end, the same command does nothing
         Of this topic, only these offsets, without END. Can be given several times
   --keys TOPIC=PREFIX, --revision N
         Read the keys with this prefix in place of the topic, at this revision (default: the current one)
+  --schema-registry URL,...
+        Another registry than that of the endpoints. A URL may have USER:PASSWORD@
   --json
         Prints the result of a batch job as JSON
 ${brokerHelp}

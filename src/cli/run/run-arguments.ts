@@ -20,6 +20,7 @@ export class RunArguments extends ClientArguments {
         partitions: text,
         'state-dir': text,
         'state-in-memory': isSet,
+        'schema-registry': text,
         'worker-since': text,
       },
       ...{ job: text, from: text, until: text, offsets: texts, keys: texts, revision: text, cancel: isSet },

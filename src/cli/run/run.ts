@@ -99,7 +99,8 @@ class Watcher {
       this.#isStarted = true
     } else if (report.kind === 'status') {
       const { lag, lateRecords, deadLetters } = report
-      this.#line = `lag ${lag.toLocaleString('en')}, ${counted(lateRecords, 'late record')}, ${counted(deadLetters, 'dead letter')}`
+      const others = `${counted(lateRecords, 'late record')}, ${counted(deadLetters, 'dead letter')}`
+      this.#line = `lag ${lag.toLocaleString('en')}, ${others}`
     } else if (report.kind === 'progress') {
       this.#isStarted = true
       this.#line = progressText(report.progress)

@@ -97,16 +97,19 @@ async function runStream(
   await worker.done
 }
 
-/** Without any address, topics are at the default of brokers, as for the other commands. Keys need the endpoints. */
+/** Without any address, topics, keys and schemas each have their default, as for the other commands. */
 function clientOf({ connect }: Library, args: RunArguments): Loaded['client'] {
   const [login, tls, sasl] = [loginOf(args, ''), args.tlsFiles(), mechanismOf(args)]
   if (sasl === 'OAUTHBEARER')
     throw new QuorateError('flag-invalid', 'quorate run cannot log in with OAUTHBEARER')
-  const options = { ...(login && { user: login.name, password: login.password, sasl }), ...(tls && { tls }) }
-  const { kind = args.texts('keys').length > 0 ? 'endpoints' : 'brokers', text = defaultBrokers } =
-    args.servers ?? {}
-  if (kind === 'endpoints') return connect(endpointsOf(args), options)
-  const brokers = brokersOf(text).map(
+  const options = {
+    ...(login && { user: login.name, password: login.password, sasl }),
+    ...{ tls, schemaRegistry: args.text('schema-registry') },
+  }
+  const { servers } = args
+  if (servers?.kind === 'endpoints') return connect(endpointsOf(args), options)
+  if (servers === undefined) return connect(endpointsOf(args), { ...options, brokers: defaultBrokers })
+  const brokers = brokersOf(servers.text).map(
     ({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`,
   )
   return connect({ ...options, brokers })
