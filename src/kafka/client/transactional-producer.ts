@@ -122,8 +122,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * Commits records that need not fit into memory, in one attempt. It takes the first part after it has fenced all other producers
-   * with this id, and after their transactions have ended. Errors are as for `commit`, and those of `parts`.
+   * Commits records that need not fit into memory, in one attempt. It takes the first part after it has fenced all other
+   * producers with this id, and after their transactions have ended. Errors are as for `commit`, and those of `parts`.
    */
   async commitParts(parts: AsyncIterable<Transaction['records']>): Promise<void> {
     await this.#renew(this.#client.timeoutMs)

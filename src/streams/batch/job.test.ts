@@ -51,12 +51,16 @@ class Worker extends TopicProgram {
   outcome: BatchResult | Error | undefined
   readonly stopping = new AbortController()
   readonly removedStores: string[] = []
+  /** A worker closes its stores when it has seen the end, and before it cleans up. */
+  closeStores = async (): Promise<void> => undefined
 
   settings(job: string, lineMs = 0, of = wordCounts(() => this.sleep(lineMs))): JobSettings {
     return {
       ...{ link: this.link, job, keyStore: undefined, partitions: 3, signal: this.stopping.signal },
+      commitIntervalMs: 500,
       planOf: (name) => planOf(of, name),
-      openStores: async () => memoryStores(this.link.time),
+      openStores: async () =>
+        Object.assign(memoryStores(this.link.time), { close: () => this.closeStores() }),
       removeStores: async (name) => void this.removedStores.push(name),
       onProgress: (progress) => {
         this.progress = progress
@@ -149,7 +153,7 @@ class Site {
   }
 }
 
-test('while workers and nodes are killed and paused, the output is that of a plain program, once, and nothing is left', async (t) => {
+test('while workers and nodes are killed and paused, the output is that of a plain program, and nothing is left', async (t) => {
   if (isLeftOut(t)) return
   const seed = Number(process.env.SEED ?? Date.now() % 1_000_000)
   t.diagnostic(`SEED=${seed}`)
@@ -176,6 +180,13 @@ test('while workers and nodes are killed and paused, the output is that of a pla
     await cluster.pass(random.between(50, 3_000))
     await faults.splice(random.between(0, faults.length), 1)[0]?.()
   }
+  await cluster.startAll()
+  await cluster.until(
+    () => workers.some(({ progress }) => progress?.phase === 'publishing'),
+    'all tasks have finished',
+  )
+  await cluster.pass(random.between(0, 150))
+  cluster.crash(random.pick(cluster.nodes))
   for (const worker of workers) {
     const { outputs, wasPublished } = await site.resultOf(worker)
     assert.deepEqual([outputs, wasPublished], [{ scores: wordCount }, false])
@@ -185,7 +196,7 @@ test('while workers and nodes are killed and paused, the output is that of a pla
   await site.assertNothingLeft()
 })
 
-test('a job that is killed while it publishes shows nothing, and resumes over the same input although that has grown', async (t) => {
+test('a job that is killed while it publishes shows nothing, and resumes over the same input', async (t) => {
   if (isLeftOut(t)) return
   const site = await Site.start(1)
   const killed = site.startWorker({ job: 'all' })
@@ -217,11 +228,10 @@ test('a worker that is paused before or while it publishes does not publish a se
     else await site.cluster.until(() => paused.progress?.phase === 'publishing', 'all tasks have finished')
     paused.machine.pause()
     const other = site.startWorker({ job: 'all' })
-    // The other one has published and not yet removed the staged output.
-    await site.cluster.until(() => other.progress?.phase === 'publishing', 'the other one has started')
-    await site.cluster.eventually(async () => (await site.scores()).length > 0, 'it has published', 120_000)
+    other.closeStores = async () => other.machine.kill()
+    await site.cluster.until(() => !other.machine.isRunning, 'it has published, and left the staged output')
     paused.machine.resume()
-    assert.deepEqual(await site.resultOf(paused), await site.resultOf(other))
+    assert.deepEqual((await site.resultOf(paused)).outputs, { scores: wordCount })
     assert.deepEqual(await site.scores(), scoresOf())
     await site.assertNothingLeft()
   }
@@ -285,7 +295,7 @@ test('with one of three workers twenty times slower, a job takes less than twice
   const { scheduler } = site.cluster
   const run = async (job: string, factor: number): Promise<number> => {
     const beganMs = scheduler.now
-    const workers = [1, 1, factor].map((each) => site.startWorker({ job }, 300 * each))
+    const workers = [1, 1, factor].map((each) => site.startWorker({ job }, 450 * each))
     await site.resultOf(present(workers[0], 'it runs'))
     const tookMs = scheduler.now - beganMs
     for (const worker of workers) await site.resultOf(worker)

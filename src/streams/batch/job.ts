@@ -19,8 +19,8 @@ const stopMsMax = 10_000
 const cancelAttemptsMax = 10
 
 /**
- * Works on a job until its output is published. Errors: `cancelled`, `stopped`, and those of the program. After any of them the job
- * can be resumed, unless it was cancelled as a whole.
+ * Works on a job until its output is published. Errors: `cancelled`, `stopped`, and those of the program. After any of them the
+ * job can be resumed, unless it was cancelled as a whole.
  */
 export function runJob(settings: JobSettings, request: Request): Promise<BatchResult> {
   return withSteps(settings, async (steps, client, signal) => {

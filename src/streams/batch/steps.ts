@@ -16,8 +16,8 @@ import { describeRequest, invalid, type Request } from './request.ts'
 import { copiedRecords, deliveryTo, keysAsRecords, type Part } from './transfers.ts'
 
 /**
- * The transaction of a dead worker holds up the readers of the output until another worker or its timeout aborts it. So it asks for
- * what the output should need, and only then for the most that brokers allow by default.
+ * The transaction of a dead worker holds up the readers of the output until another worker or its timeout aborts it. So it asks
+ * for what the output should need, and only then for the most that brokers allow by default.
  */
 const transactionMs = { min: 60_000, perRecord: 0.1, max: 900_000 } as const
 const partitionsDefault = 8

@@ -29,8 +29,8 @@ type Client = Pick<Messaging, 'topic'> & Partial<Pick<KeyStore, 'list'>>
 
 /**
  * Runs a program over a fixed input, together with all other workers of the job. Resolves when the output is published: all at
- * once for readers of committed records, and only once. After an error or a crash, the same call resumes the job. Errors: those of
- * `startWorker` and of the program, `offset-out-of-range`, `revision-compacted`, `cancelled`.
+ * once for readers of committed records, and only once. After an error or a crash, the same call resumes the job. Errors: those
+ * of `startWorker` and of the program, `offset-out-of-range`, `revision-compacted`, `cancelled`.
  */
 export async function runBatch(
   client: Client,
@@ -41,8 +41,8 @@ export async function runBatch(
 }
 
 /**
- * Discards the job that these options name, with all that it has computed. Its workers end with the error `cancelled`. False: it is
- * published already, or there is no such job.
+ * Discards the job that these options name, with all that it has computed. Its workers end with the error `cancelled`. False: it
+ * is published already, or there is no such job.
  */
 export async function cancelBatch(client: Client, program: Program, options: BatchOptions): Promise<boolean> {
   return await withJob({ call: 'cancelBatch', client, program, options }, cancelJob)

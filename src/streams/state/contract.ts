@@ -17,8 +17,8 @@ export interface StateStores {
   /** All that have a store here, open or not. */
   tasks(): readonly string[]
   /**
-   * `identity` tells the changelog from an earlier one with its name, or from that of another cluster: it is the topic id. The store
-   * is empty if it had another one, and if it is new or damaged.
+   * `identity` tells the changelog from an earlier one with its name, or from that of another cluster: it is the topic id. The
+   * store is empty if it had another one, and if it is new or damaged.
    */
   open(task: string, identity: string): Promise<StateStore>
   /** Closes the store if it is open. */
