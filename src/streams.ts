@@ -12,6 +12,7 @@ export {
   type Aggregation,
   type FormatOptions,
   type Grouped,
+  type GroupedTable,
   type NameOptions,
   type Program,
   type ProgramOptions,

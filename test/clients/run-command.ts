@@ -49,7 +49,7 @@ const files = {
     const large = program('large')
     const texts = large.stream('numbers').groupBy((n) => (n * 7919) % 1000003)
       .aggregate({ initial: () => '', add: (text, n) => text + String(n).padEnd(4096, '.') })
-    texts.changes().groupBy(() => 'bytes').sum((text) => text.length).to('sizes')
+    texts.groupBy(() => 'bytes').sum((text) => text.length).to('sizes')
     process.on('exit', () => console.log('heap', process.getBuiltinModule('v8').getHeapStatistics().heap_size_limit))
     console.log('working', process.pid)
     export default large`,

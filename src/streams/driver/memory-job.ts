@@ -63,8 +63,9 @@ export class MemoryJob {
     return this.#logOf(stage.topic, partition).length - offset
   }
 
-  /** Feeds the next record, which must exist. */
-  feed(slot: Slot): Promise<void> | undefined {
+  /** Feeds the next record, which must exist, or else goes on with the last one. */
+  feed(slot: Slot): Promise<unknown> | undefined {
+    if (slot.task.hasRest) return this.advance(slot)
     const record = this.#logOf(slot.stage.topic, slot.partition)[slot.offset++]
     return slot.task.feed(present(record, 'an unread record'), this.nowMs)
   }

@@ -273,11 +273,48 @@ const cases: Record<string, Case> = {
       return { table: rows.filter(([, row]) => row !== 'undefined undefined') }
     },
   },
+  'a table grouped by its values': {
+    build(_, shop) {
+      const groups = shop.table<number>('prices', { idleMs }).groupBy(async (price) => price % 3)
+      groups
+        .count()
+        .outerJoin(
+          groups.sum((price) => price),
+          (count, sum) => [count, sum],
+        )
+        .to('table')
+    },
+    expect(input) {
+      const prices = keys.flatMap((key) => priceAt(input, key, Number.POSITIVE_INFINITY) ?? [])
+      const all = groups(prices, (price) => String(price % 3))
+      return { table: all.map(([key, own]) => [key, [own.length, own.reduce((a, b) => a + b)]]) }
+    },
+  },
+  'a stream joined with a grouped table': {
+    build(left, shop) {
+      const counts = shop
+        .table<number>('prices', { idleMs })
+        .groupBy((price) => price)
+        .count()
+      left
+        .groupBy(({ amount }) => amount)
+        .leftJoin(counts, ({ id }, count) => [id, count ?? 0])
+        .to('out')
+    },
+    expect: (input) => ({
+      out: onTime(input.left).events.map(({ id, amount, timeMs }) => [
+        id,
+        keys.filter((key) => priceAt(input, key, timeMs) === amount).length,
+      ]),
+    }),
+  },
   'windows of the final rows of a table': {
     isBatchOnly: true,
     build(left) {
       const counts = left.groupBy(byKey).count().changes()
       const totals = counts
+        .groupBy()
+        .process<never, number | undefined>({ order: 'arrival', onRecord: (count, { emit }) => emit(count) })
         .groupBy(() => 'all')
         .window({ sizeMs: 10 })
         .sum((count) => count ?? 0)

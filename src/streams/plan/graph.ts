@@ -76,6 +76,8 @@ export interface Fold {
   initial(): unknown
   add(total: unknown, value: unknown, record: RecordInfo): unknown
   readonly merge: ((earlier: unknown, later: unknown) => unknown) | undefined
+  /** Such a total deletes its row. */
+  isEmpty?(total: unknown): boolean
 }
 
 export type JoinKind = 'inner' | 'left' | 'outer'

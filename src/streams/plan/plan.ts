@@ -67,6 +67,7 @@ export function compile(graph: Graph, name: string): Plan {
   for (const node of graph.keyed.toReversed()) {
     const own = stepsOf([...node.next, ...node.late])
     const base = common(node.name, own)
+    checkChanges(node, base.receivers)
     const isTable = node.operator.kind === 'table' || node.operator.kind === 'aggregate'
     const topic = `${name}.${node.name}.shuffle`
     const grid = gridOf(node, base.receivers)
@@ -96,8 +97,21 @@ export function compile(graph: Graph, name: string): Plan {
 }
 
 /** A table takes every change, however old. */
-function canBeLate({ operator: { kind }, isOrdered }: KeyedNode): boolean {
-  return kind === 'window' || (isOrdered && kind !== 'table' && kind !== 'aggregate' && kind !== 'table-join')
+function canBeLate(node: KeyedNode): boolean {
+  return node.operator.kind === 'window' || (node.isOrdered && !emitsChanges(node))
+}
+
+function emitsChanges({ operator: { kind } }: KeyedNode): boolean {
+  return kind === 'table' || kind === 'aggregate' || kind === 'table-join'
+}
+
+/** Which values a table skips depends on when its task commits. */
+function checkChanges(node: KeyedNode, receivers: readonly ShuffleStage[]): void {
+  const aggregate = emitsChanges(node) && receivers.find((stage) => 'fold' in stage.node.operator)
+  if (aggregate)
+    throw refusal(
+      `${aggregate.name} aggregates the changes() of ${node.name}, which may skip values; use groupBy of the table`,
+    )
 }
 
 function gridOf({ operator, isOrdered }: KeyedNode, receivers: readonly ShuffleStage[]): Grid {

@@ -1,6 +1,7 @@
 import type { TopicOptions } from '../../sdk/topics/index.ts'
 import type { Awaitable, Processor, RecordInfo } from '../plan/index.ts'
 
+/** It may change its value: each branch has a copy of its own, except of instances of the program's classes. */
 export type Handler<Value, Result> = (value: Value, record: RecordInfo) => Awaitable<Result>
 
 /** A number stands for its digits. */
@@ -177,12 +178,21 @@ export interface Table<Value> {
     join: (left: Value | undefined, right: Right | undefined, key: string) => Awaitable<Result>,
     options?: NameOptions,
   ): Table<Result>
+  /** Groups the current rows. One that changes or is deleted leaves its old group. */
+  groupBy(key: (value: Value, key: string) => Awaitable<Key>): GroupedTable<Value>
   /** Keeps the rows, so that they can be queried. */
   store(options?: NameOptions): StoredTable<Value>
   /** New values, and undefined for a deleted key. Of several changes in quick succession, only the last may appear. */
   changes(): Stream<Value | undefined>
   /** Publishes the changes, with a tombstone for a deleted key. */
   to(topic: string, options?: FormatOptions<Value>): void
+}
+
+/** A group without rows is deleted. */
+export interface GroupedTable<Value> {
+  count(options?: NameOptions): Table<number>
+  /** Old amounts are subtracted, so the rounding errors of fractions add up. */
+  sum(amount: (value: Value, key: string) => Awaitable<number>, options?: NameOptions): Table<number>
 }
 
 /** A table that can be queried by key. */

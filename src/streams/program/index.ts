@@ -1,12 +1,13 @@
 /**
  * streams/program: the typed API. It checks arguments and builds the graph of streams/plan; nothing here runs a record.
  *
- * Files in reading order: `contract` (the types that programs use), `program`, `options`.
+ * Files in reading order: `contract` (the types that programs use), `program`, `options`, `retractions`.
  */
 export type {
   Aggregation,
   FormatOptions,
   Grouped,
+  GroupedTable,
   NameOptions,
   Program,
   ProgramOptions,

@@ -1,6 +1,7 @@
+import { isMap, isSet } from 'node:util/types'
 import { describe, integer, invalid, optional, type Reader, readFields } from '../../sdk/arguments/index.ts'
 import { readFormat, readSchema } from '../../sdk/topics/index.ts'
-import type { Encoding, Fold, Handler, SourceNode, Windows } from '../plan/index.ts'
+import type { Encoding, Fold, Handler, SourceNode, ValueCodec, Windows } from '../plan/index.ts'
 
 /** A hundred years. */
 const durationMsMax = 3_155_760_000_000
@@ -58,7 +59,23 @@ export function readEncoding(
 ): Encoding & { readonly topic: string } {
   const topic = topicName(given, `${what}: topic`)
   const codec = readFormat((options as { format?: unknown } | undefined)?.format, `${what}: format`)
-  return { topic, codec, schema: readSchema(what, topic, options) }
+  const schema = readSchema(what, topic, options)
+  return { topic, codec: codec === readFormat('json', what) ? withoutCollections(codec) : codec, schema }
+}
+
+/** State may hold a Set or Map, which JSON would turn into `{}`. */
+function withoutCollections({ encode, decode }: ValueCodec): ValueCodec {
+  const check = (_: string, field: unknown): unknown => {
+    if (!isSet(field) && !isMap(field)) return field
+    throw invalid(`a ${isSet(field) ? 'Set' : 'Map'} has no form in JSON; map it to an array or object`)
+  }
+  return {
+    decode,
+    encode(value) {
+      const text = encode(value) as string
+      return text.includes('{}') ? JSON.stringify(value, check) : text
+    },
+  }
 }
 
 /** A table has no delay: its records count in the order of their partition. */
@@ -100,7 +117,7 @@ export function folds<Result>(build: (fold: Fold, name: string | undefined) => R
   reduce(combine: unknown, options?: unknown): Result
   aggregate(aggregation: unknown): Result
 } {
-  const numeric = { initial: () => 0, merge: (a: unknown, b: unknown) => (a as number) + (b as number) }
+  const numeric = { initial: () => 0, merge: (a: unknown, b: unknown) => plus(a as number, b) }
   return {
     count: (options) =>
       build({ name: 'count', ...numeric, add: (total) => (total as number) + 1 }, readName('count', options)),
@@ -126,8 +143,10 @@ export function folds<Result>(build: (fold: Fold, name: string | undefined) => R
   }
 }
 
-function plus(total: number, amount: unknown): unknown {
-  if (Number.isFinite(amount)) return total + (amount as number)
+/** A promise if `amount` is one. */
+export function plus(total: number, amount: unknown): unknown {
+  if (typeof amount === 'number' && Number.isFinite(total + amount)) return total + amount
+  if (Number.isFinite(amount)) throw invalid('the sum is too large for a number')
   if (typeof (amount as PromiseLike<unknown> | undefined)?.then === 'function')
     return plusLater(total, amount)
   throw invalid(`the amount of sum must be a finite number, not ${describe(amount)}`)

@@ -13,17 +13,20 @@ import {
 } from '../plan/index.ts'
 import type { Program, ProgramOptions } from './contract.ts'
 import {
+  type Callable,
   callable,
   duration,
   encodingFields,
   folds,
   nameField,
   plainName,
+  plus,
   readEncoding,
   readName,
   readSource,
   readWindows,
 } from './options.ts'
+import { foldOfShares, retractor, type Share, type Total } from './retractions.ts'
 
 /** By a global symbol, so that a command finds the plan of a program that has its own copy of this package. */
 const planKey = Symbol.for('quorate.streams.plan')
@@ -283,6 +286,26 @@ function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[])
       const node = builder.keyed({ kind: 'table-join', join }, name, [outlet, other.outlet])
       return mapped(node.next, [...tables, ...other.tables, node], joined)
     }),
+    groupBy(given: unknown) {
+      const groupOf = callable(given, 'the argument of groupBy')
+      const total = (word: 'count' | 'sum', amountOf: Callable, options: unknown): object => {
+        const name = readName(word, options)
+        const shareOf: Handler = async (value, { key }) =>
+          value === undefined ? value : [await groupOf(value, key), 1, await plus(0, amountOf(value, key))]
+        const rows = builder.keyed({ kind: 'process', processor: retractor }, name && `${name}-rows`, [
+          builder.step(outlet, 'map', shareOf),
+        ])
+        const node = builder.keyed({ kind: 'aggregate', fold: foldOfShares(word) }, name, [
+          builder.step(rows.next, 'key', (share) => (share as Share)[0]),
+        ])
+        return mapped(node.next, [...tables, node], (sums) => (sums as Total)[1])
+      }
+      return {
+        count: (options?: unknown) => total('count', () => 1, options),
+        sum: (amount: unknown, options?: unknown) =>
+          total('sum', callable(amount, 'the amount of sum'), options),
+      }
+    },
     store: (options?: unknown) =>
       storedTableOf(builder, builder.keyed({ kind: 'table' }, readName('store', options), [outlet]), tables),
     changes: () => streamOf(builder, outlet),

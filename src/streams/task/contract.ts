@@ -69,11 +69,13 @@ export interface Task {
   end(): void
   /** Takes all that has happened since the last call. Both lists are empty if there is nothing to commit. */
   drain(): Promise<TaskOutput>
+  /** The last record was too much work for one call, so `advance` has to come before `feed`. A `drain` may come in between. */
+  readonly hasRest: boolean
   /** About the size of what `drain` would return. */
   readonly pendingBytes: number
   /** Grows with each record or timer that is begun, so a call that is slow can be told from one that hangs. */
   readonly stepCount: number
-  /** The input has ended, and `drain` has returned the last output. A task with a changelog also knows it after a restore. */
+  /** The input has ended, and `drain` has returned the last output. It stays true after a restore. */
   readonly isFinished: boolean
   /** -Infinity before the first one. */
   readonly watermarkMs: number

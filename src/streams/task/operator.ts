@@ -5,10 +5,10 @@ import type { Entry } from './packs.ts'
 import type { Pending } from './pending.ts'
 import type { State } from './state.ts'
 import { checkedTotal } from './steps.ts'
-import { freeze, thaw } from './values.ts'
+import { copyOf, freeze, thaw } from './values.ts'
 
-/** The first character of an item's id. Held records come before the timers of their millisecond. */
-export const itemKinds = { record: '0', timer: '1' } as const
+/** The first character of an item's id. In a millisecond, unfinished work comes first, then held records, then timers. */
+export const itemKinds = { rest: '+', record: '0', timer: '1' } as const
 
 /** What a keyed operator works with. */
 export interface Scope {
@@ -38,7 +38,11 @@ export interface KeyedOperator {
 export function folded(fold: Fold, old: string | undefined, entry: Entry): unknown {
   const value = thaw(entry.text)
   if (entry.kind === 'p') return old === undefined ? value : fold.merge?.(thaw(old), value)
-  return fold.add(old === undefined ? fold.initial() : thaw(old), value, new Element(entry.key, entry.timeMs))
+  return fold.add(
+    old === undefined ? copyOf(fold.initial()) : thaw(old),
+    value,
+    new Element(entry.key, entry.timeMs),
+  )
 }
 
 export function frozenTotal(total: unknown): string {

@@ -4,8 +4,11 @@ import type { Schemas } from './codecs.ts'
 import type { OutputRecord } from './contract.ts'
 import { type EntryKind, entryLine, markText, writePacks } from './packs.ts'
 import { bytesOf, overheadBytes } from './state.ts'
-import { checkedKey, freeze } from './values.ts'
+import { checkCausedSize, checkedKey, freeze, invalid } from './values.ts'
 import type { Mark } from './watermarks.ts'
+
+/** Of all calls of flatMap for one record. */
+const expansionsMax = 1_000_000
 
 /** The records of one key and pane since the last drain, combined. */
 export interface Cell {
@@ -44,6 +47,8 @@ export class Outbox {
   #shuffled: Shuffled[] = []
   #keptRecords = 0
   #keptShuffled = 0
+  #keptBytes = 0
+  #expansions = 0
   /** Cells and what they held before, for the first `#changedCount`. They are reused, so that a record allocates nothing here. */
   readonly #changed: { cell: Cell; total: Cell['total']; timeMs: number }[] = []
   #changedCount = 0
@@ -55,15 +60,21 @@ export class Outbox {
 
   publish(record: OutputRecord): void {
     this.#records.push(record)
-    this.pendingBytes += (record.key?.length ?? 0) + (record.value?.length ?? 0) + overheadBytes
-    for (const { key, value } of record.headers ?? []) this.pendingBytes += key.length + (value?.length ?? 0)
+    this.#add((record.key?.length ?? 0) + (record.value?.length ?? 0) + overheadBytes)
+    for (const { key, value } of record.headers ?? []) this.#add(key.length + (value?.length ?? 0))
+  }
+
+  /** Counts a result of flatMap. */
+  expand(): void {
+    if (++this.#expansions > expansionsMax)
+      throw invalid(`it causes more than ${expansionsMax} results of flatMap`)
   }
 
   shuffle(route: Route, kind: EntryKind, timeMs: number, key: string | undefined, value: unknown): void {
     const checked = checkedKey(key)
     const line = entryLine(kind, timeMs, checked, freeze(value))
     this.#shuffled.push({ route, key: checked, line })
-    this.pendingBytes += line.length
+    this.#add(line.length)
   }
 
   cellOf(route: Route, paneMs: number, key: string | undefined): Cell {
@@ -77,7 +88,7 @@ export class Outbox {
       const checked = checkedKey(key)
       cell = { total: undefined, timeMs: 0 }
       cells.set(checked, cell)
-      this.pendingBytes += checked.length + overheadBytes
+      this.#add(checked.length + overheadBytes)
     }
     return cell
   }
@@ -85,7 +96,7 @@ export class Outbox {
   combine(cell: Cell, value: unknown, timeMs: number): void {
     const total = typeof value === 'number' ? value : freeze(value)
     if (typeof total === 'string')
-      this.pendingBytes += total.length - (typeof cell.total === 'string' ? cell.total.length : 0)
+      this.#add(total.length - (typeof cell.total === 'string' ? cell.total.length : 0))
     const before = this.#changed[this.#changedCount++]
     if (before === undefined) this.#changed.push({ cell, total: cell.total, timeMs: cell.timeMs })
     else {
@@ -102,6 +113,8 @@ export class Outbox {
     this.keepCount++
     this.#keptRecords = this.#records.length
     this.#keptShuffled = this.#shuffled.length
+    this.#keptBytes = this.pendingBytes
+    this.#expansions = 0
     this.#changedCount = 0
   }
 
@@ -110,7 +123,7 @@ export class Outbox {
     this.#shuffled.length = this.#keptShuffled
     for (const { cell, total, timeMs } of this.#changed.slice(0, this.#changedCount).reverse())
       Object.assign(cell, { total, timeMs })
-    this.#changedCount = 0
+    this.keep()
   }
 
   /** A mark that has changed goes to every partition of a receiver, behind the entries. */
@@ -138,6 +151,11 @@ export class Outbox {
     this.pendingBytes = 0
     this.keep()
     return records
+  }
+
+  #add(bytes: number): void {
+    this.pendingBytes += bytes
+    checkCausedSize(this.pendingBytes - this.#keptBytes, 'output')
   }
 
   #linesOf(route: Route): string[][] {

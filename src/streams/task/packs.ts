@@ -7,7 +7,7 @@ import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import type { Mark } from './watermarks.ts'
 
 const version = '1'
-/** In characters. It bounds the work of one `feed`. A longer entry is a pack of its own. */
+/** In characters. A longer entry is a pack of its own. */
 const packLengthMax = 64 * 1024
 
 /** A record for port 0 or 1; a partial aggregate; a record that was late in its source partition. */

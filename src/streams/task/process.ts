@@ -1,15 +1,15 @@
 import type { KeyContext, Processor, TimerOptions } from '../plan/index.ts'
 import { itemKinds, type KeyedOperator, type Scope } from './operator.ts'
 import { after, type Pending } from './pending.ts'
-import { fromStored, toStored } from './state.ts'
-import { freeze, invalid, thaw, timeOf } from './values.ts'
+import { fromStored, overheadBytes, toStored } from './state.ts'
+import { checkCausedSize, freeze, invalid, thaw, timeOf } from './values.ts'
 
-/** A timer that always sets another would keep a batch job from ending. */
-const timersAfterInputMax = 10_000
+/** A timer that always sets another would keep a batch job from ending, or time from passing if it sets its own time. */
+const generationsMax = 10_000
 
 type Context = KeyContext<unknown, unknown>
 
-/** What has caused a call. `generation` counts the timers that have led to it after the last record of a batch job. */
+/** What has caused a call. `generation` counts the timers that have led to it at one time, or after a batch job's last record. */
 interface Cause {
   readonly key: string
   readonly timeMs: number
@@ -30,8 +30,11 @@ export function processOperator(
     const stored = toStored(key)
     const old = state.get(`s${stored}`)
     let effects: (() => void)[] | undefined = []
-    const later = (effect: () => void): void => {
+    let bytes = 0
+    const later = (effect: () => void, length = 0): void => {
       if (effects === undefined) throw invalid('the context of process is used after its handler has ended')
+      bytes += length + overheadBytes
+      checkCausedSize(bytes, 'output and timers')
       effects.push(effect)
     }
     const timerOf = (given: number, options: TimerOptions = {}): [typeof agenda, number] => {
@@ -48,19 +51,20 @@ export function processOperator(
       state: thaw(old ?? ''),
       emit(value) {
         // A handler may emit its state, and then change it.
-        const copy = thaw(freeze(value))
-        later(() => scope.emit(key, timeMs, copy))
+        const text = freeze(value)
+        later(() => scope.emit(key, timeMs, thaw(text)), text.length)
       },
       setTimer(given, options) {
         if (processor.onTimer === undefined) throw invalid('setTimer needs a handler onTimer')
-        if (generation >= timersAfterInputMax)
-          throw invalid(
-            `a timer has set the next ${generation} times since the input ended; check isInputOver`,
-          )
         const [list, dueMs] = timerOf(given, options)
+        const count = isInputOver || dueMs <= timeMs ? generation : 0
+        if (count >= generationsMax) {
+          const reason = isInputOver ? 'since the input ended; check isInputOver' : 'without a later time'
+          throw invalid(`a timer has set the next ${count} times ${reason}`)
+        }
         // In the order of time, a timer in the past fires now.
         const atMs = list === agenda && scope.isOrdered && !isClockTimer ? Math.max(dueMs, timeMs) : dueMs
-        later(() => list.set(atMs, itemKinds.timer + stored, String(generation)))
+        later(() => list.set(atMs, itemKinds.timer + stored, String(count)))
       },
       clearTimer(given, options) {
         const [list, dueMs] = timerOf(given, options)
@@ -84,7 +88,7 @@ export function processOperator(
       ),
     onDue({ timeMs, id, value }, isClockTimer) {
       const isInputOver = scope.isInputOver(timeMs)
-      const generation = isInputOver ? Number(value) + 1 : 0
+      const generation = Number(value) + 1
       const cause = { key: fromStored(id.slice(1)), timeMs, isClockTimer, isInputOver, generation }
       return call(cause, (context) => processor.onTimer?.(context))
     },

@@ -1,4 +1,4 @@
-import { present } from '../../base/util/index.ts'
+import { assert, present } from '../../base/util/index.ts'
 import type { KafkaRecord } from '../../kafka/codec/index.ts'
 import type { KeyedNode, Operator, ShuffleStage } from '../plan/index.ts'
 import { Agenda, type Item } from './agenda.ts'
@@ -7,7 +7,7 @@ import { Core, headersOf, sendersBefore } from './core.ts'
 import { Element } from './element.ts'
 import { lookupOperator, streamJoinOperator } from './joins.ts'
 import { itemKinds, type KeyedOperator, type Scope } from './operator.ts'
-import { type Entry, entryLine, markText, readEntry, readMark, readPack } from './packs.ts'
+import { type Entry, entryLine, markText, type Pack, readEntry, readMark, readPack } from './packs.ts'
 import { after, each, type Pending } from './pending.ts'
 import { processOperator } from './process.ts'
 import { bytesOf, fromStored, sortable, sortableLength } from './state.ts'
@@ -17,11 +17,13 @@ import { freeze, thaw } from './values.ts'
 import { type Mark, noMark, ShuffleTime } from './watermarks.ts'
 import { sessionOperator, windowOperator } from './windows.ts'
 
-/** The work of one `advance`. */
+/** The work of one call. */
 const itemsMax = 500
-const itemBytesMax = 1024 * 1024
+const workBytesMax = 1024 * 1024
 
-type Progress = [watermarkMs: number, heldCount: number, marks: string[]]
+type Progress = [watermarkMs: number, heldCount: number, marks: string[], rest?: Rest]
+/** The part of a pack that `feed` has left undone. */
+type Rest = [sender: number, mark: string, ...entries: string[]]
 
 interface Emitted {
   readonly run: Run
@@ -45,6 +47,7 @@ export class ShuffleTask implements Task {
   readonly #origin = { nowMs: 0, latestMs: Number.NEGATIVE_INFINITY, watermarkMs: Number.NEGATIVE_INFINITY }
   /** Of all records that were ever held. It keeps those of one sender and millisecond in their order. */
   #heldCount = 0
+  #rest: Rest | undefined
 
   constructor(options: TaskOptions, stage: ShuffleStage) {
     const { node } = stage
@@ -54,7 +57,8 @@ export class ShuffleTask implements Task {
     this.#time = new ShuffleTime(sendersBefore(stage, undefined, options.partitionCountOf))
     const { state, outbox, restored } = this.#core
     if (restored !== undefined) {
-      const [watermarkMs, heldCount, marks] = restored
+      const [watermarkMs, heldCount, marks, rest] = restored
+      this.#rest = rest
       this.#time.watermarkMs = watermarkMs
       this.#heldCount = heldCount
       for (const [sender, text] of marks.entries()) this.#time.marks[sender] = readMark(text)
@@ -80,6 +84,10 @@ export class ShuffleTask implements Task {
     return this.#core.pendingBytes
   }
 
+  get hasRest(): boolean {
+    return this.#rest !== undefined
+  }
+
   get stepCount(): number {
     return this.#core.outbox.keepCount
   }
@@ -96,17 +104,21 @@ export class ShuffleTask implements Task {
     this.#origin.nowMs = nowMs
     const { stage, partition } = this.#options
     const place = (): string => `offset ${offset} of partition ${partition} of ${stage.topic}`
-    const { sender, mark, entries } = readPack(value, this.#time.marks.length, place)
-    return after(each(entries, this.#onEntry), (): undefined => {
-      if (mark !== undefined) this.#time.onMark(sender, mark, nowMs)
-    })
+    assert(!this.hasRest, 'a task finishes a pack before the next')
+    return this.#take(readPack(value, this.#time.marks.length, place))
   }
 
   async advance(nowMs: number): Promise<boolean> {
     this.#origin.nowMs = nowMs
+    if (this.#rest !== undefined) {
+      const [sender, mark, ...lines] = this.#rest
+      const entries = lines.map((line) => readEntry(line, sender))
+      await this.#take({ sender, mark: mark === '' ? undefined : readMark(mark), entries })
+      return true
+    }
     this.#time.onClock(nowMs)
-    const bytesEnd = this.pendingBytes + itemBytesMax
-    for (let count = 0; count < itemsMax && this.pendingBytes < bytesEnd; count++) {
+    const bytesEnd = this.#workBytes() + workBytesMax
+    for (let count = 0; count < itemsMax && this.#workBytes() < bytesEnd; count++) {
       const due = this.#agenda.takeBefore(this.watermarkMs)
       const item = due ?? (this.#options.isBatch ? undefined : this.#clockAgenda.takeBefore(nowMs + 1))
       if (item === undefined) return false
@@ -124,11 +136,32 @@ export class ShuffleTask implements Task {
     await this.#passOn()
     const mark = this.#mark()
     const marks = this.#time.marks.map(markText)
-    const output = this.#core.drain(mark, [this.watermarkMs, this.#heldCount, marks])
+    const progress: Progress = [this.watermarkMs, this.#heldCount, marks]
+    if (this.#rest !== undefined) progress.push(this.#rest)
+    const output = this.#core.drain(mark, progress)
     this.#agenda.reset()
     this.#clockAgenda.reset()
     this.isFinished = mark.watermarkMs === Number.POSITIVE_INFINITY
     return output
+  }
+
+  #workBytes(): number {
+    return this.#core.state.touchedBytes + this.#core.outbox.pendingBytes
+  }
+
+  /** A short entry can be much work: it may be in a thousand windows, or have a large total. */
+  #take({ sender, mark, entries }: Pack): Pending {
+    const bytesEnd = this.#workBytes() + workBytesMax
+    const left: string[] = []
+    const taking = each(entries, (entry) =>
+      this.#workBytes() < bytesEnd
+        ? this.#onEntry(entry)
+        : void left.push(entryLine(entry.kind, entry.timeMs, entry.key, entry.text)),
+    )
+    return after(taking, (): undefined => {
+      this.#rest = left.length === 0 ? undefined : [sender, mark ? markText(mark) : '', ...left]
+      if (left.length === 0 && mark !== undefined) this.#time.onMark(sender, mark, this.#origin.nowMs)
+    })
   }
 
   /** Time has passed for the receivers only as far as this task has done what was due. */
@@ -166,7 +199,7 @@ export class ShuffleTask implements Task {
 
   #onDue(item: Item, isOfClock: boolean): Pending {
     const { id, value } = item
-    if (id[0] === itemKinds.timer)
+    if (id[0] !== itemKinds.record)
       return this.#operate(fromStored(id.slice(1)), undefined, () => this.#operator.onDue(item, isOfClock))
     const entry = readEntry(value, Number.parseInt(id.slice(2, 2 + sortableLength), 16))
     return this.#operate(entry.key, entry.text, () => this.#operator.onEntry(entry))

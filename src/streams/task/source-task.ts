@@ -13,6 +13,7 @@ import { SourceTime } from './watermarks.ts'
 /** Decodes the records of a source partition, gives them their event time, and takes them through the steps. */
 export class SourceTask implements Task {
   isFinished: boolean
+  readonly hasRest = false
   readonly #options: TaskOptions
   readonly #node: SourceNode
   readonly #core: Core<[latestMs: number, readMs: number, hasEnded: boolean]>

@@ -15,6 +15,8 @@ const beyondAscii = /[\u0080-\uffff]/
 /** A store with the writes since the last drain on top. Its keys are Latin-1 strings, which sort like their bytes. */
 export class State {
   pendingBytes = 0
+  /** Of all values that were ever read or written: a measure of work. */
+  touchedBytes = 0
   readonly #store: Store
   /** A deleted key has the empty text, which no value is. */
   readonly #written = new Map<string, string>()
@@ -29,9 +31,11 @@ export class State {
 
   get(key: string): string | undefined {
     const written = this.#written.get(key)
+    this.touchedBytes += written?.length ?? 0
     if (written !== undefined) return written === '' ? undefined : written
     try {
       const bytes = this.#scanned.get(key) ?? this.#store.get(bytesFromLatin1(key))
+      this.touchedBytes += bytes?.length ?? 0
       return bytes && textOf(bytes)
     } catch (error) {
       throwOutage(error)
@@ -43,6 +47,7 @@ export class State {
     const old = this.#written.get(key)
     if (isNew && old === undefined) this.#created.add(key)
     this.pendingBytes += value.length + (old === undefined ? key.length + overheadBytes : -old.length)
+    this.touchedBytes += key.length + value.length + overheadBytes
     this.#written.set(key, value)
     return Boolean(old)
   }

@@ -1,11 +1,11 @@
-import { present } from '../../base/util/index.ts'
+import { copyBytes, present } from '../../base/util/index.ts'
 import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step } from '../plan/index.ts'
 import { codecOf } from './codecs.ts'
 import { Element } from './element.ts'
 import { ofCodec } from './failures.ts'
 import type { Cell, Outbox } from './outbox.ts'
 import { after, each, type Pending } from './pending.ts'
-import { invalid, keyOf, kindOf, thaw } from './values.ts'
+import { copyOf, invalid, keyOf, kindOf, thaw } from './values.ts'
 
 /** The end of a batch job closes windows that end in the future, and brokers may refuse such a timestamp. */
 const timestampAheadMsMax = 600_000
@@ -21,8 +21,14 @@ export interface Origin {
   readonly watermarkMs: number
 }
 
+/** A handler may change its value, so all branches but the last get a copy. */
 export function runOf(outlet: Outlet, outbox: Outbox, origin: Origin): Run {
-  const runs = outlet.map((step) => runOfStep(step, outbox, origin))
+  const runs = outlet.map((step, i): Run => {
+    const run = runOfStep(step, outbox, origin)
+    return i === outlet.length - 1 || step.kind === 'sink'
+      ? run
+      : (value, element) => run(copyOf(value), element)
+  })
   if (runs.length === 1) return runs[0] as Run
   const call = (run: Run, value: unknown, element: Element): Pending => run(value, element)
   return (value, element) => each(runs, call, value, element)
@@ -60,7 +66,8 @@ function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
       outbox.publish({
         topic,
         key,
-        value: encoded as Uint8Array | string,
+        // A handler or codec may fill its bytes again.
+        value: typeof encoded === 'object' ? copyBytes(encoded as Uint8Array) : (encoded as string),
         headers: source?.headers,
         timestamp,
       })
@@ -86,7 +93,8 @@ function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
       return (value, element) => after(handler(value, element), pass, value, element)
     }
     case 'flatMap': {
-      const spread = (values: unknown, element: Element): Pending => each(listOf(values), next, element)
+      const spread = (values: unknown, element: Element): Pending =>
+        each(listOf(values, outbox), next, element)
       return (value, element) => after(handler(value, element), spread, element)
     }
     case 'key': {
@@ -127,14 +135,18 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
       paneMs = floorTo(route.stage.grid, element.timeMs)
     }
     const cell = outbox.cellOf(route, paneMs, element.key)
-    const total = typeof cell.total === 'string' ? thaw(cell.total) : (cell.total ?? fold.initial())
+    const total = typeof cell.total === 'string' ? thaw(cell.total) : (cell.total ?? copyOf(fold.initial()))
     return after(fold.add(total, value, element), keep, cell, element)
   }
 }
 
-function listOf(values: unknown): readonly unknown[] {
-  if (Array.isArray(values)) return values
-  if (typeof values === 'object' && values !== null && Symbol.iterator in values)
-    return [...(values as Iterable<unknown>)]
-  throw invalid(`the function of flatMap must return an array or another iterable, not ${kindOf(values)}`)
+function listOf(values: unknown, outbox: Outbox): unknown[] {
+  if (typeof values !== 'object' || values === null || !(Symbol.iterator in values))
+    throw invalid(`the function of flatMap must return an array or another iterable, not ${kindOf(values)}`)
+  const list: unknown[] = []
+  for (const value of values as Iterable<unknown>) {
+    outbox.expand()
+    list.push(value)
+  }
+  return list
 }

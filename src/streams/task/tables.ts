@@ -4,7 +4,7 @@ import type { Store } from './contract.ts'
 import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
 import { after } from './pending.ts'
 import { fromStored, State, toStored } from './state.ts'
-import { thaw, timeMsMax } from './values.ts'
+import { checkStoredSize, thaw, timeMsMax } from './values.ts'
 
 /** In a batch job, each row has an item at this time, which only the end of the input makes due. */
 const finalMs = timeMsMax + 1
@@ -50,7 +50,11 @@ export function aggregateOperator(scope: Scope, fold: Fold): KeyedOperator {
       const old = rowOf(scope.state, entry.key)
       return after(folded(fold, old?.value, entry), (total): undefined => {
         const timeMs = Math.max(entry.timeMs, old?.timeMs ?? 0)
-        rows.change(entry.key, old, { timeMs, value: frozenTotal(total), other: '' })
+        rows.change(entry.key, old, {
+          timeMs,
+          value: fold.isEmpty?.(total) ? '' : frozenTotal(total),
+          other: '',
+        })
       })
     },
     onDue: (item) => rows.onFinal(item),
@@ -68,6 +72,7 @@ export function tableJoinOperator(scope: Scope, join: JoinKind): KeyedOperator {
     onEntry({ kind, key, timeMs, text }): undefined {
       const old = rowOf(scope.state, key)
       const [value, other] = kind === '0' ? [text, old?.other ?? ''] : [old?.value ?? '', text]
+      checkStoredSize(value + other, 'the two rows of a join have')
       rows.change(key, old, { timeMs: Math.max(timeMs, old?.timeMs ?? 0), value, other })
     },
     onDue: (item) => rows.onFinal(item),

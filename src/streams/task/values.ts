@@ -3,8 +3,11 @@ import { bytesFromLatin1, latin1FromBytes, QuorateError, utf8Encode } from '../.
 /** With its key, a value fits into the largest record that Kafka takes by default. */
 const valueBytesMax = 900_000
 const keyBytesMax = 1_000
+/** What one record causes cannot be split between commits, so it has to fit into memory. */
+const causedBytesMax = 32 * 1024 * 1024
 /** It also ends the walk through a value that contains itself. */
 const depthMax = 200
+const bare = 'Object without prototype'
 /** The end of the year 9999. */
 export const timeMsMax = 253_402_300_799_999
 
@@ -13,17 +16,54 @@ export const timeMsMax = 253_402_300_799_999
  *
  *     text   = '' (undefined) | JSON | '!' tagged
  *     tagged = JSON in which each array begins with a tag: [a, item...] [m, [a, key, value]...] (Map) [s, item...] (Set)
- *              [d, ms] (Date) [i, digits] (bigint) [n, text] (NaN and infinities) [b, Latin-1] (bytes) [u] (undefined)
+ *              [d, ms] (Date) [i, digits] (bigint) [n, text] (NaN and infinities) [b, Latin-1] (bytes) [B, Latin-1] (Buffer)
+ *              [o, fields] (an object without prototype) [u] (undefined)
  *
- * An instance of a class becomes a plain object. Error `invalid-argument` for a value that would lose more.
+ * Error `invalid-argument` for any other type, which would lose its methods and private fields.
  */
 export function freeze(value: unknown): string {
   if (value === undefined) return ''
   if (Number.isFinite(value)) return String(value)
   const text = isJson(value, 0) ? JSON.stringify(value) : `!${JSON.stringify(tag(value, 0))}`
-  if (exceeds(text, valueBytesMax))
-    throw invalid(`a value to shuffle or store has more than ${valueBytesMax} bytes`)
+  checkStoredSize(text, 'a value to shuffle or store has')
   return text
+}
+
+export function checkStoredSize(text: string, subject: string): void {
+  if (exceeds(text, valueBytesMax)) throw invalid(`${subject} more than ${valueBytesMax} bytes`)
+}
+
+export function checkCausedSize(bytes: number, what: string): void {
+  if (bytes > causedBytesMax) throw invalid(`it causes more than ${causedBytesMax / 2 ** 20} MiB of ${what}`)
+}
+
+/** A deep copy of the types that `freeze` takes. Instances of other classes are shared. */
+export function copyOf(value: unknown, depth = 0): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  checkDepth(depth)
+  const inner = (item: unknown): unknown => copyOf(item, depth + 1)
+  switch (classOf(value)) {
+    case 'Object': {
+      const copy: Record<string, unknown> = { ...value }
+      for (const name in copy) if (typeof copy[name] === 'object') copy[name] = inner(copy[name])
+      return copy
+    }
+    case bare:
+      return Object.setPrototypeOf(mapFields(value, inner), null)
+    case 'Array':
+      return (value as unknown[]).map(inner)
+    case 'Set':
+      return new Set(Array.from(value as Set<unknown>, inner))
+    case 'Map':
+      return new Map(Array.from(value as Map<unknown, unknown>, ([key, item]) => [inner(key), inner(item)]))
+    case 'Date':
+      return new Date(value as Date)
+    case 'Uint8Array':
+    case 'Buffer':
+      return Uint8Array.prototype.slice.call(value)
+    default:
+      return value
+  }
 }
 
 export function thaw(text: string): unknown {
@@ -41,7 +81,10 @@ export function checkedKey(key: string | undefined): string {
 /** Reads what a key function has returned. */
 export function keyOf(given: unknown): string {
   if (typeof given === 'string' && given.isWellFormed()) return given
-  if (Number.isFinite(given) || typeof given === 'bigint') return String(given)
+  if (typeof given === 'bigint' || (typeof given === 'number' && Math.abs(given) <= Number.MAX_SAFE_INTEGER))
+    return String(given)
+  // Different ids may have been rounded to it.
+  if (Number.isFinite(given)) throw invalid(`the key ${given} is too large to be exact; use text or a bigint`)
   const what = typeof given === 'string' ? 'half of a surrogate pair' : kindOf(given)
   throw invalid(`a key must be text or a number, not ${what}`)
 }
@@ -49,7 +92,7 @@ export function keyOf(given: unknown): string {
 /** Reads an event time. A text needs a zone, because workers may differ in theirs. */
 export function timeOf(given: unknown): number {
   let timeMs = Number.NaN
-  if (typeof given === 'number' || typeof given === 'bigint' || classOf(given) === 'Date')
+  if (typeof given === 'number' || typeof given === 'bigint' || builtInOf(given) === 'Date')
     timeMs = Number(given)
   else if (
     typeof given === 'string' &&
@@ -78,26 +121,39 @@ function exceeds(text: string, bytesMax: number): boolean {
 
 /** Not by `instanceof`: test runners give a program its own globals. */
 function classOf(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return builtInOf(value)
+  const prototype = Object.getPrototypeOf(value)
+  if (prototype === Object.prototype) return 'Object'
+  if (prototype === Array.prototype) return 'Array'
+  if (prototype === null) return bare
+  const name = Object.hasOwn(prototype, 'constructor') ? prototype.constructor.name : ''
+  return name === builtInOf(value) || name === 'Buffer' ? name : `class ${name}`
+}
+
+function builtInOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1)
+}
+
+function checkDepth(depth: number): void {
+  if (depth > depthMax) throw invalid(`a value contains itself, or has more than ${depthMax} levels`)
 }
 
 function isJson(value: unknown, depth: number): boolean {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
   if (typeof value !== 'object') return Number.isFinite(value)
   if (depth > depthMax) return false
-  if (Array.isArray(value)) {
-    for (const item of value) if (!isJson(item, depth + 1)) return false
+  const type = classOf(value)
+  if (type === 'Array') {
+    for (const item of value as unknown[]) if (!isJson(item, depth + 1)) return false
     return true
   }
-  const isPlain =
-    Object.getPrototypeOf(value) === Object.prototype || (classOf(value) === 'Object' && !('toJSON' in value))
-  if (!isPlain) return false
+  if (type !== 'Object') return false
   for (const field of Object.values(value)) if (field !== undefined && !isJson(field, depth + 1)) return false
   return true
 }
 
 function tag(value: unknown, depth: number): unknown {
-  if (depth > depthMax) throw invalid(`a value contains itself, or has more than ${depthMax} levels`)
+  checkDepth(depth)
   const inner = (item: unknown): unknown => tag(item, depth + 1)
   switch (classOf(value)) {
     case 'String':
@@ -114,6 +170,10 @@ function tag(value: unknown, depth: number): unknown {
       return ['d', inner(Number(value))]
     case 'Uint8Array':
       return ['b', latin1FromBytes(value as Uint8Array)]
+    case 'Buffer':
+      return ['B', latin1FromBytes(value as Uint8Array)]
+    case bare:
+      return ['o', mapFields(value as object, inner)]
     case 'Array':
       return ['a', ...Array.from(value as unknown[], inner)]
     case 'Set':
@@ -142,6 +202,10 @@ function untag(value: unknown): unknown {
       return new Date(items[0] as number)
     case 'b':
       return bytesFromLatin1(items[0] as string)
+    case 'B':
+      return Buffer.from(items[0] as string, 'latin1')
+    case 'o':
+      return Object.setPrototypeOf(items[0], null)
     case 's':
       return new Set(items)
     case 'm':

@@ -2,7 +2,7 @@ import { type Fold, firstEndOf, type Windows } from '../plan/index.ts'
 import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
 import { after, each } from './pending.ts'
 import { fromStored, toStored } from './state.ts'
-import { thaw } from './values.ts'
+import { checkCausedSize, thaw } from './values.ts'
 
 /** The total of an open window is an item of the agenda at its last millisecond, so it needs no timer besides. */
 export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Windows): KeyedOperator {
@@ -10,16 +10,21 @@ export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Win
   return {
     onEntry(entry) {
       const id = itemKinds.timer + toStored(entry.key)
-      const open: { lastMs: number; old: string | undefined; total: string }[] = []
+      const open: { lastMs: number; isNew: boolean; total: string }[] = []
       for (let endMs = firstEndOf(windows, entry.timeMs); endMs - sizeMs <= entry.timeMs; endMs += stepMs)
-        open.push({ lastMs: endMs - 1, old: agenda.get(endMs - 1, id), total: '' })
-      const adding = each(open, (window) =>
-        after(folded(fold, window.old, entry), (total): undefined => {
+        open.push({ lastMs: endMs - 1, isNew: false, total: '' })
+      let bytes = 0
+      const adding = each(open, (window) => {
+        const old = agenda.get(window.lastMs, id)
+        window.isNew = old === undefined
+        return after(folded(fold, old, entry), (total): undefined => {
           window.total = frozenTotal(total)
-        }),
-      )
+          bytes += window.total.length
+          checkCausedSize(bytes, 'window totals')
+        })
+      })
       return after(adding, (): undefined => {
-        for (const { lastMs, old, total } of open) agenda.set(lastMs, id, total, old === undefined)
+        for (const { lastMs, isNew, total } of open) agenda.set(lastMs, id, total, isNew)
       })
     },
     onDue({ timeMs, id, value }): undefined {

@@ -120,7 +120,7 @@ export class Runner {
       else if (this.#time.monotonicMs() > this.#sliceEndMs) {
         await this.#time.yieldBulkTurn()
         this.#sliceEndMs = this.#time.monotonicMs() + sliceMs
-      } else if (this.#isDue) await this.#advance()
+      } else if (this.#isDue || task.hasRest) await this.#advance()
       else if (this.#queue.length > 0) {
         const waiting = this.#feed()
         if (waiting !== undefined) await this.#wait(waiting)
@@ -215,7 +215,7 @@ export class Runner {
       this.offset = record.offset + 1
       if (waiting !== undefined) return waiting
       this.#count()
-      if (this.#host.backlog.isFull) return undefined
+      if (this.#host.backlog.isFull || this.#task.hasRest) return undefined
       if (batch.next % clockRecords === 0 && this.#time.monotonicMs() > this.#sliceEndMs) return undefined
     }
     this.#queue.shift()

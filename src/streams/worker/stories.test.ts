@@ -352,3 +352,19 @@ story(
     assert.ok(first > 0)
   },
 )
+
+test('a worker goes on with a shuffle record that is too much work for one call', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.begin(1)
+  const large = program('count')
+  large
+    .stream<string>('words')
+    .flatMap((word) => Array<string>(20).fill(word))
+    .groupBy((word) => word)
+    .aggregate({ initial: () => '.'.repeat(100_000), add: (text) => `${text}.` })
+    .map((text) => text.length - 100_000)
+    .to('counts')
+  await story.publish('a b a')
+  await story.runOnce(large)
+  assert.deepEqual(await story.counts(), { a: 40, b: 20 })
+})

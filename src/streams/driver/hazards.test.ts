@@ -1,0 +1,232 @@
+// Programs that could get a wrong result without an error, or do unbounded work in one call of a task.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { utf8Decode } from '../../base/util/index.ts'
+import { type Program, planOf, program, type Stream } from '../program/index.ts'
+import { type TestDriver, testDriver } from './driver.ts'
+import { MemoryJob } from './memory-job.ts'
+
+type Build<Value> = (stream: Stream<Value>, shop: Program) => unknown
+
+function shopOf<Value>(build: Build<Value>): Program {
+  const shop = program('shop')
+  build(shop.stream<Value>('in'), shop)
+  return shop
+}
+
+/** Publishes the values with one key and time, and ends the input. */
+async function run<Value>(values: Value[], build: Build<Value>): Promise<TestDriver> {
+  const driver = testDriver(shopOf(build))
+  for (const value of values) await driver.publish('in', value, { key: 'k', timeMs: 1_000 })
+  await driver.end()
+  return driver
+}
+
+async function outputOf(driver: TestDriver, topic = 'out'): Promise<unknown[]> {
+  return (await driver.read(topic)).map(({ value }) => value)
+}
+
+/** Commits and restarts a task after each of its calls. Returns the output, and the most that a call behind a shuffle caused. */
+async function stepwise(build: Build<number>): Promise<{ output: string[]; bytesMax: number }> {
+  const job = new MemoryJob(planOf(shopOf(build)), () => 1, true, 1_000)
+  job.append({ topic: 'in', value: '0' })
+  let bytesMax = 0
+  for (const slot of job.slots) {
+    if (slot.stage.kind === 'source') {
+      await job.feed(slot)
+      slot.task.end()
+      await job.commit(slot)
+    }
+    while (!slot.task.isFinished) {
+      await (job.unreadCount(slot) > 0 ? job.feed(slot) : job.advance(slot))
+      bytesMax = Math.max(bytesMax, slot.task.pendingBytes)
+      await job.commit(slot)
+      job.crash(slot)
+    }
+  }
+  return { output: job.recordsOf('out').map(({ value }) => (value && utf8Decode(value)) ?? ''), bytesMax }
+}
+
+const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i)
+const padding = '.'.repeat(10_000)
+
+test('the pairs of a hot key come in bounded steps, each once, also across restarts', async (t) => {
+  if (isLeftOut(t)) return
+  const { output, bytesMax } = await stepwise((stream) => {
+    const side = (count: number) => stream.flatMap(() => upTo(count)).groupBy(() => 'ü')
+    side(600)
+      .within(0)
+      .outerJoin(side(2), (a, b) => `${a} ${b}${padding}`)
+      .to('out', { format: 'text' })
+  })
+  const pairs = upTo(2).flatMap((b) => upTo(600).map((a) => `${a} ${b}`))
+  assert.deepEqual(
+    output.map((text) => text.slice(0, -padding.length)),
+    pairs,
+  )
+  assert.ok(bytesMax < 2_000_000, `${bytesMax} bytes`)
+})
+
+test('a shuffle record whose entries are in many windows is taken in bounded steps, also across restarts', async (t) => {
+  if (isLeftOut(t)) return
+  const { output, bytesMax } = await stepwise((stream) =>
+    stream
+      .flatMap(() => upTo(60))
+      .groupBy((n) => n % 30)
+      .window({ sizeMs: 20, stepMs: 1 })
+      .aggregate({ initial: () => padding, add: (text, n) => `${text} ${n}` })
+      .map(({ key, value }) => key + value.slice(padding.length))
+      .to('out', { format: 'text' }),
+  )
+  assert.deepEqual(
+    output.sort(),
+    upTo(600)
+      .map((i) => `${i % 30} ${i % 30} ${(i % 30) + 30}`)
+      .sort(),
+  )
+  assert.ok(bytesMax < 2_000_000, `${bytesMax} bytes`)
+})
+
+test('a record that causes too much is an error that names the cause', async (t) => {
+  if (isLeftOut(t)) return
+  const large = '.'.repeat(500_000)
+  const cases: [Build<number>, RegExp][] = [
+    [(s) => s.flatMap(() => Array(1_000_001).keys()), /offset 0 .* more than 1000000 results of flatMap/],
+    [(s) => s.flatMap(() => upTo(1_001)).flatMap(() => upTo(1_000)), /more than 1000000 results of flatMap/],
+    [(s) => s.flatMap(() => Array(70).fill(large)).to('out'), /more than 32 MiB of output/],
+    [
+      (s) =>
+        s
+          .flatMap(() => Array(70).fill(large))
+          .groupBy()
+          .latest(),
+      /more than 32 MiB of output/,
+    ],
+    [
+      (s) =>
+        s
+          .groupBy()
+          .window({ sizeMs: 70, stepMs: 1 })
+          .aggregate({ initial: () => '', add: () => large }),
+      /the key "k" of aggregate-1: .* more than 32 MiB of window totals/,
+    ],
+    [
+      (s) => s.groupBy().process({ onRecord: (_, { emit }) => upTo(70).map(() => emit(large)) }),
+      /more than 32 MiB of output and timers/,
+    ],
+    [
+      (s) =>
+        s
+          .flatMap(() => [1, 2])
+          .groupBy()
+          .aggregate({ initial: () => '', add: (text) => text + large }),
+      /the key "k" of aggregate-1: a value to shuffle or store has more than 900000 bytes/,
+    ],
+    [
+      (s) => {
+        const table = s
+          .map(() => large)
+          .groupBy()
+          .latest()
+        table.join(table, () => 0)
+      },
+      /the key "k" of join-1: the two rows of a join have more than 900000 bytes/,
+    ],
+    [
+      (s) => {
+        let count = 0
+        s.groupBy().process({
+          onRecord: (_, { setTimer }) => setTimer(0),
+          onTimer: ({ timeMs, setTimer }) => count++ < 20_000 && setTimer(timeMs),
+        })
+      },
+      /a timer has set the next 10000 times without a later time/,
+    ],
+  ]
+  for (const [build, message] of cases) {
+    const driver = testDriver(shopOf(build))
+    await assert.rejects(async () => {
+      for (const timeMs of [1_000, 9_000]) await driver.publish('in', 0, { key: 'k', timeMs })
+    }, message)
+  }
+})
+
+test('a handler that changes a value does not change it for another branch', async () => {
+  const driver = await run([{ prices: [1] }], (stream) => {
+    const orders = stream.map((order) => ({ ...order, tags: new Set<number>() }))
+    for (const _ of [1, 2])
+      orders.map(({ prices, tags }) => [prices.push(0), tags.add(tags.size).size]).to('out')
+  })
+  assert.deepEqual((await outputOf(driver)).flat(), [2, 1, 2, 1])
+})
+
+test('totals do not share their initial value, nor records the bytes of a handler', async () => {
+  const [none, scratch]: [number[], Uint8Array] = [[], new Uint8Array(1)]
+  const add = (all: number[], n: number): number[] => (all.push(n) ? all : none)
+  const driver = await run([[49, 50]], (stream) => {
+    const numbers = stream.flatMap((all) => [...all])
+    for (const merge of [undefined, (a: number[], b: number[]) => [...a, ...b]])
+      numbers
+        .groupBy(String)
+        .aggregate({ initial: () => none, add, merge })
+        .to('out')
+    numbers.map((n) => scratch.fill(n)).to('bytes', { format: 'bytes' })
+  })
+  assert.deepEqual(await outputOf(driver), [[49], [50], [49], [50]])
+  assert.deepEqual(await outputOf(driver, 'bytes'), [1, 2])
+})
+
+test('state keeps a Buffer and an object without prototype as they are', async () => {
+  const driver = await run(['constructor', 'valueOf'], (stream) =>
+    stream
+      .groupBy()
+      .aggregate({
+        initial: () => ({ counts: Object.create(null), bytes: Buffer.from('hi') }),
+        add(total, word) {
+          total.counts[word] = (total.counts[word] ?? 0) + 1
+          return total
+        },
+      })
+      .map(({ counts, bytes }) => `${Object.values(counts)} ${bytes}`)
+      .to('out'),
+  )
+  assert.deepEqual(await outputOf(driver), ['1 hi', '1,1 hi'])
+})
+
+test('a value, key or sum that would lose something is an error', async () => {
+  class Money {}
+  class Tags extends Set {}
+  const stored = (value: unknown) => (stream: Stream<number>) =>
+    stream.groupBy().reduce(() => value as number)
+  const summed = (amount: unknown) => (stream: Stream<number>) => stream.groupBy().sum(() => amount as number)
+  const keyed = (key: unknown) => (stream: Stream<number>) => stream.groupBy(() => key as string).count()
+  const cases: [Build<number>, RegExp][] = [
+    [stored({ price: new Money() }), /type class Money cannot be shuffled or stored/],
+    [stored([new Tags()]), /type class Tags cannot/],
+    [(stream) => stream.map(() => ({ users: new Set([1]) })).to('out'), /a Set has no form in JSON/],
+    [keyed(2 ** 53), /the key 9007199254740992 is too large to be exact/],
+    [keyed(Number.NaN), /a key must be text or a number, not NaN/],
+    [keyed(Uint8Array.of(1)), /not a value of type Uint8Array/],
+    [keyed('\ud800'), /not half of a surrogate pair/],
+    [summed(Number.NaN), /must be a finite number, not the number NaN/],
+    [summed('1'), /must be a finite number, not a string/],
+    [summed(Number.MAX_VALUE), /the sum is too large/],
+  ]
+  for (const [build, message] of cases) await assert.rejects(run([0, 0], build), message)
+})
+
+test('a table is grouped with retractions, and an aggregate of its changes is refused', async () => {
+  const shop = program('shop')
+  const towns = shop.table<string>('users').groupBy((town) => town)
+  towns.count().to('out')
+  const driver = testDriver(shop)
+  for (const [key, town] of [['ada', 'Rome'], ['bob', 'Rome'], ['ada', 'Oslo'], ['bob']])
+    await driver.publish('users', town, { key })
+  assert.deepEqual(
+    (await driver.read('out')).map(({ key, value }) => `${key} ${value}`),
+    ['Rome 1', 'Rome 2', 'Rome 1', 'Oslo 1', 'Rome undefined'],
+  )
+  const wrong = shopOf((stream) => stream.groupBy().latest().changes().map(String).groupBy().count())
+  assert.throws(() => testDriver(wrong), /count-1 aggregates the changes\(\) of table-1/)
+})
