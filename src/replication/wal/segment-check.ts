@@ -27,7 +27,8 @@ export async function checkSegment(
         paced = reader.position
       }
     } finally {
-      await file.close()
+      // Nothing was written, so a failure says nothing about the segment.
+      await file.close().catch(() => undefined)
     }
     return undefined
   } catch (error) {
