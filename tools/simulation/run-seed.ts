@@ -123,7 +123,12 @@ export function changesOf(seed: number, options: SimulationOptions): Partial<Sim
   const changed = Object.entries(options).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(drawn[name]),
   )
-  return Object.fromEntries(changed)
+  // A number of Redis clients makes the seed draw anew, and then without the consistent mode.
+  const isRedrawn = options.consistentRedis === true && options.redisClients !== drawn.redisClients
+  return {
+    ...Object.fromEntries(changed),
+    ...(isRedrawn && { consistentRedis: true, redisMode: options.redisMode ?? null }),
+  }
 }
 
 function repeatCommandOf(seed: number, plan: RunPlan, change: Partial<SimulationOptions>): string {

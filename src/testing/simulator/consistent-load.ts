@@ -97,12 +97,21 @@ export class ConsistentLoad {
       const facts = await this.#problemAt(node, check, deadline)
       if (facts !== undefined) this.violations.push({ promise, facts: `${node.name}: ${facts}` })
     }
+    if (this.#isConversionBlocked(nodes)) return
     for (const node of nodes) await until(healedPromises.serves, node, (session) => this.#write(session))
     if (this.violations.length > 0) return
     const reader = this.#random.pick(nodes)
     await until(healedPromises.serves, reader, (session) => this.#pushToLeft(session, nodes))
     await until(healedPromises.serves, reader, (session) => this.#readFinally(session))
     for (const node of nodes) await until(healedPromises.equal, node, (session) => this.#compare(session))
+  }
+
+  /** The conversion of database 0 waits for every member, also for one that is gone. */
+  #isConversionBlocked(healed: readonly ClusterNode[]): boolean {
+    const isAnyGone = this.#cluster.nodes.some(
+      ({ membership, isLost, isLeftOut }) => membership !== undefined && (isLost || isLeftOut),
+    )
+    return isAnyGone && healed.every(({ life }) => life?.server?.isConvertingRedis === true)
   }
 
   /** Repeats a check until it finds no problem. Returns the problem that remains at the deadline. */

@@ -30,6 +30,8 @@ export class MoreGroups {
   /** One for each group of each cluster. A wiped member may bootstrap another cluster. */
   readonly #records = new Map<string, GroupRecord>()
   readonly #voters = new Map<bigint, readonly NodeId[]>()
+  /** The latest replica of each group on each server. */
+  readonly #replicas = new Map<string, Group<number>>()
   readonly #now: () => number
   #firstCluster: bigint | undefined
 
@@ -54,8 +56,19 @@ export class MoreGroups {
         preferredLeader: () => voters[group % voters.length],
         failed: (error) => this.#report(group, `it failed on ${node.name}: ${String(error)}`),
       })
+      this.#replicas.set(`${started.nodeId} ${group}`, started)
       void this.#write(started, record, time, `${writer} ${group}`)
     }
+  }
+
+  /** Whether these members have a majority in any group. An abandoned removal leaves a group fewer voters than group 0 has. */
+  hasMajority(members: readonly (NodeId | undefined)[]): boolean {
+    return [...this.#replicas.values()].some(({ nodeId, raftView }) => {
+      const { voters = [] } = raftView?.configuration ?? {}
+      return (
+        members.includes(nodeId) && 2 * voters.filter((id) => members.includes(id)).length > voters.length
+      )
+    })
   }
 
   /** Must be called when a member forces a new cluster: it may lack texts that others had acknowledged. */

@@ -312,6 +312,7 @@ export class Operator {
     if (survivor === undefined || !isQuiet || voters.length < 2 || this.#cluster.hasDamage) return
     const rest = voters.filter((node) => node !== survivor)
     const returning = rest.slice(0, this.#random.between(0, Math.floor(voters.length / 2) + 1))
+    if (this.#cluster.groups.hasMajority(returning.map(({ membership }) => membership?.memberId))) return
     this.#cluster.loseMajority(survivor, returning)
     this.#count('loseMajority')
     for (const { id } of members) {

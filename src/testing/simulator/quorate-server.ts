@@ -142,6 +142,10 @@ class QuorateUnderSimulation implements SimulatedServer {
     return this.#wired.redis?.consistent.group?.raftView
   }
 
+  get isConvertingRedis(): boolean {
+    return this.#wired.redis?.status().conversion !== undefined
+  }
+
   status(): ReturnType<SimulatedServer['status']> {
     const { role, term, commitIndex, lastIndex } = this.#node.raft
     const { configurationIndex, lowWaterMark, durableAppliedIndex } = this.#node.marks

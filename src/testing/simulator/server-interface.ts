@@ -248,6 +248,8 @@ export interface SimulatedServer {
   readonly raft: RaftView | undefined
   /** The same for the group of the consistent Redis databases, once it runs. */
   readonly redisRaft?: RaftView | undefined
+  /** Database 0 is not consistent yet, although it should be. */
+  readonly isConvertingRedis?: boolean
   /** Resolves with the reason when the server stops by itself, for example after a disk failure or a broken invariant. */
   readonly stopped: Promise<unknown>
   /** Stops in order. The caller makes no new calls; the server completes or rejects the running ones. */
