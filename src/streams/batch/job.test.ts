@@ -295,7 +295,7 @@ test('with one of three workers twenty times slower, a job takes less than twice
   const { scheduler } = site.cluster
   const run = async (job: string, factor: number): Promise<number> => {
     const beganMs = scheduler.now
-    const workers = [1, 1, factor].map((each) => site.startWorker({ job }, 450 * each))
+    const workers = [1, 1, factor].map((each) => site.startWorker({ job }, 600 * each))
     await site.resultOf(present(workers[0], 'it runs'))
     const tookMs = scheduler.now - beganMs
     for (const worker of workers) await site.resultOf(worker)

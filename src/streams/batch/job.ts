@@ -199,8 +199,13 @@ class Participant {
     const tasksIn = (partitions: readonly TopicPartition[]): TaskStatus[] =>
       tasks.filter((task) => partitions.some((each) => isSame(each, task)))
     const shares = new Map<string, Share>()
-    for (const { id, partitions } of members)
-      shares.set(id, { assignment: JSON.stringify(partitions), ...this.#offsetsOf(tasksIn(partitions)) })
+    for (const { id, partitions } of members) {
+      const theirs = tasksIn(partitions)
+      const assignment = theirs.some(({ here }) => here === 'restoring')
+        ? undefined
+        : JSON.stringify(partitions)
+      shares.set(id, { assignment, ...this.#offsetsOf(theirs) })
+    }
     const me = members.find(({ partitions }) => tasksIn(partitions).some(({ here }) => here !== undefined))
     return this.#working?.pace.isStraggler(me?.id ?? '', shares, this.#client.time.monotonicMs()) === true
   }

@@ -1,49 +1,51 @@
-/** Rates are measured over this time. */
-const windowMs = 4_000
-/** Skew of the data rarely explains such a difference. */
-const slowerFactor = 5
+/** While another worker has nothing left to read, a wrong decision costs little. Before that, an election must not cause one. */
+const atTail = { afterMs: 4_000, slowerFactor: 5 } as const
+const before = { afterMs: 12_000, slowerFactor: 10 } as const
 
 /** The source partitions of one worker. */
 export interface Share {
-  /** Changes with the partitions. */
-  readonly assignment: string
+  /** Changes with the partitions. Undefined while the worker restores state. */
+  readonly assignment: string | undefined
   readonly offsetsRead: number
   readonly offsetsLeft: number
 }
 
-/**
- * Decides when a worker holds up its job, and should leave its partitions to the others. That is so if it reads far more slowly
- * than another one has, while some other has nothing left to read. At least half of the workers stay.
- */
+interface Span {
+  readonly first: Share
+  readonly beganMs: number
+  /** Offsets per millisecond since then. It stays when all is read. */
+  rate: number
+  isDone: boolean
+}
+
+/** Decides when a worker reads so slowly that it should leave its partitions to the others. At least half of the workers stay. */
 export class Pace {
-  readonly #since = new Map<string, { readonly atMs: number; readonly share: Share }>()
-  /** Offsets per millisecond, in the last window and in the best one. */
-  readonly #rates = new Map<string, { readonly last: number; readonly best: number }>()
+  readonly #spans = new Map<string, Span>()
   #workerCountMax = 0
 
   /** `shares` are by worker. Call it regularly. */
   isStraggler(me: string, shares: ReadonlyMap<string, Share>, nowMs: number): boolean {
     this.#workerCountMax = Math.max(this.#workerCountMax, shares.size)
     for (const [worker, share] of shares) this.#measure(worker, share, nowMs)
-    const mine = this.#rates.get(me)?.last
-    const others = [...shares].filter(([worker]) => worker !== me)
+    const [mine, share] = [this.#spans.get(me), shares.get(me)]
+    const others = [...shares.keys()].flatMap((worker) => (worker !== me && this.#spans.get(worker)) || [])
+    if (mine === undefined || share === undefined || others.length < this.#workerCountMax / 2) return false
+    const { afterMs, slowerFactor } = others.some(({ isDone }) => isDone) ? atTail : before
     return (
-      mine !== undefined &&
-      (shares.get(me)?.offsetsLeft ?? 0) > mine * windowMs &&
-      others.length >= this.#workerCountMax / 2 &&
-      others.some(([, { offsetsLeft }]) => offsetsLeft === 0) &&
-      others.some(([worker]) => (this.#rates.get(worker)?.best ?? 0) > slowerFactor * mine)
+      nowMs - mine.beganMs >= afterMs &&
+      share.offsetsLeft > mine.rate * afterMs &&
+      others.some(({ rate }) => rate > slowerFactor * mine.rate)
     )
   }
 
   #measure(worker: string, share: Share, nowMs: number): void {
-    const since = this.#since.get(worker)
-    if (since?.share.assignment === share.assignment) {
-      const elapsedMs = nowMs - since.atMs
-      if (elapsedMs < windowMs) return
-      const last = (share.offsetsRead - since.share.offsetsRead) / elapsedMs
-      this.#rates.set(worker, { last, best: Math.max(last, this.#rates.get(worker)?.best ?? 0) })
+    let span = this.#spans.get(worker)
+    if (share.assignment === undefined || span?.first.assignment !== share.assignment) {
+      span = { first: share, beganMs: nowMs, rate: span?.rate ?? 0, isDone: false }
+      this.#spans.set(worker, span)
+    } else if (!span.isDone && nowMs > span.beganMs) {
+      span.rate = (share.offsetsRead - span.first.offsetsRead) / (nowMs - span.beganMs)
     }
-    this.#since.set(worker, { atMs: nowMs, share })
+    span.isDone = share.offsetsLeft === 0
   }
 }
