@@ -121,9 +121,12 @@ async function check(
   const totals = new Map(
     (await readCommitted<number>(kafka, 'totals')).map(({ key = '', value }) => [key, value]),
   )
-  assert.deepEqual(await Promise.all([...totals.keys()].map((key) => watcher.get('totals', key))), [
-    ...totals.values(),
-  ])
+  assert.deepEqual(
+    await Promise.all(
+      [...totals.keys()].map((key) => watcher.get('totals', key, { timeoutMs: progressMsMax })),
+    ),
+    [...totals.values()],
+  )
   await Promise.all([watcher.stop(), workers.stop()])
   assert.deepEqual(workers.failures, [])
   await resetProgram(client, orderProgram(Infinity))

@@ -37,6 +37,13 @@ const staleCodes: readonly number[] = [
   errorCodes.invalidProducerIdMapping,
 ]
 
+/** Or it has ended the transaction that a request belongs to. */
+const abortedCodes: readonly number[] = [
+  ...staleCodes,
+  errorCodes.invalidTxnState,
+  errorCodes.transactionAbortable,
+]
+
 /** All that a transaction does. */
 export interface Transaction {
   readonly records: readonly { readonly delivery: Delivery; readonly record: OutgoingRecord }[]
@@ -254,7 +261,7 @@ export class TransactionalProducer {
     const ask = async (broker: number): Promise<void> => {
       const response = await this.#client.callBroker(broker, calls.txnOffsetCommit, commit)
       for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) {
-        if (staleCodes.includes(errorCode)) this.#check(errorCode, what)
+        if (abortedCodes.includes(errorCode)) this.#check(errorCode, what)
         checkMember(errorCode, what)
       }
     }
@@ -324,7 +331,7 @@ export class TransactionalProducer {
 
   #check(errorCode: number, what: string): void {
     const subject = `transaction ${this.#options.id}, ${what}`
-    if (staleCodes.includes(errorCode))
+    if (abortedCodes.includes(errorCode))
       throw new StaleProducer('timeout', `${subject}: the coordinator has aborted it`)
     check(errorCode, subject)
   }

@@ -8,7 +8,7 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
 import { thaw } from '../task/index.ts'
 
-const seeds = process.env.SIMULATION_SEED?.split(',').map(Number) ?? [1]
+const seeds = process.env.SIMULATION_SEED?.split(',').map(Number) ?? [3]
 const partitions = 3
 const customers = ['ada', 'bo', 'cy', 'dee', 'eli', 'fay', 'gus']
 const chaosMs = 40_000

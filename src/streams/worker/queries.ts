@@ -24,8 +24,9 @@ interface Answer {
   readonly text: string | undefined
 }
 
-/** The owner may not have been listening yet. */
+/** The owner may not have been listening yet. The wait grows, because it may also be busy. */
 const askAgainMs = 500
+const askAgainMsMax = 2_000
 /** The queries that a worker has begun, and those that it is answering. */
 const pendingMax = 10_000
 
@@ -113,7 +114,7 @@ export class Queries {
       stored: () => undefined,
       failed: (error) => isPassing(error) || this.#open.get(id)?.reject(error),
     }
-    for (; this.#open.has(id); await sleep(this.#client.time, askAgainMs)) {
+    for (let waitMs = askAgainMs; this.#open.has(id); waitMs = Math.min(2 * waitMs, askAgainMsMax)) {
       try {
         const answer = await this.#readHere(place, key)
         if (answer !== undefined) return this.#open.get(id)?.resolve(answer)
@@ -123,6 +124,7 @@ export class Queries {
       } catch (error) {
         if (!isPassing(error)) throw error
       }
+      await sleep(this.#client.time, waitMs)
     }
   }
 

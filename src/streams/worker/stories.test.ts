@@ -8,6 +8,7 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
+  committedOffsets,
   configureTopic,
   deleteGroup,
   deleteRecords,
@@ -16,6 +17,7 @@ import {
   type KafkaClient,
   offsetAt,
   setPartitionCount,
+  TransactionalProducer,
 } from '../../kafka/client/index.ts'
 import { type Program, type ProgramOptions, planOf, program } from '../program/index.ts'
 import { type ProgramStatus, removeProgram, type WorkerSettings } from './index.ts'
@@ -368,3 +370,67 @@ test('a worker goes on with a shuffle record that is too much work for one call'
   await story.runOnce(large)
   assert.deepEqual(await story.counts(), { a: 40, b: 20 })
 })
+
+story(
+  'a worker that was paused before its commit cannot commit after it has lost its tasks',
+  1,
+  async (s) => {
+    await s.publish('a')
+    const paused: StreamHost = s.start(counting(() => paused.machine.pause() ?? true))
+    await s.cluster.until(() => paused.machine.isPaused, 'it has the record')
+    const other = s.start()
+    await s.catchUp(other)
+    paused.machine.resume()
+    await s.cluster.pass(2_000)
+    await s.catchUp(paused)
+    assert.deepEqual(await s.counts(), { a: 1 })
+  },
+)
+
+story('a restore reads the commits behind the open transaction of a dead worker', 1, async (s) => {
+  await s.publish('a')
+  const first = await s.runOnce()
+  const dead = new StreamHost(s.cluster)
+  async function* parts() {
+    const record = { partition: 0, key: Uint8Array.of(0xff), value: 'never committed' }
+    yield [{ delivery: { topic: changelog.topic, codec: 0, timeoutMs: 1_000 }, record }]
+    dead.machine.kill()
+  }
+  const client = await dead.link.client()
+  void new TransactionalProducer({ client, id: 'dead', isShared: false })
+    .commitParts(parts())
+    .catch(() => undefined)
+  await s.cluster.until(() => !dead.machine.isRunning, 'the transaction is open')
+  await s.publish('a')
+  await s.runOnce(counting(), first)
+  await s.publish('a')
+  await s.runOnce()
+  assert.deepEqual(await s.counts(), { a: 3 })
+})
+
+story(
+  'thousands of queries are answered together, and none from a store that lacks a commit',
+  1,
+  async (s) => {
+    const hosts = [s.start(), s.start()]
+    await s.publish('a')
+    const getAll = (count: number): Promise<unknown[]> =>
+      s.do(
+        Promise.all(
+          hosts.flatMap(({ worker }) => Array.from({ length: count }, () => worker?.get('counts', 'a', 400))),
+        ),
+      )
+    for (const host of hosts) await s.catchUp(host)
+    assert.deepEqual(new Set(await getAll(2_000)), new Set(['1']))
+    // As if the task had a new owner, of which the old one has not heard.
+    await s.admin(async (client) => {
+      const positions = (await committedOffsets(client, 'count')).map((each) => ({
+        ...each,
+        metadata: each.metadata?.replace('"owners":[', '"owners":[["new",99],') ?? '',
+      }))
+      const offsets = { group: 'count', generation: -1, memberId: '', positions }
+      await new TransactionalProducer({ client, id: 'new', isShared: false }).commit({ records: [], offsets })
+    })
+    await assert.rejects(getAll(1), { code: 'timeout' })
+  },
+)
