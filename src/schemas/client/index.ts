@@ -11,7 +11,6 @@ export { readRegistryUrls, registryOfMembers } from './addresses.ts'
 export type {
   CodecSettings,
   Decoder,
-  Encoder,
   RegistryCall,
   SchemaCodec,
   SchemaReference,

@@ -171,6 +171,20 @@ test('on three nodes with one down', async (t) => {
     )
   })
 
+  await t.test('close sends the records that wait for their schema', async () => {
+    relay.status = 0
+    await cluster.client.topic('last').create({ partitions: 1 })
+    for (const isAll of [false, true]) {
+      const client = open()
+      const last = client.topic('last', { schema: { avro: order() } })
+      await Promise.all([
+        isAll ? last.publishAll([{ value: { id: 2 } }]) : last.publish({ id: 1 }),
+        client.close(),
+      ])
+    }
+    assert.deepEqual(await take(cluster.client.topic('last', { schema: true }), 2), [{ id: 1 }, { id: 2 }])
+  })
+
   const protobuf = 'syntax = "proto3"; message Total { int64 cents = 1; }'
   const totals = program('totals', { onError: 'dead-letter' })
   totals

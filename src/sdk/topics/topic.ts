@@ -168,7 +168,7 @@ export class OpenTopic<Value> implements Topic<Value> {
       const encoder = this.encoder()
       try {
         if (typeof encoder === 'function' && held.tailOf(this.name) === undefined) await addAll(encoder)
-        else await held.hold(this.name, encoder, addAll)
+        else await this.link.beforeEnd(held.hold(this.name, encoder, addAll).then(() => receipt.settled()))
       } finally {
         await receipt.settled()
       }
