@@ -27,8 +27,7 @@ export async function checkSegment(
         paced = reader.position
       }
     } finally {
-      // Nothing was written, so a failure says nothing about the segment.
-      await file.close().catch(() => undefined)
+      await file.close()
     }
     return undefined
   } catch (error) {

@@ -527,9 +527,9 @@ export class SimulatedCluster {
     }
   }
 
-  /** A crash may not damage files. The scrub takes a read that the disk has failed for damage too. */
+  /** A crash may not damage files. The scrub takes an error of the disk for damage too. */
   #foundDamage({ name }: ClusterNode, fields: LogFields | undefined): void {
-    if (/^(open|read) of \S+ failed: input\/output error$/.test(String(fields?.cause))) return
+    if (String(fields?.cause).endsWith('failed: input/output error')) return
     this.violations.push({ promise: 'whole disks keep files whole', facts: `${name}: ${fields?.cause}` })
     this.#journal?.broken(this.scheduler.now)
   }
