@@ -51,7 +51,7 @@ try {
     await sleep(750)
     await tab.read("document.querySelector('.icon.pause').click()")
   })
-  await picture('cluster', 1020, async () => {
+  await picture('cluster', 800, async () => {
     await tab.go(`${url}/`)
     await tab.sees('5 min')
     await tab.read("document.querySelector('.charts-head button').click()")
