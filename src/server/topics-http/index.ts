@@ -8,9 +8,9 @@
  * 3. A read continues exactly where `next` says, or fails. The node keeps nothing between reads, so any node serves the next one.
  * 4. Permissions are checked here, for the user and the address of the HTTP client. The brokers see a client of the node itself.
  *
- * Both routes are POST, also the read: browsers name the origin of every POST, so the gateway's check of it also stops a site whose
- * name resolves to this server. The console merges partitions by time, shortens values and steps over what is deleted or down, so
- * a read shares its way to the brokers, but not its scan.
+ * Both routes are POST, also the read: browsers name the origin of every POST, so the gateway's check of it also stops a site
+ * whose name resolves to this server. The console merges partitions by time, shortens values and steps over what is deleted or
+ * down, so a read shares its way to the brokers, but not its scan.
  *
  * Files in reading order: `routes`; `requests`, `fields`, `record-json`; `senders`; `read`, `cursor`.
  */
