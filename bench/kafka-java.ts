@@ -1,41 +1,65 @@
-// Apache Kafka and its load tools, from Maven's repository. Everything runs with one class path.
+// Apache Kafka, its load tools and other programs in Java, from Maven's repository.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { killTree } from '../test/support/processes.ts'
 
 const kafkaVersion = '4.2.0'
 /** The broker is compiled against log4j, but does not name it as a dependency. */
 const log4jVersion = '2.25.3'
-const artifacts = [
-  ['org.apache.kafka', 'kafka_2.13', kafkaVersion],
-  ['org.apache.kafka', 'kafka-tools', kafkaVersion],
-  ['org.apache.kafka', 'connect-mirror', kafkaVersion],
-  ['org.apache.logging.log4j', 'log4j-api', log4jVersion],
-  ['org.apache.logging.log4j', 'log4j-core', log4jVersion],
-  ['org.apache.logging.log4j', 'log4j-slf4j-impl', log4jVersion],
-]
 const toolHeap = '-Xmx512m'
 
-/** Returns the class path of Kafka with its tools. Maven fetches the files once. A missing program ends the process. */
+/** Returns the class path of Kafka with its tools. */
 export function kafkaClassPath(): string {
-  requireProgram('java', 'Kafka and its load tools need Java 17 or later')
+  return mavenClassPath(`kafka-${kafkaVersion}`, [
+    ...['kafka_2.13', 'kafka-tools', 'connect-mirror'].map(
+      (name) => `org.apache.kafka:${name}:${kafkaVersion}`,
+    ),
+    ...['api', 'core', 'slf4j-impl'].map((name) => `org.apache.logging.log4j:log4j-${name}:${log4jVersion}`),
+  ])
+}
+
+/** Returns the class path of Kafka Streams, which logs to standard error. */
+export function kafkaStreamsClassPath(): string {
+  const artifacts = [`org.apache.kafka:kafka-streams:${kafkaVersion}`, 'org.slf4j:slf4j-simple:1.7.36']
+  return mavenClassPath('kafka-streams', artifacts)
+}
+
+/** Each artifact is GROUP:NAME:VERSION. Maven fetches the files once. A missing program ends the process. */
+export function mavenClassPath(name: string, artifacts: readonly string[]): string {
+  requireProgram('java', `${name} needs Java 17 or later`)
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache')
-  const directory = join(cache, 'quorate-bench', `kafka-${kafkaVersion}`)
+  const directory = join(cache, 'quorate-bench', name)
   const path = join(directory, 'class-path')
   if (existsSync(path)) {
     const classPath = readFileSync(path, 'utf8').trim()
-    const isComplete = artifacts.every(([, name, version]) => classPath.includes(`${name}-${version}.jar`))
+    const isComplete = artifacts.every((each) =>
+      classPath.includes(`${each.split(':').slice(1).join('-')}.jar`),
+    )
     if (isComplete && classPath.split(':').every((file) => existsSync(file))) return classPath
   }
-  requireProgram('mvn', 'fetching Kafka needs Maven; or pass --class-path with the files of Kafka')
+  requireProgram('mvn', `fetching ${name} needs Maven`)
   mkdirSync(directory, { recursive: true })
-  writeFileSync(join(directory, 'pom.xml'), projectFile())
-  console.error(`fetching Kafka ${kafkaVersion} with Maven`)
+  writeFileSync(join(directory, 'pom.xml'), projectFile(artifacts))
+  console.error(`fetching ${name} with Maven`)
   const goal = ['-q', 'dependency:build-classpath', `-Dmdep.outputFile=${path}`]
   execFileSync('mvn', goal, { cwd: directory, stdio: ['ignore', 2, 2] })
   return readFileSync(path, 'utf8').trim()
+}
+
+/** Compiles a file into the directory, and returns the arguments with which `java` runs its class. */
+export function compileJava(classPath: string, source: string, directory: string): string[] {
+  execFileSync('javac', [
+    '-J-XX:TieredStopAtLevel=1',
+    '-proc:none',
+    '-cp',
+    classPath,
+    '-d',
+    directory,
+    source,
+  ])
+  return ['-cp', `${directory}:${classPath}`, basename(source, '.java')]
 }
 
 /** Runs a tool of Kafka and returns its output. Throws with the last lines if it fails or takes too long. */
@@ -85,11 +109,13 @@ function requireProgram(name: string, reason: string): void {
   }
 }
 
-function projectFile(): string {
-  const dependencies = artifacts.map(
-    ([group, artifact, version]) =>
-      `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`,
-  )
+function projectFile(artifacts: readonly string[]): string {
+  const dependencies = artifacts
+    .map((each) => each.split(':'))
+    .map(
+      ([group, artifact, version]) =>
+        `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`,
+    )
   return `<project xmlns="http://maven.apache.org/POM/4.0.0">
 <modelVersion>4.0.0</modelVersion><groupId>bench</groupId><artifactId>kafka</artifactId><version>1</version>
 <dependencies>
