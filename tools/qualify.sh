@@ -30,6 +30,8 @@ kafka-logins      600  Kafka clients that authenticate
 kubernetes       1500  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
 kafka-kill        240  kill -9 of nodes while Kafka clients write and read
 kafka-packages    240  the package index through Kafka clients
+engines           900  Flink, Spark and Kafka Connect on three nodes, of which one is killed
+streams-packages  900  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kafka-overload    240  more records than are read, with each policy
 grow              900  three nodes grow to six and nine under Kafka and Redis load
 simulation        900  whole clusters under faults
@@ -146,6 +148,8 @@ stage_kubernetes() {
 
 stage_kafka_kill() { npm run kafka:kill-test -- --seconds 40; }
 stage_kafka_packages() { npm run kafka:packages -- --megabytes 200; }
+stage_engines() { TEST_PROGRAM=$program suite test/clients/engines/main.ts; }
+stage_streams_packages() { npm run streams:packages -- --megabytes 100 --deadline 300; }
 stage_kafka_overload() { npm run kafka:overload; }
 stage_grow() { npm run grow && npm run grow -- --measure cpu; }
 # A slow machine runs fewer seeds.
