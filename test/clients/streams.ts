@@ -62,7 +62,7 @@ async function check(
   }
   const traffic = new AbortController()
   const sending = (async () => {
-    for (; !traffic.signal.aborted; await sleep(50))
+    for (; !traffic.signal.aborted; await sleep(200))
       await orders.publishAll(Array.from({ length: 50 }, () => order(0)))
   })()
   sending.catch(() => undefined)
