@@ -37,7 +37,7 @@ export async function runAddVoter(args: KeyArguments): Promise<void> {
     .join()
   if (args.isJson) return printJson({ id: hexId(id), name, peerUrls, isLearner, initialCluster })
   printLine(
-    `added ${isLearner ? 'learner' : 'voter'} ${hexId(id)}. Start it with an empty data directory, its own client addresses, and these flags:`,
+    `added ${isLearner ? 'learner' : 'voter'} ${hexId(id)}. Start it with no data, its client addresses, and these flags:`,
   )
   printLine(`  --name ${name} --listen-peer-urls ${peerUrls.join()} --initial-cluster-state existing \\`)
   printLine(`  --initial-cluster ${initialCluster}`)

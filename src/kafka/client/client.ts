@@ -222,7 +222,7 @@ export class KafkaClient {
     return await this.#callAt(address, call, request, responseMs)
   }
 
-  /** Asks any server that can be reached. `onUnanswered` is called for each that may have got the request, and does not respond. */
+  /** Asks any server that can be reached. `onUnanswered` is called for each silent one that may have the request. */
   async callAny<Request, Response>(
     call: KafkaCall<Request, Response>,
     request: Request,

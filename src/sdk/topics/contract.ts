@@ -78,8 +78,8 @@ export interface Published {
 export interface Topic<Value> {
   readonly name: string
   /**
-   * Creates the topic, and resolves when it can be used. False: it exists, and stays as it is. That can be the work of this call, if
-   * a response was lost.
+   * Creates the topic, and resolves when it can be used. False: it exists, and stays as it is. That can be the work of this call,
+   * if a response was lost.
    */
   create(options?: CreateTopicOptions): Promise<boolean>
   /**
