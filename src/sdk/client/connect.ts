@@ -17,8 +17,6 @@ import { Members } from './members.ts'
 import { RemoteRedis } from './redis.ts'
 import { RemoteStore } from './remote-store.ts'
 
-type RegistryUrls = string | readonly string[]
-
 export interface ClientOptions {
   /** The user and the password, if the cluster has users. */
   readonly user?: string | undefined
@@ -31,8 +29,9 @@ export interface ClientOptions {
   readonly sasl?: SaslMechanism | undefined
   /** URLs of a schema registry, which gets only the user and password in them. Default: that of the members. */
   readonly schemaRegistry?:
-    | RegistryUrls
-    | { readonly url: RegistryUrls; readonly tls?: ClientTlsOptions | undefined }
+    | string
+    | readonly string[]
+    | { readonly url: string | readonly string[]; readonly tls?: ClientTlsOptions | undefined }
     | undefined
 }
 
