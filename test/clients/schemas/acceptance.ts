@@ -7,13 +7,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { promisify } from 'node:util'
-import {
-  eventually,
-  type Program,
-  runToEnd,
-  startProgram,
-  temporaryDirectory,
-} from '../../processes/harness.ts'
+import { eventually, type Program, startProgram, temporaryDirectory } from '../../processes/harness.ts'
 import { createTopic, kafkajsClient } from '../kafka/kafkajs.ts'
 
 type Client = 'python' | 'confluent' | 'kafkajs'
@@ -28,6 +22,7 @@ interface Written {
 }
 
 const run = promisify(execFile)
+const commandMsMax = 120_000
 const folder = import.meta.dirname
 const names: readonly Client[] = ['python', 'confluent', 'kafkajs']
 const types = ['AVRO', 'PROTOBUF', 'JSON']
@@ -195,9 +190,9 @@ async function startCluster(t: TestContext, directory: string): Promise<Program>
 }
 
 async function quorate(...args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await runToEnd(args)
-  assert.equal(code, 0, stderr)
-  return stdout
+  const command = startProgram(args)
+  assert.equal((await command.ended(commandMsMax)).code, 0, command.stderr)
+  return command.stdout
 }
 
 async function call(path: string, body?: object, url = allUrls[2]): Promise<{ id: number; schema: string }> {

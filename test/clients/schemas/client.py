@@ -10,7 +10,8 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 task = json.loads(sys.argv[1])
 schemas = json.loads((pathlib.Path(__file__).parent / "schemas.json").read_text())
 login = {"basic.auth.user.info": task["login"]} if "login" in task else {}
-client = SchemaRegistryClient({"url": ",".join(task["urls"]), "timeout": 30, **login})
+# Retries would only delay the change to the next URL.
+client = SchemaRegistryClient({"url": ",".join(task["urls"]), "timeout": 30, "max.retries": 0, **login})
 files = descriptor_pb2.FileDescriptorSet.FromString(base64.b64decode(task["descriptors"]))
 Order = message_factory.GetMessages(files.file)["shop.Order"]
 

@@ -11,6 +11,8 @@ function confluent() {
   const protobuf = load('@bufbuild/protobuf')
   const client = new library.SchemaRegistryClient({
     baseURLs: task.urls,
+    // Retries would only delay the change to the next URL.
+    maxRetries: 0,
     ...(task.login && { basicAuthCredentials: { credentialsSource: 'USER_INFO', userInfo: task.login } }),
   })
   const files = protobuf.fromBinary(load('@bufbuild/protobuf/wkt').FileDescriptorSetSchema, Buffer.from(task.descriptors, 'base64'))
