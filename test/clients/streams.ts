@@ -1,4 +1,4 @@
-// Workers of quorate/streams as processes with state on disk, against three nodes of Quorate and against Apache Kafka, which needs
+// Workers of quorate/streams as processes with state on disk, against three nodes of Quorate and Apache Kafka, which needs
 // Java and Maven. Workers and brokers are killed with kill -9, a worker is paused, and the workers grow from two to five.
 //   node --test --test-force-exit test/clients/streams.ts
 // TOPIC_SERVERS=quorate or kafka selects one of them.

@@ -41,7 +41,7 @@ export async function startWorker(
 }
 
 /**
- * Deletes the state and the offsets of the program with this name, so that its next worker begins at the start of the sources. Its
+ * Deletes the state and the offsets of a program, so that its next worker begins at the start of the sources. Its
  * output stays. Error `invalid-argument` while it has workers.
  */
 export async function resetProgram(client: Pick<Messaging, 'topic'>, program: Program): Promise<void> {

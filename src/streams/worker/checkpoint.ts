@@ -62,7 +62,7 @@ export function nextOwners(last: Checkpoint | undefined, worker: string): Checkp
 }
 
 /**
- * Whether the rest of the changelog turns a store at `local` into the state at `committed`. It does not if the cluster was restored
+ * Whether the rest of the changelog turns a store at `local` into the state at `committed`. Not if the cluster was restored
  * from a backup and has another history since, or if compaction may have removed tombstones that the store has not seen.
  */
 export function leadsTo(local: Checkpoint, committed: Checkpoint, nowMs: number): boolean {

@@ -101,7 +101,7 @@ export class Committer {
     await contributions[0]?.runner.store.hasRoom()
   }
 
-  /** Each task commits its offset, even an unchanged one: that fences the worker, and makes the next owner wait for the outcome. */
+  /** Each task commits its offset, even an unchanged one: that fences the worker, and makes the next owner wait. */
   async #transact(contributions: readonly Contribution[]): Promise<void> {
     const { plan } = this.#settings
     const records: Transaction['records'][number][] = []

@@ -1,10 +1,10 @@
 /**
- * streams/worker: runs a plan on Kafka's protocol. The workers of a program are one consumer group, and need no other coordinator.
+ * streams/worker: runs a plan on Kafka's protocol. The workers of a program are one consumer group, and need no scheduler.
  *
  * Invariants
  * 1. A task's input offset, changelog and output commit in one transaction. It has the offset of each task that adds anything, so
  *    the group's coordinator refuses it after a rebalance, and the next owner waits for its outcome.
- * 2. A store has only committed changes. After any failure the tasks are dropped, and new ones begin from their changelogs. That is
+ * 2. A store has only committed changes. After any failure the tasks are dropped, and begin again from their changelogs. That is
  *    the only way of recovery: a rebalance, an abort, an unknown outcome and a restart all take it.
  * 3. A task begins only if its changelog has the commit that its offset names, and belongs to this program and this input.
  *    Whatever is missing is an error.
@@ -19,9 +19,8 @@
  * Sources: KIP-98 (transactions), KIP-447 (fencing by the group's generation).
  */
 
-export { readCheckpoint } from './checkpoint.ts'
 export type { Bounds, ProgramStatus, TaskStatus, WorkerSettings } from './contract.ts'
-export { ensureTopic, findTopics, internalTopics, onceKnown } from './layout.ts'
+export { ensureTopic, findTopics, onceKnown } from './layout.ts'
 export { isSame } from './local-state.ts'
 export { removeProgram } from './reset.ts'
 export { isPassing, ProgramWorker } from './worker.ts'

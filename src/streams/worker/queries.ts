@@ -60,7 +60,7 @@ export class Queries {
     this.#publisher = new Publisher({ time: this.#client.time, client: () => this.#client })
   }
 
-  /** The row after all commits that had ended before this call. Errors: `timeout`, `overloaded`, `stopped`, `permission-denied`. */
+  /** The row after all commits that ended before this call. Errors: `timeout`, `overloaded`, `stopped`, `permission-denied`. */
   async get(tasks: readonly TaskPlace[], key: string, timeoutMs: number): Promise<string | undefined> {
     if (this.#client.isClosed) throw stopped()
     if (this.#open.size >= pendingMax)
