@@ -49,7 +49,7 @@ const files = {
     const large = program('large')
     const texts = large.stream('numbers').groupBy((n) => (n * 7919) % 1000003)
       .aggregate({ initial: () => '', add: (text, n) => text + String(n).padEnd(4096, '.') })
-    texts.groupBy(() => 'bytes').sum((text) => text.length).to('sizes')
+    texts.map((text) => text.length).to('sizes')
     process.on('exit', () => console.log('heap', process.getBuiltinModule('v8').getHeapStatistics().heap_size_limit))
     console.log('working', process.pid)
     export default large`,
@@ -204,7 +204,11 @@ test('at three nodes of Quorate', async (t) => {
   await t.test('state of ten times the heap completes in bounded memory', async (inner) => {
     const count = 170_000
     await client.topic('numbers').create({ partitions: 2 })
-    await client.topic('numbers').publishAll(Array.from({ length: count }, (_, value) => ({ value })))
+    // A worker decodes a whole batch at once, and one of tiny records can fill much of this small heap.
+    for (let first = 0; first < count; first += 5_000) {
+      const numbers = Array.from({ length: 5_000 }, (_, n) => ({ value: first + n }))
+      await client.topic('numbers').publishAll(numbers)
+    }
     const job = run(inner, 'large.js --job all --restarts 0', [
       '--max-old-space-size=52',
       '--max-semi-space-size=4',
@@ -231,11 +235,14 @@ test('at three nodes of Quorate', async (t) => {
           .catch(() => undefined),
       100,
     )
-    const output = await job.ends(0, /1 record in sizes/).finally(() => clearInterval(timer))
+    const output = await job.ends(0, /170,000 records in sizes/).finally(() => clearInterval(timer))
     const heapBytes = Number(/^heap (\d+)/m.exec(output)?.[1])
     inner.diagnostic(JSON.stringify({ ...peak, heapBytes }))
-    const { value } = await client.topic('sizes').consume({ from: 'start' })[Symbol.asyncIterator]().next()
-    assert.equal(value?.value, count * 4_096)
+    const keys = new Set<unknown>()
+    for await (const { key, value } of client.topic('sizes').consume({ from: 'start' })) {
+      assert.ok(value === 4_096 && !keys.has(key))
+      if (keys.add(key).size === count) break
+    }
     assert.ok(count * 4_096 > 10 * heapBytes && peak.diskBytes > 10 * heapBytes)
     assert.ok(peak.anonymousKb > 0 && peak.anonymousKb < 300_000)
   })
