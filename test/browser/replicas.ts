@@ -63,7 +63,7 @@ async function testReplicas(tab: BrowserTab): Promise<void> {
     await picture('moves')
     const table = await command('members')
     assert.match(table, /\nn4 +kafka,redis +- +n4 +up +\d+ +\d+ +\d+\n/)
-    assert.match(table, /\nGROUP +FROM +TO +REASON +MIB +PROGRESS\n *\d+ +n\d +n4 +balance +\d+ +\d+ %/)
+    assert.match(table, /\n *GROUP +FROM +TO +REASON +MIB +PROGRESS\n *\d+ +n\d +n4 +balance +\d+ +\d+ %/)
     const rows = (await command('members', '--json'))
       .trim()
       .split('\n')
