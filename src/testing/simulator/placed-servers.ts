@@ -35,11 +35,14 @@ export class PlacedServers {
     )
   }
 
-  /** Whether the groups need this node for their copies, as the asked node sees it. Its removal is then refused. */
+  /** Whether a group needs this node for its copies, or is held on it by a cancelled move. Its removal is then refused. */
   isNeeded(id: NodeId, asked: ClusterNode | undefined): boolean {
     const nodes = (asked && this.at(asked))?.cluster.nodes.all() ?? []
     const others = nodes.filter((other) => other.id !== id && !other.isDraining)
-    return asked !== undefined && this.placementsAt(asked).some(({ voters }) => voters.length > others.length)
+    return (asked === undefined ? [] : this.placementsAt(asked)).some(
+      ({ voters, reason }) =>
+        voters.length > others.length || (reason === 'cancelled' && voters.includes(id)),
+    )
   }
 
   placementsAt(node: ClusterNode): readonly Placement[] {
