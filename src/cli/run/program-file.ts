@@ -52,7 +52,7 @@ export function libraryOf(file: string): Library {
 }
 
 function reasonOf(error: unknown, file: string): string {
-  if (/\.[cm]?ts$/.test(file) && !process.features.typescript && isAboutSyntax(error))
+  if (/\.[cm]?ts$/.test(file) && !Reflect.get(process.features, 'typescript') && isAboutSyntax(error))
     return `Node ${process.versions.node} does not run TypeScript; use Node 22.18 or newer, or compile the file`
   return String(systemCodeOf(error)).startsWith('ERR_') ? messageOf(error) : stackOf(error)
 }

@@ -23,4 +23,3 @@ export type {
   ChannelSubscription,
   Channels,
 } from './contract.ts'
-export type { ChannelOwner } from './endpoint.ts'

@@ -13,7 +13,6 @@
  */
 export {
   type Body,
-  type Datagram,
   messageBytesMax,
   readDatagram,
   senderOf,

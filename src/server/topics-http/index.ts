@@ -14,4 +14,4 @@
  *
  * Files in reading order: `routes`; `requests`, `fields`, `record-json`; `senders`; `read`, `cursor`.
  */
-export { TopicRoutes, type TopicRoutesOptions } from './routes.ts'
+export { TopicRoutes } from './routes.ts'

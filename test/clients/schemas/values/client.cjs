@@ -6,7 +6,10 @@ const protobuf = load('@bufbuild/protobuf')
 
 async function main() {
   const client = new library.SchemaRegistryClient({ baseURLs: [task.url] })
-  const set = protobuf.fromBinary(load('@bufbuild/protobuf/wkt').FileDescriptorSetSchema, Buffer.from(task.descriptors, 'base64'))
+  const set = protobuf.fromBinary(
+    load('@bufbuild/protobuf/wkt').FileDescriptorSetSchema,
+    Buffer.from(task.descriptors, 'base64'),
+  )
   const written = {}
   for (const [name, title] of Object.entries({ avro: 'Avro', protobuf: 'Protobuf', json: 'Json' })) {
     const open = (role, settings) => new library[title + role](client, library.SerdeType.VALUE, settings)
