@@ -6,6 +6,7 @@ import { freePorts } from '../../../test/support/ports.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { silentLogger, sleep, unlimitedBudget } from '../../base/io/index.ts'
 import { present } from '../../base/util/index.ts'
+import { BrokerConnection } from '../../kafka/client/broker-connection.ts'
 import {
   createAccessRule,
   createTopic,
@@ -130,6 +131,23 @@ test('a reader gets each committed record once, at any node and while a leader i
     data.read({ next: first.next, limit: 1_000 }).then(({ next }) => data.read({ next })),
     /has no offset 2/,
   )
+})
+
+test('reads share their connections, and one that waits delays no other', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  const routes = routesAt(cluster, 'n1')
+  await routes.produce(numbers(0, 4))
+  await routes.read({})
+  const waiting = routes.start('read', { from: 'end', waitMs: 30_000 })
+  await cluster.scheduler.run(500)
+  const opened = t.mock.method(BrokerConnection, 'open')
+  const startMs = cluster.scheduler.now
+  for (let i = 0; i < 3; i++) assert.deepEqual(valuesOf(await routes.read({})), [0, 1, 2, 3])
+  assert.equal(opened.mock.callCount(), 0)
+  assert.ok(cluster.scheduler.now - startMs < 1_000)
+  await routes.produce([4])
+  assert.deepEqual(valuesOf(await cluster.complete(waiting)), [4])
 })
 
 test('without a majority, the error of a produce says what may be stored', async (t) => {

@@ -23,23 +23,30 @@ const recordBytesMax = 16 * 1024 * 1024
 const catchUpMsMax = 1_000
 const fetchWaitMs = 2_000
 
+export interface ReadClients {
+  /** Of all reads. It gets only requests that a broker answers at once. */
+  readonly shared: KafkaClient
+  /** Of this read, for its wait. Closing it ends the read. */
+  readonly own: KafkaClient
+}
+
 /**
  * The JSON of a response, in pieces. Errors: `topic-not-found`, `offset-out-of-range`, `invalid-argument`, and those of a leader
  * that does not respond.
  */
 export async function readRecords(
-  client: KafkaClient,
+  { shared, own }: ReadClients,
   request: ReadRequest,
   decompress: ReadOptions['decompress'],
 ): Promise<readonly string[]> {
-  const { time } = client
+  const { time } = shared
   const endMs = time.monotonicMs() + request.waitMs
-  const topic = present((await client.topics([request.topic]))[0], 'a missing topic is an error')
-  const positions = await startOf(client, topic, request)
-  const ends = await findOffsets(client, positions, offsetAt.end, true)
+  const topic = present((await shared.topics([request.topic]))[0], 'a missing topic is an error')
+  const positions = await startOf(shared, topic, request)
+  const ends = await findOffsets(shared, positions, offsetAt.end, true)
   const page = new Page(request, positions)
   const interrupted = (error: QuorateError): void => {
-    if (client.isClosed) throw error
+    if (shared.isClosed || own.isClosed) throw error
   }
   try {
     const lastMs = time.monotonicMs() + catchUpMsMax
@@ -48,7 +55,7 @@ export async function readRecords(
       const end = ends[i] ?? 0
       if (position.offset === end) continue
       // Beyond the end is an open transaction or nothing. The leader knows which.
-      const reader = new RecordReader(client, [position], { decompress, interrupted, waitMs: 0 })
+      const reader = new RecordReader(shared, [position], { decompress, interrupted, waitMs: 0 })
       await page.fill(reader, () => isOver() || (reader.positions[0]?.offset ?? 0) >= end)
       page.endTurn(position.partition)
       if (isOver()) break
@@ -56,7 +63,7 @@ export async function readRecords(
     if (page.records.length === 0 && time.monotonicMs() < endMs) {
       const partitionBytesMax = Math.ceil(pageBytes / positions.length)
       const options = { decompress, interrupted, partitionBytesMax, waitMs: fetchWaitMs }
-      const reader = new RecordReader(client, page.positions, options)
+      const reader = new RecordReader(own, page.positions, options)
       const timer = time.startTimer(endMs - time.monotonicMs(), () => reader.stop())
       await page.fill(reader, () => page.records.length > 0).finally(() => timer.cancel())
     }

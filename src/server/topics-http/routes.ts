@@ -18,7 +18,7 @@ export interface TopicRoutesOptions {
 }
 
 const deliveryMs = { default: 15_000, max: 60_000 } as const
-/** Each has connections of its own, and may hold a page. Fewer on a small node. */
+/** Each may hold a page, and has connections of its own while it waits. Fewer on a small node. */
 const readsMax = 256
 
 /** All other errors are `unavailable`. */
@@ -40,6 +40,7 @@ export class TopicRoutes {
   readonly #options: TopicRoutesOptions
   readonly #senders: Senders
   readonly #readers = new Set<KafkaClient>()
+  #shared: { readonly client: KafkaClient; readonly hasLogin: boolean } | undefined
   #isStopped = false
 
   constructor(options: TopicRoutesOptions) {
@@ -50,6 +51,7 @@ export class TopicRoutes {
   stop(): void {
     this.#isStopped = true
     this.#senders.close()
+    this.#shared?.client.close()
     for (const client of this.#readers) client.close()
   }
 
@@ -68,19 +70,29 @@ export class TopicRoutes {
     this.#check(call, 'read', request.topic)
     if (this.#readers.size * pageBytes >= budget.bufferBytesMax(readsMax * pageBytes))
       throw new QuorateError('overloaded', `this node serves ${this.#readers.size} reads already`)
-    const client = this.#connect()
-    this.#readers.add(client)
-    call.onClose(() => client.close())
+    const shared = this.#sharedClient()
+    const own = shared.fork()
+    this.#readers.add(own)
+    call.onClose(() => own.close())
     try {
       const waitMs = Math.min(request.waitMs, call.timeoutMs ?? Number.POSITIVE_INFINITY)
-      const pieces = await readRecords(client, { ...request, waitMs }, decompress)
+      const pieces = await readRecords({ shared, own }, { ...request, waitMs }, decompress)
       // The permission may have ended during the wait.
       this.#check(call, 'read', request.topic)
       return { status: grpcStatus.ok, pieces }
     } finally {
-      this.#readers.delete(client)
-      client.close()
+      this.#readers.delete(own)
+      own.close()
     }
+  }
+
+  #sharedClient(): KafkaClient {
+    const hasLogin = this.#options.access.users.isEnabled
+    if (this.#shared?.hasLogin !== hasLogin || this.#isStopped) {
+      this.#shared?.client.close()
+      this.#shared = { client: this.#connect(), hasLogin }
+    }
+    return this.#shared.client
   }
 
   #connect(): KafkaClient {
