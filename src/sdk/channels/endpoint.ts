@@ -19,6 +19,8 @@ const silentMs = 10_000
 const unreachableMs = 15_000
 /** One that returns continues where it was, and its old datagrams stay replays. */
 const departedMax = 10_000
+/** A message costs a datagram for each subscriber. Further peers wait for a place. */
+const peersMax = 256
 
 /** The node or client whose channels these are. */
 export interface ChannelOwner {
@@ -88,6 +90,8 @@ export class Endpoint<State> {
   readonly #side: Side<State>
   readonly #secret: Uint8Array
   readonly #departed = new Map<string, Peer<State>>()
+  /** Listed peers for which there is no place, with their entries. */
+  readonly #queued = new Map<string, string>()
   readonly #over = new AbortController()
   readonly #waiting = new Set<() => void>()
   #socket: DatagramSocket | undefined
@@ -95,6 +99,7 @@ export class Endpoint<State> {
   #listed: Listing | undefined
   #sweep: Timer | undefined
   #counter = 0
+  #isFullReported = false
 
   constructor(place: Place, side: Side<State>) {
     const random = new Uint8Array(idBytes + secretBytes)
@@ -110,11 +115,11 @@ export class Endpoint<State> {
     return this.#over.signal
   }
 
-  /** Errors: `address-invalid`, and those of keys. */
+  /** Errors: `address-invalid`, `overloaded` if the other side has too many programs, and those of keys. */
   async open(): Promise<void> {
     const { owner, name, host } = this.#place
     const { role } = this.#side
-    const prefix = `${name}/${role === 'publishers' ? 'subscribers' : 'publishers'}/`
+    const prefix = `${name}/${this.#others}/`
     try {
       this.#socket = await owner.datagrams.open(host ?? (await routedHost(owner)), (bytes) =>
         this.#receive(bytes),
@@ -122,6 +127,7 @@ export class Endpoint<State> {
       const entry = { ...this.#socket.address, secret: hexFromBytes(this.#secret) }
       this.#registration = await owner.recipes.register(`${name}/${role}`, entry, { id: this.id })
       this.#listed = await owner.recipes.follow(prefix)
+      if (this.#listed.size > peersMax) throw new QuorateError('overloaded', this.#fullText)
     } catch (error) {
       await this.close()
       throw error
@@ -172,7 +178,20 @@ export class Endpoint<State> {
     await this.#registration?.release()
   }
 
+  get #others(): string {
+    return this.#side.role === 'publishers' ? 'subscribers' : 'publishers'
+  }
+
+  get #fullText(): string {
+    return `channel ${this.#place.name} has more than ${peersMax} ${this.#others}, which is the limit`
+  }
+
   #list(id: string, text: string | undefined): void {
+    this.#queued.delete(id)
+    if (!this.peers.has(id) && (text === undefined || this.peers.size === peersMax)) {
+      if (text !== undefined) this.#queued.set(id, text)
+      return
+    }
     const peer = this.peers.get(id) ?? this.#departed.get(id) ?? this.#meet(id, text)
     if (peer === undefined) return
     peer.isListed = text !== undefined
@@ -231,10 +250,16 @@ export class Endpoint<State> {
           (each) => `${each?.host} port ${each?.port}`,
         )
         owner.warn(
-          `channel ${name}: no datagram gets from ${from} to ${to}; check firewalls and the option host`,
+          `channel ${name}: no datagram gets from ${from} to ${to}; check firewalls, the option host and the limit of ${peersMax} ${this.#side.role}`,
         )
       }
     }
+    for (const [id, text] of this.#queued) {
+      if (this.peers.size === peersMax) break
+      this.#list(id, text)
+    }
+    if (this.#queued.size > 0 && !this.#isFullReported) owner.warn(`${this.#fullText}; the newest wait`)
+    this.#isFullReported = this.#queued.size > 0
     this.#changed()
     this.#sweep = owner.time.startTimer(sweepMs, () => this.#look())
   }

@@ -157,6 +157,25 @@ story('replayed, changed and foreign datagrams are not delivered, and get no ans
   }
 })
 
+story('a subscriber beyond the limit waits for a place, and a new publisher is refused', async (world) => {
+  const { program, channel } = world.program(first)
+  const publisher = await channel.publisher()
+  const keyOf = (i: number): string => `ticks/subscribers/${`${i}`.padStart(16, '0')}`
+  const entry = JSON.stringify({ host: third, port: 1, secret: '0'.repeat(64) })
+  for (let i = 0; i < 256; i++) await program.put(keyOf(i), entry)
+  const read = reading(await world.program(second).channel.subscribe())
+  publish(publisher, 0, 1)
+  await assert.rejects(channel.publisher(), { code: 'overloaded' })
+  await world.scheduler.wait(3_000)
+  assert.deepEqual(read(publisher), [])
+  assert.match(world.warnings.join(), /^channel ticks has more than 256 subscribers[^,]*,[^,]*$/)
+  await program.delete(keyOf(0))
+  await world.scheduler.wait(9_000)
+  publish(publisher, 1, 2)
+  await world.scheduler.wait(5)
+  assert.deepEqual(read(publisher), ['message 1-2'])
+})
+
 story('bad input is refused or skipped, and programs that cannot reach each other warn', async (world) => {
   const { program, channel } = world.program<string>(first, 'ticks', { format: 'text' })
   assert.throws(() => world.program('10.0.0.4', 'ticks', { hots: 'x' } as object), /did you mean "host"/)

@@ -12,7 +12,7 @@ class Pair {
   readonly sender = new Sender(this.buffer)
   readonly receiver = new Receiver(publisher, this.inbox)
   /** The delay of each copy of a datagram. */
-  delaysMs: () => number[] = () => [1]
+  delaysMs: (body: Body) => number[] = () => [1]
   sentCount = 0
   readonly #arrivals = new Map<number, Body[]>()
   #nowMs = 0
@@ -51,7 +51,7 @@ class Pair {
   #send(body: Body | undefined): void {
     if (body === undefined) return
     this.sentCount++
-    for (const delayMs of this.delaysMs()) {
+    for (const delayMs of this.delaysMs(body)) {
       const arrivals = this.#arrivals.get(this.#nowMs + delayMs) ?? []
       this.#arrivals.set(this.#nowMs + delayMs, arrivals)
       arrivals.push(body)
@@ -84,6 +84,17 @@ test('the loss of the last message is repaired within milliseconds', () => {
   pair.delaysMs = () => [1]
   pair.pass(13)
   assert.deepEqual(pair.read(), ['message 0-1'])
+})
+
+test('repeats are slow while they are lost too, and fast when they arrive', () => {
+  const pair = new Pair()
+  pair.delaysMs = ({ kind }) => (kind === 'message' ? [] : [1])
+  pair.publish(4_000)
+  pair.pass(1_000)
+  assert.ok(pair.sentCount < 4_000 + 900, `${pair.sentCount} datagrams`)
+  pair.delaysMs = () => [1]
+  pair.pass(800)
+  assert.deepEqual(pair.read(), ['message 0-4000'])
 })
 
 test('what has left the replay buffer is a gap with its range, and a silent subscriber gets only polls', () => {

@@ -7,6 +7,8 @@ const pollMs = { min: 10, max: 1_000 } as const
 const unansweredMax = 10
 /** For one status. More would overflow the socket of the subscriber. */
 const repeatsMax = 128
+/** And one for each message that the subscriber acknowledges. So repeats that are lost too cannot keep a link congested. */
+const repeatsPerMs = 0.5
 
 /** The latest messages of a publisher. */
 export class ReplayBuffer {
@@ -31,6 +33,9 @@ export class Sender {
   readonly #start: number
   #acknowledged = -1
   #unansweredCount = 0
+  /** A token bucket: the repeats that were left after the last status. */
+  #credit = repeatsMax
+  #statusMs = 0
   /** When `poll` has to be called. */
   dueMs = 0
 
@@ -58,6 +63,10 @@ export class Sender {
 
   /** Returns the messages to repeat. */
   onStatus({ next, missing }: Status, nowMs: number): Message[] {
+    const progress = Math.max(0, next - Math.max(this.#acknowledged, this.#start))
+    const earned = progress + repeatsPerMs * (nowMs - this.#statusMs)
+    this.#credit = Math.min(repeatsMax, this.#credit + earned)
+    this.#statusMs = nowMs
     this.#acknowledged = next
     this.#unansweredCount = 0
     const dueMs = nowMs + this.#intervalMs()
@@ -65,8 +74,10 @@ export class Sender {
     const { oldest, end } = this.#window()
     const repeats: Message[] = []
     for (const { from, to } of missing)
-      for (let at = Math.max(from, oldest); at < Math.min(to, end) && repeats.length < repeatsMax; at++)
+      for (let at = Math.max(from, oldest); at < Math.min(to, end) && this.#credit >= 1; at++) {
+        this.#credit--
         repeats.push(this.#message(at))
+      }
     return repeats
   }
 
