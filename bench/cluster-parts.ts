@@ -15,8 +15,8 @@ import type { Message } from '../test/support/protobuf.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ProbeReport } from './load/probe.ts'
 import { loadKey } from './load/requests.ts'
-import { loadUntilStopped, requireOnlySuccess, type Sample } from './many-clients.ts'
-import { fill, leaderOf } from './parts.ts'
+import { loadUntilStopped, requireOnlySuccess } from './many-clients.ts'
+import { fill, leaderOf, type Sample } from './parts.ts'
 
 interface LoadShape {
   readonly connections: number

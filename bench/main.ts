@@ -16,7 +16,6 @@ import {
   measureKeepAlives,
   measureWatchDelay,
   measureWatchers,
-  type Sample,
 } from './many-clients.ts'
 import { median } from './median.ts'
 import {
@@ -33,6 +32,7 @@ import {
   measureRandomLoad,
   type OperationName,
   operations,
+  type Sample,
 } from './parts.ts'
 import { storeResult } from './result-file.ts'
 import { startSecureCluster } from './secure-cluster.ts'

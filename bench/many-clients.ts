@@ -9,9 +9,7 @@ import { encode } from '../test/support/protobuf.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ProbeReport } from './load/probe.ts'
 import { loadKeys } from './load/requests.ts'
-import { fill, onlyNode } from './parts.ts'
-
-export type Sample = { [metric: string]: number }
+import { fill, onlyNode, type Sample } from './parts.ts'
 
 /** Sizes and durations. Tests use smaller ones. */
 export interface ManyClientsSizes {

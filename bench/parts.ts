@@ -16,7 +16,8 @@ import { Generator, targetOf } from './generator.ts'
 import { type Load, type LoadResult, runLoad } from './h2load.ts'
 import { type KeyOperationName, loadKey, transactionOf } from './load/requests.ts'
 import type { LoadReport } from './load/run.ts'
-import type { Sample } from './many-clients.ts'
+
+export type Sample = { [metric: string]: number }
 
 const keySizeBytes = 8
 const valueSizeBytes = 256
