@@ -249,9 +249,8 @@ export class Endpoint<State> {
         const [from, to] = [peer.address, this.#socket?.address].map(
           (each) => `${each?.host} port ${each?.port}`,
         )
-        owner.warn(
-          `channel ${name}: no datagram gets from ${from} to ${to}; check firewalls, the option host and the limit of ${peersMax} ${this.#side.role}`,
-        )
+        const causes = `firewalls, the option host and the limit of ${peersMax} ${this.#side.role}`
+        owner.warn(`channel ${name}: no datagram gets from ${from} to ${to}; check ${causes}`)
       }
     }
     for (const [id, text] of this.#queued) {
