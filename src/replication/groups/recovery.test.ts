@@ -7,6 +7,8 @@ import { createSimulatedDisk } from '../../testing/simulator/index.ts'
 import { createEntry, type Entry, entryKind, type SnapshotMetadata } from '../raft/index.ts'
 import { createMemoryBackend, createStore, type StoreBackend } from '../tables/index.ts'
 import { openSnapshotStore, openWriteAheadLog, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
+import { type GroupDependencies, newRaft } from './group-context.ts'
+import { defaultGroupLimits } from './options.ts'
 import { type AppliedPosition, type Recovered, recoverGroup } from './recovery.ts'
 
 const bootstrap = { voters: [1n, 2n, 3n], outgoing: [], learners: [], context: emptyBytes }
@@ -112,6 +114,14 @@ test('a store that the log continues is used as it is', async () => {
   const { applied, machine, restore } = await recover(backend)
   assert.deepEqual([applied.index, applied.chain, machine.appliedIndex], [3, entries[2]?.chain, 3])
   assert.deepEqual([restore.applied, restore.end.index, restore.recent[0]?.index], [3, 5, 3])
+})
+
+test('only Raft keeps the entries that a start replays', async () => {
+  const { restore } = await (await createDirectory(5)).recover(newBackend())
+  assert.equal(restore.recent.length, 5)
+  const given = { nodeId: 1n, group: 0, seed: 1, limits: defaultGroupLimits, restore }
+  newRaft(given as GroupDependencies<unknown>)
+  assert.deepEqual(restore.recent, [])
 })
 
 test('a log that lacks an entry that the store has applied is refused', async () => {
