@@ -200,11 +200,17 @@ test('a value, key or sum that would lose something is an error', async () => {
   const stored = (value: unknown) => (stream: Stream<number>) =>
     stream.groupBy().reduce(() => value as number)
   const summed = (amount: unknown) => (stream: Stream<number>) => stream.groupBy().sum(() => amount as number)
+  const published = (value: unknown) => (stream: Stream<number>) => stream.map(() => value).to('out')
   const keyed = (key: unknown) => (stream: Stream<number>) => stream.groupBy(() => key as string).count()
   const cases: [Build<number>, RegExp][] = [
     [stored({ price: new Money() }), /type class Money cannot be shuffled or stored/],
     [stored([new Tags()]), /type class Tags cannot/],
-    [(stream) => stream.map(() => ({ users: new Set([1]) })).to('out'), /a Set has no form in JSON/],
+    [(stream) => stream.map(() => ({ users: new Set([1]) })).to('out'), /type Set has no form in JSON/],
+    [published({ mean: 0 / 0 }), /NaN has no form in JSON/],
+    [published([-1 / 0]), /-Infinity has no form in JSON/],
+    [published({ at: new Date('never') }), /an invalid Date has no form in JSON/],
+    [published({ user: Promise.resolve(1) }), /type Promise has no form in JSON/],
+    [published({ hash: Uint8Array.of(1) }), /type Uint8Array has no form in JSON/],
     [keyed(2 ** 53), /the key 9007199254740992 is too large to be exact/],
     [keyed(Number.NaN), /a key must be text or a number, not NaN/],
     [keyed(Uint8Array.of(1)), /not a value of type Uint8Array/],
@@ -214,6 +220,82 @@ test('a value, key or sum that would lose something is an error', async () => {
     [summed(Number.MAX_VALUE), /the sum is too large/],
   ]
   for (const [build, message] of cases) await assert.rejects(run([0, 0], build), message)
+})
+
+test('null, empty objects and dates pass the check of JSON output', async () => {
+  const value = { none: null, empty: [{}, []], at: new Date(0), byId: { 0: 'null' } }
+  const driver = await run([0], (stream) => stream.map(() => value).to('out'))
+  assert.deepEqual(await outputOf(driver), [{ ...value, at: '1970-01-01T00:00:00.000Z' }])
+})
+
+test('an initial value counts once, however many commits there are', async () => {
+  const add = (a: number, b: number): number => a + b
+  for (const merge of [add, async (a: number, b: number) => a + b]) {
+    const driver = await run([1, 2, 3], (stream) =>
+      stream
+        .groupBy()
+        .aggregate({ initial: () => 100, add, merge })
+        .to('out'),
+    )
+    assert.deepEqual(await outputOf(driver), [101, 103, 106])
+  }
+})
+
+test('an aggregate with a neutral initial value is combined before the shuffle', async () => {
+  let mergeCount = 0
+  const merge = (a: number[], b: number[]): number[] => (a.length > 0 && ++mergeCount ? [...a, ...b] : b)
+  await run([1, 2], (stream) =>
+    stream.groupBy().aggregate({ initial: (): number[] => [], add: (all, n) => [...all, n], merge }),
+  )
+  assert.equal(mergeCount, 1)
+})
+
+test('sums of fractions are exact in windows, sessions, tables and queries, and after a retraction', async () => {
+  for (const batch of [false, true]) {
+    const shop = program('shop')
+    const grouped = shop.stream<number>('in').groupBy(() => 'all')
+    const total = grouped.sum((n) => n)
+    for (const windowed of [grouped.window({ sizeMs: 10 }), grouped.session({ gapMs: 10 })])
+      windowed
+        .sum((n) => n)
+        .map(({ value }) => value)
+        .to('out')
+    const rows = shop
+      .table<number>('rows')
+      .groupBy(() => 'all')
+      .sum((n) => n)
+      .store()
+    const driver = testDriver(shop, { batch, partitions: 2 })
+    for (const [i, n] of [0.1, 1e20, 0.2, -1e20, 0.3].entries())
+      await driver.publish('in', n, { partition: i % 2, timeMs: 0 })
+    for (const [key, n] of [
+      ['a', 0.1],
+      ['b', 1e20],
+      ['b', undefined],
+    ] as const)
+      await driver.publish('rows', n, { key })
+    await driver.end()
+    assert.deepEqual(await outputOf(driver), [0.6, 0.6])
+    assert.deepEqual([await driver.get(total, 'all'), await driver.get(rows, 'all')], [0.6, 0.1])
+  }
+})
+
+test('joined topics may differ in partition count and partitioner', async () => {
+  const shop = program('shop')
+  const [left, right] = [shop.table<number>('left'), shop.table<number>('right')]
+  left.join(right, (a, b) => a - b).to('out')
+  const job = new MemoryJob(planOf(shop), (topic) => ({ left: 3, right: 5 })[topic] ?? 2, false, 1_000)
+  for (const n of upTo(20)) {
+    const key = Uint8Array.of(65 + n)
+    job.append({ topic: 'left', key, value: `${2 * n}` })
+    job.append({ topic: 'right', key, value: `${n}`, partition: n % 5 })
+  }
+  await job.settle()
+  const found = job.recordsOf('out').map(({ value }) => Number(value && utf8Decode(value)))
+  assert.deepEqual(
+    found.sort((a, b) => a - b),
+    upTo(20),
+  )
 })
 
 test('a table is grouped with retractions, and an aggregate of its changes is refused', async () => {

@@ -76,6 +76,8 @@ export interface Fold {
   initial(): unknown
   add(total: unknown, value: unknown, record: RecordInfo): unknown
   readonly merge: ((earlier: unknown, later: unknown) => unknown) | undefined
+  /** What the program sees of a total. Default: the total. */
+  result?(total: unknown): unknown
   /** Such a total deletes its row. */
   isEmpty?(total: unknown): boolean
 }

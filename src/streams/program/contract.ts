@@ -65,7 +65,10 @@ export interface Aggregation<Value, Total> extends NameOptions {
   initial(): Total
   /** It may change `total` in place. Records of one partition come in their order, those of several in any. */
   add(total: Total, value: Value, record: RecordInfo): Awaitable<Total>
-  /** With it, records are combined before the shuffle, which is much faster. `initial()` must then change no total. */
+  /**
+   * With it, records are combined before the shuffle, which is much faster. It must give what `add` would, however the records are
+   * divided. It is not used if merging two initial values gives another value, because each part would count `initial()` again.
+   */
   readonly merge?: ((earlier: Total, later: Total) => Awaitable<Total>) | undefined
 }
 
@@ -191,7 +194,6 @@ export interface Table<Value> {
 /** A group without rows is deleted. */
 export interface GroupedTable<Value> {
   count(options?: NameOptions): Table<number>
-  /** Old amounts are subtracted, so the rounding errors of fractions add up. */
   sum(amount: (value: Value, key: string) => Awaitable<number>, options?: NameOptions): Table<number>
 }
 

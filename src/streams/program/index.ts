@@ -1,7 +1,7 @@
 /**
  * streams/program: the typed API. It checks arguments and builds the graph of streams/plan; nothing here runs a record.
  *
- * Files in reading order: `contract` (the types that programs use), `program`, `options`, `retractions`.
+ * Files in reading order: `contract` (the types that programs use), `program`, `options`, `retractions`, `sums`.
  */
 export type {
   Aggregation,

@@ -1,7 +1,7 @@
-import { isMap, isSet } from 'node:util/types'
 import { describe, integer, invalid, optional, type Reader, readFields } from '../../sdk/arguments/index.ts'
 import { readFormat, readSchema } from '../../sdk/topics/index.ts'
 import type { Encoding, Fold, Handler, SourceNode, ValueCodec, Windows } from '../plan/index.ts'
+import { plus, plusAmount, rounded, type Sum } from './sums.ts'
 
 /** A hundred years. */
 const durationMsMax = 3_155_760_000_000
@@ -60,22 +60,33 @@ export function readEncoding(
   const topic = topicName(given, `${what}: topic`)
   const codec = readFormat((options as { format?: unknown } | undefined)?.format, `${what}: format`)
   const schema = readSchema(what, topic, options)
-  return { topic, codec: codec === readFormat('json', what) ? withoutCollections(codec) : codec, schema }
+  return { topic, codec: codec === readFormat('json', what) ? withoutLoss(codec) : codec, schema }
 }
 
-/** State may hold a Set or Map, which JSON would turn into `{}`. */
-function withoutCollections({ encode, decode }: ValueCodec): ValueCodec {
-  const check = (_: string, field: unknown): unknown => {
-    if (!isSet(field) && !isMap(field)) return field
-    throw invalid(`a ${isSet(field) ? 'Set' : 'Map'} has no form in JSON; map it to an array or object`)
-  }
+/** Refuses what JSON would turn into `null`, `{}` or a field for each byte. Only a text with one of these is looked at again. */
+function withoutLoss({ encode, decode }: ValueCodec): ValueCodec {
   return {
     decode,
     encode(value) {
       const text = encode(value) as string
-      return text.includes('{}') ? JSON.stringify(value, check) : text
+      return /null|\{\}|\{"0":/.test(text) ? JSON.stringify(value, checkedField) : text
     },
   }
+}
+
+function checkedField(this: Record<string, unknown>, name: string, field: unknown): unknown {
+  if (typeof field === 'number' && !Number.isFinite(field)) throw invalid(`${field} has no form in JSON`)
+  if (typeof field !== 'object') return field
+  const type = Object.prototype.toString.call(field ?? this[name]).slice(8, -1)
+  if (field === null) {
+    if (type === 'Date') throw invalid('an invalid Date has no form in JSON')
+  } else if (
+    type !== 'Object' &&
+    type !== 'Array' &&
+    (ArrayBuffer.isView(field) || Object.keys(field).length === 0)
+  )
+    throw invalid(`a value of type ${type} has no form in JSON; map it to an array, object or text`)
+  return field
 }
 
 /** A table has no delay: its records count in the order of their partition. */
@@ -117,14 +128,14 @@ export function folds<Result>(build: (fold: Fold, name: string | undefined) => R
   reduce(combine: unknown, options?: unknown): Result
   aggregate(aggregation: unknown): Result
 } {
-  const numeric = { initial: () => 0, merge: (a: unknown, b: unknown) => plus(a as number, b) }
+  const numeric = { initial: () => 0, merge: plus as Fold['merge'] }
   return {
     count: (options) =>
       build({ name: 'count', ...numeric, add: (total) => (total as number) + 1 }, readName('count', options)),
     sum(given, options) {
       const amountOf: Handler = callable(given, 'the amount of sum')
-      const add: Fold['add'] = (total, value, record) => plus(total as number, amountOf(value, record))
-      return build({ name: 'sum', ...numeric, add }, readName('sum', options))
+      const add: Fold['add'] = (total, value, record) => plusAmount(total as Sum, amountOf(value, record))
+      return build({ name: 'sum', ...numeric, add, result: rounded }, readName('sum', options))
     },
     // It is not combined, because its function need not be associative.
     reduce(given, options) {
@@ -141,17 +152,4 @@ export function folds<Result>(build: (fold: Fold, name: string | undefined) => R
       return build({ name: 'aggregate', ...functions }, name)
     },
   }
-}
-
-/** A promise if `amount` is one. */
-export function plus(total: number, amount: unknown): unknown {
-  if (typeof amount === 'number' && Number.isFinite(total + amount)) return total + amount
-  if (Number.isFinite(amount)) throw invalid('the sum is too large for a number')
-  if (typeof (amount as PromiseLike<unknown> | undefined)?.then === 'function')
-    return plusLater(total, amount)
-  throw invalid(`the amount of sum must be a finite number, not ${describe(amount)}`)
-}
-
-async function plusLater(total: number, amount: unknown): Promise<unknown> {
-  return plus(total, await amount)
 }

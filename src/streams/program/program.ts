@@ -20,13 +20,13 @@ import {
   folds,
   nameField,
   plainName,
-  plus,
   readEncoding,
   readName,
   readSource,
   readWindows,
 } from './options.ts'
-import { foldOfShares, retractor, type Share, type Total } from './retractions.ts'
+import { foldOfShares, retractor, type Share } from './retractions.ts'
+import { plusAmount } from './sums.ts'
 
 /** By a global symbol, so that a command finds the plan of a program that has its own copy of this package. */
 const planKey = Symbol.for('quorate.streams.plan')
@@ -291,14 +291,16 @@ function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[])
       const total = (word: 'count' | 'sum', amountOf: Callable, options: unknown): object => {
         const name = readName(word, options)
         const shareOf: Handler = async (value, { key }) =>
-          value === undefined ? value : [await groupOf(value, key), 1, await plus(0, amountOf(value, key))]
+          value === undefined
+            ? value
+            : [await groupOf(value, key), 1, await plusAmount(0, amountOf(value, key))]
         const rows = builder.keyed({ kind: 'process', processor: retractor }, name && `${name}-rows`, [
           builder.step(outlet, 'map', shareOf),
         ])
         const node = builder.keyed({ kind: 'aggregate', fold: foldOfShares(word) }, name, [
           builder.step(rows.next, 'key', (share) => (share as Share)[0]),
         ])
-        return mapped(node.next, [...tables, node], (sums) => (sums as Total)[1])
+        return tableOf(builder, node.next, [...tables, node])
       }
       return {
         count: (options?: unknown) => total('count', () => 1, options),

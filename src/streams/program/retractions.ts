@@ -1,12 +1,12 @@
 // The grouping of a table. A stage keyed by row remembers what each row has added to its group, and retracts that when the row
 // changes. A second stage, keyed by group, adds up.
 import type { Fold, Processor } from '../plan/index.ts'
-import { plus } from './options.ts'
+import { plus, rounded, type Sum } from './sums.ts'
 
 /** What a row adds to a group. A retraction has the count -1. */
 export type Share = readonly [group: unknown, count: number, amount: number]
 
-export type Total = readonly [count: number, amount: number]
+type Total = readonly [count: number, amount: Sum]
 
 /** Takes the share of a row, or undefined for a deleted one. One task sends all changes of a row, so they arrive in order. */
 export const retractor: Processor<Share | undefined, unknown, Share> = {
@@ -20,12 +20,13 @@ export const retractor: Processor<Share | undefined, unknown, Share> = {
 }
 
 export function foldOfShares(name: 'count' | 'sum'): Fold {
-  const merge = (a: Total, b: Total): Total => [a[0] + b[0], plus(a[1], b[1]) as number]
+  const merge = (a: Total, b: Total): Total => [a[0] + b[0], plus(a[1], b[1])]
   return {
     name,
     initial: (): Total => [0, 0],
     add: (total: Total, [, count, amount]: Share) => merge(total, [count, amount]),
     merge: merge as Fold['merge'],
+    result: ([, amount]: Total) => rounded(amount),
     isEmpty: ([count]: Total) => count === 0,
   }
 }

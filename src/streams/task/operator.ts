@@ -45,6 +45,10 @@ export function folded(fold: Fold, old: string | undefined, entry: Entry): unkno
   )
 }
 
+export function resultOf(fold: Fold, total: string): unknown {
+  return fold.result ? fold.result(thaw(total)) : thaw(total)
+}
+
 export function frozenTotal(total: unknown): string {
   return freeze(checkedTotal(total))
 }

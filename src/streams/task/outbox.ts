@@ -12,8 +12,8 @@ const expansionsMax = 1_000_000
 
 /** The records of one key and pane since the last drain, combined. */
 export interface Cell {
-  /** A number, or any other value frozen, so that a handler cannot change it in place. Undefined: no record yet. */
-  total: number | string | undefined
+  /** Frozen if it is a text. Undefined: no record yet. */
+  total: unknown
   timeMs: number
 }
 
@@ -93,8 +93,7 @@ export class Outbox {
     return cell
   }
 
-  combine(cell: Cell, value: unknown, timeMs: number): void {
-    const total = typeof value === 'number' ? value : freeze(value)
+  combine(cell: Cell, total: unknown, timeMs: number): void {
     if (typeof total === 'string')
       this.#add(total.length - (typeof cell.total === 'string' ? cell.total.length : 0))
     const before = this.#changed[this.#changedCount++]
@@ -165,7 +164,7 @@ export class Outbox {
     for (const cells of route.cells.values())
       for (const [key, { total, timeMs }] of cells)
         if (total !== undefined)
-          add(key, entryLine('p', timeMs, key, typeof total === 'number' ? freeze(total) : total))
+          add(key, entryLine('p', timeMs, key, typeof total === 'string' ? total : freeze(total)))
     return lines
   }
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { copyBytes, present } from '../../base/util/index.ts'
 import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step } from '../plan/index.ts'
 import { codecOf } from './codecs.ts'
@@ -5,7 +6,7 @@ import { Element } from './element.ts'
 import { ofCodec } from './failures.ts'
 import type { Cell, Outbox } from './outbox.ts'
 import { after, each, type Pending } from './pending.ts'
-import { copyOf, invalid, keyOf, kindOf, thaw } from './values.ts'
+import { copyOf, freeze, invalid, keyOf, kindOf, thaw } from './values.ts'
 
 /** The end of a batch job closes windows that end in the future, and brokers may refuse such a timestamp. */
 const timestampAheadMsMax = 600_000
@@ -124,9 +125,15 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
   if (!('fold' in operator) || operator.fold.merge === undefined || isOrdered) return send
 
   const fold: Fold = operator.fold
-  const keep = (total: unknown, cell: Cell, element: Element): undefined =>
-    void outbox.combine(cell, checkedTotal(total), element.timeMs)
-  return (value, element) => {
+  // The functions of a program may change a total in place and then throw, so its cell keeps a frozen copy.
+  const isBuiltIn = fold.name !== 'aggregate'
+  const keep = (total: unknown, cell: Cell, { timeMs }: Element): undefined =>
+    void outbox.combine(
+      cell,
+      isBuiltIn || typeof total === 'number' ? total : freeze(checkedTotal(total)),
+      timeMs,
+    )
+  const combine: Run = (value, element) => {
     let paneMs = 0
     if (operator.kind === 'window') {
       // A record that a receiver may find late travels alone, because a combined one could not be told from the others.
@@ -137,6 +144,23 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
     const cell = outbox.cellOf(route, paneMs, element.key)
     const total = typeof cell.total === 'string' ? thaw(cell.total) : (cell.total ?? copyOf(fold.initial()))
     return after(fold.add(total, value, element), keep, cell, element)
+  }
+  if (isBuiltIn) return combine
+  let run: Run = async (value, element) => {
+    run = (await isInitialNeutral(fold)) ? combine : send
+    await run(value, element)
+  }
+  return (value, element) => run(value, element)
+}
+
+/** Each combined part begins with `initial()`, and the number of parts depends on timing. */
+async function isInitialNeutral(fold: Fold): Promise<boolean> {
+  const initial = (): unknown => copyOf(fold.initial())
+  try {
+    return isDeepStrictEqual(copyOf(await fold.merge?.(initial(), initial())), initial())
+  } catch {
+    // A function that needs totals with records tells nothing, and not to combine is always right.
+    return false
   }
 }
 

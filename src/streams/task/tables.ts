@@ -4,7 +4,7 @@ import type { Store } from './contract.ts'
 import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
 import { after } from './pending.ts'
 import { fromStored, State, toStored } from './state.ts'
-import { checkStoredSize, thaw, timeMsMax } from './values.ts'
+import { checkStoredSize, freeze, thaw, timeMsMax } from './values.ts'
 
 /** In a batch job, each row has an item at this time, which only the end of the input makes due. */
 const finalMs = timeMsMax + 1
@@ -13,7 +13,7 @@ interface Row {
   readonly timeMs: number
   /** Frozen, so empty for a tombstone. */
   readonly value: string
-  /** The sender of the value, or the right side of a join. */
+  /** The sender of the value, the right side of a join, or a total that differs from its result. */
   readonly other: string
 }
 
@@ -48,13 +48,11 @@ export function aggregateOperator(scope: Scope, fold: Fold): KeyedOperator {
   return {
     onEntry(entry) {
       const old = rowOf(scope.state, entry.key)
-      return after(folded(fold, old?.value, entry), (total): undefined => {
+      return after(folded(fold, old?.other || old?.value, entry), (total): undefined => {
         const timeMs = Math.max(entry.timeMs, old?.timeMs ?? 0)
-        rows.change(entry.key, old, {
-          timeMs,
-          value: fold.isEmpty?.(total) ? '' : frozenTotal(total),
-          other: '',
-        })
+        const text = fold.isEmpty?.(total) ? '' : frozenTotal(total)
+        const value = text && fold.result ? freeze(fold.result(total)) : text
+        rows.change(entry.key, old, { timeMs, value, other: value === text ? '' : text })
       })
     },
     onDue: (item) => rows.onFinal(item),

@@ -1,8 +1,8 @@
 import { type Fold, firstEndOf, type Windows } from '../plan/index.ts'
-import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
+import { folded, frozenTotal, itemKinds, type KeyedOperator, resultOf, type Scope } from './operator.ts'
 import { after, each } from './pending.ts'
 import { fromStored, toStored } from './state.ts'
-import { checkCausedSize, thaw } from './values.ts'
+import { checkCausedSize } from './values.ts'
 
 /** The total of an open window is an item of the agenda at its last millisecond, so it needs no timer besides. */
 export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Windows): KeyedOperator {
@@ -29,7 +29,12 @@ export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Win
     },
     onDue({ timeMs, id, value }): undefined {
       const key = fromStored(id.slice(1))
-      emit(key, timeMs, { key, startMs: timeMs + 1 - sizeMs, endMs: timeMs + 1, value: thaw(value) })
+      emit(key, timeMs, {
+        key,
+        startMs: timeMs + 1 - sizeMs,
+        endMs: timeMs + 1,
+        value: resultOf(fold, value),
+      })
     },
   }
 }
@@ -53,7 +58,7 @@ export function sessionOperator({ state, agenda, emit }: Scope, fold: Fold, gapM
       if (endMs - 1 > timeMs) return void agenda.set(endMs - 1, id, '0', true)
       state.delete(`s${stored}`)
       const key = fromStored(stored)
-      emit(key, timeMs, { key, startMs: Number(start), endMs, value: thaw(total) })
+      emit(key, timeMs, { key, startMs: Number(start), endMs, value: resultOf(fold, total) })
     },
   }
 }

@@ -1,0 +1,50 @@
+// Floating-point addition rounds, so its result depends on the order of records and on when tasks commit. These sums keep what
+// each addition has rounded off, and round once at the end (Shewchuk, "Adaptive Precision Floating-Point Arithmetic", 1997).
+import { describe, invalid } from '../../sdk/arguments/index.ts'
+
+/** A number while that is exact. Otherwise terms of growing magnitude, whose bits do not overlap. */
+export type Sum = number | readonly number[]
+
+/** A promise if `amount` is one. */
+export function plusAmount(sum: Sum, amount: unknown): Sum | Promise<Sum> {
+  if (Number.isFinite(amount)) return plus(sum, amount as number)
+  if (typeof (amount as PromiseLike<unknown> | undefined)?.then === 'function')
+    return Promise.resolve(amount).then((given) => plusAmount(sum, given))
+  throw invalid(`the amount of sum must be a finite number, not ${describe(amount)}`)
+}
+
+export function plus(sum: Sum, other: Sum): Sum {
+  if (typeof other !== 'number') return other.reduce<Sum>(plus, sum)
+  if (typeof sum === 'number' && lostIn(sum, other) === 0) return sum + other
+  const terms: number[] = []
+  let carry = other
+  for (const term of typeof sum === 'number' ? [sum] : sum) {
+    const lost = lostIn(carry, term)
+    if (lost !== 0) terms.push(lost)
+    carry += term
+  }
+  if (!Number.isFinite(carry)) throw invalid('the sum is too large for a number')
+  if (terms.length === 0) return carry
+  if (carry !== 0) terms.push(carry)
+  return terms
+}
+
+/** The nearest number, or the even one of two. */
+export function rounded(sum: Sum): number {
+  if (typeof sum === 'number') return sum
+  let total = 0
+  for (let i = sum.length - 1; i >= 0; i--) {
+    const lost = lostIn(total, sum[i] as number)
+    total += sum[i] as number
+    if (lost === 0) continue
+    // What looked like a tie is none if smaller terms lie on the side of the lost half.
+    const isPastTie = Math.sign(sum[i - 1] ?? 0) === Math.sign(lost) && lostIn(total, 2 * lost) === 0
+    return isPastTie ? total + 2 * lost : total
+  }
+  return total
+}
+
+/** Exactly what `a + b` rounds off. Not finite if that overflows. */
+function lostIn(a: number, b: number): number {
+  return Math.abs(a) < Math.abs(b) ? a - (a + b - b) : b - (a + b - a)
+}
