@@ -27,7 +27,6 @@ const root = resolve(import.meta.dirname, '../..')
 const project = mkdtempSync(join(tmpdir(), 'quorate-run-'))
 const installed = join(project, 'node_modules/quorate')
 const executable = join(installed, 'bin/quorate')
-const nativePackages = join(project, 'node_modules/@lmdb')
 after(() => rmSync(project, { recursive: true, force: true }))
 
 const head = "import { program } from 'quorate/streams'\n"
@@ -60,7 +59,7 @@ const files = {
 }
 for (const part of ['package.json', 'bin', 'dist'])
   cpSync(join(root, part), join(installed, part), { recursive: true })
-symlinkSync(join(root, 'node_modules/@lmdb'), nativePackages)
+symlinkSync(join(root, 'node_modules/@lmdb'), join(project, 'node_modules/@lmdb'))
 for (const [name, text] of Object.entries(files)) writeFileSync(join(project, name), text)
 
 class Command {
@@ -193,12 +192,11 @@ test('at three nodes of Quorate', async (t) => {
     },
   )
 
-  await t.test('without the native package, the error names the way out', async (inner) => {
-    rmSync(nativePackages)
-    inner.after(() => symlinkSync(join(root, 'node_modules/@lmdb'), nativePackages))
-    const job = 'words.ts --job small --offsets lines:0:0-1'
-    await run(inner, job).ends(2, /lmdb has no build that runs here.*keep the state in memory/)
-    await run(inner, `${job} --state-in-memory`).ends(0, /1 record in counts/)
+  await t.test('the state can be in memory', async (inner) => {
+    await run(inner, 'words.ts --job small --offsets lines:0:0-1 --state-in-memory').ends(
+      0,
+      /1 record in counts/,
+    )
   })
 
   await t.test('state of ten times the heap completes in bounded memory', async (inner) => {

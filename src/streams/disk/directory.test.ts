@@ -43,13 +43,14 @@ test('a damaged store starts empty, and a directory that cannot be used is named
   if (isLeftOut(t)) return
   const options = optionsFor(t)
   await save(options)
-  const file = join(options.directory, 'counts/worker-1/task.store/data.mdb')
+  const file = join(options.directory, 'counts/worker-1/task.store/1')
   writeFileSync(file, new Uint8Array(20_000).fill(7))
   const stores = await openStores(options)
   const store = await stores.open('task', 'id')
   assert.deepEqual([store.offset, store.get(key)], [0, undefined])
   await stores.close()
-  await assert.rejects(openStores({ ...options, directory: file }), /cannot be kept in .*data.mdb.*ENOTDIR/)
+  writeFileSync(file, '')
+  await assert.rejects(openStores({ ...options, directory: file }), /cannot be kept in .*store.1.*ENOTDIR/)
 })
 
 test('the stores of a worker that never came back are removed', async (t) => {
@@ -69,7 +70,7 @@ test('the stores of a worker that never came back are removed', async (t) => {
 })
 
 /** Record N of its changelog sets one of the keys to N. It prints its offset after each thousand. */
-const keyCount = 50_000
+const keyCount = 100_000
 const writer = `
   import { createNodeTime } from '${new URL('../../base/platform/index.ts', import.meta.url)}'
   import { openStores } from '${new URL('index.ts', import.meta.url)}'
@@ -84,7 +85,7 @@ const writer = `
 test('after kill -9, a store is exactly the state at its offset', async (t) => {
   if (isLeftOut(t)) return
   const options = optionsFor(t)
-  for (const killAt of [33_000, 71_000, 115_000]) {
+  for (const killAt of [100_000, 230_000, 370_000]) {
     const args = ['--input-type=module', '--eval', writer, options.directory]
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
     const ended = once(child, 'exit')
@@ -95,7 +96,7 @@ test('after kill -9, a store is exactly the state at its offset', async (t) => {
     const { offset } = store
     const found = store.range(utf8Encode('k'), utf8Encode('l'), 2 * keyCount)
     await stores.close()
-    assert.ok(offset > killAt - 25_000, `only ${offset} of ${killAt} records were saved`)
+    assert.ok(offset > killAt - 90_000, `only ${offset} of ${killAt} records were saved`)
     const length = Math.min(offset, keyCount)
     assert.deepEqual(
       found.map(({ value }) => Number(utf8Decode(value))).sort((left, right) => left - right),

@@ -1,19 +1,16 @@
-import { mkdir, readdir, rm, rmdir, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, rmdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import type { Time } from '../../base/io/index.ts'
 import { type DirectoryLock, lockDirectory } from '../../base/platform/index.ts'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
-import { openLmdbStore } from '../../replication/lmdb/index.ts'
-import type { StoreBackend } from '../../replication/tables/index.ts'
 import { memoryStores, type StateStores, type Storage, Stores } from '../state/index.ts'
+import { openFolder } from './folder.ts'
 
 const directoryDefault = 'quorate.state'
 const workersMax = 1_000
 /** A worker would not trust such old state anyway. */
 const abandonedMs = 12 * 3_600_000
 const storeSuffix = '.store'
-/** Exists from an orderly close until the next open. Without it, all pages are checked before LMDB reads them. */
-const closedFile = 'closed'
 /** A folder in use is skipped at once. */
 const timing = { waitMs: 0, renewMs: 2_000, watchMs: 10_000 }
 
@@ -66,31 +63,12 @@ async function takeFolder(parent: string): Promise<Storage> {
     const pathOf = (name: string): string => join(folder, fileNameOf(name) + storeSuffix)
     return {
       names: (await storesIn(folder)).map((file) => decodeURIComponent(file.slice(0, -storeSuffix.length))),
-      open: (name) => openBackend(pathOf(name)),
-      closedCleanly: (name) => writeFile(join(pathOf(name), closedFile), ''),
+      open: (name) => openFolder(pathOf(name)),
       remove: (name) => removeFolder(pathOf(name)),
       close: () => lock.release(),
     }
   }
   throw new QuorateError('data-locked', `${workersMax} workers already keep their state in ${parent}`)
-}
-
-async function openBackend(path: string): Promise<StoreBackend> {
-  const wasClosedCleanly = await rm(join(path, closedFile)).then(
-    () => true,
-    () => false,
-  )
-  try {
-    return await openLmdbStore(path, { wasClosedCleanly })
-  } catch (cause) {
-    if (messageOf(cause).includes('has no build that runs here')) {
-      const advice = 'install the optional dependencies, or keep the state in memory: stateDirectory: false'
-      throw new QuorateError('unimplemented', `${messageOf(cause)}; ${advice}`, { cause })
-    }
-    if (!isQuorateError(cause, 'data-damaged', 'format-unsupported')) throw cause
-    await removeFolder(path)
-    return await openLmdbStore(path)
-  }
 }
 
 /** Removes the stores of workers that have not come back. A living worker renews its lock file. */

@@ -4,9 +4,11 @@ import type { StateChange, Store } from '../task/index.ts'
 export interface StateStore extends Store {
   /** The store reflects all records of its changelog before this offset, and no other. 0 if it is new. */
   readonly offset: number
+  /** A checksum was wrong. Reads and `hasRoom` fail with `conflict` until the store is closed, which empties it. */
+  readonly isDamaged: boolean
   /** Copies changes that Kafka has committed. They are visible at once, and reach the disk later, together with the offset. */
   apply(changes: Iterable<StateChange>, offset: number): void
-  /** Await it after `apply`: it bounds the memory of all stores. Errors: `disk-full`, `disk-failed`, `data-locked`. */
+  /** Await it after `apply`: it bounds the memory of all stores. Errors: `disk-full`, `disk-failed`. */
   hasRoom(): Promise<void>
   /** Saves what it can, and never rejects: the changelog has the rest. */
   close(): Promise<void>

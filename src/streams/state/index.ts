@@ -3,11 +3,16 @@
  *
  * Invariants
  * 1. A store gets only changes that Kafka has committed. So it has no rollback: an aborted transaction never reaches it.
- * 2. A batch has all changes since the last one, and their changelog offset. After any crash a store is the state at its offset.
+ * 2. The head names the runs and their changelog offset. After any crash a store is the state at its offset, or damaged.
  * 3. The changes in memory are bounded for all stores of a worker together.
- * 4. The changelog is the truth. A store that is in doubt is emptied, and one that is unused is removed.
+ * 4. Every byte that is read has a checksum.
+ * 5. The changelog is the truth. A store that is in doubt is emptied, and one that is unused is removed.
  *
- * Files in reading order: `contract`, `buffered-store`, `stores`. `streams/disk` puts them on LMDB.
+ * A store is a log-structured merge tree (O'Neil and others, 1996) whose log is the changelog, so it never syncs. Keys come in
+ * random order, and a B-tree would write a page for each change. Here a full buffer becomes one sorted run, and runs are merged.
+ *
+ * Files in reading order: `contract`, `folder`, `layers`, `run`, `run-store`, `stores`. `streams/disk` puts them into files.
  */
 export type { StateStore, StateStores } from './contract.ts'
-export { memoryStores, type Storage, Stores } from './stores.ts'
+export { type Folder, type MemoryFolders, memoryStorage, type Storage } from './folder.ts'
+export { memoryStores, Stores } from './stores.ts'

@@ -1,8 +1,8 @@
-import type { Time, Timer } from '../../base/io/index.ts'
-import { assert, SeededRandom } from '../../base/util/index.ts'
-import { createMemoryBackend, type MemoryBackend, type StoreBackend } from '../../replication/tables/index.ts'
-import { BufferedStore } from './buffered-store.ts'
+import { sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { assert } from '../../base/util/index.ts'
 import type { StateStore, StateStores } from './contract.ts'
+import { Damage, memoryStorage, type Storage } from './folder.ts'
+import { RunStore } from './run-store.ts'
 
 /** For all stores of a worker. They begin to save at half of it. */
 const pendingBytesMax = 8 * 1024 * 1024
@@ -10,42 +10,23 @@ const pendingBytesMax = 8 * 1024 * 1024
 const saveIntervalMs = 10_000
 /** A task that has moved away may come back, for example in a rolling restart. */
 const unusedMsMax = 10 * 60_000
-
-/** Where the backends of a worker are. */
-export interface Storage {
-  /** The stores that exist at the start. */
-  readonly names: readonly string[]
-  /** Creates the backend if it is missing or damaged. */
-  open(name: string): Promise<StoreBackend>
-  /** Called after its backend was closed without any error. */
-  closedCleanly(name: string): Promise<void>
-  remove(name: string): Promise<void>
-  close(): Promise<void>
-}
+/** A merge in memory lets other work run after so many bytes. */
+const turnBytes = 4 * 1024 * 1024
 
 /** Stores for tests, and for state that fits into memory. */
 export function memoryStores(time: Time): StateStores {
-  const backends = new Map<string, MemoryBackend>()
-  const schedule = (finish: () => void): Promise<void> => Promise.resolve().then(finish)
-  const storage: Storage = {
-    names: [],
-    open: async (name) => {
-      const backend =
-        backends.get(name)?.crash() ?? createMemoryBackend({ schedule, random: new SeededRandom(0) })
-      backends.set(name, backend)
-      return backend
-    },
-    closedCleanly: async () => undefined,
-    remove: async (name) => void backends.delete(name),
-    close: async () => backends.clear(),
+  let bytes = 0
+  const pause = (size: number): Promise<void> | undefined => {
+    bytes = (bytes < turnBytes ? bytes : 0) + size
+    return bytes < turnBytes ? undefined : sleep(time, 0)
   }
-  return new Stores(storage, time)
+  return new Stores(memoryStorage(new Map(), pause), time)
 }
 
 export class Stores implements StateStores {
   readonly #storage: Storage
   readonly #time: Time
-  readonly #open = new Map<string, BufferedStore>()
+  readonly #open = new Map<string, RunStore>()
   /** The stores that are not open, with the time since when. */
   readonly #unused = new Map<string, number>()
   /** Opens, closes and removals run one after the other. */
@@ -67,13 +48,16 @@ export class Stores implements StateStores {
   open(name: string, identity: string): Promise<StateStore> {
     return this.#inTurn(async () => {
       assert(!this.#open.has(name), 'a store is open once')
-      const store = new BufferedStore(await this.#storage.open(name), identity)
+      const store = new RunStore(await this.#storage.open(name), identity)
       await store.load()
       this.#unused.delete(name)
       this.#open.set(name, store)
       return {
         get offset() {
           return store.offset
+        },
+        get isDamaged() {
+          return store.failure instanceof Damage
         },
         get: (key) => store.get(key),
         range: (first, end, limit) => store.range(first, end, limit),
@@ -100,10 +84,10 @@ export class Stores implements StateStores {
     })
   }
 
-  /** The largest batch comes first: the more keys it has, the more of them share a page. */
+  /** The largest buffer comes first: the larger a run is, the less often its entries are merged. */
   async #hasRoom(): Promise<void> {
     for (;;) {
-      let [bytes, largest]: [number, BufferedStore?] = [0]
+      let [bytes, largest]: [number, RunStore?] = [0]
       for (const store of this.#open.values()) {
         if (store.failure !== undefined) throw store.failure
         bytes += store.pendingBytes
@@ -120,7 +104,7 @@ export class Stores implements StateStores {
 
   #tick(): void {
     this.#timer = this.#time.startTimer(saveIntervalMs, () => this.#tick())
-    for (const store of this.#open.values()) if (store.isDirty) void store.save()
+    for (const store of this.#open.values()) void store.save()
     const isExpired = (name: string): boolean =>
       this.#time.monotonicMs() - (this.#unused.get(name) ?? Number.POSITIVE_INFINITY) > unusedMsMax
     // A store that cannot be removed only takes space.
@@ -128,17 +112,13 @@ export class Stores implements StateStores {
       this.#inTurn(async () => isExpired(name) && this.#remove(name)).catch(() => undefined)
   }
 
-  async #close(name: string, store: BufferedStore): Promise<void> {
+  async #close(name: string, store: RunStore): Promise<void> {
     if (this.#open.get(name) !== store) return
     this.#open.delete(name)
     this.#unused.set(name, this.#time.monotonicMs())
-    await store.save()
-    try {
-      await store.backend.close()
-      if (store.failure === undefined) await this.#storage.closedCleanly(name)
-    } catch {
-      // The next open checks the store.
-    }
+    await store.close()
+    // If it stays, the damage is found again.
+    if (store.failure instanceof Damage) await this.#remove(name).catch(() => undefined)
   }
 
   async #remove(name: string): Promise<void> {

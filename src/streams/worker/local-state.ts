@@ -92,6 +92,10 @@ export class LocalState {
   async #storeFor({ name, stage }: TaskPlace, committed: Checkpoint | undefined): Promise<StateStore> {
     const { stores, link } = this.#settings
     const { id } = topicIn(this.#layout, stage.changelog)
+    if (this.#open.get(name)?.isDamaged) {
+      this.#open.delete(name)
+      await stores.remove(name)
+    }
     let store = this.#open.get(name) ?? (await stores.open(name, id))
     this.#open.set(name, store)
     const local = checkpointIn(store)
