@@ -308,3 +308,33 @@ test('with one of three workers twenty times slower, a job takes less than twice
   assert.ok(slowMs < 2 * normalMs)
   assert.deepEqual(await site.scores(), [...scoresOf(), ...scoresOf()].sort())
 })
+
+test('a worker whose handler hangs in the last stage loses its partitions, and the job is published once', async (t) => {
+  if (isLeftOut(t)) return
+  const site = await Site.start(1)
+  const scoring = (pause: () => Promise<void>): Program => {
+    const words = program('words')
+    const lines = words.stream<string>('lines').flatMap((line) => line.split(' '))
+    const counts = lines.groupBy((word) => word).count()
+    const score = (count: number, weight: number): Promise<number> => pause().then(() => count * weight)
+    counts.join(words.table<number>('weights'), score).to('scores')
+    return words
+  }
+  const hung = site.startWorker(
+    { job: 'all' },
+    0,
+    scoring(() => new Promise(() => undefined)),
+  )
+  await site.cluster.pass(5_000)
+  const beganMs = site.cluster.scheduler.now
+  const other = site.startWorker(
+    { job: 'all' },
+    0,
+    scoring(async () => undefined),
+  )
+  for (const worker of [other, hung]) await site.resultOf(worker)
+  t.diagnostic(`${site.cluster.scheduler.now - beganMs} ms; ${hung.warnings}`)
+  assert.match(hung.warnings.join(), /gives up its tasks/)
+  assert.deepEqual(await site.scores(), scoresOf())
+  await site.assertNothingLeft()
+})
