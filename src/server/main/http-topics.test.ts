@@ -241,6 +241,12 @@ test('over HTTP, users need permissions, and other sites are refused', async (t)
     const [root, bob] = [await logIn('root'), await logIn('bob')]
     assert.deepEqual(await statuses({}), [401, 401])
     assert.deepEqual(await statuses({ authorization: 'wrong' }), [401, 401])
+    const basic = await post(
+      'topics/read',
+      { topic: 'orders' },
+      { authorization: `Basic ${btoa('bob:bob')}` },
+    )
+    assert.match(await basic.text(), /send the token of/)
     assert.deepEqual(await statuses(bob), [403, 200])
     assert.deepEqual(await statuses(bob, 'missing'), [403, 403])
     assert.deepEqual(await statuses(root), [200, 200])

@@ -103,13 +103,10 @@ export class TopicRoutes {
   #check({ token, clientName, host }: JsonCall, operation: 'read' | 'write', topic: string): void {
     const { access } = this.#options
     if (!access.users.isEnabled) return
+    if (token !== undefined && /^Basic /i.test(token)) throw loginNeeded()
     const user = token === undefined ? clientName : access.authenticator.userOfToken(token)
     // A certificate can be older than the decision to delete its user.
-    if (user === undefined || access.users.user(user) === undefined)
-      throw new GrpcError(
-        grpcStatus.unauthenticated,
-        'send the token of /v3/auth/authenticate as Authorization',
-      )
+    if (user === undefined || access.users.user(user) === undefined) throw loginNeeded()
     if (!permissionsOfClient(access, { user, host }).allows(operation, 'topic', topic))
       throw new GrpcError(
         grpcStatus.permissionDenied,
@@ -138,6 +135,10 @@ export function resultOf(outcomes: readonly Outcome[]): JsonResult {
     status,
     pieces: [`${JSON.stringify({ error: message, message, code: status, outcome, records })}\n`],
   }
+}
+
+function loginNeeded(): GrpcError {
+  return new GrpcError(grpcStatus.unauthenticated, 'send the token of /v3/auth/authenticate as Authorization')
 }
 
 function rethrow(error: unknown): never {
