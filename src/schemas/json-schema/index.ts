@@ -6,6 +6,7 @@
  * alternatives of `oneOf` that overlap; here those changes are refused unless they are proven.
  *
  * Invariant: parsing, comparing and decoding run no pattern on JavaScript's engine, which can take exponential time.
+ * Encoding does, with a time limit.
  *
  * Files in reading order: `rules`, `link`, `drafts`, `validator`, `patterns`, `cases`, `compare`, `sameness`, `json-schema`.
  */

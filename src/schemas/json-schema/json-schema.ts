@@ -15,7 +15,7 @@ import {
 } from '../values/index.ts'
 import { whyJsonCannotRead } from './compare.ts'
 import { link } from './link.ts'
-import { nativeMatcher } from './patterns.ts'
+import { timedMatching } from './patterns.ts'
 import type { Rule } from './rules.ts'
 import { Validator } from './validator.ts'
 
@@ -42,11 +42,10 @@ export class JsonSchema implements Schema {
   }
 
   encoder(): (value: unknown) => Uint8Array {
-    const matches = nativeMatcher()
+    const timed = timedMatching()
     return (value) => {
-      const walk = new Walk()
-      const json = jsonOf(walk, value)
-      const problem = new Validator(walk, matches).problemOf(this.#root, json)
+      const json = jsonOf(new Walk(), value)
+      const problem = timed((matches) => new Validator(new Walk(), matches).problemOf(this.#root, json))
       if (problem !== undefined) throw invalid(problem)
       return utf8Encode(printJson(json))
     }
