@@ -20,7 +20,7 @@ export function recordDecoder(
   if (!args.has('schema') && args.text('schema-registry') === undefined) return undefined
   const viewer = new RecordViewer(openRegistry(args, time))
   return async (record) => {
-    const [key, value] = [await viewer.view(record.key), await viewer.view(record.value)]
+    const [key, value] = [await viewer.view(record, 'key'), await viewer.view(record, 'value')]
     if (value !== undefined && 'problem' in value) {
       const place = `offset ${record.offset} in partition ${record.partition} of ${record.topic}`
       throw new QuorateError('invalid-argument', `the record at ${place} is undecodable: ${value.problem}`)

@@ -7,6 +7,9 @@ export type RegistryCall = (request: {
   readonly body?: string
 }) => Promise<{ readonly status: number; readonly body: string }>
 
+/** A number, or a GUID, which only a header can have. */
+export type SchemaId = number | string
+
 export interface SchemaReference {
   /** The full name of an Avro type, the path in a Protobuf import, or the URL in a `$ref`. */
   readonly name: string
@@ -44,5 +47,6 @@ export type Decoder = (bytes: Uint8Array) => unknown
 /** It returns a promise while it has to ask the registry. If that rejects, the value or the record is not the cause. */
 export interface SchemaCodec {
   encoder(): Encoder | Promise<Encoder>
-  decoderOf(bytes: Uint8Array): Decoder | Promise<Decoder>
+  /** `header` is the result of `idHeaderOf`. */
+  decoderOf(bytes: Uint8Array, header?: Uint8Array): Decoder | Promise<Decoder>
 }

@@ -13,9 +13,10 @@ export type {
   Decoder,
   RegistryCall,
   SchemaCodec,
+  SchemaId,
   SchemaReference,
 } from './contract.ts'
 export { callOverHttp, type RemoteRegistry } from './http.ts'
 export { RegistryClient, testSchemas } from './registry-client.ts'
 export { RecordViewer, type Viewed } from './viewer.ts'
-export { schemaIdOf } from './wire.ts'
+export { idHeaderOf, type SchemaRecord, schemaIdOf, withoutIdHeader } from './wire.ts'

@@ -10,9 +10,9 @@ import {
   type SchemaSource,
   schemaLimits,
 } from '../values/index.ts'
-import type { CodecSettings, Decoder, Encoder, SchemaCodec } from './contract.ts'
+import type { CodecSettings, Decoder, Encoder, SchemaCodec, SchemaId } from './contract.ts'
 import { type RegistryOptions, RegistryRequests } from './requests.ts'
-import { framedDecoder, framedEncoder, refusing, schemaIdOf } from './wire.ts'
+import { framedDecoder, framedEncoder, headedDecoder, refusing, schemaIdOf } from './wire.ts'
 
 /** Of the cache. A schema counts as at least `entryLengthMin` characters, so there are at most 1,000. */
 const cachedLengthMax = 4_000_000
@@ -21,6 +21,7 @@ const codecsMax = 100
 /** Names of fields are not in a record, so its JSON can be far longer. */
 const printedLengthPerValue = 20
 const notFramed = refusing('it does not begin with a zero byte and the id of a schema')
+const badHeader = refusing('the header for the id of its schema has no id')
 
 interface Entry {
   readonly source: SchemaSource
@@ -33,8 +34,8 @@ interface Entry {
 export class RegistryClient {
   readonly #requests: RegistryRequests
   readonly #lengthMax: number
-  readonly #entries = new Map<number, Entry>()
-  readonly #fetches = new Map<number, Promise<Entry | undefined>>()
+  readonly #entries = new Map<SchemaId, Entry>()
+  readonly #fetches = new Map<SchemaId, Promise<Entry | undefined>>()
   readonly #codecs = new Map<string, SchemaCodec>()
   #cachedLength = 0
 
@@ -71,7 +72,7 @@ export class RegistryClient {
       if (entry === undefined) throw invalid(`the registry has lost the schema ${id} of ${subject}`)
       return framedEncoder(id, subject, encoderOf(this.#schemaOf(entry), settings))
     })
-    const fetchDecoder = async (id: number): Promise<Decoder> => {
+    const fetchDecoder = async (id: SchemaId): Promise<Decoder> => {
       const reader = await readerOf()
       const entry = await this.#entry(id)
       if (entry === undefined) return refusing(`the registry has no schema with its id ${id}`)
@@ -81,17 +82,20 @@ export class RegistryClient {
     }
     const codec: SchemaCodec = {
       encoder,
-      decoderOf: (bytes) => {
-        const id = schemaIdOf(bytes)
-        return id === undefined
-          ? notFramed
-          : (this.#entries.get(id)?.decoders.get(codec) ?? heeded(fetchDecoder(id)))
+      decoderOf: (bytes, header) => {
+        const id = schemaIdOf(bytes, header)
+        if (id === undefined) return header === undefined ? notFramed : badHeader
+        const framed = this.#entries.get(id)?.decoders.get(codec) ?? heeded(fetchDecoder(id))
+        if (header === undefined) return framed
+        return typeof framed === 'function'
+          ? headedDecoder(header, framed)
+          : heeded(framed.then((fetched) => headedDecoder(header, fetched)))
       },
     }
     return codec
   }
 
-  #decoder(id: number, entry: Entry, options: CodecSettings & DecodeOptions): Decoder {
+  #decoder(id: SchemaId, entry: Entry, options: CodecSettings & DecodeOptions): Decoder {
     const { reader, isPrinted } = options
     if (entry.source.type === 'JSON' && reader === undefined)
       return framedDecoder(id, isPrinted ? jsonText : decodeJson)
@@ -112,7 +116,7 @@ export class RegistryClient {
     return entry.schema
   }
 
-  async #entry(id: number): Promise<Entry | undefined> {
+  async #entry(id: SchemaId): Promise<Entry | undefined> {
     const known = this.#entries.get(id) ?? this.#fetches.get(id)
     if (known !== undefined) return await known
     const fetched = this.#fetch(id).finally(() => this.#fetches.delete(id))
@@ -120,7 +124,7 @@ export class RegistryClient {
     return await fetched
   }
 
-  async #fetch(id: number): Promise<Entry | undefined> {
+  async #fetch(id: SchemaId): Promise<Entry | undefined> {
     const definition = await this.#requests.byId(id)
     if (definition === undefined) return undefined
     const source = await this.#requests.resolve(definition)

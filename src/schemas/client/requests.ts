@@ -7,7 +7,7 @@ import {
   type SchemaSource,
   schemaLimits,
 } from '../values/index.ts'
-import type { Definition, RegistryCall, SchemaReference } from './contract.ts'
+import type { Definition, RegistryCall, SchemaId, SchemaReference } from './contract.ts'
 
 const pauseMsMin = 50
 const pauseMsMax = 1000
@@ -37,10 +37,10 @@ export class RegistryRequests {
   }
 
   /** Undefined if no schema has the id. */
-  async byId(id: number): Promise<Definition | undefined> {
+  async byId(id: SchemaId): Promise<Definition | undefined> {
     const reply = await this.#request(
       `schema ${id}`,
-      { method: 'GET', path: `/schemas/ids/${id}` },
+      { method: 'GET', path: `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}` },
       schemaNotFound,
     )
     return reply.error_code === schemaNotFound ? undefined : definitionOf(reply)

@@ -1,11 +1,11 @@
 import { isQuorateError } from '../../base/util/index.ts'
-import type { Decoder, SchemaCodec } from './contract.ts'
+import type { Decoder, SchemaCodec, SchemaId } from './contract.ts'
 import type { RegistryClient } from './registry-client.ts'
-import { schemaIdOf } from './wire.ts'
+import { idHeaderOf, type SchemaRecord, schemaIdOf } from './wire.ts'
 
 const decodersMax = 1000
 
-export type Viewed = { readonly schemaId: number } & (
+export type Viewed = { readonly schemaId: SchemaId } & (
   | { readonly json: string }
   | { readonly problem: string }
 )
@@ -13,19 +13,21 @@ export type Viewed = { readonly schemaId: number } & (
 /** Shows keys and values as JSON, for people. Other binary data can look like the wire format, so it remembers unknown ids. */
 export class RecordViewer {
   readonly #codec: SchemaCodec
-  readonly #decoders = new Map<number, Decoder>()
+  readonly #decoders = new Map<SchemaId, Decoder>()
 
   constructor(registry: RegistryClient, valuesMax?: number) {
     this.#codec = registry.codec({ subject: '', valuesMax, isPrinted: true })
   }
 
   /** Undefined if the bytes are not in the wire format. It rejects if the registry fails. */
-  async view(bytes: Uint8Array | undefined): Promise<Viewed | undefined> {
-    const schemaId = bytes && schemaIdOf(bytes)
+  async view(record: SchemaRecord, part: 'key' | 'value'): Promise<Viewed | undefined> {
+    const [bytes, header] = [record[part], idHeaderOf(record, part)]
+    const schemaId = bytes && schemaIdOf(bytes, header)
     if (bytes === undefined || schemaId === undefined) return undefined
-    const decode = this.#decoders.get(schemaId) ?? (await this.#codec.decoderOf(bytes))
+    const known = header === undefined ? this.#decoders.get(schemaId) : undefined
+    const decode = known ?? (await this.#codec.decoderOf(bytes, header))
     if (this.#decoders.size >= decodersMax) this.#decoders.clear()
-    this.#decoders.set(schemaId, decode)
+    if (header === undefined) this.#decoders.set(schemaId, decode)
     try {
       return { schemaId, json: decode(bytes) as string }
     } catch (error) {

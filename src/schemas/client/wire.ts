@@ -1,16 +1,44 @@
 /**
  * Confluent's wire format.
  *
- * record := 0x00 id:u32be payload    For Protobuf, the payload begins with the indexes of the message.
+ * value  := 0x00 id:u32be indexes payload    Only Protobuf has indexes, which name the message.
+ * header := (0x00 id:u32be | 0x01 guid:16) indexes
+ *
+ * With the header `__value_schema_id`, the value is only the payload. So is a key with `__key_schema_id`.
  */
+import { concatBytes, hexFromBytes } from '../../base/util/index.ts'
 import { explained } from '../formats/index.ts'
 import { invalid } from '../values/index.ts'
-import type { Decoder, Encoder } from './contract.ts'
+import type { Decoder, Encoder, SchemaId } from './contract.ts'
 
 const headSize = 5
+const guidHeadSize = 17
+const headerNames = { key: '__key_schema_id', value: '__value_schema_id' }
+
+type Headers = readonly { readonly key: string; readonly value: Uint8Array | undefined }[]
+
+export interface SchemaRecord {
+  readonly key: Uint8Array | undefined
+  readonly value: Uint8Array | undefined
+  readonly headers: Headers
+}
+
+/** The header that names the schema of the key or the value, if there is one. */
+export function idHeaderOf({ headers }: SchemaRecord, part: 'key' | 'value'): Uint8Array | undefined {
+  return headers.length === 0 ? undefined : headers.findLast(({ key }) => key === headerNames[part])?.value
+}
+
+/** The headers for a record with another key or value, whose schema an old header would misname. */
+export function withoutIdHeader(headers: Headers, part: 'key' | 'value'): Headers {
+  return headers.length === 0 ? headers : headers.filter(({ key }) => key !== headerNames[part])
+}
 
 /** Undefined if the bytes are not in this format. */
-export function schemaIdOf(bytes: Uint8Array): number | undefined {
+export function schemaIdOf(bytes: Uint8Array, header?: Uint8Array): SchemaId | undefined {
+  if (header !== undefined) {
+    if (header[0] !== 1 || header.length < guidHeadSize) return schemaIdOf(header)
+    return hexFromBytes(header.subarray(1, guidHeadSize)).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+  }
   if (bytes.length < headSize || bytes[0] !== 0 || (bytes[1] as number) > 0x7f) return undefined
   return bytes.subarray(1, headSize).reduce((id, byte) => id * 0x100 + byte, 0)
 }
@@ -30,14 +58,20 @@ export function framedEncoder(id: number, name: string, encode: Encoder): Encode
   }
 }
 
-export function framedDecoder(id: number, decode: Decoder): Decoder {
+export function framedDecoder(id: SchemaId, decode: Decoder): Decoder {
+  const start = typeof id === 'number' ? headSize : guidHeadSize
   return (bytes) => {
     try {
-      return decode(bytes.subarray(headSize))
+      return decode(bytes.subarray(start))
     } catch (error) {
       throw explained(`it cannot be read with its schema ${id}`, error)
     }
   }
+}
+
+/** For a payload whose head is in a header. */
+export function headedDecoder(header: Uint8Array, framed: Decoder): Decoder {
+  return (payload) => framed(concatBytes([header, payload]))
 }
 
 export function refusing(cause: string): Decoder {

@@ -7,7 +7,7 @@ import {
   type Position,
   type ReceivedRecord,
 } from '../../kafka/client/index.ts'
-import type { Decoder, SchemaCodec } from '../../schemas/client/index.ts'
+import { type Decoder, idHeaderOf, type SchemaCodec } from '../../schemas/client/index.ts'
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
 import { type ConsumeSettings, positive, readConsumeOptions } from './consume-options.ts'
 import { consumedRecord } from './consumed-records.ts'
@@ -284,7 +284,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
   /** Undefined for a tombstone. A promise while the registry is asked. */
   #decoderOf(record: ReceivedRecord): Decoder | Promise<Decoder> | undefined {
     if (this.#fetched?.record === record) return this.#fetched.decoder
-    const decoder = record.value && this.#codec.decoderOf(record.value)
+    const decoder = record.value && this.#codec.decoderOf(record.value, idHeaderOf(record, 'value'))
     if (typeof decoder === 'object') this.#fetched = { record, decoder }
     return decoder
   }

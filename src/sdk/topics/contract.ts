@@ -1,4 +1,4 @@
-import type { ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
+import type { ConsumedRecord, ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
 
 /** Turns values into the bytes of records and back. A string is sent as UTF-8. */
 export interface Codec<Value> {
@@ -19,7 +19,7 @@ export interface SchemaOptions {
     | undefined
   /** False: the schema must be a version of the subject already. Default: the first value registers it. */
   readonly register?: boolean | undefined
-  /** Default: the name of the topic and "-value". */
+  /** Default: the name of the topic and "-value", or "-key". */
   readonly subject?: string | undefined
   /** In place of a schema, values are written as this version, and read as they were written. Default: the latest. */
   readonly version?: number | undefined
@@ -34,6 +34,8 @@ export interface TopicOptions<Value> {
   readonly format?: 'json' | 'text' | 'bytes' | Codec<Value> | undefined
   /** In place of `format`. `true`: by the schemas that the registry has for the topic. */
   readonly schema?: boolean | SchemaOptions | undefined
+  /** For `encodeKey` and `decodeKey`. */
+  readonly keySchema?: boolean | SchemaOptions | undefined
   /** Of the batches that this program sends. Default: none. Before Node 22.15, `zstd` sends gzip. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
   /** A record is retried for this long. Default: 60 seconds. */
@@ -97,6 +99,12 @@ export interface Topic<Value> {
   ): Promise<void>
   /** Publishes a record without a value, which deletes the key from a compacted topic. */
   publishTombstone(key: string | Uint8Array, options?: Omit<PublishOptions, 'key'>): Promise<Published>
+  /** The bytes of a key by `keySchema`, for any call that takes a key. They contain the id, so another version is another key. */
+  encodeKey(key: unknown): Promise<Uint8Array>
+  /** The key of a consumed record by `keySchema`. Undefined if it has none. */
+  decodeKey<Key = unknown>(
+    record: Pick<ConsumedRecord<unknown>, 'key' | 'keyBytes' | 'headers'>,
+  ): Promise<Key | undefined>
   /** Returns the records for a `for await` loop. The consumer starts with that loop. */
   consume(options?: ConsumeOptions & { readonly tombstones?: false | undefined }): TopicConsumer<Value>
   consume(options: ConsumeOptions): TopicConsumer<Value | undefined>

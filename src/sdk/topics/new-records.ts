@@ -22,7 +22,7 @@ export const recordFields: typeof keylessFields & { readonly key: Reader<Uint8Ar
   ...keylessFields,
 }
 
-type RecordFields = { [Name in keyof typeof recordFields]: ReturnType<(typeof recordFields)[Name]> }
+export type RecordFields = { [Name in keyof typeof recordFields]: ReturnType<(typeof recordFields)[Name]> }
 
 /** Without a value it is a tombstone. */
 export function recordOf(fields: RecordFields, value: OutgoingRecord['value']): OutgoingRecord {

@@ -11,7 +11,16 @@ export function readSchema(what: string, topic: string, options: unknown): Codec
   const { schema: given, format } = (options ?? {}) as { schema?: unknown; format?: unknown }
   if (given === undefined || given === false) return undefined
   if (format !== undefined) throw invalid(`${what}: format and schema exclude each other`)
-  const name = `${what}: schema`
+  return readSettings(`${what}: schema`, `${topic}-value`, given)
+}
+
+/** Reads the option `keySchema` of a topic. Undefined: there is none. */
+export function readKeySchema(topic: string, options: unknown): CodecSettings | undefined {
+  const { keySchema = false } = (options ?? {}) as { keySchema?: unknown }
+  return keySchema === false ? undefined : readSettings('topic: keySchema', `${topic}-key`, keySchema)
+}
+
+function readSettings(name: string, usualSubject: string, given: unknown): CodecSettings {
   const fields = readFields(name, given === true ? {} : given, {
     avro: optional(definitionText),
     protobuf: optional(text),
@@ -23,7 +32,7 @@ export function readSchema(what: string, topic: string, options: unknown): Codec
     message: optional(text),
     bigint: optional(flag),
   })
-  const { subject = `${topic}-value`, references = [], register, version, message, bigint } = fields
+  const { subject = usualSubject, references = [], register, version, message, bigint } = fields
   const [definition, second] = (['avro', 'protobuf', 'json'] as const).flatMap((language) => {
     const source = fields[language]
     return source === undefined ? [] : { type: types[language], text: source, references }

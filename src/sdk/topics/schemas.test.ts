@@ -213,3 +213,48 @@ test('on three nodes with one down', async (t) => {
     assert.deepEqual((await driver.read('totals', { schema: { protobuf } }))[0]?.value, { cents: 300 })
   })
 })
+
+test('keys have schemas, and a header names the schema only of the bytes that it came with', async (t) => {
+  if (isLeftOut(t)) return
+  await using cluster = await startTestCluster({ nodes: 1 })
+  const { client } = cluster
+  const keyed = client.topic('keyed', { schema: { avro: order() }, keySchema: { avro: '"long"' } })
+  for (const name of ['keyed', 'mapped', 'copied']) await client.topic(name).create({ partitions: 1 })
+  // Only the first key is UTF-8.
+  const [small, large] = [await keyed.encodeKey(1), await keyed.encodeKey(64)]
+  assert.deepEqual([...large], [0, 0, 0, 0, 1, 0x80, 1])
+  await assert.rejects(keyed.encodeKey('a'), /does not fit the schema of keyed-key/)
+  await assert.rejects(client.topic('keyed').encodeKey(1), /needs a topic with the option keySchema/)
+  await keyed.publish({ id: 1 }, { key: small, headers: { __value_schema_id: small.subarray(0, 5) } })
+  await keyed.publish({ id: 2 }, { key: large })
+  const idHeader = async (id: number): Promise<Uint8Array> => {
+    const reply = await fetch(`${cluster.schemaRegistryUrls[0]}/schemas/ids/${id}`)
+    return Buffer.from(`01${((await reply.json()) as { guid: string }).guid.replaceAll('-', '')}`, 'hex')
+  }
+  const headers = { __key_schema_id: await idHeader(1), __value_schema_id: await idHeader(2) }
+  await client
+    .topic('keyed', { format: 'bytes' })
+    .publish(Uint8Array.of(6), { key: Uint8Array.of(0), headers })
+
+  const pairs: unknown[] = []
+  for await (const record of keyed.consume({ onSkip: ({ message }) => assert.fail(message) }))
+    if (pairs.push([await keyed.decodeKey(record), record.value]) === 3) break
+  assert.deepEqual(pairs, [
+    [1, { id: 1 }],
+    [64, { id: 2 }],
+    [0, { id: 3 }],
+  ])
+
+  const [mapping, copying] = [program('mapping'), program('copying')]
+  mapping
+    .stream<{ id: number }>('keyed', { schema: true })
+    .map(({ id }) => `order ${id}`)
+    .to('mapped', { schema: { avro: '"string"' } })
+  copying.stream('keyed', { format: 'bytes' }).to('copied', { format: 'bytes' })
+  await using _ = await startWorker(client, mapping, { stateDirectory: false })
+  await using __ = await startWorker(client, copying, { stateDirectory: false })
+  const read = (name: string) =>
+    take(client.topic(name, { schema: true }), 3, { onSkip: ({ message }) => assert.fail(message) })
+  assert.deepEqual(await read('mapped'), ['order 1', 'order 2', 'order 3'])
+  assert.deepEqual(await read('copied'), [{ id: 1 }, { id: 2 }, { id: 3 }])
+})

@@ -7,10 +7,10 @@ import {
   SharedReceipt,
 } from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
-import type { SchemaCodec } from '../../schemas/client/index.ts'
+import { idHeaderOf, type SchemaCodec, withoutIdHeader } from '../../schemas/client/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
 import { OpenConsumer } from './consumer.ts'
-import type { ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
+import type { ConsumedRecord, ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
 import type {
   Codec,
   CreateTopicOptions,
@@ -22,8 +22,8 @@ import type {
 } from './contract.ts'
 import { readFormat } from './formats.ts'
 import type { KafkaLink } from './link.ts'
-import { bytesOf, keylessFields, recordFields, recordOf } from './new-records.ts'
-import { readSchema, snapshot } from './schema-options.ts'
+import { bytesOf, keylessFields, type RecordFields, recordFields, recordOf } from './new-records.ts'
+import { readKeySchema, readSchema, snapshot } from './schema-options.ts'
 
 const deliveryTimeoutMsDefault = 60_000
 const signalField = { signal: optional(abortSignal) }
@@ -42,6 +42,7 @@ export class OpenTopic<Value> implements Topic<Value> {
   readonly delivery: Delivery
   readonly link: KafkaLink
   readonly #schema: SchemaCodec | undefined
+  readonly #keySchema: SchemaCodec | undefined
 
   /** It does no I/O. Error `invalid-argument`. */
   constructor(link: KafkaLink, name: string, options?: TopicOptions<Value>) {
@@ -54,18 +55,51 @@ export class OpenTopic<Value> implements Topic<Value> {
     } = readFields('topic', options, {
       format: readFormat,
       schema: () => undefined,
+      keySchema: () => undefined,
       compression: oneOf(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
       deliveryTimeoutMs: optional(timeout),
     })
     this.codec = format as Codec<Value>
     const schema = readSchema('topic', name, options)
     this.#schema = schema && link.schemas.codec(schema)
+    const keySchema = readKeySchema(name, options)
+    this.#keySchema = keySchema && link.schemas.codec(keySchema)
     this.delivery = { topic: name, codec: compressionCodec[compression], timeoutMs: deliveryTimeoutMs }
   }
 
   /** A promise until the id of the schema is known. */
   encoder(): Encode | Promise<Encode> {
     return this.#schema?.encoder() ?? (this.codec.encode as Encode)
+  }
+
+  /** Headers that were copied from another record must not name the schema of a value that has its own id. */
+  recordOf(fields: RecordFields, value: OutgoingRecord['value']): OutgoingRecord {
+    const record = recordOf(fields, value)
+    if (this.#schema === undefined || fields.headers === undefined) return record
+    return { ...record, headers: withoutIdHeader(fields.headers, 'value') }
+  }
+
+  async encodeKey(key: unknown): Promise<Uint8Array> {
+    const [codec, copy] = [this.#keys('encodeKey'), snapshot(key)]
+    return await this.link.calls.run(undefined, async () => (await codec.encoder())(copy))
+  }
+
+  async decodeKey<Key>(
+    record: Pick<ConsumedRecord<unknown>, 'key' | 'keyBytes' | 'headers'>,
+  ): Promise<Key | undefined> {
+    const codec = this.#keys('decodeKey')
+    if (typeof record?.headers !== 'object')
+      throw invalid(`decodeKey needs a record of a consumer, not ${describe(record)}`)
+    if (record.key === undefined) return undefined
+    const key = bytesOf(record.keyBytes ?? record.key, 'decodeKey: the key')
+    const headers = recordFields.headers(record.headers, 'decodeKey: headers') ?? []
+    const header = idHeaderOf({ key, value: undefined, headers }, 'key')
+    return await this.link.calls.run(undefined, async () => (await codec.decoderOf(key, header))(key) as Key)
+  }
+
+  #keys(what: string): SchemaCodec {
+    if (this.#keySchema !== undefined) return this.#keySchema
+    throw invalid(`${what} needs a topic with the option keySchema`)
   }
 
   consume(options?: ConsumeOptions): TopicConsumer<Value> {
@@ -105,10 +139,11 @@ export class OpenTopic<Value> implements Topic<Value> {
     try {
       const fields = readFields('publish', options, publishFields)
       const encode = this.encoder()
-      if (typeof encode === 'function') return this.#publish(recordOf(fields, encode(value)), fields.signal)
+      if (typeof encode === 'function')
+        return this.#publish(this.recordOf(fields, encode(value)), fields.signal)
       const copy = snapshot(value)
       const encoded = encode.then((fetched) => () => fetched(copy))
-      return this.#hold(recordOf(fields, undefined), encoded, fields.signal)
+      return this.#hold(this.recordOf(fields, undefined), encoded, fields.signal)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -185,7 +220,7 @@ export class OpenTopic<Value> implements Topic<Value> {
     const { publisher, time } = this.link
     const add = (record: NewRecord<Value>): void => {
       const fields = readFields('publishAll: a record', record, newRecordFields)
-      this.link.publish(this.delivery, recordOf(fields, encode(fields.value)), receipt)
+      this.link.publish(this.delivery, this.recordOf(fields, encode(fields.value)), receipt)
       receipt.addedCount++
     }
     const mustWait = (): boolean =>

@@ -152,9 +152,9 @@ async function collect(
     await work({
       publish(topic, value, options) {
         const [fields, encode] = [readFields('publish', options, recordFields), own(topic).encoder()]
-        if (typeof encode === 'function') return add(own(topic), recordOf(fields, encode(value)))
+        if (typeof encode === 'function') return add(own(topic), own(topic).recordOf(fields, encode(value)))
         const [copy, index] = [snapshot(value), records.length]
-        add(own(topic), recordOf(fields, undefined))
+        add(own(topic), own(topic).recordOf(fields, undefined))
         completions.push(async () => {
           const { delivery, record } = records[index] as (typeof records)[number]
           const encoded = (await encode)(copy)

@@ -2,9 +2,11 @@ import type { Time } from '../../base/io/index.ts'
 import { isQuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import {
+  idHeaderOf,
   RecordViewer,
   type RegistryCall,
   RegistryClient,
+  type SchemaId,
   schemaIdOf,
   type Viewed,
 } from '../../schemas/client/index.ts'
@@ -30,7 +32,7 @@ export class RecordSchemas {
   readonly #time: Time
   readonly #viewer: RecordViewer
   /** Why the registry gave no answer for an id; empty if it did. */
-  readonly #asked = new Map<number, string>()
+  readonly #asked = new Map<SchemaId, string>()
   #outage: string | undefined
   #turnEndMs = 0
 
@@ -41,9 +43,7 @@ export class RecordSchemas {
 
   /** The record with JSON in place of what is in the wire format. Undefined if nothing is. */
   decode(record: ReceivedRecord): Promise<DecodedRecord> | undefined {
-    const isFramed = (bytes: Uint8Array | undefined): boolean =>
-      bytes !== undefined && schemaIdOf(bytes) !== undefined
-    return isFramed(record.value) || isFramed(record.key) ? this.#decode(record) : undefined
+    return (idOf(record, 'value') ?? idOf(record, 'key')) === undefined ? undefined : this.#decode(record)
   }
 
   async #decode(record: ReceivedRecord): Promise<DecodedRecord> {
@@ -52,7 +52,7 @@ export class RecordSchemas {
       this.#turnEndMs = this.#time.monotonicMs() + turnMs
     }
     const startMs = this.#time.monotonicMs()
-    const [value, key] = [await this.#view(record.value), await this.#view(record.key)]
+    const [value, key] = [await this.#view(record, 'value'), await this.#view(record, 'key')]
     this.busyMs += this.#time.monotonicMs() - startMs
     if (value !== undefined && 'problem' in value) this.problem ??= value.problem
     const storedBytes = record.value?.length ?? 0
@@ -69,8 +69,8 @@ export class RecordSchemas {
     }
   }
 
-  async #view(bytes: Uint8Array | undefined): Promise<Viewed | undefined> {
-    const schemaId = bytes && schemaIdOf(bytes)
+  async #view(record: ReceivedRecord, part: 'key' | 'value'): Promise<Viewed | undefined> {
+    const schemaId = idOf(record, part)
     if (schemaId === undefined) return undefined
     const tooMany =
       this.#asked.size >= schemasMax ? `these records have more than ${schemasMax} schemas` : undefined
@@ -78,7 +78,7 @@ export class RecordSchemas {
     if (problem) return { schemaId, problem }
     this.#asked.set(schemaId, '')
     try {
-      return await this.#viewer.view(bytes)
+      return await this.#viewer.view(record, part)
     } catch (error) {
       if (!isQuorateError(error)) throw error
       if (error.retriable) this.#outage = error.message
@@ -86,4 +86,9 @@ export class RecordSchemas {
       return { schemaId, problem: error.message }
     }
   }
+}
+
+function idOf(record: ReceivedRecord, part: 'key' | 'value'): SchemaId | undefined {
+  const bytes = record[part]
+  return bytes && schemaIdOf(bytes, idHeaderOf(record, part))
 }

@@ -135,7 +135,7 @@ export interface ReportedRecord {
   readonly headers: readonly { readonly name: string; readonly value: string }[]
   /** The value is in Confluent's wire format. Without a `problem`, `value` and `valueBytes` are those of its JSON. */
   readonly schema?:
-    | { readonly id: number; readonly storedBytes: number; readonly problem?: string }
+    | { readonly id: number | string; readonly storedBytes: number; readonly problem?: string }
     | undefined
   /** A part of the key or the headers is left out. */
   readonly isCut?: true

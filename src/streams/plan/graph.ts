@@ -1,4 +1,4 @@
-import type { CodecSettings } from '../../schemas/client/index.ts'
+import type { CodecSettings, SchemaRecord } from '../../schemas/client/index.ts'
 import type { Windows } from './windows.ts'
 
 export type Awaitable<Value> = Value | PromiseLike<Value>
@@ -47,7 +47,8 @@ export interface Processor<Value, State, Out> {
 
 export interface ValueCodec {
   encode(value: unknown): Awaitable<Uint8Array | string>
-  decode(bytes: Uint8Array): unknown
+  /** A header of the record may name the schema. */
+  decode(bytes: Uint8Array, record?: SchemaRecord): unknown
 }
 
 /** Of the values of a source or sink. A schema takes the place of the codec. */

@@ -1,4 +1,10 @@
-import type { RegistryClient } from '../../schemas/client/index.ts'
+import { equalBytes } from '../../base/util/index.ts'
+import {
+  idHeaderOf,
+  type RegistryClient,
+  type SchemaRecord,
+  withoutIdHeader,
+} from '../../schemas/client/index.ts'
 import type { Encoding, ValueCodec } from '../plan/index.ts'
 import { throwOutage } from './failures.ts'
 
@@ -15,6 +21,27 @@ export function codecOf({ codec, schema }: Encoding, schemas: Schemas): ValueCod
     typeof convert === 'function' ? convert(given) : convert.then((fetched) => fetched(given), throwOutage)
   return {
     encode: (value) => apply(bound.encoder(), value),
-    decode: (bytes) => apply(bound.decoderOf(bytes), bytes),
+    decode: (bytes, record) => apply(bound.decoderOf(bytes, record && idHeaderOf(record, 'value')), bytes),
   }
+}
+
+/** The headers that output inherits. One that names a schema stays only with the bytes that it describes. */
+export function inheritedHeaders(
+  source: SchemaRecord,
+  key: unknown,
+  value: unknown,
+): SchemaRecord['headers'] {
+  return keptFor(keptFor(source.headers, source, 'key', key), source, 'value', value)
+}
+
+function keptFor(
+  headers: SchemaRecord['headers'],
+  source: SchemaRecord,
+  part: 'key' | 'value',
+  output: unknown,
+): SchemaRecord['headers'] {
+  if (idHeaderOf(source, part) === undefined) return headers
+  const input = source[part]
+  const isSame = input !== undefined && typeof output === 'object' && equalBytes(input, output as Uint8Array)
+  return isSame ? headers : withoutIdHeader(headers, part)
 }

@@ -54,7 +54,11 @@ export class SourceTask implements Task {
     this.#time.nowMs = nowMs
     this.#core.outbox.keep()
     try {
-      const pending = after(record.value && ofCodec(this.#codec.decode(record.value)), this.#onValue, record)
+      const pending = after(
+        record.value && ofCodec(this.#codec.decode(record.value, record)),
+        this.#onValue,
+        record,
+      )
       return pending && this.#guard(pending, record)
     } catch (error) {
       return this.#fail(error, record)

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { copyBytes, present } from '../../base/util/index.ts'
 import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step } from '../plan/index.ts'
-import { codecOf } from './codecs.ts'
+import { codecOf, inheritedHeaders } from './codecs.ts'
 import { Element } from './element.ts'
 import { ofCodec } from './failures.ts'
 import type { Cell, Outbox } from './outbox.ts'
@@ -69,7 +69,7 @@ function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
         key,
         // A handler or codec may fill its bytes again.
         value: typeof encoded === 'object' ? copyBytes(encoded as Uint8Array) : (encoded as string),
-        headers: source?.headers,
+        headers: source && inheritedHeaders(source, key, encoded),
         timestamp,
       })
     }

@@ -79,6 +79,17 @@ test("the SDK and Confluent's serializers read each other's records, with one of
         for (const schema of [true, schemaOf(name)])
           assert.deepEqual(await valueAt(client.topic(name, { schema }), offset), expected[name])
       }
+      if (file !== 'client.py') return
+      // The id of the schema is in a header.
+      for (const name of names) {
+        const [id, payload] = JSON.parse(stdout).headed[name].map((part: string) =>
+          Buffer.from(part, 'base64'),
+        )
+        const raw = client.topic(name, { format: 'bytes' })
+        const { offset } = await raw.publish(payload, { headers: { __value_schema_id: id } })
+        for (const schema of [true, schemaOf(name)])
+          assert.deepEqual(await valueAt(client.topic(name, { schema }), offset), expected[name])
+      }
     })
   }
 })

@@ -1,6 +1,6 @@
 # Confluent's serializers for Python. For each record of the task: reads it, compares it with the value here, and writes that.
 import base64, datetime, decimal, json, sys
-from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry import SchemaRegistryClient, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
@@ -33,4 +33,15 @@ for name, (value, serializer, deserializer) in formats.items():
     read = deserializer(base64.b64decode(task["records"][name]), SerializationContext(name, MessageField.VALUE))
     assert read == value, (name, read)
     written[name] = base64.b64encode(serializer(value, SerializationContext(f"python-{name}", MessageField.VALUE))).decode()
+
+conf = {"schema.id.serializer": header_schema_id_serializer}
+written["headed"] = {}
+for name, serializer in {
+    "avro": AvroSerializer(client, task["avro"], conf=conf),
+    "protobuf": ProtobufSerializer(Payment, client, conf),
+    "json": JSONSerializer(task["json"], client, conf=conf),
+}.items():
+    headers = {"other": b""}
+    payload = serializer(formats[name][0], SerializationContext(f"python-{name}", MessageField.VALUE, headers))
+    written["headed"][name] = [base64.b64encode(part).decode() for part in (headers["__value_schema_id"], payload)]
 print(json.dumps(written))
