@@ -88,6 +88,45 @@ test('a shuffle record whose entries are in many windows is taken in bounded ste
   assert.ok(bytesMax < 2_000_000, `${bytesMax} bytes`)
 })
 
+test('what follows from many emitted values or changed rows comes in bounded steps, in order and before the watermark', async (t) => {
+  if (isLeftOut(t)) return
+  const emitting = (stream: Stream<number>): Stream<number> =>
+    stream
+      .groupBy(String)
+      .process<never, number>({ onRecord: (_, { emit }) => upTo(300).map((n) => emit(n)) })
+  const { output, bytesMax } = await stepwise((stream) =>
+    emitting(stream)
+      .map((n) => n + padding)
+      .groupBy()
+      .window({ sizeMs: 1 })
+      .aggregate({ initial: () => '', add: (all, text) => `${all}${Number.parseInt(text, 10)},` })
+      .map(({ value }) => value)
+      .to('out', { format: 'text' }),
+  )
+  assert.deepEqual(output, [`${upTo(300)},`])
+  assert.ok(bytesMax < 2_000_000, `${bytesMax} bytes`)
+
+  const rows = shopOf<number>((stream) =>
+    stream
+      .flatMap(upTo)
+      .groupBy(String)
+      .latest()
+      .map((n) => n + padding)
+      .to('out', { format: 'text' }),
+  )
+  const job = new MemoryJob(planOf(rows), () => 1, false, 1_000)
+  job.append({ topic: 'in', value: '300' })
+  for (const slot of job.slots) {
+    await job.feed(slot)
+    await job.commit(slot)
+    job.crash(slot)
+  }
+  assert.ok(job.recordsOf('out').length < 200, 'one commit has only a part of the rows')
+  await job.settle()
+  const found = job.recordsOf('out').map(({ key }) => Number(key && utf8Decode(key)))
+  assert.deepEqual(found, upTo(300))
+})
+
 test('a record that causes too much is an error that names the cause', async (t) => {
   if (isLeftOut(t)) return
   const large = '.'.repeat(500_000)

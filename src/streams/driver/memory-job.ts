@@ -95,7 +95,7 @@ export class MemoryJob {
         while (await this.advance(slot));
         await this.commit(slot)
       }
-    } while (this.slots.some((slot) => this.unreadCount(slot) > 0))
+    } while (this.slots.some((slot) => slot.task.hasRest || this.unreadCount(slot) > 0))
   }
 
   #taskOf({ stage, partition, store }: Pick<Slot, 'stage' | 'partition' | 'store'>): Task {

@@ -41,7 +41,10 @@ export class ShuffleTask implements Task {
   readonly #time: ShuffleTime
   readonly #agenda: Agenda
   readonly #clockAgenda: Agenda
+  /** Emitted values that did not fit into their call. Nothing else is done, and no time passes for receivers, until it is empty. */
+  readonly #backlog: Agenda
   readonly #operator: KeyedOperator
+  readonly #run: Run
   readonly #late: Run | undefined
   #emitted: Emitted[] = []
   readonly #origin = { nowMs: 0, latestMs: Number.NEGATIVE_INFINITY, watermarkMs: Number.NEGATIVE_INFINITY }
@@ -65,7 +68,8 @@ export class ShuffleTask implements Task {
     }
     this.#agenda = new Agenda(state, 'e')
     this.#clockAgenda = new Agenda(state, 'c')
-    const run = runOf(node.next, outbox, this.#origin)
+    this.#backlog = new Agenda(state, 'b')
+    this.#run = runOf(node.next, outbox, this.#origin)
     this.#late = node.late.length === 0 ? undefined : runOf(node.late, outbox, this.#origin)
     this.#operator = operatorOf(node.operator, {
       state,
@@ -75,7 +79,7 @@ export class ShuffleTask implements Task {
       isBatch: options.isBatch,
       nowMs: () => this.#origin.nowMs,
       isInputOver: (timeMs) => timeMs >= (this.#time.inputEndMs ?? Number.POSITIVE_INFINITY),
-      emit: (key, timeMs, value) => void this.#emitted.push({ run, key, timeMs, value }),
+      emit: (key, timeMs, value) => void this.#emitted.push({ run: this.#run, key, timeMs, value }),
     })
     this.isFinished = this.#mark().watermarkMs === Number.POSITIVE_INFINITY
   }
@@ -85,7 +89,7 @@ export class ShuffleTask implements Task {
   }
 
   get hasRest(): boolean {
-    return this.#rest !== undefined
+    return this.#rest !== undefined || this.#hasBacklog()
   }
 
   get stepCount(): number {
@@ -110,6 +114,10 @@ export class ShuffleTask implements Task {
 
   async advance(nowMs: number): Promise<boolean> {
     this.#origin.nowMs = nowMs
+    if (this.#hasBacklog()) {
+      await this.#takeBacklog()
+      return true
+    }
     if (this.#rest !== undefined) {
       const [sender, mark, ...lines] = this.#rest
       const entries = lines.map((line) => readEntry(line, sender))
@@ -118,7 +126,7 @@ export class ShuffleTask implements Task {
     }
     this.#time.onClock(nowMs)
     const bytesEnd = this.#workBytes() + workBytesMax
-    for (let count = 0; count < itemsMax && this.#workBytes() < bytesEnd; count++) {
+    for (let count = 0; count < itemsMax && this.#hasRoom(bytesEnd); count++) {
       const due = this.#agenda.takeBefore(this.watermarkMs)
       const item = due ?? (this.#options.isBatch ? undefined : this.#clockAgenda.takeBefore(nowMs + 1))
       if (item === undefined) return false
@@ -141,6 +149,7 @@ export class ShuffleTask implements Task {
     const output = this.#core.drain(mark, progress)
     this.#agenda.reset()
     this.#clockAgenda.reset()
+    this.#backlog.reset()
     this.isFinished = mark.watermarkMs === Number.POSITIVE_INFINITY
     return output
   }
@@ -149,12 +158,30 @@ export class ShuffleTask implements Task {
     return this.#core.state.touchedBytes + this.#core.outbox.pendingBytes
   }
 
+  #hasRoom(bytesEnd: number): boolean {
+    return this.#workBytes() < bytesEnd && !this.#hasBacklog()
+  }
+
+  #hasBacklog(): boolean {
+    return this.#backlog.firstMs() === 0
+  }
+
+  async #takeBacklog(): Promise<void> {
+    const bytesEnd = this.#workBytes() + workBytesMax
+    for (let count = 0; count < itemsMax && this.#workBytes() < bytesEnd; count++) {
+      const item = this.#backlog.takeBefore(1)
+      if (item === undefined) return
+      const { key, timeMs, text } = readEntry(item.value, 0)
+      await this.#runEmitted({ run: this.#run, key, timeMs, value: thaw(text) })
+    }
+  }
+
   /** A short entry can be much work: it may be in a thousand windows, or have a large total. */
   #take({ sender, mark, entries }: Pack): Pending {
     const bytesEnd = this.#workBytes() + workBytesMax
     const left: string[] = []
     const taking = each(entries, (entry) =>
-      this.#workBytes() < bytesEnd
+      this.#hasRoom(bytesEnd)
         ? this.#onEntry(entry)
         : void left.push(entryLine(entry.kind, entry.timeMs, entry.key, entry.text)),
     )
@@ -166,6 +193,7 @@ export class ShuffleTask implements Task {
 
   /** Time has passed for the receivers only as far as this task has done what was due. */
   #mark(): Mark {
+    if (this.#hasBacklog()) return noMark
     const firstMs = this.#agenda.firstMs()
     const watermarkMs = Math.min(this.watermarkMs, firstMs)
     const { operator, isOrdered } = this.#node
@@ -216,7 +244,22 @@ export class ShuffleTask implements Task {
     const emitted = this.#emitted
     if (emitted.length === 0) return undefined
     this.#emitted = []
-    return each(emitted, this.#runEmitted)
+    if (emitted.length === 1) return this.#runEmitted(emitted[0] as Emitted)
+    const { outbox } = this.#core
+    const bytesEnd = outbox.pendingBytes + workBytesMax
+    const left: Emitted[] = []
+    const running = each(emitted, (one) =>
+      outbox.pendingBytes < bytesEnd ? this.#runEmitted(one) : void left.push(one),
+    )
+    return after(running, this.#putOff, left)
+  }
+
+  /** The pair of a join can be too large for the state. A step has few of those, so they need not wait. */
+  readonly #putOff = (_: unknown, left: readonly Emitted[]): Pending => {
+    const texts = left.map(({ value }) => frozenIfPossible(value))
+    if (texts.includes(undefined)) return each(left, this.#runEmitted)
+    for (const [i, { key, timeMs }] of left.entries())
+      this.#backlog.set(0, sortable(this.#heldCount++), entryLine('0', timeMs, key, texts[i] as string), true)
   }
 
   /** A step that throws fails this value alone. The operator's state stays, because nothing is wrong with it. */
