@@ -88,7 +88,7 @@ test('a shuffle record whose entries are in many windows is taken in bounded ste
   assert.ok(bytesMax < 2_000_000, `${bytesMax} bytes`)
 })
 
-test('what follows from many emitted values or changed rows comes in bounded steps, in order and before the watermark', async (t) => {
+test('many emitted values or changed rows go on in bounded steps, in order and before the watermark', async (t) => {
   if (isLeftOut(t)) return
   const emitting = (stream: Stream<number>): Stream<number> =>
     stream

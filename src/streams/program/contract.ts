@@ -66,8 +66,8 @@ export interface Aggregation<Value, Total> extends NameOptions {
   /** It may change `total` in place. Records of one partition come in their order, those of several in any. */
   add(total: Total, value: Value, record: RecordInfo): Awaitable<Total>
   /**
-   * With it, records are combined before the shuffle, which is much faster. It must give what `add` would, however the records are
-   * divided. It is not used if merging two initial values gives another value, because each part would count `initial()` again.
+   * With it, records are combined before the shuffle, which is much faster. It must give what `add` would, however the
+   * records are divided. It is not used if merging two initial values gives another value: each part would count it again.
    */
   readonly merge?: ((earlier: Total, later: Total) => Awaitable<Total>) | undefined
 }

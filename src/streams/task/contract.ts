@@ -69,7 +69,7 @@ export interface Task {
   end(): void
   /** Takes all that has happened since the last call. Both lists are empty if there is nothing to commit. */
   drain(): Promise<TaskOutput>
-  /** The last record or drain was too much work for one call, so `advance` has to come before `feed`. A `drain` may come in between. */
+  /** The last call has left work undone, so `advance` has to come before `feed`. A `drain` may come in between. */
   readonly hasRest: boolean
   /** About the size of what `drain` would return. */
   readonly pendingBytes: number

@@ -41,7 +41,7 @@ export class ShuffleTask implements Task {
   readonly #time: ShuffleTime
   readonly #agenda: Agenda
   readonly #clockAgenda: Agenda
-  /** Emitted values that did not fit into their call. Nothing else is done, and no time passes for receivers, until it is empty. */
+  /** Emitted values that did not fit into their call. All other work, and the watermark of receivers, wait for them. */
   readonly #backlog: Agenda
   readonly #operator: KeyedOperator
   readonly #run: Run
@@ -260,6 +260,7 @@ export class ShuffleTask implements Task {
     if (texts.includes(undefined)) return each(left, this.#runEmitted)
     for (const [i, { key, timeMs }] of left.entries())
       this.#backlog.set(0, sortable(this.#heldCount++), entryLine('0', timeMs, key, texts[i] as string), true)
+    return undefined
   }
 
   /** A step that throws fails this value alone. The operator's state stays, because nothing is wrong with it. */

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import { copyBytes, present } from '../../base/util/index.ts'
 import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step } from '../plan/index.ts'
 import { codecOf, inheritedHeaders } from './codecs.ts'
@@ -6,7 +5,7 @@ import { Element } from './element.ts'
 import { ofCodec } from './failures.ts'
 import type { Cell, Outbox } from './outbox.ts'
 import { after, each, type Pending } from './pending.ts'
-import { copyOf, freeze, invalid, keyOf, kindOf, thaw } from './values.ts'
+import { copyOf, freeze, invalid, isSameFrozen, keyOf, kindOf, thaw } from './values.ts'
 
 /** The end of a batch job closes windows that end in the future, and brokers may refuse such a timestamp. */
 const timestampAheadMsMax = 600_000
@@ -157,7 +156,7 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
 async function isInitialNeutral(fold: Fold): Promise<boolean> {
   const initial = (): unknown => copyOf(fold.initial())
   try {
-    return isDeepStrictEqual(copyOf(await fold.merge?.(initial(), initial())), initial())
+    return isSameFrozen(await fold.merge?.(initial(), initial()), initial())
   } catch {
     // A function that needs totals with records tells nothing, and not to combine is always right.
     return false

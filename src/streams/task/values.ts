@@ -29,6 +29,15 @@ export function freeze(value: unknown): string {
   return text
 }
 
+/** The order of fields does not count. */
+export function isSameFrozen(a: unknown, b: unknown): boolean {
+  const sorted = (_: string, field: unknown): unknown =>
+    classOf(field) === 'Object'
+      ? Object.fromEntries(Object.entries(field as object).sort(([x], [y]) => (x < y ? -1 : 1)))
+      : field
+  return JSON.stringify(tag(a, 0), sorted) === JSON.stringify(tag(b, 0), sorted)
+}
+
 export function checkStoredSize(text: string, subject: string): void {
   if (exceeds(text, valueBytesMax)) throw invalid(`${subject} more than ${valueBytesMax} bytes`)
 }
