@@ -19,4 +19,4 @@ export type {
 export { callOverHttp, type RemoteRegistry } from './http.ts'
 export { RegistryClient, testSchemas } from './registry-client.ts'
 export { RecordViewer, type Viewed } from './viewer.ts'
-export { idHeaderOf, type SchemaRecord, schemaIdOf, withoutIdHeader } from './wire.ts'
+export { schemaIdOf } from './wire.ts'

@@ -1,7 +1,8 @@
 import { isQuorateError } from '../../base/util/index.ts'
+import { idHeaderOf, type SchemaRecord } from '../values/index.ts'
 import type { Decoder, SchemaCodec, SchemaId } from './contract.ts'
 import type { RegistryClient } from './registry-client.ts'
-import { idHeaderOf, type SchemaRecord, schemaIdOf } from './wire.ts'
+import { schemaIdOf } from './wire.ts'
 
 const decodersMax = 1000
 

@@ -3,7 +3,8 @@
  *
  * Invariant: no value changes silently. An integer beyond 2^53 is a bigint, and a value that its type cannot hold is refused.
  *
- * Files in reading order: `contract` (what a schema can do, and the limits), `walk` (paths and bounds), `scalars`, `json`.
+ * Files in reading order: `contract` (what a schema can do, and the limits), `walk` (paths and bounds), `scalars`, `json`,
+ * `id-headers`.
  */
 export {
   type DecodeOptions,
@@ -14,6 +15,7 @@ export {
   type SchemaType,
   schemaLimits,
 } from './contract.ts'
+export { idHeaderOf, type SchemaRecord, withoutIdHeader } from './id-headers.ts'
 export { base64Of, bytesFromBase64, compactJson, decodeJson, isBytes, parseJson, printJson } from './json.ts'
 export {
   bytesOf,

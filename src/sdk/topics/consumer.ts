@@ -7,7 +7,8 @@ import {
   type Position,
   type ReceivedRecord,
 } from '../../kafka/client/index.ts'
-import { type Decoder, idHeaderOf, type SchemaCodec } from '../../schemas/client/index.ts'
+import type { Decoder, SchemaCodec } from '../../schemas/client/index.ts'
+import { idHeaderOf } from '../../schemas/values/index.ts'
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
 import { type ConsumeSettings, positive, readConsumeOptions } from './consume-options.ts'
 import { consumedRecord } from './consumed-records.ts'

@@ -7,7 +7,8 @@ import {
   SharedReceipt,
 } from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
-import { idHeaderOf, type SchemaCodec, withoutIdHeader } from '../../schemas/client/index.ts'
+import type { SchemaCodec } from '../../schemas/client/index.ts'
+import { idHeaderOf, withoutIdHeader } from '../../schemas/values/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
 import { OpenConsumer } from './consumer.ts'
 import type { ConsumedRecord, ConsumeOptions, TopicConsumer } from './consumer-contract.ts'

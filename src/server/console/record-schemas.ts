@@ -2,7 +2,6 @@ import type { Time } from '../../base/io/index.ts'
 import { isQuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import {
-  idHeaderOf,
   RecordViewer,
   type RegistryCall,
   RegistryClient,
@@ -10,6 +9,7 @@ import {
   schemaIdOf,
   type Viewed,
 } from '../../schemas/client/index.ts'
+import { idHeaderOf } from '../../schemas/values/index.ts'
 import type { ReportedRecord } from './topic-data.ts'
 
 /** The node parses and decodes between its requests, so these are far below the limits of a client. */

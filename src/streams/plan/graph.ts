@@ -1,4 +1,5 @@
-import type { CodecSettings, SchemaRecord } from '../../schemas/client/index.ts'
+import type { CodecSettings } from '../../schemas/client/index.ts'
+import type { SchemaRecord } from '../../schemas/values/index.ts'
 import type { Windows } from './windows.ts'
 
 export type Awaitable<Value> = Value | PromiseLike<Value>

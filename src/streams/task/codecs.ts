@@ -1,10 +1,6 @@
 import { equalBytes } from '../../base/util/index.ts'
-import {
-  idHeaderOf,
-  type RegistryClient,
-  type SchemaRecord,
-  withoutIdHeader,
-} from '../../schemas/client/index.ts'
+import type { RegistryClient } from '../../schemas/client/index.ts'
+import { idHeaderOf, type SchemaRecord, withoutIdHeader } from '../../schemas/values/index.ts'
 import type { Encoding, ValueCodec } from '../plan/index.ts'
 import { throwOutage } from './failures.ts'
 

@@ -1,0 +1,20 @@
+/** Confluent's serializers can name the schema of a key or value in a header of the record. */
+const headerNames = { key: '__key_schema_id', value: '__value_schema_id' }
+
+type Headers = readonly { readonly key: string; readonly value: Uint8Array | undefined }[]
+
+export interface SchemaRecord {
+  readonly key: Uint8Array | undefined
+  readonly value: Uint8Array | undefined
+  readonly headers: Headers
+}
+
+/** The header that names the schema of the key or the value, if there is one. */
+export function idHeaderOf({ headers }: SchemaRecord, part: 'key' | 'value'): Uint8Array | undefined {
+  return headers.length === 0 ? undefined : headers.findLast(({ key }) => key === headerNames[part])?.value
+}
+
+/** The headers for a record with another key or value, whose schema an old header would misname. */
+export function withoutIdHeader(headers: Headers, part: 'key' | 'value'): Headers {
+  return headers.length === 0 ? headers : headers.filter(({ key }) => key !== headerNames[part])
+}
