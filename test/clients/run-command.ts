@@ -52,6 +52,10 @@ const files = {
     process.on('exit', () => console.log('heap', process.getBuiltinModule('v8').getHeapStatistics().heap_size_limit))
     console.log('working', process.pid)
     export default large`,
+  'typed.js': `${head}
+    export const typed = program('typed')
+    typed.stream('amounts', { schema: true }).groupBy(() => 'all').sum((amount) => amount)
+      .to('totals', { schema: { avro: '"long"' } })`,
   'none.js': 'export const answer = 42',
   'two.js': `${head}export const [a, b] = [program('a'), program('b')]`,
   'broken.js': "throw new Error('no settings')",
@@ -146,6 +150,25 @@ async function checkBatchJob(
   assert.equal(existsSync(join(project, 'quorate.state')), false)
 }
 
+/** With the registry of the cluster, and with a given one. */
+async function checkSchemas(t: TestContext, { brokers, endpoints }: SupervisedCluster): Promise<void> {
+  await using client = connect(endpoints)
+  const amounts = client.topic('amounts', { schema: { avro: '"int"' } })
+  await amounts.create({ partitions: 1 })
+  await amounts.publishAll([{ value: 20 }, { value: 22 }])
+  await new Command(t, `run typed.js --job own --endpoints ${endpoints}`).ends(0, /1 record in totals/)
+  const job = `run typed.js --job given --brokers ${brokers}`
+  await new Command(t, job).ends(1, /needs the option schemaRegistry/)
+  await new Command(t, `${job} --schema-registry http://${endpoints[0]}/schema-registry`).ends(
+    0,
+    /1 record in totals/,
+  )
+  const totals: unknown[] = []
+  for await (const { value } of client.topic('totals', { schema: true }).consume({ from: 'start' }))
+    if (totals.push(value) === 2) break
+  assert.deepEqual(totals, [42, 42])
+}
+
 test('at three nodes of Quorate', async (t) => {
   const cluster = await SupervisedCluster.start(`${process.execPath} ${executable} cluster`)
   t.after(() => cluster.stop(false))
@@ -198,6 +221,8 @@ test('at three nodes of Quorate', async (t) => {
       /1 record in counts/,
     )
   })
+
+  await t.test('a job reads and writes by schema', (inner) => checkSchemas(inner, cluster))
 
   await t.test('state of ten times the heap completes in bounded memory', async (inner) => {
     const count = 170_000
@@ -259,7 +284,7 @@ test('at three nodes of Quorate', async (t) => {
       await run(inner, job).ends(1, /permission|log in/)
       await run(inner, `${job} --user ada --password-file password`).ends(
         0,
-        /^The job guarded is published: 1 record/,
+        /^The job guarded is published: 1 record/m,
       )
     },
   )
