@@ -69,7 +69,8 @@ export async function startClients(port) {
       isRunning = false
       await running
       counts.bullmq = await jobs.finish()
-      await new Promise((resolve) => io.refreshSlotsCache(resolve))
+      // ioredis repeats a moved SSUBSCRIBE at the same node until it has new slots, and may give up before.
+      for (const client of [io, subscriber]) await new Promise((resolve) => client.refreshSlotsCache(resolve))
       const found = []
       for (const primary of io.nodes('master'))
         for await (const keys of primary.scanStream({ match: 'ballast:*', count: 500 })) found.push(...keys)
