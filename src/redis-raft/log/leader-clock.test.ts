@@ -14,7 +14,7 @@ test('the time stands still while the clock of the new leader is behind the log'
 
 test('a new leader whose clock is ahead shortens a lock by less than one percent, and catches up', () => {
   const wallMs = start + 400
-  const clock = new LeaderClock({ loggedMs: start, lagMs: lagBehind(wallMs, start), wallMs })
+  const clock = new LeaderClock({ loggedMs: start, lagMs: 400, wallMs })
   assert.equal(clock.read(wallMs), start)
   assert.equal(clock.read(wallMs + 10_000), start + 10_050)
   assert.equal(clock.read(wallMs + 80_000), wallMs + 80_000)
@@ -25,9 +25,9 @@ test('a clock that was years ahead does not stop expiry after its correction', (
   assert.equal(clock.read(start), start)
 })
 
-test('a replayed entry causes no lag, and a fresh one at most the clock error', () => {
+test('an old entry tells nothing about the lag, and a fresh one causes at most the clock error', () => {
   assert.deepEqual(
     [-200, 3, 700, 5_000].map((ms) => lagBehind(start + ms, start)),
-    [0, 3, 500, 0],
+    [0, 3, 500, undefined],
   )
 })

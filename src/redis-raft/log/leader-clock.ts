@@ -6,12 +6,12 @@ const slewRate = 0.005
 const setBackMsMax = 60_000
 
 /**
- * How far the time of the databases is behind this node's clock, from an entry that is applied now. An old entry, as in a replay,
- * tells nothing.
+ * How far the time of the databases is behind this node's clock, from an entry that is applied now. An old entry, as in a replay
+ * or after an election, tells nothing.
  */
-export function lagBehind(wallMs: number, entryMs: number): number {
+export function lagBehind(wallMs: number, entryMs: number): number | undefined {
   const lagMs = wallMs - entryMs
-  return lagMs > 2 * clockErrorMsMax ? 0 : Math.max(0, Math.min(lagMs, clockErrorMsMax))
+  return lagMs > 2 * clockErrorMsMax ? undefined : Math.max(0, Math.min(lagMs, clockErrorMsMax))
 }
 
 /**

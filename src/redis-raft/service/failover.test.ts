@@ -237,6 +237,23 @@ test('a new leader whose clock is ahead does not end a lock early', async () => 
   assert.ok(story.cluster.scheduler.now - takenMs >= 4_950)
 })
 
+test('neither does it if it applies the last entry of the old leader only after the election', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  for (const { machine } of [follower, other]) machine.clock.jumpWall(400)
+  assert.equal(await story.run(leader, 'set lock first nx px 5000'), '+OK')
+  const takenMs = story.cluster.scheduler.now
+  const send = await story.clientAt(leader)
+  story.isolate(leader, 'deaf')
+  void send('set last 1').catch(() => undefined)
+  await story.pass(50)
+  story.isolate(leader)
+  await story.pass(4_000)
+  assert.equal(await story.run(follower, 'get last'), '1')
+  while ((await story.run(follower, 'set lock second nx')) !== '+OK') await story.pass(10)
+  assert.ok(story.cluster.scheduler.now - takenMs >= 4_950)
+})
+
 test('a data member forwards to the leader, also after a failover', async () => {
   const story = await Story.begin()
   const { cluster } = story

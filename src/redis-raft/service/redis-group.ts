@@ -395,7 +395,7 @@ export class RedisGroup implements Routes {
         this.#changed()
       },
       applied: (timeMs) => {
-        this.#lagMs = lagBehind(time.wallMs(), timeMs)
+        this.#lagMs = lagBehind(time.wallMs(), timeMs) ?? this.#lagMs
         if (this.#running?.machine.isAtRest === true) this.#running.replica.begin(timeMs, false)
         events.applied()
         for (const listener of listeners) listener.applied?.(timeMs)
