@@ -25,6 +25,7 @@ import {
   RecordReader,
   setPartitionCount,
 } from './index.ts'
+import { ReceivedBatch } from './received-batch.ts'
 
 const address: Address = { host: 'localhost', port: 9092 }
 const decompress = (): Uint8Array => emptyBytes
@@ -124,6 +125,20 @@ test('records arrive once and in order, although an acknowledgement is lost and 
     assert.deepEqual(ofKey.map(textOf), expected)
     assert.equal(new Set(ofKey.map(({ partition }) => partition)).size, 1, 'a key has one partition')
   }
+})
+
+test('a batch is decoded on demand, from the wanted offset up to a malformed record', () => {
+  const records = ['a', 'b', 'c', 'd', 'e'].map((text) => ({ value: utf8Encode(text) }))
+  const bytes = writeBatch(records, { timestamp: 0 })
+  const from = { topic: 'letters', partition: 0, offset: 1 }
+  const whole = new ReceivedBatch(from, bytes)
+  assert.deepEqual(
+    [whole.take(3)?.map(textOf), whole.take()?.map(textOf), whole.take()],
+    [['b', 'c', 'd'], ['e'], undefined],
+  )
+  const cut = new ReceivedBatch(from, bytes.subarray(0, -1))
+  assert.equal(cut.take(3)?.length, 3)
+  assert.throws(() => cut.next(), { code: 'frame-malformed' })
 })
 
 test('a change of a topic whose response is lost is not refused as a second one', async (t) => {

@@ -4,14 +4,8 @@ import type { ClusterTopic, KafkaClient, TopicPartition } from './client.ts'
 import { type Generation, GroupMember, type MemberOptions } from './group-member.ts'
 import { commitOffsets, committedOffsets, type GroupOffsets } from './groups.ts'
 import { Progress } from './progress.ts'
-import {
-  keyOf,
-  type Position,
-  type ReadEvent,
-  type ReadOptions,
-  type ReceivedRecord,
-  RecordReader,
-} from './record-reader.ts'
+import type { ReceivedRecord } from './received-batch.ts'
+import { keyOf, type Position, type ReadEvent, type ReadOptions, RecordReader } from './record-reader.ts'
 import { positionsAt, type Start } from './start-positions.ts'
 import { findOffsets, offsetAt } from './topics.ts'
 

@@ -12,8 +12,8 @@
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
  * `login`, `client` (leaders, retries), `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`,
- * `transactional-producer`; `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions` and
- * `consumer`; `share-session`, `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
+ * `transactional-producer`; `received-batch`, `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions`
+ * and `consumer`; `share-session`, `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
  *
  * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *
@@ -48,7 +48,8 @@ export {
 } from './outgoing-batch.ts'
 export { Producer } from './producer.ts'
 export { Publisher } from './publisher.ts'
-export { keyOf, type Position, type ReadOptions, type ReceivedRecord, RecordReader } from './record-reader.ts'
+export type { ReceivedBatch, ReceivedRecord } from './received-batch.ts'
+export { keyOf, type Position, type ReadOptions, RecordReader } from './record-reader.ts'
 export { ShareConsumer } from './share-consumer.ts'
 export { describeShareGroup, moveShareGroup, type ShareGroup } from './share-groups.ts'
 export type { HeldRecord } from './share-locks.ts'

@@ -9,20 +9,17 @@ import {
   type FetchRequest,
   type FetchResponsePartition,
   isChecksumRight,
-  type KafkaRecord,
   lastOffsetOf,
   readBatchHeader,
-  readRecords,
   splitBatches,
   zeroUuid,
 } from '../codec/index.ts'
 import { AbortedTransactions } from './aborted-transactions.ts'
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
+import { ReceivedBatch, type ReceivedRecord } from './received-batch.ts'
 import { refusalOf } from './refusals.ts'
 import { byTopic } from './topics.ts'
-
-export interface ReceivedRecord extends KafkaRecord, TopicPartition {}
 
 export interface Position extends TopicPartition {
   /** The next record to read. */
@@ -73,9 +70,9 @@ export const fetchRequest: Omit<FetchRequest, 'maxWaitMs' | 'topics'> = {
 }
 
 /** What a reader meets. After `out-of-range` and `unreadable` it stays at the position, until the caller seeks or stops. */
-export type ReadEvent =
+export type ReadEvent<Records = readonly ReceivedRecord[]> =
   /** The records of one batch. */
-  | { readonly kind: 'records'; readonly records: readonly ReceivedRecord[] }
+  | { readonly kind: 'records'; readonly records: Records }
   /** The response of a server has ended. They come at least once in `waitMs`, unless all servers are gone. */
   | { readonly kind: 'fetched' }
   | { readonly kind: 'out-of-range'; readonly position: Position; readonly error: QuorateError }
@@ -87,6 +84,9 @@ export type ReadEvent =
       /** `data-damaged` or `format-unsupported`; `frame-malformed` or `unimplemented` if its producer wrote it that way. */
       readonly error: QuorateError
     }
+
+/** Undefined: there are no records. */
+type Decode<Records> = (batch: ReceivedBatch) => Records | undefined
 
 interface Place extends TopicPartition {
   offset: number
@@ -168,7 +168,16 @@ export class RecordReader {
   }
 
   /** Errors: `topic-not-found`, and errors that have not passed after the timeout of the client. A new call then continues. */
-  async *events(): AsyncGenerator<ReadEvent, void, undefined> {
+  events(): AsyncGenerator<ReadEvent, void, undefined> {
+    return this.#events((batch) => batch.take())
+  }
+
+  /** Like `events`, but the caller decodes the records. A batch may turn out to be empty or malformed. */
+  undecodedEvents(): AsyncGenerator<ReadEvent<ReceivedBatch>, void, undefined> {
+    return this.#events((batch) => batch)
+  }
+
+  async *#events<Records>(decode: Decode<Records>): AsyncGenerator<ReadEvent<Records>, void, undefined> {
     const { time, timeoutMs } = this.#client
     let failedSinceMs: number | undefined
     while (!this.#isStopped) {
@@ -179,7 +188,7 @@ export class RecordReader {
         const response = await Promise.race([this.#woken.promise, ...this.#responses.values()])
         if (response === undefined) continue
         failure = this.#accept(response)
-        for (const part of response.parts) yield* this.#take(part)
+        for (const part of response.parts) yield* this.#take(part, decode)
         yield { kind: 'fetched' }
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error
@@ -294,7 +303,10 @@ export class RecordReader {
   }
 
   /** Steps through the batches of a part, and moves the place with each of them. */
-  async *#take({ place, offset: first, result, batches }: Part): AsyncGenerator<ReadEvent, void, undefined> {
+  async *#take<Records>(
+    { place, offset: first, result, batches }: Part,
+    decode: Decode<Records>,
+  ): AsyncGenerator<ReadEvent<Records>, void, undefined> {
     const { topic, partition } = place
     let offset = first
     if (result.errorCode === errorCodes.offsetOutOfRange && this.#isAt(place, offset)) {
@@ -308,10 +320,10 @@ export class RecordReader {
     for (const batch of batches) {
       if (!this.#isAt(place, offset)) return
       const nextOffset = lastOffsetOf(batch) + 1
-      let records: readonly ReceivedRecord[] = []
+      let records: Records | undefined
       try {
         checkBatch(batch, place)
-        if (!aborted.hides(batch)) records = await this.#recordsOf(batch, place)
+        if (!aborted.hides(batch)) records = decode(await this.#open(batch, place))
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error
         yield { kind: 'unreadable', position: { topic, partition, offset }, nextOffset, error }
@@ -320,7 +332,7 @@ export class RecordReader {
       if (!this.#isAt(place, offset)) return
       offset = Math.max(offset, nextOffset)
       place.offset = offset
-      if (records.length > 0) yield { kind: 'records', records }
+      if (records !== undefined) yield { kind: 'records', records }
       bytes += batch.length
       if (bytes < turnBytesMax) continue
       bytes = 0
@@ -329,16 +341,13 @@ export class RecordReader {
   }
 
   /** The first batch may begin before the place. */
-  async #recordsOf(batch: Uint8Array, { topic, partition, offset: first }: Place): Promise<ReceivedRecord[]> {
+  async #open(batch: Uint8Array, { topic, partition, offset }: Place): Promise<ReceivedBatch> {
     const { codec } = readBatchHeader(batch)
     const isPlain = codec === compressionCodec.none
     const decompressed = isPlain
       ? undefined
       : await this.#options.decompress(codec, batch.subarray(batchHeaderBytes))
-    const records: ReceivedRecord[] = []
-    for (const { offset, timestamp, key, value, headers } of readRecords(batch, decompressed))
-      if (offset >= first) records.push({ topic, partition, offset, timestamp, key, value, headers })
-    return records
+    return new ReceivedBatch({ topic, partition, offset }, batch, decompressed)
   }
 }
 

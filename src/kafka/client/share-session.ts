@@ -12,7 +12,8 @@ import {
 } from '../codec/index.ts'
 import { calls } from './calls.ts'
 import type { ClusterTopic, KafkaClient } from './client.ts'
-import type { ReadOptions, ReceivedRecord } from './record-reader.ts'
+import type { ReceivedRecord } from './received-batch.ts'
+import type { ReadOptions } from './record-reader.ts'
 import { refusalOf } from './refusals.ts'
 
 export interface ShareOptions {

@@ -119,6 +119,7 @@ export {
   maxTimestampOf,
   type NewRecord,
   type ProduceLimits,
+  RecordDecoder,
   type RecordHeader,
   readBatchHeader,
   readMarker,

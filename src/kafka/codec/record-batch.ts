@@ -232,21 +232,37 @@ export interface KafkaRecord {
   readonly headers: readonly RecordHeader[]
 }
 
-/**
- * The records of one batch. Keys and values are views. For a compressed batch, pass the decompressed records.
- * Errors: `frame-malformed`.
- */
+/** Decodes the records of one batch, one at a time. Keys and values are views. Errors: `frame-malformed`. */
+export class RecordDecoder {
+  readonly #header: BatchHeader
+  readonly #reader: ByteReader
+  #left: number
+
+  /** For a compressed batch, pass the decompressed records. */
+  constructor(batch: Uint8Array, decompressed?: Uint8Array) {
+    if (batch.length < at.records) throw malformed(`${batch.length} bytes are too few`)
+    this.#header = readBatchHeader(batch)
+    if (this.#header.codec !== compressionCodec.none && decompressed === undefined)
+      throw malformed('its records are compressed')
+    this.#reader = decompressed ? new ByteReader(decompressed) : new ByteReader(batch, at.records)
+    this.#left = this.#header.recordCount
+    if (this.#left < 0 || this.#left > this.#reader.remaining)
+      throw malformed(`${this.#left} records in ${this.#reader.remaining} bytes`)
+  }
+
+  next(): KafkaRecord | undefined {
+    if (this.#left === 0) return void this.#reader.finish('a record batch')
+    this.#left--
+    return readRecord(this.#reader, this.#header)
+  }
+}
+
+/** All that a `RecordDecoder` returns. */
 export function readRecords(batch: Uint8Array, decompressed?: Uint8Array): KafkaRecord[] {
-  if (batch.length < at.records) throw malformed(`${batch.length} bytes are too few`)
-  const header = readBatchHeader(batch)
-  if (header.codec !== compressionCodec.none && decompressed === undefined)
-    throw malformed('its records are compressed')
-  const reader = decompressed ? new ByteReader(decompressed) : new ByteReader(batch, at.records)
-  if (header.recordCount < 0 || header.recordCount > reader.remaining)
-    throw malformed(`${header.recordCount} records in ${reader.remaining} bytes`)
+  const batchDecoder = new RecordDecoder(batch, decompressed)
   const records: KafkaRecord[] = []
-  for (let i = 0; i < header.recordCount; i++) records.push(readRecord(reader, header))
-  reader.finish('a record batch')
+  for (let record = batchDecoder.next(); record !== undefined; record = batchDecoder.next())
+    records.push(record)
   return records
 }
 

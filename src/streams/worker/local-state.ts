@@ -7,6 +7,7 @@ import {
   type KafkaClient,
   offsetAt,
   type Position,
+  type ReceivedBatch,
   RecordReader,
   type TopicPartition,
 } from '../../kafka/client/index.ts'
@@ -35,6 +36,7 @@ interface Restoring {
 }
 
 const prefetchBytes = 4 * 1024 * 1024
+const sliceRecords = 1_000
 const lookAgainMs = 200
 
 /** The stores of a worker's tasks. They stay open over rebalances and failed commits, and never hold what is not committed. */
@@ -127,7 +129,7 @@ export class LocalState {
       interrupted,
     })
     const left = new Map(tasks.entries())
-    const events = reader.events()
+    const events = reader.undecodedEvents()
     const taskAt = (partition: TopicPartition): Restoring =>
       present(tasks[positions.findIndex((each) => isSame(each, partition))], 'the changelog is of a task')
     for (const { place } of tasks) this.#partial.add(place.name)
@@ -145,14 +147,7 @@ export class LocalState {
       if (event.kind === 'unreadable') throw event.error
       if (event.kind === 'out-of-range' && (await isMissing(client, event.position)))
         throw this.#lost(taskAt(event.position).place)
-      const last = event.kind === 'records' ? event.records.at(-1) : undefined
-      if (event.kind !== 'records' || last === undefined) continue
-      const { store } = taskAt(last)
-      store.apply(
-        event.records.map(({ key, value }) => ({ key: present(key, 'a compacted record has a key'), value })),
-        last.offset + 1,
-      )
-      await store.hasRoom()
+      if (event.kind === 'records') await applyBatch(event.records, taskAt(event.records).store)
     }
   }
 
@@ -190,6 +185,16 @@ export class LocalState {
       `partition ${partition} of ${stage.changelog} has lost records`,
     )
     return new QuorateError('data-damaged', message)
+  }
+}
+
+async function applyBatch(batch: ReceivedBatch, store: StateStore): Promise<void> {
+  for (let records = batch.take(sliceRecords); records !== undefined; records = batch.take(sliceRecords)) {
+    store.apply(
+      records.map(({ key, value }) => ({ key: present(key, 'a compacted record has a key'), value })),
+      present(records.at(-1), 'a slice is not empty').offset + 1,
+    )
+    await store.hasRoom()
   }
 }
 

@@ -133,7 +133,7 @@ export class Processing {
 
   async #read(): Promise<void> {
     const reader = this.#reader
-    for await (const event of reader.events()) {
+    for await (const event of reader.undecodedEvents()) {
       if (event.kind === 'unreadable') throw event.error
       if (event.kind === 'out-of-range') {
         if (await isMissing(this.#client, event.position)) throw deletedInput(event.position)
@@ -145,7 +145,7 @@ export class Processing {
           if (runner.hasAllInput) reader.setPaused(position, true)
         }
       } else {
-        const runner = event.records[0] && this.#runners.get(keyOf(event.records[0]))
+        const runner = this.#runners.get(keyOf(event.records))
         await runner?.push(event.records)
         if (runner === undefined || runner.queuedBytes < queuedBytesMax / this.places.length) continue
         this.#paused.add(runner)

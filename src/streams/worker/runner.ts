@@ -1,6 +1,11 @@
 import type { Time } from '../../base/io/index.ts'
 import { utf8Encode } from '../../base/util/index.ts'
-import { type CommittedPosition, costOf, type ReceivedRecord } from '../../kafka/client/index.ts'
+import {
+  type CommittedPosition,
+  costOf,
+  type ReceivedBatch,
+  type ReceivedRecord,
+} from '../../kafka/client/index.ts'
 import type { StateStore } from '../state/index.ts'
 import { createTask, type StateChange, type Task, type TaskOutput } from '../task/index.ts'
 import { type Checkpoint, checkpointKey, nextOwners, writeCheckpoint } from './checkpoint.ts'
@@ -36,6 +41,8 @@ export interface Contribution {
 const sliceMs = 4
 /** The clock is read once for this many records. */
 const clockRecords = 8
+/** The memory of a queued batch besides its bytes. */
+const batchCostBytes = 600
 /** For this long, the end of a partition counts as known. */
 const endAgeMsMax = 2_000
 
@@ -64,8 +71,7 @@ export class Runner {
   #hasEnded = false
   /** A task commits once even without input, so that the group has its checkpoint. */
   #owesCommit: boolean
-  readonly #queue: { readonly records: readonly ReceivedRecord[]; readonly bytes: number; next: number }[] =
-    []
+  readonly #queue: ReceivedBatch[] = []
   /** All records before this offset have been queued. */
   #readOffset: number
   #end = { offset: Number.POSITIVE_INFINITY, atMs: 0 }
@@ -134,16 +140,10 @@ export class Runner {
     }
   }
 
-  /** Resolves when the runner has fed these records or waits for a handler. */
-  push(records: readonly ReceivedRecord[]): Promise<void> | undefined {
-    const wanted =
-      (records.at(-1)?.offset ?? 0) < this.#bound
-        ? records
-        : records.filter(({ offset }) => offset < this.#bound)
-    let bytes = 0
-    for (const record of wanted) bytes += costOf(record)
-    this.#queue.push({ records: wanted, bytes, next: 0 })
-    this.queuedBytes += bytes
+  /** Resolves when the runner has fed this batch or waits for a handler. */
+  push(batch: ReceivedBatch): Promise<void> | undefined {
+    this.#queue.push(batch)
+    this.queuedBytes += batch.bytes + batchCostBytes
     this.wake()
     if (this.call !== undefined || this.#phase !== 'running') return undefined
     return new Promise((resolve) => {
@@ -209,17 +209,18 @@ export class Runner {
     const batch = this.#queue[0]
     if (batch === undefined) return undefined
     const nowMs = this.#time.wallMs()
-    for (let record = batch.records[batch.next]; record !== undefined; record = batch.records[batch.next]) {
-      batch.next++
+    for (let count = 1; ; count++) {
+      const record = batch.next()
+      if (record === undefined || record.offset >= this.#bound) break
       const waiting = this.#keeps?.(record) === false ? undefined : this.#task.feed(record, nowMs)
       this.offset = record.offset + 1
       if (waiting !== undefined) return waiting
       this.#count()
       if (this.#host.backlog.isFull || this.#task.hasRest) return undefined
-      if (batch.next % clockRecords === 0 && this.#time.monotonicMs() > this.#sliceEndMs) return undefined
+      if (count % clockRecords === 0 && this.#time.monotonicMs() > this.#sliceEndMs) return undefined
     }
     this.#queue.shift()
-    this.queuedBytes -= batch.bytes
+    this.queuedBytes -= batch.bytes + batchCostBytes
     this.#host.progressed(this)
     return undefined
   }
