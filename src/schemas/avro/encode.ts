@@ -1,11 +1,11 @@
 import { ByteWriter, bytesFromLatin1 } from '../../base/util/index.ts'
 import {
   bytesOf,
+  fieldOf,
   floatOf,
   integerOf,
   isBytes,
   isPlainObject,
-  own,
   show,
   tagOf,
   utf8Of,
@@ -140,7 +140,7 @@ class Encoder {
         this.#walk.fail(`${type.name} has no field ${show(name)}`)
     for (const field of type.fields.values()) {
       this.#walk.enter(field.name)
-      const given = own(value, field.name)
+      const given = fieldOf(value, field.name)
       if (given === undefined && field.default !== undefined) this.write(field.type, field.default, 'default')
       else this.write(field.type, given, form)
       this.#walk.leave()

@@ -36,7 +36,7 @@ export function printAvro(root: AvroType, imported: Iterable<string>, isSorted: 
     }
     if (!('name' in type))
       return Object.keys(attributes).length === 0 ? type.kind : { type: type.kind, ...attributes }
-    if (known.has(type.name)) return relative(type.name, outer)
+    if (known.has(type.name)) return relative(type.name, outer, known.has(`${outer}.${type.name}`) ? '.' : '')
     known.add(type.name)
     const namespace = namespaceOf(type.name)
     return {
@@ -56,7 +56,7 @@ export function printAvro(root: AvroType, imported: Iterable<string>, isSorted: 
   return printJson(typeJson(root, ''), { lengthMax: 4 * schemaLimits.textBytesMax })
 }
 
-function relative(name: string, namespace: string, withoutNamespace = ''): string {
+function relative(name: string, namespace: string, withoutNamespace: string): string {
   if (namespaceOf(name) === namespace) return lastName(name)
   return name.includes('.') ? name : withoutNamespace + name
 }

@@ -21,7 +21,10 @@ export function matchOf(walk: Walk, reader: AvroType, writer: AvroType): AvroTyp
   if (reader.kind !== 'union') return matches(walk, reader, writer) ? reader : undefined
   const same = reader.branches[reader.indexes.get(nameOf(writer)) ?? -1]
   if (same?.kind === writer.kind) return same
-  return reader.branches.find((branch) => matches(walk, branch, writer))
+  const fitting = reader.branches.filter((branch) => matches(walk, branch, writer))
+  return (
+    fitting.find((branch) => 'aliases' in branch && branch.aliases.includes(nameOf(writer))) ?? fitting[0]
+  )
 }
 
 function matches(walk: Walk, reader: AvroType, writer: AvroType): boolean {
@@ -40,7 +43,8 @@ export function conflictOf(reader: AvroType, writer: AvroType): string | undefin
     wanted && given && (wanted.scale !== given.scale || wanted.precision < given.precision)
   const [a, b] = [reader.attributes.logicalType, writer.attributes.logicalType]
   const isOtherUnit = typeof a === 'string' && typeof b === 'string' && a !== b
-  return isOtherDecimal || isOtherUnit ? mismatch(reader, writer) : undefined
+  const isDecimalAsText = (wanted ?? given) && (reader.kind === 'string' || writer.kind === 'string')
+  return isOtherDecimal || isOtherUnit || isDecimalAsText ? mismatch(reader, writer) : undefined
 }
 
 export function mismatch(reader: AvroType, writer: AvroType): string {

@@ -1,10 +1,10 @@
 import { ByteWriter } from '../../base/util/index.ts'
 import {
   bytesOf,
+  fieldOf,
   floatOf,
   integerOf,
   isPlainObject,
-  own,
   show,
   utf8Of,
   Walk,
@@ -40,7 +40,7 @@ class Encoder {
     const out = new ByteWriter(64)
     let chosen: Map<string, string> | undefined
     for (const field of type.fields.values()) {
-      const given = own(value, field.name) ?? undefined
+      const given = fieldOf(value, field.name) ?? undefined
       if (given === undefined && field.label !== 'required' && !type.isMapEntry) continue
       if (field.oneof !== undefined) {
         const other = chosen?.get(field.oneof)
@@ -103,6 +103,8 @@ class Encoder {
       // Protobuf's own JSON has long integers as strings.
       const given = this.#isJson && typeof value === 'string' ? keyOf(value) : value
       const integer = integerOf(walk, given, ...rangeOf(type))
+      if (kind === 'enum' && type.isClosed && !type.symbols.has(Number(integer)))
+        walk.expected(`a value of ${type.name}`, value)
       if (kind.startsWith('sint')) writeZigzag(out, integer)
       else if (kind.endsWith('fixed32')) out.u32(Number(integer))
       else if (kind.endsWith('fixed64')) out.u64(BigInt(integer))

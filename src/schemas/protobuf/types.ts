@@ -29,6 +29,8 @@ export interface EnumType {
   readonly name: string
   readonly numbers: ReadonlyMap<string, number>
   readonly symbols: ReadonlyMap<number, string>
+  /** In proto2, readers take a number without a name for an absent field. */
+  readonly isClosed: boolean
 }
 
 export interface MessageType {
@@ -37,6 +39,7 @@ export interface MessageType {
   readonly name: string
   readonly localName: string
   readonly isMapEntry: boolean
+  /** In the order of their numbers, as other serializers write them: the bytes of a key decide its partition. */
   readonly fields: Map<number, FieldType>
   /** An extension is named `[full.name]`. */
   readonly byName: Map<string, FieldType>
@@ -105,7 +108,8 @@ export class Types {
           nested: declare(message, name),
         })
         if (type.isMapEntry && !isEntry(message.fields)) throw invalid(`${name} is no valid entry of a map`)
-        for (const field of message.fields) later.push(() => addField(type, this.#field(field, name, file)))
+        for (const field of message.fields.toSorted((a, b) => a.number - b.number))
+          later.push(() => addField(type, this.#field(field, name, file)))
         return type
       })
     }
@@ -198,5 +202,5 @@ function enumType({ name: local, values }: Enum, scope: string, { syntax }: Prot
     throw invalid(`a value of ${name} exceeds 32 bits`)
   const numbers = new Map(values.map((value) => [value.name, value.number]))
   const symbols = new Map(values.toReversed().map((value) => [value.number, value.name]))
-  return { kind: 'enum', name, numbers, symbols }
+  return { kind: 'enum', name, numbers, symbols, isClosed: syntax === 'proto2' }
 }

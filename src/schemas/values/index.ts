@@ -30,6 +30,7 @@ export {
   writeZigzag,
 } from './scalars.ts'
 export {
+  fieldOf,
   inImport,
   invalid,
   isPlainObject,

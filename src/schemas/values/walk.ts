@@ -115,6 +115,15 @@ export function own(object: Readonly<Record<string, unknown>>, name: string): un
   return Object.hasOwn(object, name) ? object[name] : undefined
 }
 
+/** An own property, or a getter of the object's class. Other members of a class are methods, or the defaults of protobufjs. */
+export function fieldOf(object: Readonly<Record<string, unknown>>, name: string): unknown {
+  if (Object.hasOwn(object, name)) return object[name]
+  if (!(name in object) || name === '__proto__') return undefined
+  let owner = object
+  while (owner !== null && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner)
+  return Object.getOwnPropertyDescriptor(owner ?? {}, name)?.get?.call(object)
+}
+
 export function setOwn(object: Record<string, unknown>, name: string, value: unknown): void {
   if (name !== '__proto__') object[name] = value
   else Object.defineProperty(object, name, { value, enumerable: true, writable: true, configurable: true })
