@@ -67,6 +67,8 @@ test('Avro: which changes a reader can read', () => {
     [{ type: 'map', values: 'double' }, { type: 'map', values: 'float' }, /float cannot read/],
     [list('int'), list('long')],
     [list('long'), list('int'), /^List\.item: [^\n]*$/],
+    [order('string'), order(decimal(5, 2)), /decimal\(5, 2\) cannot read the writer's string/],
+    [order(decimal(5, 2)), order('string'), /string cannot read the writer's decimal/],
     [order(decimal(5, 2)), order(decimal(9, 2))],
     [order(decimal(5, 2)), order(decimal(5, 3)), /decimal\(5, 3\) cannot read/],
     [
@@ -125,6 +127,42 @@ test("Avro: a reader gets its own fields from an older writer's record", () => {
   const reader = avro(record('Order', { name: 'sum', type: ['null', 'long'], aliases: ['total'] }, added))
   const bytes = writer.encoder({})({ gone: 'x', total: 7 })
   assert.deepEqual(writer.decoder({ reader, isBigint: true })(bytes), { sum: 7n, tags: ['new'] })
+})
+
+test('Avro: in a union, an alias counts more than a name in another namespace', () => {
+  const writer = avro({ ...order('int'), namespace: 'old' })
+  const reader = avro([record('other.Order'), { ...order('int'), name: 'Sale', aliases: ['old.Order'] }])
+  assert.deepEqual(writer.decoder({ reader })(writer.encoder({})({ total: 5 })), { Sale: { total: 5 } })
+})
+
+test('Avro: the canonical text tells a type without a namespace from its namesake', () => {
+  const types = [{ ...order('int'), namespace: '' }, order('string'), '.Order']
+  const schema = avro(record('shop.All', ...types.map((type, i) => ({ name: `f${i}`, type }))))
+  const value = { f0: { total: 1 }, f1: { total: 'x' }, f2: { total: 2 } }
+  assert.deepEqual(roundTrip(avro(parseJson(schema.canonical)), value), value)
+})
+
+test('a field may be a getter of a class', () => {
+  class Order {
+    readonly #total = 5
+    get total(): number {
+      return this.#total
+    }
+  }
+  for (const schema of [avro(order(['null', 'int'])), proto3('message Order { int32 total = 1; }')])
+    assert.deepEqual(roundTrip(schema, new Order()), { total: 5 })
+})
+
+test('Protobuf: fields are written in the order of their numbers, so that equal keys have equal bytes', () => {
+  const schema = proto3('message Key { int32 c = 3; oneof o { int32 b = 2; } int32 a = 1; }')
+  assert.equal(hexFromBytes(schema.encoder({})({ a: 1, b: 2, c: 3 })), '00080110021803')
+})
+
+test('Protobuf: only an enum of proto3 takes a number that it does not name', () => {
+  const body = 'enum E { X = 0; } message A { optional E e = 1; }'
+  assert.deepEqual(roundTrip(proto3(body), { e: 7 }), { e: 7 })
+  assert.deepEqual(roundTrip(proto(body), { e: 0 }), { e: 'X' })
+  assert.throws(() => roundTrip(proto(body), { e: 7 }), /e: expected a value of E, not 7/)
 })
 
 test('Protobuf: which changes a reader can read', () => {
@@ -290,6 +328,25 @@ test('JSON Schema: references, drafts, and values', (t) => {
   assert.throws(() => json({ $ref: 'https://shop.example/other.json' }), /URLs are not fetched/)
   assert.throws(() => json(closed({ a: { type: 'text' } })), /#\/properties\/a\/type must be .*string/)
   assert.throws(() => json({ allOf: [{ $ref: '#' }] }), /refers to itself/)
+})
+
+test('JSON Schema: a reader that is compatible because of a default gets it', (t) => {
+  if (isLeftOut(t)) return
+  const item = (kind: string, ...required: string[]): object =>
+    closed({ kind: { const: kind }, n: { default: kind } }, { required: ['kind', ...required] })
+  const [old, filled] = [{ kind: 'b' }, { kind: 'b', n: 'b' }]
+  const places: [(of: (kind: string) => object) => object, (item: object) => unknown][] = [
+    [(of) => ({ oneOf: [{ type: 'null' }, of('a'), of('b')] }), (one) => one],
+    [(of) => ({ additionalProperties: of('b') }), (x) => ({ x })],
+    [(of) => ({ patternProperties: { '^y': of('a'), '^x': of('b') } }), (x) => ({ x })],
+    [(of) => ({ dependencies: { kind: of('b') } }), (one) => one],
+    [(of) => ({ if: { required: ['other'] }, else: of('b') }), (one) => one],
+  ]
+  for (const [schemaOf, placed] of places) {
+    const [writer, reader] = [json(schemaOf(item)), json(schemaOf((kind) => item(kind, 'n')))]
+    assert.deepEqual(reader.whyCannotRead(writer), [])
+    assert.deepEqual(writer.decoder({ reader })(writer.encoder({})(placed(old))), placed(filled))
+  }
 })
 
 test('JSON keeps long integers', () => {

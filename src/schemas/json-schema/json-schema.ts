@@ -6,14 +6,13 @@ import {
   invalid,
   isPlainObject,
   otherType,
-  own,
   parseJson,
   printJson,
-  setOwn,
   tagOf,
   Walk,
 } from '../values/index.ts'
 import { whyJsonCannotRead } from './compare.ts'
+import { Defaults } from './defaults.ts'
 import { link } from './link.ts'
 import { timedMatching } from './patterns.ts'
 import type { Rule } from './rules.ts'
@@ -23,10 +22,14 @@ export class JsonSchema implements Schema {
   readonly type = 'JSON'
   readonly canonical: string
   readonly #root: Rule
+  readonly #mayHaveDefaults: boolean
 
   constructor({ text, imports = [] }: SchemaSource) {
     this.#root = link(parseJson(text), imports)
     this.canonical = compactJson(text)
+    this.#mayHaveDefaults = [this.canonical, ...imports.map((one) => compactJson(one.text))].some((one) =>
+      one.includes('"default":'),
+    )
   }
 
   normalized(): string {
@@ -54,9 +57,11 @@ export class JsonSchema implements Schema {
   /** As with Confluent, a value is validated only when it is written. */
   decoder({ reader, valuesMax }: DecodeOptions): (bytes: Uint8Array) => unknown {
     if (reader !== undefined && !(#root in reader)) throw invalid(otherType(reader, this))
+    if (reader === undefined || !reader.#mayHaveDefaults) return decodeJson
+    const timed = timedMatching()
     return (bytes) => {
       const value = decodeJson(bytes)
-      if (reader !== undefined) fillDefaults(new Walk(valuesMax), reader.#root, value)
+      timed((matches) => new Defaults(new Walk(valuesMax), matches).fill(reader.#root, value))
       return value
     }
   }
@@ -79,22 +84,4 @@ function jsonOf(walk: Walk, value: unknown): unknown {
   if (typeof toJSON === 'function') return inner('toJSON', toJSON.call(value))
   const entries = Object.entries(value as object).filter(([, part]) => part !== undefined)
   return Object.fromEntries(entries.map(([key, part]) => [key, inner(key, part)]))
-}
-
-/** Only those of required properties, which an older writer may lack. */
-function fillDefaults(walk: Walk, rule: Rule, value: unknown): void {
-  if (typeof value !== 'object' || value === null) return
-  walk.descend()
-  for (const part of rule.all) fillDefaults(walk, part, value)
-  const isList = Array.isArray(value)
-  for (const [key, part] of Object.entries(value)) {
-    const inner = isList ? (rule.firstItems[Number(key)] ?? rule.otherItems) : rule.properties.get(key)
-    if (inner !== undefined) fillDefaults(walk, inner, part)
-  }
-  for (const name of rule.required) {
-    const fallback = rule.properties.get(name)?.default
-    if (fallback !== undefined && isPlainObject(value) && own(value, name) === undefined)
-      setOwn(value, name, jsonOf(walk, fallback))
-  }
-  walk.ascend()
 }
