@@ -17,7 +17,7 @@ import { checkTopicDirectory, saveTopicDirectory } from './topics-part.ts'
 const text = { type: 'string' } as const
 const isSet = { type: 'boolean' } as const
 const noRedis = 'Redis data is not in it. "quorate backup save DIRECTORY" saves everything.'
-const noTopics = 'Topics are not in it: no records, groups or webhooks.'
+const noTopics = 'Topics are not in it: no records, groups, schemas or webhooks.'
 
 export async function runSnapshot([verb = '', ...args]: readonly string[]): Promise<void> {
   if (verb === 'save')
