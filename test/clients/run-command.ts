@@ -227,11 +227,7 @@ test('at three nodes of Quorate', async (t) => {
   await t.test('state of ten times the heap completes in bounded memory', async (inner) => {
     const count = 170_000
     await client.topic('numbers').create({ partitions: 2 })
-    // A worker decodes a whole batch at once, and one of tiny records can fill much of this small heap.
-    for (let first = 0; first < count; first += 5_000) {
-      const numbers = Array.from({ length: 5_000 }, (_, n) => ({ value: first + n }))
-      await client.topic('numbers').publishAll(numbers)
-    }
+    await client.topic('numbers').publishAll(Array.from({ length: count }, (_, value) => ({ value })))
     const job = run(inner, 'large.js --job all --restarts 0', [
       '--max-old-space-size=52',
       '--max-semi-space-size=4',
