@@ -33,7 +33,7 @@ export class Stall extends QuorateError {
 
 export const handlerTimeoutMsDefault = 60_000
 const watchIntervalMs = 500
-const prefetchBytes = 6 * 1024 * 1024
+const prefetchBytes = 2 * 1024 * 1024
 /** A partition that is resumed waits for the fetch that is under way. */
 const fetchWaitMs = 200
 /** The records that wait for handlers, in all tasks. Each task may exceed its share by one batch. */
