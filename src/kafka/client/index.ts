@@ -12,8 +12,8 @@
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
  * `login`, `client` (leaders, retries), `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`,
- * `transactional-producer`; `received-batch`, `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions`
- * and `consumer`; `share-session`, `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
+ * `transactional-producer`; `received-batch`, `record-reader`, `groups`; `assignors`, `group-member`, `progress`,
+ * `start-positions` and `consumer`; `share-session`, `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
  *
  * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *
