@@ -37,7 +37,7 @@ class Story {
     return story
   }
 
-  private constructor(cluster: WiredBrokers) {
+  constructor(cluster: WiredBrokers) {
     this.cluster = cluster
     this.user = new StreamHost(cluster)
   }
@@ -192,6 +192,58 @@ story(
     )
   },
 )
+
+test('a worker that cannot reach a leader leaves its tasks to others, unless they can do no better', async (t) => {
+  if (isLeftOut(t)) return
+  const s = new Story(await WiredBrokers.start(1, 2))
+  const { cluster } = s
+  const near = await s.admin((client) => client.coordinator('copy'))
+  const far = near === 2 ? 3 : 2
+  const seen: string[] = []
+  const copy = program('copy')
+  copy
+    .stream<string>('words', { idleMs: Number.POSITIVE_INFINITY })
+    .filter((word) => seen.push(word))
+    .to('copies')
+  const on = (...brokers: number[]): string => {
+    const places = brokers.map((id, i) => `{partitionIndex: ${i}, brokerIds: [${id}]}`)
+    return `numPartitions: -1, replicationFactor: -1, assignments: [${places}]`
+  }
+  const compacted = `${on(near, near)}, configs: [{name: cleanup.policy, value: compact}]`
+  assert.equal(await cluster.create('words', on(far, near)), 'none')
+  assert.equal(await cluster.create('copies', on(near)), 'none')
+  assert.equal(await cluster.create(planOf(copy).stages[0]?.changelog ?? '', compacted), 'none')
+  const start = (): StreamHost => s.start(copy, { handlerTimeoutMs: 2_000 })
+  const cut = ({ machine }: StreamHost): void =>
+    cluster.network.partition([cluster.nodeOf(far).name], [machine.name], 'both')
+  const leaveCount = (): number =>
+    hosts.flatMap(({ warnings }) => warnings).filter((text) => text.includes('gives up its tasks')).length
+  const [first, second] = [start(), start()]
+  const hosts = [first, second]
+  await cluster.pass(5_000)
+  if ((await s.status(first)).tasks[0]?.here === undefined) hosts.reverse()
+  const [owner = first, other = second] = hosts
+
+  cut(owner)
+  await s.publish('a')
+  await cluster.until(() => leaveCount() > 0, 'the owner leaves', 120_000)
+  await cluster.pass(3_000)
+  assert.equal((await s.user.read('copies')).length, 1)
+
+  cut(other)
+  await cluster.pass(100_000)
+  await s.publish('b', 1)
+  await cluster.pass(1_000)
+  assert.deepEqual([seen, leaveCount()], [['a', 'b'], 1], 'the last member stays')
+
+  cluster.network.heal()
+  const isBack = async (): Promise<boolean> =>
+    (await s.status(owner)).tasks.some(({ here }) => here === 'running')
+  await cluster.eventually(isBack, 'the owner joins again')
+  cluster.crash(cluster.nodeOf(far))
+  await cluster.pass(100_000)
+  assert.equal(leaveCount(), 1, 'nobody leaves when a leader is replaced')
+})
 
 story('a slow handler holds up only its partition, and few of its records wait in memory', 8, async (s) => {
   const blocked = Promise.withResolvers<boolean>()

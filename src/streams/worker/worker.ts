@@ -3,15 +3,18 @@ import { isQuorateError, messageOf, QuorateError, utf8Decode, utf8Encode } from 
 import {
   committedOffsets,
   deleteRecords,
+  describeGroup,
+  findOffsets,
   type Generation,
   GroupMember,
   type KafkaClient,
+  offsetAt,
   type Position,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
 import { assignTasks, type Holdings } from './assignment.ts'
 import type { ProgramStatus, WorkerSettings } from './contract.ts'
-import { changedProgram, checkTopics, isTable, type Layout, prepareTopics } from './layout.ts'
+import { changedProgram, checkTopics, isTable, type Layout, prepareTopics, type TaskPlace } from './layout.ts'
 import { isSame, LocalState } from './local-state.ts'
 import { handlerTimeoutMsDefault, Processing, Stall, type WorkerParts } from './processing.ts'
 import { Queries } from './queries.ts'
@@ -31,6 +34,9 @@ const handlersMs = { rebalance: 1_000, stop: 5_000 } as const
 /** After this time, a worker that stops closes its connections. */
 const stopMsMax = 10_000
 
+/** This worker cannot reach a leader of its input. */
+class CutOff extends Stall {}
+
 /** A member of a program's consumer group. It runs its share of the tasks, through all failures that can pass. */
 export class ProgramWorker {
   /** Resolves after `stop`. Rejects with what has ended the worker. */
@@ -42,6 +48,10 @@ export class ProgramWorker {
   readonly #queries: Queries
   #member: GroupMember
   #processing: Processing | undefined
+  /** Its tasks in its last generation. */
+  #places: readonly TaskPlace[] = []
+  /** Since then, it has not reached all leaders of their input. */
+  #cutOffMs: number | undefined
   #failure: { readonly error: unknown } | undefined
   #isEnding = false
   #deadline: Timer | undefined
@@ -108,6 +118,7 @@ export class ProgramWorker {
   async #run(): Promise<void> {
     void this.#purge()
     void this.#watch().catch((error: unknown) => this.#fail(error))
+    void this.#watchLeaders()
     await this.#work().catch((error: unknown) => this.#fail(error))
     // Otherwise the others wait for the end of its session.
     await this.#member.leave().catch(() => undefined)
@@ -151,6 +162,7 @@ export class ProgramWorker {
     const { generation } = membership
     const { layout, state } = this.#parts
     const places = layout.tasks.filter((place) => generation.partitions.some((each) => isSame(each, place)))
+    this.#places = places
     await state.keepOnly(places)
     if (membership.isOver || this.#isEnding) return
     this.#processing = new Processing(this.#parts, generation, places)
@@ -163,13 +175,48 @@ export class ProgramWorker {
     }
   }
 
-  /** Leaves the tasks to the others until the handler has ended, but not for ever: this may be the only worker. */
-  async #standBack({ message, call }: Stall): Promise<void> {
+  /** Leaves the tasks to the others until the cause has passed, but not for ever: this may be the only worker. */
+  async #standBack(stall: Stall): Promise<void> {
     const { handlerTimeoutMs = handlerTimeoutMsDefault } = this.#parts.settings
-    this.#parts.warn(`this worker gives up its tasks for a while: ${message}`)
+    this.#parts.warn(`this worker gives up its tasks for a while: ${stall.message}`)
     await this.#member.leave().catch(() => undefined)
-    await this.#unlessEnding(Promise.race([Promise.allSettled([call]), sleep(this.#time, handlerTimeoutMs)]))
+    await this.#unlessEnding(
+      stall instanceof CutOff
+        ? this.#whileCutOff()
+        : Promise.race([Promise.allSettled([stall.call]), sleep(this.#time, handlerTimeoutMs)]),
+    )
     this.#member = this.#newMember()
+  }
+
+  async #whileCutOff(): Promise<void> {
+    while (this.#cutOffMs !== undefined && (await this.#memberCount()) > 0)
+      await sleep(this.#time, watchIntervalMs)
+    this.#cutOffMs = undefined
+  }
+
+  /**
+   * Gives up the tasks if a leader of their input stays out of reach. The last member keeps them, so the other partitions always
+   * run somewhere. So does a worker whose partition has no leader: no other one could read it.
+   */
+  async #watchLeaders(): Promise<void> {
+    const { client, settings } = this.#parts
+    const { handlerTimeoutMs = handlerTimeoutMsDefault } = settings
+    for (; !this.#isEnding; await this.#unlessEnding(sleep(this.#time, watchIntervalMs))) {
+      const error = await findOffsets(client, this.#places, offsetAt.end).catch((error: unknown) => error)
+      const isCutOff = isPassing(error) && !isQuorateError(error, 'no-leader')
+      const nowMs = this.#time.monotonicMs()
+      this.#cutOffMs = isCutOff ? (this.#cutOffMs ?? nowMs) : undefined
+      if (this.#cutOffMs === undefined || nowMs - this.#cutOffMs < handlerTimeoutMs) continue
+      if ((await this.#memberCount()) > 1)
+        this.#processing?.fail(new CutOff('timeout', `it cannot reach its input: ${messageOf(error)}`))
+    }
+  }
+
+  /** 0 if it is not known. */
+  async #memberCount(): Promise<number> {
+    const { client, settings } = this.#parts
+    const group = await describeGroup(client, settings.plan.name).catch(() => undefined)
+    return group?.members.length ?? 0
   }
 
   /** Notices topics that have changed. */
