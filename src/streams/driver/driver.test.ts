@@ -320,6 +320,49 @@ test('a timer of the clock fires without a watermark, and what it emits is a cop
   assert.deepEqual(await valuesOf(driver, 'out'), [[1, 2]])
 })
 
+test('advance stops at each timer of the clock', async () => {
+  const shop = program('shop')
+  shop
+    .stream<number>('in')
+    .groupBy()
+    .process<number, number>({
+      order: 'arrival',
+      onRecord(periodMs, context) {
+        context.state = periodMs
+        context.setTimer(context.nowMs + periodMs, { clock: true })
+      },
+      onTimer(context) {
+        context.emit(context.nowMs - nowMs)
+        context.setTimer(context.nowMs + (context.state ?? 0), { clock: true })
+      },
+    })
+    .to('out')
+  const driver = testDriver(shop, { nowMs, partitions: 3 })
+  for (const periodMs of [1_000, 1_700]) await driver.publish('in', periodMs, { key: `${periodMs}` })
+  await driver.advance(4_000)
+  assert.deepEqual(await valuesOf(driver, 'out'), [1_000, 1_700, 2_000, 3_000, 3_400, 4_000])
+  assert.equal(driver.nowMs, nowMs + 4_000)
+})
+
+test('in time order, a timer in the past fires at the time of its cause, although it is cleared', async () => {
+  const shop = program('shop')
+  shop
+    .stream<number>('in')
+    .groupBy()
+    .process<never, number>({
+      onRecord(_, { setTimer, clearTimer }) {
+        setTimer(10)
+        clearTimer(10)
+      },
+      onTimer: ({ emit, timeMs }) => emit(timeMs),
+    })
+    .to('out')
+  const driver = testDriver(shop, { nowMs })
+  await driver.publish('in', 1, { key: 'k', timeMs: 50 })
+  await driver.end()
+  assert.deepEqual(await valuesOf(driver, 'out'), [50])
+})
+
 test('a timer that repeats for ever stops a batch job with an error', async () => {
   const shop = program('shop')
   const again = ({ timeMs, setTimer }: { timeMs: number; setTimer(timeMs: number): void }): void =>

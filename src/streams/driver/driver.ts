@@ -15,6 +15,8 @@ import { codecOf, keyOf, partitionOfRow, readRow, thaw } from '../task/index.ts'
 import { MemoryJob } from './memory-job.ts'
 
 const partitionCountMax = 1_000
+/** The times at which one `advance` stops for timers. A timer of a second can run for a day. */
+const stopsMax = 100_000
 
 export interface TestDriverOptions {
   /** Where the clock begins. Default: now. */
@@ -38,7 +40,7 @@ export interface TestDriver {
   readonly nowMs: number
   /** Encodes the value in the format of the source. Undefined is a tombstone, and bytes stay as they are. */
   publish(topic: string, value: unknown, options?: RecordOptions): Promise<void>
-  /** Moves the clock: partitions become idle, their watermarks follow, and timers fire. */
+  /** Moves the clock: partitions become idle, their watermarks follow, and timers of the clock fire, each at its time. */
   advance(durationMs: number): Promise<void>
   /** Ends the input, which closes all windows and fires all timers of event time. */
   end(): Promise<void>
@@ -92,10 +94,15 @@ class Driver implements TestDriver {
 
   advance(durationMs: number): Promise<void> {
     return this.#inTurn(async () => {
-      const stepMs = wholeNumber(durationMs, 'the argument of advance')
+      const job = this.#job
+      const endMs = job.nowMs + wholeNumber(durationMs, 'the argument of advance')
       await this.#settle()
-      this.#job.nowMs += stepMs
-      await this.#settle()
+      for (let stops = 0; job.nowMs < endMs; stops++) {
+        if (stops > stopsMax)
+          throw invalid(`advance has stopped for timers ${stopsMax} times; take shorter steps`)
+        job.nowMs = job.slots.reduce((leastMs, { task }) => Math.min(leastMs, task.clockTimerMs), endMs)
+        await this.#settle()
+      }
     })
   }
 

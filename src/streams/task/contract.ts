@@ -77,6 +77,8 @@ export interface Task {
   readonly stepCount: number
   /** The input has ended, and `drain` has returned the last output. It stays true after a restore. */
   readonly isFinished: boolean
+  /** When the next timer of the clock fires. Infinity: never. */
+  readonly clockTimerMs: number
   /** -Infinity before the first one. */
   readonly watermarkMs: number
   readonly counts: Readonly<TaskCounts>

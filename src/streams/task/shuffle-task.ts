@@ -96,6 +96,10 @@ export class ShuffleTask implements Task {
     return this.#core.outbox.keepCount
   }
 
+  get clockTimerMs(): number {
+    return this.#options.isBatch ? Number.POSITIVE_INFINITY : this.#clockAgenda.firstMs()
+  }
+
   get watermarkMs(): number {
     return this.#time.watermarkMs
   }

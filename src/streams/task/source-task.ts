@@ -14,6 +14,7 @@ import { SourceTime } from './watermarks.ts'
 export class SourceTask implements Task {
   isFinished: boolean
   readonly hasRest = false
+  readonly clockTimerMs: number = Number.POSITIVE_INFINITY
   readonly #options: TaskOptions
   readonly #node: SourceNode
   readonly #core: Core<[latestMs: number, readMs: number, hasEnded: boolean]>
