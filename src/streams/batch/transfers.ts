@@ -46,18 +46,21 @@ export async function* copiedRecords(
     const reader = new RecordReader(client, [{ ...range, offset: range.start }], { decompress })
     let part: Part[number][] = []
     let bytes = 0
-    for await (const records of reader.read()) {
+    for await (const event of reader.undecodedEvents()) {
       signal.throwIfAborted()
-      for (const { key, value, headers, timestamp } of records) {
+      if ('error' in event) throw event.error
+      if ((reader.positions[0]?.offset ?? 0) >= range.end) reader.stop()
+      if (event.kind === 'fetched') continue
+      for (let next = event.records.next(); next !== undefined; next = event.records.next()) {
+        const { key, value, headers, timestamp } = next
         const record = { key, value, headers, timestamp }
         part.push({ delivery, record })
         bytes += costOf(record)
+        if (bytes < partBytes) continue
+        yield part
+        part = []
+        bytes = 0
       }
-      if ((reader.positions[0]?.offset ?? 0) >= range.end) reader.stop()
-      if (bytes < partBytes) continue
-      yield part
-      part = []
-      bytes = 0
     }
     if (part.length > 0) yield part
   }
