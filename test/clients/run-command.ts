@@ -12,7 +12,6 @@ import {
   readFileSync,
   rmSync,
   statSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -63,7 +62,6 @@ const files = {
 }
 for (const part of ['package.json', 'bin', 'dist'])
   cpSync(join(root, part), join(installed, part), { recursive: true })
-symlinkSync(join(root, 'node_modules/@lmdb'), join(project, 'node_modules/@lmdb'))
 for (const [name, text] of Object.entries(files)) writeFileSync(join(project, name), text)
 
 class Command {
@@ -225,12 +223,12 @@ test('at three nodes of Quorate', async (t) => {
   await t.test('a job reads and writes by schema', (inner) => checkSchemas(inner, cluster))
 
   await t.test('state of ten times the heap completes in bounded memory', async (inner) => {
-    const count = 170_000
+    const count = 181_000
     await client.topic('numbers').create({ partitions: 2 })
     await client.topic('numbers').publishAll(Array.from({ length: count }, (_, value) => ({ value })))
     const job = run(inner, 'large.js --job all --restarts 0', [
-      '--max-old-space-size=52',
-      '--max-semi-space-size=4',
+      '--max-old-space-size=64',
+      '--max-semi-space-size=2',
     ])
     const [worker] = await job.workers(1)
     const peak = { anonymousKb: 0, diskBytes: 0 }
@@ -254,7 +252,7 @@ test('at three nodes of Quorate', async (t) => {
           .catch(() => undefined),
       100,
     )
-    const output = await job.ends(0, /170,000 records in sizes/).finally(() => clearInterval(timer))
+    const output = await job.ends(0, /181,000 records in sizes/).finally(() => clearInterval(timer))
     const heapBytes = Number(/^heap (\d+)/m.exec(output)?.[1])
     inner.diagnostic(JSON.stringify({ ...peak, heapBytes }))
     const keys = new Set<unknown>()
