@@ -12,6 +12,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -62,6 +63,8 @@ const files = {
 }
 for (const part of ['package.json', 'bin', 'dist'])
   cpSync(join(root, part), join(installed, part), { recursive: true })
+// The nodes run from this copy too.
+symlinkSync(join(root, 'node_modules/@lmdb'), join(project, 'node_modules/@lmdb'))
 for (const [name, text] of Object.entries(files)) writeFileSync(join(project, name), text)
 
 class Command {
