@@ -25,9 +25,10 @@ test('a clock that was years ahead does not stop expiry after its correction', (
   assert.equal(clock.read(start), start)
 })
 
-test('an old entry tells nothing about the lag, and a fresh one causes at most the clock error', () => {
+test('the lag is at most the clock error, also after an old entry, and a new group has none', () => {
   assert.deepEqual(
     [-200, 3, 700, 5_000].map((ms) => lagBehind(start + ms, start)),
-    [0, 3, 500, undefined],
+    [0, 3, 500, 500],
   )
+  assert.equal(lagBehind(start, 0), 0)
 })

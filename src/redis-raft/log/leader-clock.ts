@@ -6,12 +6,11 @@ const slewRate = 0.005
 const setBackMsMax = 60_000
 
 /**
- * How far the time of the databases is behind this node's clock, from an entry that is applied now. An old entry, as in a replay
- * or after an election, tells nothing.
+ * How far the time of the databases may be behind this node's clock, from an entry that is applied now. An old entry, as in a
+ * replay, gives the largest lag: its leader may have had it. A new group has the time 0.
  */
-export function lagBehind(wallMs: number, entryMs: number): number | undefined {
-  const lagMs = wallMs - entryMs
-  return lagMs > 2 * clockErrorMsMax ? undefined : Math.max(0, Math.min(lagMs, clockErrorMsMax))
+export function lagBehind(wallMs: number, entryMs: number): number {
+  return entryMs === 0 ? 0 : Math.max(0, Math.min(wallMs - entryMs, clockErrorMsMax))
 }
 
 /**

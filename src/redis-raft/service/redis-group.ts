@@ -88,7 +88,8 @@ export class RedisGroup implements Routes {
   #ticker: Timer | undefined
   /** This replica was up to date at some time since its start. Before, it could show a cache as empty. */
   #hasCaughtUp = false
-  #lagMs = 0
+  /** Undefined until an entry is applied after the start or after a snapshot. */
+  #lagMs: number | undefined
   #fullDiskTicks = 0
   #imageCount = 0
   #isStopped = false
@@ -390,12 +391,16 @@ export class RedisGroup implements Routes {
     const events = this.#events.listenerOf(machine)
     return {
       ...events,
+      skipped: () => {
+        this.#lagMs = undefined
+        events.skipped()
+      },
       hasSplit: () => {
         for (const listener of listeners) listener.hasSplit?.()
         this.#changed()
       },
       applied: (timeMs) => {
-        this.#lagMs = lagBehind(time.wallMs(), timeMs) ?? this.#lagMs
+        this.#lagMs = lagBehind(time.wallMs(), timeMs)
         if (this.#running?.machine.isAtRest === true) this.#running.replica.begin(timeMs, false)
         events.applied()
         for (const listener of listeners) listener.applied?.(timeMs)
@@ -404,8 +409,9 @@ export class RedisGroup implements Routes {
   }
 
   #lead(running: Running): Leadership {
-    const { node, partBytesMax = partBytesDefault } = this.#options
-    const lagMs = running.group.isOnlyVoter ? 0 : this.#lagMs
+    const { node, time, partBytesMax = partBytesDefault } = this.#options
+    const { group, machine } = running
+    const lagMs = group.isOnlyVoter ? 0 : (this.#lagMs ?? lagBehind(time.wallMs(), machine.timeMs))
     const leadership = new Leadership({ ...this.#options, ...running, partBytesMax, lagMs })
     const isReachable = (id: NodeId): boolean => node.unreachableMs(id) === 0
     this.#leading?.calls.end()
@@ -413,7 +419,7 @@ export class RedisGroup implements Routes {
       leadership,
       calls: new ForwardedCalls({ ...this.#options, leadership, isReachable, fences: this.#fences }),
     }
-    running.machine.speculation = leadership
+    machine.speculation = leadership
     return leadership
   }
 
