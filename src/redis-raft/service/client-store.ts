@@ -135,7 +135,12 @@ export class ClientStore implements ConsistentStore {
         outcome === 'retry' ? this.#attempt(call, false) : outcome
       return read instanceof Promise ? read.then(orAtLeader) : orAtLeader(read)
     }
-    if (routes.isStalled) return [diskFull]
+    if (routes.isStalled) {
+      const { batches } = call
+      return batches.length === 1
+        ? [diskFull]
+        : this.#attempt({ ...call, batches: batches.slice(0, 1) }, true)
+    }
     const target = routes.forwarder.target()
     if (target === undefined) return 'retry'
     const sent = routes.forwarder.send(call, target, mayBlock(call) ? this.#client.gone : undefined)

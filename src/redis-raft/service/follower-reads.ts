@@ -39,13 +39,13 @@ export class FollowerReads {
     })
   }
 
-  /** `isStalled`: no leader could do better, so the writes among the requests get their error here. */
+  /** `isStalled`: no leader could do better, so a write gets its error here. A transaction with one is refused as a whole. */
   canRun(call: Call, isStalled: boolean): boolean {
     const { batches, watchCount } = call
     if (watchCount > 0 || !this.#machine.isExact) return false
-    const isPossible = ({ command: { kind, access } }: Request): boolean =>
-      isStalled ? kind === 'data' || kind === 'script' : kind === 'data' && access === 'read'
-    return batches.every(({ requests }) => requests.every(isPossible))
+    return batches.every(({ requests, isTransaction }) =>
+      requests.every(isStalled && !isTransaction ? isDataOrScript : isRead),
+    )
   }
 
   /** `retry`: an entry was applied while the reads paused. */
@@ -62,4 +62,12 @@ export class FollowerReads {
     const steps = standIn.run(call, () => true)
     return whileValid(steps, isValid)
   }
+}
+
+function isRead({ command: { kind, access } }: Request): boolean {
+  return kind === 'data' && access === 'read'
+}
+
+function isDataOrScript({ command: { kind } }: Request): boolean {
+  return kind === 'data' || kind === 'script'
 }
