@@ -183,6 +183,18 @@ test('the leader pops nothing for a client that has gone, or whose node has', as
   }
 })
 
+test('nor for a client of the earlier process of a node that is back', async () => {
+  const story = await Story.begin()
+  const [, follower] = story.roles
+  const worker = await story.clientAt(follower)
+  worker('blpop jobs 0').catch(() => undefined)
+  await story.pass(100)
+  story.cluster.crash(follower)
+  await story.cluster.startAll()
+  assert.equal(await story.run(follower, 'rpush jobs a'), ':1')
+  assert.equal(await story.run(follower, 'llen jobs'), ':1')
+})
+
 test('a watch sees writes through other nodes, and a failover aborts its transaction', async () => {
   const story = await Story.begin()
   const [leader, follower, other] = story.roles
@@ -254,6 +266,25 @@ test('neither does it if it applies the last entry of the old leader only after 
   assert.ok(story.cluster.scheduler.now - takenMs >= 4_950)
 })
 
+test('nor does a restart of all nodes, which forget by how much the time lagged', async () => {
+  const story = await Story.begin()
+  const { cluster, roles } = story
+  const [leader, follower, other] = roles
+  for (const { machine } of [follower, other]) machine.clock.jumpWall(400)
+  assert.equal(await story.run(leader, 'set a 1'), '+OK')
+  await story.pass(50)
+  cluster.crash(leader)
+  leader.machine.clock.jumpWall(400)
+  assert.equal(await story.run(follower, 'get a'), '1')
+  assert.equal(await story.run(follower, 'set lock first nx px 8000'), '+OK')
+  const takenMs = cluster.scheduler.now
+  for (const node of [follower, other]) cluster.crash(node)
+  await story.pass(2_000)
+  await cluster.startAll()
+  while ((await story.run(follower, 'set lock second nx')) !== '+OK') await story.pass(10)
+  assert.ok(cluster.scheduler.now - takenMs >= 7_950)
+})
+
 test('a data member forwards to the leader, also after a failover', async () => {
   const story = await Story.begin()
   const { cluster } = story
@@ -276,6 +307,7 @@ test('a full disk refuses writes without losing or showing one, and they go on w
   node.machine.disk.setFaults({ bytesMax: 0 })
   assert.match(await run(`set b ${'x'.repeat(200_000)}`), /^-(OUTCOMEUNKNOWN|MISCONF) /)
   assert.match(await run('get a', 'set c 1'), /^1 -MISCONF /)
+  assert.match(await run('get a', 'multi', 'get a', 'set c 1', 'exec'), /^1 \+OK (\+QUEUED ){2}-MISCONF /)
   node.machine.disk.clearFaults()
   await cluster.scheduler.run(5_000)
   assert.equal(await run('exists c', 'incr a'), ':0 :2')

@@ -97,8 +97,13 @@ export class ForwardedCalls {
     for (const origin of this.#origins.values()) dropWatches(origin)
   }
 
+  /** The clients of the node's earlier processes have gone. */
   #addOrigin(node: NodeId, run: number): Origin {
-    for (const earlier of this.#origins.values()) if (earlier.node === node) dropWatches(earlier)
+    for (const earlier of this.#origins.values()) {
+      if (earlier.node !== node) continue
+      dropWatches(earlier)
+      for (const { standIn } of earlier.attempts.values()) standIn.client.leave()
+    }
     const origin = { node, attempts: new Map(), watching: new Map() }
     this.#origins.set(run, origin)
     return origin
