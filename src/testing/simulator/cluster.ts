@@ -247,7 +247,8 @@ export class SimulatedCluster {
     const others = members.filter((other) => other !== node)
     const areWhole = others.every(({ isDamaged, membership }) => !isDamaged && membership?.wipe === 'none')
     const arePresent = others.every(({ life, machine }) => life?.server !== undefined && !machine.isPaused)
-    const areFilesSpared = members.length < 3 || (this.shared !== undefined && !this.options.consistentRedis)
+    const coreCount = members.filter(({ membership }) => membership?.isDataMember !== true).length
+    const areFilesSpared = coreCount < 3 || (this.shared !== undefined && !this.options.consistentRedis)
     // The operator replaces only members of group 0.
     if (node.membership?.isDataMember === true) return false
     return !areFilesSpared && node.membership?.wipe === 'none' && areWhole && arePresent
