@@ -88,7 +88,11 @@ async function testReplicas(tab: BrowserTab): Promise<void> {
     await shows(nodes, /n3\s+No answer/)
     await picture('node-down')
     assert.match(await command('members'), /\nn3 .* silent .*Under-replicated groups: \d+ of \d+/s)
-    assert.ok((await metric('groups_under_replicated')) > 0)
+    // The metric has the view of this node, which may notice later than the leader does.
+    await eventually(
+      'under-replicated groups',
+      async () => (await metric('groups_under_replicated')) || undefined,
+    )
     await tab.show({ width: 360, height: 700, isDark: true })
     assert.ok((await tab.read<number>('document.documentElement.scrollWidth')) <= 360)
     await picture('phone')
