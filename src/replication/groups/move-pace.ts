@@ -1,6 +1,7 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { LogRead, Message, RaftView } from '../raft/index.ts'
+import type { GroupLimits } from './options.ts'
 import { epochOf, type WantedVoters } from './placed.ts'
 
 /** Unused time counts for this long. A refused append is sent again with the next heartbeat, which comes sooner. */
@@ -87,6 +88,7 @@ export interface MoveCopyOptions {
   readonly raft: RaftView
   readonly host: { readonly pace: MovePace }
   readonly time: Time
+  readonly limits: Pick<GroupLimits, 'appendBytesMax'>
   placement(): WantedVoters | undefined
   isStopped(): boolean
 }
@@ -130,13 +132,17 @@ export class MoveCopy {
     return this.#options.host.pace.maySend(bytes)
   }
 
-  /** On the leader: calls `start` when the entries could be sent. Otherwise each heartbeat would read them again. */
-  whenDue(read: LogRead, start: () => void): void {
-    const { raft, host, time, isStopped } = this.#options
+  /**
+   * On the leader: calls `start` when the entries could be sent. Otherwise each heartbeat would read them again. A paced read is
+   * cut to one append, because the pace would refuse the next.
+   */
+  whenDue(read: LogRead, start: (read: LogRead) => void): void {
+    const { raft, host, time, limits, isStopped } = this.#options
     if (isStopped()) return
     const isPaced = read.to !== raft.id && read.first < this.#pacedEnd(read.to)
-    if (isPaced && host.pace.isSendingAhead) time.startTimer(pollMs, () => this.whenDue(read, start))
-    else start()
+    if (!isPaced) start(read)
+    else if (host.pace.isSendingAhead) time.startTimer(pollMs, () => this.whenDue(read, start))
+    else start({ ...read, bytesMax: Math.min(read.bytesMax, limits.appendBytesMax) })
   }
 
   /** The entries before this index are paced for the peer. */

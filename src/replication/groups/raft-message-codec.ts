@@ -9,6 +9,8 @@ import {
 } from '../raft/index.ts'
 import { readCount, readEntryId, writeEntryId } from './wire-fields.ts'
 
+const entryKinds: readonly EntryKind[] = Object.values(entryKind)
+
 /**
  * Writes the fields of a raft message that follow its type byte. `from` and `to` are left out: the connection implies them.
  * Format: docs/internals/formats/peers.md.
@@ -152,7 +154,7 @@ function readEntries(reader: ByteReader, previousIndex: number): Entry[] {
 
 function readEntryKind(reader: ByteReader): EntryKind {
   const kind = reader.u8()
-  for (const known of Object.values(entryKind)) if (known === kind) return known
+  for (const known of entryKinds) if (known === kind) return known
   throw new QuorateError('format-unsupported', `a peer sent an entry of the unknown kind ${kind}`)
 }
 

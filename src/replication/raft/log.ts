@@ -59,6 +59,10 @@ export function createEntry(input: {
   return { index, term, kind, payload, payloadChecksum, chain }
 }
 
+export function idOf({ index, term, chain }: Entry): EntryId {
+  return { index, term, chain }
+}
+
 function setU53(position: number, value: number): void {
   chainedView.setUint32(position, value >>> 0, true)
   chainedView.setUint32(position + 4, Math.floor(value / 0x1_0000_0000), true)

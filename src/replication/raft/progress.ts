@@ -16,6 +16,7 @@ export class Progress {
   #next: number
   /** A probe is in flight, so no other one is sent. */
   #isPaused = false
+  #hasProbed = false
   /** How far the next refusal steps back when the log in memory cannot tell where the logs match. Doubles each time. */
   #stepBack = 1
   isLearner: boolean
@@ -58,6 +59,11 @@ export class Progress {
     return this.#inflight.length
   }
 
+  /** A probe was sent and has no response yet. */
+  get hasProbed(): boolean {
+    return this.#hasProbed
+  }
+
   get canSend(): boolean {
     if (this.reading !== undefined || this.#state === 'snapshot') return false
     return this.#state === 'probe' ? !this.#isPaused : this.#inflight.length < this.#inflightMax
@@ -68,8 +74,10 @@ export class Progress {
     assert(this.canSend, 'an append is sent only when the state allows it')
     assert(last + 1 >= this.#next, 'appends move forward')
     this.isPingDue = false
-    if (this.#state === 'probe') this.#isPaused = true
-    else if (last >= this.#next) {
+    if (this.#state === 'probe') {
+      this.#isPaused = true
+      this.#hasProbed = true
+    } else if (last >= this.#next) {
       this.#inflight.push(last)
       this.#next = last + 1
     }
@@ -138,6 +146,7 @@ export class Progress {
     this.#state = state
     this.#inflight = []
     this.#isPaused = false
+    this.#hasProbed = false
     this.snapshotDelivered = undefined
     this.#snapshotTicks = 0
   }

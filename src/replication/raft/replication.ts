@@ -10,8 +10,13 @@ import {
   type HeartbeatResponse,
 } from './contract.ts'
 import { type Core, type Leadership, reportCorruption, send } from './core.ts'
-import { createEntry } from './log.ts'
+import { createEntry, idOf } from './log.ts'
 import { Progress } from './progress.ts'
+
+/** A read from disk waits for several turns of a busy leader, so it fetches the entries of several appends. */
+const appendsPerRead = 4
+/** Many small entries take long to check and to encode. */
+const entriesPerReadMax = 8192
 
 /** Appends entries of the current term. Returns the index of the first. */
 export function appendAsLeader(core: Core, kind: EntryKind, payloads: readonly Uint8Array[]): number {
@@ -130,10 +135,14 @@ export function sendEntriesRead(
     return
   }
   // If the peer's next index changed in the meantime, the next flush requests other entries.
-  if (first.index !== peer.next || !peer.canSend) return
-  const previous = present(read.previous, 'entries read from disk come with the previous entry')
+  if (first.index !== peer.next) return
+  let previous = present(read.previous, 'entries read from disk come with the previous entry')
   assert(previous.index === first.index - 1, 'the previous entry directly precedes them')
-  sendAppend(core, { id: read.to, peer }, previous, read.entries)
+  for (const entries of appendsOf(read.entries, core.options.appendBytesMax)) {
+    if (!peer.canSend) return
+    sendAppend(core, { id: read.to, peer }, previous, entries)
+    previous = idOf(present(entries.at(-1), 'an append from disk has an entry'))
+  }
 }
 
 export function handleSnapshotSent(
@@ -253,9 +262,33 @@ function sendNext(core: Core, id: NodeId, peer: Progress): boolean {
     return false
   }
   const previous = present(core.log.endAt(next - 1), 'the entry before the window is in memory')
-  const entries = core.log.slice(next, core.log.lastIndex + 1, core.options.appendBytesMax)
+  const entries = core.log.slice(next, core.log.lastIndex + 1, appendBytesFor(core, peer))
   sendAppend(core, { id, peer }, previous, entries)
   return true
+}
+
+/**
+ * A repeated probe carries one entry. It is repeated with every heartbeat, and a peer that installs a snapshot responds only to
+ * those, for many seconds.
+ */
+function appendBytesFor(core: Core, peer: Progress): number {
+  return peer.hasProbed ? 0 : core.options.appendBytesMax
+}
+
+/** Divides entries into runs with at most `bytesMax` of payload, or one entry. */
+function* appendsOf(entries: readonly Entry[], bytesMax: number): Generator<readonly Entry[], void, void> {
+  let run: Entry[] = []
+  let bytes = 0
+  for (const entry of entries) {
+    if (run.length > 0 && bytes + entry.payload.length > bytesMax) {
+      yield run
+      run = []
+      bytes = 0
+    }
+    run.push(entry)
+    bytes += entry.payload.length
+  }
+  yield run
 }
 
 function sendAppend(
@@ -275,11 +308,12 @@ function sendAppend(
 
 function requestEntries(core: Core, id: NodeId, peer: Progress): void {
   peer.reading = peer.next
+  const room = peer.state === 'probe' ? 1 : core.options.inflightMax - peer.inflight
   core.outbox.logReads.push({
     to: id,
     first: peer.next,
-    end: core.log.firstIndex,
-    bytesMax: core.options.appendBytesMax,
+    end: Math.min(core.log.firstIndex, peer.next + entriesPerReadMax),
+    bytesMax: Math.min(room, appendsPerRead) * appendBytesFor(core, peer),
   })
 }
 

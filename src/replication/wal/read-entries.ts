@@ -26,8 +26,9 @@ interface Span {
   limit: number
 }
 
-/** Large enough for everything that is sent to a peer at once, so that a read of the log is one read of the disk. */
-const chunkBytesMax = 1024 * 1024 + 64 * 1024
+/** With these, a read of the log for a peer is one read of the disk. The margin is for the records around the range. */
+const chunkBytesMax = 4 * 1024 * 1024
+const marginBytes = 192 * 1024
 
 /**
  * Reads durable entries of one group, at least one, and verifies every checksum.
@@ -138,8 +139,15 @@ class EntryCollector {
       checksum: segment.checksum,
       first: extent.start,
       limit,
-      chunkBytes: Math.min(limit - extent.start, chunkBytesMax),
+      chunkBytes: Math.min(limit - extent.start, Math.min(this.#range.bytesMax, chunkBytesMax) + marginBytes),
     })
+    const isFull = await this.#readRecords(reader, span, first)
+    reader.free()
+    return isFull
+  }
+
+  async #readRecords(reader: SegmentReader, span: Span, first: number): Promise<boolean> {
+    const { extent, segment, limit } = span
     for (let next = extent.firstIndex; next < span.end; ) {
       const isValid = await reader.next()
       const { header } = reader

@@ -1,5 +1,5 @@
 import type { DiskFile } from '../../base/io/index.ts'
-import { crc32c } from '../../base/util/index.ts'
+import { crc32c, freeMemory, Slab } from '../../base/util/index.ts'
 import { RecordHeader, recordHeaderBytes, recordSeed } from './record.ts'
 
 /**
@@ -14,6 +14,7 @@ export class SegmentReader {
   readonly #file: DiskFile
   readonly #checksum: number
   readonly #chunkBytes: number
+  readonly #slab = new Slab()
   #limit: number
   #bytes: Uint8Array
   #view: DataView
@@ -50,7 +51,14 @@ export class SegmentReader {
   /** A copy of the payload of the current record. */
   payload(): Uint8Array {
     const start = this.recordStart - this.#bufferStart + recordHeaderBytes
-    return this.#bytes.slice(start, start + this.header.payloadBytes)
+    const payload = this.#slab.take(this.header.payloadBytes)
+    payload.set(this.#bytes.subarray(start, start + payload.length))
+    return payload
+  }
+
+  /** Ends the reading and frees the chunk, which would make the garbage collector run early. */
+  free(): void {
+    freeMemory(this.#bytes)
   }
 
   #decodeHeader(position: number): boolean {
