@@ -60,7 +60,7 @@ interface Running<Result> {
  */
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>
-  /** Has no limit: a member that restarts far behind has hundreds of thousands of entries here. */
+  /** Needs no limit of its own: raft delivers at most two batches ahead. */
   readonly #committed = new RingQueue<Entry>(Number.MAX_SAFE_INTEGER)
   #appliedEnd: EntryId
   #appliedBytes = 0

@@ -420,6 +420,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     while (this.#raft.hasReady()) this.#carryOut(this.#raft.ready())
     // During an install the new state may be complete while the member list is still the old one.
     if (this.#condition.phase !== 'serving') return
+    if (this.#state.applier.hasWork) this.#schedule()
     if (this.#readers.size > 0) this.#readers.applied(this.#context.machine.appliedIndex)
     // At the end, because a snapshot that is about to replace the state is in the storage queue by now.
     if (this.#state.comparison.hasNewDigest && this.#state.discardIfWrong()) this.#stateLost()
@@ -473,7 +474,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       this.#readers.askAgain()
       this.#schedule()
     }
-    for (const read of ready.logReads) copy.whenDue(read, () => readLog(this.#context, writer, read))
+    for (const read of ready.logReads) copy.whenDue(read, (due) => readLog(this.#context, writer, due))
     for (const peer of ready.snapshotsWanted) offers.wanted(peer)
   }
 
@@ -506,8 +507,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       if (this.#appliedWaiters.waiters.size > 0) this.#appliedWaiters.wake()
       if (this.#proposals.appliedUpTo(applier.appliedEnd.term)) this.#schedule()
     }
-    const hasWork = machine.maintain()
-    if (hasWork || applier.hasWork) this.#schedule()
+    if (machine.maintain()) this.#schedule()
     if (applier.appliedEnd.index - writer.lastIndex >= limits.snapshotCount) writer.poll()
   }
 

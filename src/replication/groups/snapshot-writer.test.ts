@@ -21,6 +21,7 @@ class Environment {
   readonly writer: SnapshotWriter<unknown>
   /** Snapshots refer to files. */
   readonly hasFiles: boolean
+  readonly raft = { isSettledLeader: false, applyLag: 0 }
   applied = 1
   appliedBytes = 0
   durable = 0
@@ -38,7 +39,7 @@ class Environment {
   /** Disk operations that wait for the test to continue them. */
   #steps: (() => void)[] = []
 
-  constructor(seed: number) {
+  constructor(seed: number, snapshotLogBytesMin = 0) {
     this.random = new SeededRandom(seed)
     this.hasFiles = seed % 2 === 0
     const time = { monotonicMs: () => 0 } as unknown as Time
@@ -46,7 +47,7 @@ class Environment {
       group: 0,
       time,
       logger: silentLogger,
-      limits: { ...defaultGroupLimits, snapshotCount: 3, snapshotLogBytesMin: 0, snapshotLogShare: 0 },
+      limits: { ...defaultGroupLimits, snapshotCount: 3, snapshotLogBytesMin, snapshotLogShare: 0 },
       log: {
         damage: { endOf: () => 0 },
         gauges: { bytes: 0 },
@@ -63,7 +64,7 @@ class Environment {
       machine: { openSnapshot: () => this.#open() } as unknown as StateMachine<unknown>,
       members: { index: 0, configuration } as unknown as AppliedMembers,
       restore: { base: endAt(0) },
-      raft: { isSettledLeader: false } as RaftNode,
+      raft: this.raft as RaftNode,
       host: { appliedBytes: 0 },
       applier: this.#applier(),
       flusher: this.#flusher(),
@@ -244,4 +245,20 @@ test('one cut is open at a time, and the log is released only up to a kept snaps
     releases += environment.released > 0 ? 1 : 0
   }
   assert.ok(read > 100 && releases > 50, `${read} cuts were read, ${releases} logs released`)
+})
+
+test('a replica that catches up writes no snapshot until its log is four times as long as usual', async () => {
+  const starts = async (applyLag: number, appliedBytes: number): Promise<boolean> => {
+    const environment = new Environment(2, 100)
+    environment.apply(10)
+    environment.appliedBytes = appliedBytes
+    environment.raft.applyLag = applyLag
+    environment.writer.poll()
+    await settled()
+    return environment.openCuts > 0
+  }
+  assert.deepEqual(
+    [await starts(1_000, 101), await starts(1_001, 400), await starts(1_001, 401)],
+    [true, false, true],
+  )
 })

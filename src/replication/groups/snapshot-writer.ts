@@ -22,7 +22,7 @@ export interface SnapshotWriterOptions<Result> {
   readonly snapshots: SnapshotStore
   readonly machine: StateMachine<Result>
   readonly restore: Pick<RaftRestore, 'base'>
-  readonly raft: Pick<RaftNode, 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
+  readonly raft: Pick<RaftNode, 'applyLag' | 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
   readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings' | 'snapshotCost'>>
   readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
   readonly applier: Pick<Applier<Result>, 'pausedCommand' | 'appliedEnd' | 'appliedBytes'>
@@ -49,6 +49,10 @@ const logPollMs = 5
 const syncsShare = 1 / 16
 /** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
 const learnerLogsMax = 8
+/** A replica that has more committed entries than this to apply is catching up. */
+const applyLagMax = 1_000
+/** A snapshot would slow it and soon be outdated. So it waits for the end, or for this multiple of the usual log. */
+const catchUpLogsMax = 4
 
 /**
  * Writes a snapshot when the log has grown enough, and then releases the log before the oldest snapshot that is kept. The log on
@@ -120,7 +124,8 @@ export class SnapshotWriter<Result> {
     // A peer that receives a snapshot needs the log after it. Releasing that log now would make it need snapshot after snapshot.
     const newestIndex = snapshots.list()[0]?.mark.end.index ?? 0
     if (this.#options.needsLog(newestIndex) && !this.#givesUpLearners(newestIndex)) return
-    if (isChosen || isPinning || this.#logBytesSinceLast > this.#logBytesMax) this.start()
+    const logsMax = raft.applyLag > applyLagMax ? catchUpLogsMax : 1
+    if (isChosen || isPinning || this.#logBytesSinceLast > logsMax * this.#logBytesMax) this.start()
   }
 
   /** What a snapshot costs, in bytes written. */

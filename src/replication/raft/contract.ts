@@ -221,7 +221,7 @@ export interface Ready {
   readonly storage: readonly StorageOperation[]
   /** May be sent at once. */
   readonly messages: readonly Message[]
-  /** Committed and durable on this node. Apply them in order. */
+  /** Committed and durable on this node. Apply them in order. The batch after the next waits until they are applied. */
   readonly committed: readonly Entry[]
   /** Leadership was confirmed after these requests arrived. Serve each read once `index` is applied. */
   readonly readStates: readonly ReadState[]
@@ -328,6 +328,8 @@ export interface RaftView {
 export interface RaftNode extends RaftView {
   /** Whether this node is the leader and has committed an entry of its own term. It may then serve reads and leases. */
   readonly isSettledLeader: boolean
+  /** Entries that are known to be committed and are not applied here. Some may not have arrived yet. */
+  readonly applyLag: number
 
   /**
    * `isPatient`: the peers are probably busy, so this tick does not count as their silence. A follower keeps its leader, and a

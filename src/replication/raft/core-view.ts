@@ -39,6 +39,11 @@ export class CoreView {
     return this.#core.appliedIndex
   }
 
+  get applyLag(): number {
+    const { commitIndex, leaderCommitIndex, appliedIndex } = this.#core
+    return Math.max(commitIndex, leaderCommitIndex) - appliedIndex
+  }
+
   get lastIndex(): number {
     return this.#core.log.lastIndex
   }

@@ -14,7 +14,7 @@ import type {
   Role,
   RoleChange,
 } from './contract.ts'
-import { PendingStorage, RaftLog } from './log.ts'
+import { idOf, PendingStorage, RaftLog } from './log.ts'
 import type { Progress } from './progress.ts'
 
 /** The whole state of a Raft node. The other files of this module are functions on it, grouped by subject. */
@@ -52,8 +52,12 @@ export interface Core {
   voteBlock: VoteBlock | undefined
 
   commitIndex: number
+  /** The highest commit index that a leader has sent. It may lie beyond this log. */
+  leaderCommitIndex: number
   /** Highest index returned by `ready` for applying. */
   deliveredIndex: number
+  /** `deliveredIndex` before the last batch. No further batch is delivered until this is applied, so at most two wait. */
+  deliveredBefore: number
   appliedIndex: number
   /** The state machine lost its state, and no snapshot to restore it has arrived yet. */
   isStateLost: boolean
@@ -177,7 +181,9 @@ export function createCore(options: RaftOptions, restore: RaftRestore): Core {
     lastIndexAtHeartbeat: end.index,
     voteBlock: restore.endBeforeCut === undefined ? undefined : { logEnds: new Map(), ticks: 0 },
     commitIndex,
+    leaderCommitIndex: 0,
     deliveredIndex: restore.applied,
+    deliveredBefore: restore.applied,
     appliedIndex: restore.applied,
     isStateLost: false,
     readBack: [],
@@ -232,10 +238,6 @@ function restoreLog(restore: RaftRestore, commitIndex: number): RaftLog {
   assert(restored.index === end.index, 'the restored entries end where the log ends')
   assert(restored.term === end.term && restored.chain === end.chain, 'the restored end matches the log')
   return log
-}
-
-function idOf(entry: Entry): EntryId {
-  return { index: entry.index, term: entry.term, chain: entry.chain }
 }
 
 function assertOptions(options: RaftOptions): void {

@@ -17,6 +17,7 @@ import { needsLeaderEnd, noteLeaderEnd } from './lost-entries.ts'
 export function handleAppend(core: Core, request: AppendRequest): void {
   if (!isContiguous(request)) return
   noteLeaderEnd(core, request)
+  core.leaderCommitIndex = Math.max(core.leaderCommitIndex, request.commit)
   if (!matchesPrevious(core, request)) return
   const firstNew = findFirstNew(core, request)
   if (firstNew === undefined) return
@@ -114,6 +115,7 @@ function restoreState(core: Core, snapshot: SnapshotMetadata): void {
     configurations.reset(snapshot.configurationIndex, snapshot.configuration)
   core.storage.restored(snapshot)
   core.deliveredIndex = end.index
+  core.deliveredBefore = end.index
   core.appliedIndex = end.index
 }
 

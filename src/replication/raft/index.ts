@@ -40,7 +40,7 @@
  *     its log never votes for a less complete one. Nor does a node whose log was damaged, until it is whole again.
  * 10. All queues are bounded: proposals by `uncommittedBytesMax`, appends by `inflightMax` and `appendBytesMax`, reads
  *     by a constant, and one log read and one snapshot for each peer. The window always keeps entries that are not yet
- *     durable, committed and applied.
+ *     durable and committed. It keeps those that wait to be applied up to a bound, and at most two delivered batches wait.
  *
  * Files, in reading order: `contract` defines messages, outputs and the interface. `node` dispatches every input
  * and collects the outputs.

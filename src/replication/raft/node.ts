@@ -72,6 +72,9 @@ import {
 } from './replication.ts'
 import { liftVoteBlock, tickVoteBlock } from './vote-block.ts'
 
+/** After each tick, committed entries that wait to be applied fill at most this many windows. The others are read from disk. */
+const backlogWindowsMax = 4
+
 /** Creates the Raft node of one group on this node. It starts as a follower from durable state. */
 export function createRaft(options: RaftOptions, restore: RaftRestore): RaftNode {
   return raftFromCore(startCore(options, restore))
@@ -142,6 +145,7 @@ export function raftFromCore(core: Core): RaftNode {
 }
 
 function tick(core: Core, isPatient: boolean): void {
+  core.log.shrink(deliverableIndex(core), backlogWindowsMax * core.options.windowBytesMax)
   const { leadership } = core
   if (leadership === undefined) {
     tickReads(core)
@@ -364,7 +368,7 @@ function hasReady(core: Core): boolean {
     leadership?.isAppendDue === true ||
     (core.reads.queued.length > 0 && canStartReads(core)) ||
     core.readBack.length > 0 ||
-    (core.deliveredIndex < deliverableIndex(core) && !core.isReadingBack && hasState(core)) ||
+    (core.deliveredIndex < deliverableIndex(core) && mayDeliver(core)) ||
     core.configurationReported !== core.configurations.current ||
     core.storage.isDue(core.log, core.term, core.vote)
   )
@@ -437,6 +441,10 @@ function hasState(core: Core): boolean {
   return !core.isStateLost && !core.storage.isRestoring
 }
 
+function mayDeliver(core: Core): boolean {
+  return core.appliedIndex >= core.deliveredBefore && !core.isReadingBack && hasState(core)
+}
+
 function takeCommitted(core: Core): readonly Entry[] {
   if (!hasState(core)) return noEntries
   const limit = deliverableIndex(core)
@@ -446,14 +454,14 @@ function takeCommitted(core: Core): readonly Entry[] {
     core.readBack = []
     return deliver(core, entries)
   }
-  if (first > limit || core.isReadingBack) return noEntries
+  if (first > limit || !mayDeliver(core)) return noEntries
   if (first < core.log.firstIndex) {
     const end = Math.min(core.log.firstIndex, limit + 1)
     core.isReadingBack = true
     core.outbox.logReads.push({ to: core.id, first, end, bytesMax: core.options.appendBytesMax })
     return noEntries
   }
-  return deliver(core, core.log.slice(first, limit + 1, Number.POSITIVE_INFINITY))
+  return deliver(core, core.log.slice(first, limit + 1, core.options.windowBytesMax))
 }
 
 function deliver(core: Core, entries: readonly Entry[]): readonly Entry[] {
@@ -461,6 +469,7 @@ function deliver(core: Core, entries: readonly Entry[]): readonly Entry[] {
   const last = present(entries.at(-1), 'at least one entry is delivered')
   assert(first.index === core.deliveredIndex + 1, 'entries are delivered in order, once')
   assert(last.index <= deliverableIndex(core), 'only committed and durable entries are delivered')
+  core.deliveredBefore = core.deliveredIndex
   core.deliveredIndex = last.index
   return entries
 }
