@@ -56,7 +56,8 @@ class Nodes {
     const transfer = this.all.get(to)?.transfer
     if (transfer === undefined) return false
     if (message.kind === 'snapshotRequest') transfer.serve(from, message).catch(assert.fail)
-    else if (message.kind === 'snapshotPart') transfer.part(from, message)
+    else if (message.kind === 'snapshotPart')
+      transfer.part(from, { ...message, bytes: message.bytes.slice() })
     else if (message.kind === 'snapshotGone') transfer.gone(from, message.end)
     return true
   }
@@ -119,6 +120,17 @@ test('a snapshot arrives complete, and both sides are notified once', async () =
     follower.disk.cachedBytes(follower.received[0]?.path ?? ''),
     leader.disk.cachedBytes(file.path),
   )
+})
+
+test('the sender closes the file with the next tick, and when it stops', async () => {
+  const { leader } = await createCluster()
+  const { end } = (await leader.save(100)).mark
+  for (const close of ['tick', 'stop'] as const) {
+    await leader.transfer.serve(3n, { end, position: 0, bytesMax: 1 })
+    assert.equal(leader.disk.openFiles, 1)
+    await leader.transfer[close]()
+    await until(() => leader.disk.openFiles === 0)
+  }
 })
 
 test('parts are sent in the order of the requests, whichever is read first', async () => {

@@ -1,9 +1,10 @@
 import type { Logger, Maybe, Time } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { freeMemory, isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { EntryId, SnapshotMetadata } from '../raft/index.ts'
 import type { SnapshotFile, SnapshotReceiver, SnapshotStore } from '../wal/index.ts'
 import type { MoveCopy } from './move-pace.ts'
 import type { NodeMessage } from './node-message-codec.ts'
+import { framePayloadMax } from './peer-frame.ts'
 import type { GroupFiles } from './state-machine.ts'
 
 export interface SnapshotTransferOptions {
@@ -11,6 +12,7 @@ export interface SnapshotTransferOptions {
   readonly logger: Logger
   readonly maybe?: Maybe | undefined
   readonly snapshots: SnapshotStore
+  /** Keeps no reference to the bytes of the message. */
   send(to: NodeId, message: NodeMessage): boolean
   /** Undefined if snapshots contain the whole state. */
   readonly complete: GroupFiles<unknown>['complete'] | undefined
@@ -24,7 +26,7 @@ export interface SnapshotTransferOptions {
 
 const partBytesMax = 256 * 1024
 /** Parts that are requested ahead, as much as a few append messages contain. A busy leader responds late. */
-const windowParts = 16
+const windowParts = 32
 /** The receiver retries a request that has no response after this time. */
 const stalledMs = 1_000
 /** The sender ends a transfer if the peer has requested nothing for this time. */
@@ -65,6 +67,9 @@ export class SnapshotTransfer {
   #pull: Pull | undefined
   /** The last write to the disk. Writes of all pulls run one after the other, because two pulls may use the same file. */
   #writing: Promise<void> = Promise.resolve()
+  /** A part was requested since the files were last closed. */
+  #isServing = false
+  #closing: Promise<void> = Promise.resolve()
   /** Snapshots that were announced to peers, until their transfer ends. */
   readonly #offers = new Map<NodeId, { readonly end: EntryId; lastRequestMs: number }>()
   /** The last response to each peer. */
@@ -149,6 +154,7 @@ export class SnapshotTransfer {
    * parallel and served in order, because the peer accepts the parts only in order.
    */
   async serve(to: NodeId, request: PartRequest): Promise<void> {
+    this.#isServing = true
     const response = this.#response(to, request, this.#responses.get(to))
     this.#responses.set(to, response)
     await response
@@ -170,7 +176,9 @@ export class SnapshotTransfer {
       await before
       const { end, position } = request
       send(to, { kind: 'snapshotPart', end, position, sizeBytes: file.sizeBytes, bytes })
-      if (position + bytes.length < file.sizeBytes) return
+      const isLast = position + bytes.length >= file.sizeBytes
+      freePart(bytes)
+      if (!isLast) return
       this.#delivered.set(to, end)
       this.#catchingUp.set(to, { end, sinceMs: this.#options.time.monotonicMs() })
       this.#close(to, 'delivered')
@@ -212,16 +220,26 @@ export class SnapshotTransfer {
   /** Resolves when nothing is written any more. Received parts stay for a later transfer. */
   async stop(): Promise<void> {
     if (this.#pull !== undefined) this.#abandon(this.#pull)
-    await this.#writing
+    await Promise.all([this.#writing, this.#closeParts()])
   }
 
-  /** Retries stalled requests, and ends transfers to peers that have stopped requesting. */
+  #closeParts(): Promise<void> {
+    this.#isServing = false
+    const closing = this.#options.snapshots
+      .closeParts()
+      .catch((error: unknown) => this.#options.failed(error))
+    this.#closing = this.#closing.then(() => closing)
+    return this.#closing
+  }
+
+  /** Retries stalled requests, ends transfers to peers that have stopped requesting, and closes the files that were read. */
   tick(): void {
     const pull = this.#pull
     const { time } = this.#options
     for (const [to, { lastRequestMs }] of this.#offers) {
       if (time.monotonicMs() - lastRequestMs > abandonedMs) this.#close(to, 'failed')
     }
+    if (this.#isServing) void this.#closeParts()
     if (pull === undefined || time.monotonicMs() - pull.lastProgressMs < stalledMs) return
     pull.lastProgressMs = time.monotonicMs()
     const position = pull.receiver?.receivedBytes ?? 0
@@ -245,9 +263,11 @@ export class SnapshotTransfer {
     }
     const { receiver } = pull
     if (part.position === receiver.receivedBytes && part.bytes.length > 0) {
+      const { length } = part.bytes
       await receiver.write(part.position, part.bytes)
+      freePart(part.bytes)
       pull.isPaced = true
-      await this.#fetched(pull, part.bytes.length)
+      await this.#fetched(pull, length)
       pull.isPaced = false
       if (pull.isOver) return
     }
@@ -323,6 +343,14 @@ export class SnapshotTransfer {
     pull.isOver = true
     if (this.#pull === pull) this.#pull = undefined
   }
+}
+
+/**
+ * Frees a part at once, because the garbage collector would run for every 64 MiB of them. Only a part of several frames is sure
+ * to share its memory with no other message.
+ */
+function freePart(bytes: Uint8Array): void {
+  if (bytes.length > framePayloadMax) freeMemory(bytes)
 }
 
 function isSameEnd(left: EntryId, right: EntryId): boolean {

@@ -34,8 +34,13 @@ export interface SnapshotStore {
   load(file: SnapshotFile, onChunk: (chunk: Uint8Array) => void | Promise<void>): Promise<void>
   /** Returns false, and removes the snapshot from the list, if it is damaged. The check does not keep it from `prune`. */
   verify(file: SnapshotFile, pace: Pace): Promise<boolean>
-  /** Reads raw bytes of the file for a transfer, without verifying them. The same bytes make the same file on the other node. */
+  /**
+   * Reads raw bytes of the file for a transfer, without verifying them. The same bytes make the same file on the other node. The
+   * file stays open for the next part, until `closeParts`.
+   */
   readPart(file: SnapshotFile, position: number, bytesMax: number): Promise<Uint8Array>
+  /** Closes the files that `readPart` has opened, after the reads in progress. */
+  closeParts(): Promise<void>
   /** Receives the raw bytes of a file from a peer. Continues an earlier attempt, see `receivedBytes`. */
   beginReceive(mark: SnapshotMetadata, sizeBytes: number): Promise<SnapshotReceiver>
   /**

@@ -22,6 +22,16 @@ import {
 /** Longest work in one turn of the event loop. With one chunk a turn, a busy leader would write only 6 MB/s. */
 const turnMsMax = 1
 
+/** Returns a function to await between chunks. It ends the turn of the event loop once that has taken long enough. */
+export function takingTurns(time: Time): () => Promise<void> {
+  let turnMs = time.monotonicMs()
+  return async () => {
+    if (time.monotonicMs() - turnMs < turnMsMax) return
+    await time.yieldBulkTurn()
+    turnMs = time.monotonicMs()
+  }
+}
+
 /**
  * Writes header, chunks and trailer into an empty file, in parts of `partBytes` or slightly more. Calls `onWritten` with the size
  * of each part. An error that `onWritten` throws ends the work.
@@ -35,7 +45,7 @@ export async function writeChunks(
 ): Promise<void> {
   // Starts small and grows: most states are small.
   const writer = new ByteWriter(64 * 1024)
-  let turnMs = time.monotonicMs()
+  const takeTurns = takingTurns(time)
   writer.raw(header)
   let running = runningStart(header)
   let position = 0
@@ -53,13 +63,13 @@ export async function writeChunks(
     count++
     bytes += chunk.length
     if (writer.size >= partBytes) await flush()
-    if (time.monotonicMs() - turnMs < turnMsMax) continue
-    await time.yieldBulkTurn()
-    turnMs = time.monotonicMs()
+    await takeTurns()
   }
   writer.raw(encodeTrailer({ chunks: count, bytes, running }))
   await flush()
 }
+
+type ReadableFile = Pick<DiskFile, 'size' | 'read'>
 
 /** The first damage in a file. It lies in the bytes [first, end). */
 export interface Damage {
@@ -75,7 +85,7 @@ export interface ScanResult {
   readonly damage: Damage | undefined
 }
 
-const defaultPartBytes = 256 * 1024
+const defaultPartBytes = 1024 * 1024
 
 /**
  * Reads a file that should start with `header`, and verifies every byte. Stops at the first damage, such as a missing end; the
@@ -83,7 +93,7 @@ const defaultPartBytes = 256 * 1024
  * `partBytes` ahead, or one chunk if that is larger.
  */
 export async function scan(
-  file: DiskFile,
+  file: ReadableFile,
   header: Uint8Array,
   onChunk: (chunk: Uint8Array) => void | Promise<void>,
   partBytes: number = defaultPartBytes,
@@ -161,7 +171,7 @@ export async function readHeader(file: DiskFile): Promise<SnapshotHeader | Refus
  * MB. Returned bytes are valid until the next call.
  */
 class SequentialReader {
-  readonly #file: DiskFile
+  readonly #file: ReadableFile
   readonly #size: number
   #buffer: Uint8Array
   #first = 0
@@ -169,7 +179,7 @@ class SequentialReader {
   /** File position of the first byte after the buffer. */
   #position = 0
 
-  constructor(file: DiskFile, size: number, partBytes: number) {
+  constructor(file: ReadableFile, size: number, partBytes: number) {
     this.#buffer = new Uint8Array(Math.min(size, partBytes))
     this.#file = file
     this.#size = size

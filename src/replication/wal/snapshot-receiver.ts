@@ -1,7 +1,7 @@
 import type { Disk, DiskFile, Time } from '../../base/io/index.ts'
-import { assert, QuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { CompleteSnapshot, SnapshotFile, SnapshotReceiver } from './snapshot-contract.ts'
-import { scan } from './snapshot-file.ts'
+import { type ScanResult, scan, takingTurns } from './snapshot-file.ts'
 import { describeHeader, encodeHeader, type SnapshotHeader } from './snapshot-format.ts'
 
 export interface ReceiverOptions {
@@ -29,7 +29,7 @@ export async function createReceiver(options: ReceiverOptions): Promise<Snapshot
   try {
     let received = 0
     if (isKnown) {
-      const { checkedBytes } = await scan(file, encodeHeader(header), () => options.time.yieldBulkTurn())
+      const { checkedBytes } = await scan(file, encodeHeader(header), takingTurns(options.time))
       received = checkedBytes <= sizeBytes ? checkedBytes : 0
       await file.truncate(received)
     }
@@ -40,9 +40,14 @@ export async function createReceiver(options: ReceiverOptions): Promise<Snapshot
   }
 }
 
+/** Writes the parts. The check reads them back and the syncs run while further parts arrive, so neither adds to the time. */
 class FileReceiver implements SnapshotReceiver {
   readonly #options: ReceiverOptions
   readonly #file: DiskFile
+  readonly #check: Promise<ScanResult>
+  /** Continues the check, if it waits for bytes. */
+  #wakeCheck: (() => void) | undefined
+  #sync: Promise<void> = Promise.resolve()
   #received: number
   #unsynced = 0
   #operation: Promise<unknown> | undefined
@@ -52,6 +57,10 @@ class FileReceiver implements SnapshotReceiver {
     this.#options = options
     this.#file = file
     this.#received = received
+    const arriving = { size: async () => options.sizeBytes, read: this.#readArrived.bind(this) }
+    this.#check = scan(arriving, encodeHeader(options.header), takingTurns(options.time))
+    // `finish` or `abandon` reports the failure.
+    this.#check.catch(() => undefined)
   }
 
   get receivedBytes(): number {
@@ -68,9 +77,12 @@ class FileReceiver implements SnapshotReceiver {
       await this.#file.write(position, [part])
       this.#received += part.length
       this.#unsynced += part.length
+      this.#wakeCheck?.()
       if (this.#unsynced < syncEveryBytes) return
-      await this.#file.sync()
+      await this.#sync
       this.#unsynced = 0
+      this.#sync = this.#file.sync()
+      this.#sync.catch(() => undefined)
     })
   }
 
@@ -83,7 +95,8 @@ class FileReceiver implements SnapshotReceiver {
       this.#isEnded = true
       try {
         try {
-          await this.#read(() => undefined)
+          await this.#settle()
+          await this.#requireWhole(await this.#check)
           await this.#file.sync()
           await complete?.((visit) => this.#read(visit))
         } finally {
@@ -96,13 +109,38 @@ class FileReceiver implements SnapshotReceiver {
     })
   }
 
-  /** Removes the file if it is damaged. */
+  /** Reads when the bytes have arrived. If the transfer ends before that, the file ends here. */
+  async #readArrived(position: number, target: Uint8Array): Promise<number> {
+    const end = Math.min(position + target.length, this.#options.sizeBytes)
+    while (this.#received < end && !this.#isEnded) {
+      await new Promise<void>((resolve) => {
+        this.#wakeCheck = resolve
+      })
+    }
+    return this.#received < end ? 0 : await this.#file.read(position, target.subarray(0, end - position))
+  }
+
+  /** Waits for the check and the last sync, after the transfer has ended. Rejects if one of them has failed. */
+  async #settle(): Promise<void> {
+    this.#wakeCheck?.()
+    const both = [this.#check, this.#sync]
+    await Promise.allSettled(both)
+    await Promise.all(both)
+  }
+
   async #read(visit: (chunk: Uint8Array) => void): Promise<void> {
-    const { disk, path, header, time } = this.#options
-    const { damage } = await scan(this.#file, encodeHeader(header), (chunk) => {
+    const { header, time } = this.#options
+    const takeTurns = takingTurns(time)
+    const result = await scan(this.#file, encodeHeader(header), (chunk) => {
       visit(chunk)
-      return time.yieldBulkTurn()
+      return takeTurns()
     })
+    await this.#requireWhole(result)
+  }
+
+  /** Removes the file if it is damaged. */
+  async #requireWhole({ damage }: ScanResult): Promise<void> {
+    const { disk, path, header } = this.#options
     if (damage === undefined) return
     await disk.remove(path)
     const { first, end, reason } = damage
@@ -117,7 +155,10 @@ class FileReceiver implements SnapshotReceiver {
     await this.#exclusively(async () => {
       this.#isEnded = true
       try {
-        await this.#file.close()
+        await this.#settle().finally(() => this.#file.close())
+      } catch (error) {
+        // A full disk ends only this attempt.
+        if (!isQuorateError(error, 'disk-full')) throw error
       } finally {
         this.#options.onEnd()
       }

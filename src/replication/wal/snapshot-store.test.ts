@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { isThorough } from '../../../test/support/slow.ts'
+import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { type Disk, type Logger, silentLogger, type Time } from '../../base/io/index.ts'
 import {
   concatBytes,
@@ -165,14 +165,14 @@ test('saving a snapshot yields after each millisecond of work', async () => {
   assert.equal(turns, 6)
 })
 
-test('loading a snapshot yields after each chunk', async () => {
+test('loading a snapshot yields after a millisecond of work', async () => {
   let turns = 0
-  const time: Time = { ...createTime(), yieldBulkTurn: async () => void turns++ }
-  const store = await open(createDisk(), { time })
-  const file = await save(store, 1)
-  turns = 0
-  await store.load(file, () => undefined)
-  assert.equal(turns, chunksOf(1).length)
+  const time = createTime()
+  const store = await open(createDisk(), { time: { ...time, yieldBulkTurn: async () => void turns++ } })
+  await store.load(await save(store, 1), () => {
+    time.now += 0.5
+  })
+  assert.equal(turns, chunksOf(1).length / 2)
 })
 
 test('a snapshot may be empty, and saving it again writes nothing', async () => {
@@ -427,7 +427,7 @@ test('a file that shrinks while it is read is reported as damaged', async () => 
     await file.truncate(100_000)
     await file.close()
   }
-  const loaded = await save(store, 7)
+  const loaded = await save(store, 7, [new Uint8Array(1), new Uint8Array(1024 * 1024)])
   await assert.rejects(
     store.load(loaded, () => shrink(loaded)),
     (error) => isQuorateError(error, 'data-damaged') && error.message.endsWith(': a chunk is cut short'),
@@ -439,7 +439,20 @@ test('a file that shrinks while it is read is reported as damaged', async () => 
     (error) => isQuorateError(error, 'data-damaged') && error.message.endsWith('): it is cut short'),
   )
   assert.deepEqual(store.list(), [])
+  await store.closeParts()
   assert.equal(disk.openFiles, 0)
+})
+
+test('the parts of a file share one descriptor, which is closed after the reads in progress', async () => {
+  const disk = createDisk()
+  const store = await open(disk)
+  const file = await save(store, 7)
+  const opens = disk.countOf('open')
+  await store.readPart(file, 0, 10)
+  const reads = [10, 20].map((position) => store.readPart(file, position, 10))
+  await store.closeParts()
+  assert.deepEqual(concatBytes(await Promise.all(reads)), disk.cachedBytes(file.path)?.slice(10, 30))
+  assert.deepEqual([disk.countOf('open') - opens, disk.openFiles], [1, 0])
 })
 
 test('a damaged snapshot leaves the list, and prune keeps the next older one', async () => {
@@ -586,6 +599,41 @@ test('a transfer can be abandoned during a write, and a large snapshot is synced
   assert.equal(target.openFiles, 0)
 })
 
+/** A transfer of nine chunks of a mebibyte that has passed its first sync, with `prepare` called before it. */
+async function largeTransfer(prepare: (disk: SimulatedDisk) => void) {
+  const source = await open(createDisk())
+  const chunks = Array.from({ length: 9 }, () => new Uint8Array(1024 * 1024))
+  const bytes = await bytesOf(source, await save(source, 50, chunks))
+  const disk = createDisk()
+  const store = await open(disk)
+  const receiver = await store.beginReceive(markAt(50), bytes.length)
+  prepare(disk)
+  await receiver.write(0, bytes.subarray(0, -100))
+  await new Promise((resolve) => setImmediate(resolve))
+  return { disk, store, receiver, rest: () => feed(receiver, bytes) }
+}
+
+test('a received file is checked while it arrives', async (t) => {
+  if (isLeftOut(t)) return
+  const { disk, receiver, rest } = await largeTransfer(() => undefined)
+  const reads = disk.countOf('read')
+  await rest()
+  await receiver.finish()
+  assert.ok(reads >= 0.75 * disk.countOf('read'), `${reads} reads came before the last part`)
+})
+
+test('a sync or a check that fails in the background fails the transfer, however it ends', async (t) => {
+  if (isLeftOut(t)) return
+  for (const operation of ['sync', 'read'] as const) {
+    for (const end of ['finish', 'abandon'] as const) {
+      const { disk, store, receiver, rest } = await largeTransfer((disk) => disk.failNext({ operation }))
+      await rest()
+      await assert.rejects(receiver[end](), (error) => isQuorateError(error, 'disk-failed'))
+      assert.deepEqual([store.list(), disk.openFiles], [[], 0])
+    }
+  }
+})
+
 test('of two snapshots at one index, the one with the higher term is newer', async () => {
   const store = await open(createDisk())
   for (const term of [4, 3]) {
@@ -642,6 +690,7 @@ test('prune keeps files that are being written, or were read within the last min
   await store.prune(1)
   assert.deepEqual(indexes(store), [20])
   assert.equal((await disk.list(directory)).length, 2, 'the snapshot and the file that is being received')
+  await store.closeParts()
   await assert.rejects(store.readPart(old, 0, 10), (error) => isQuorateError(error, 'file-not-found'))
   // An abandoned transfer of an older snapshot is useless.
   await receiver.abandon()

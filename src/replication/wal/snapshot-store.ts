@@ -29,7 +29,7 @@ import type {
   SnapshotStore,
   SnapshotStoreOptions,
 } from './snapshot-contract.ts'
-import { type Damage, readHeader, scan, writeChunks } from './snapshot-file.ts'
+import { type Damage, readHeader, scan, takingTurns, writeChunks } from './snapshot-file.ts'
 import {
   describeMark,
   encodeHeader,
@@ -119,6 +119,11 @@ class FileSnapshotStore implements SnapshotStore {
   /** Paths that are being saved, received or renamed: `prune` keeps them. */
   readonly #writing = new Set<string>()
   readonly #reads = new Map<string, { count: number; lastMs: number }>()
+  /** Files that transfers read. On a busy node, opening and closing one for each part would take longer than the read. */
+  readonly #sending = new Map<
+    SnapshotFile,
+    { readonly opening: Promise<DiskFile>; readonly reads: Promise<unknown> }
+  >()
 
   constructor(options: SnapshotStoreOptions, files: SnapshotFile[]) {
     this.#options = options
@@ -167,10 +172,11 @@ class FileSnapshotStore implements SnapshotStore {
     const { disk, time } = this.#options
     await this.#whileReading(file.path, async () => {
       const opened = await disk.open(file.path, { create: false })
+      const takeTurns = takingTurns(time)
       try {
         const { damage } = await scan(opened, encodeHeader(this.#headerOf(file.mark)), async (chunk) => {
           await onChunk(chunk)
-          await time.yieldBulkTurn()
+          await takeTurns()
         })
         if (damage !== undefined) throw this.#damaged(file, damage)
       } finally {
@@ -201,16 +207,25 @@ class FileSnapshotStore implements SnapshotStore {
   async readPart(file: SnapshotFile, position: number, bytesMax: number): Promise<Uint8Array> {
     assert(position >= 0 && position <= file.sizeBytes && bytesMax > 0, 'a part lies inside its file')
     return await this.#whileReading(file.path, async () => {
-      const opened = await this.#options.disk.open(file.path, { create: false })
-      try {
-        const part = new Uint8Array(Math.min(bytesMax, file.sizeBytes - position))
-        const count = await opened.read(position, part)
-        if (count === part.length) return part
-        throw this.#damaged(file, { first: position + count, end: file.sizeBytes, reason: 'it is cut short' })
-      } finally {
-        await opened.close()
-      }
+      const part = new Uint8Array(Math.min(bytesMax, file.sizeBytes - position))
+      const sending = this.#sending.get(file)
+      const opening = sending?.opening ?? this.#options.disk.open(file.path, { create: false })
+      const read = opening.then((opened) => opened.read(position, part))
+      this.#sending.set(file, { opening, reads: Promise.allSettled([sending?.reads, read]) })
+      const count = await read
+      if (count === part.length) return part
+      throw this.#damaged(file, { first: position + count, end: file.sizeBytes, reason: 'it is cut short' })
     })
+  }
+
+  async closeParts(): Promise<void> {
+    const all = [...this.#sending.values()]
+    this.#sending.clear()
+    for (const { opening, reads } of all) {
+      await reads
+      // `readPart` has reported a failed open.
+      await (await opening.catch(() => undefined))?.close()
+    }
   }
 
   async beginReceive(mark: SnapshotMetadata, sizeBytes: number): Promise<SnapshotReceiver> {
