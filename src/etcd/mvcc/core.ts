@@ -11,7 +11,7 @@ import {
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { Batch, Store } from '../../replication/tables/index.ts'
 import { Applier } from './applier.ts'
-import { Catalog, decodeCatalogEntry, readCatalog } from './catalog.ts'
+import { Catalog, readCatalog } from './catalog.ts'
 import { clusterVersionMax, decodeCommand, versionOfCommand } from './command-codec.ts'
 import { Compaction } from './compaction.ts'
 import { ContentSum, hashOf } from './content.ts'
@@ -43,7 +43,7 @@ import { type AppliedPosition, decodeMeta, encodeMeta, metaKey } from './meta-ro
 import { checkOperation, choosePath, noOperationLimits, readBranch, validatePath } from './operations.ts'
 import { checkRevision, rangeOf } from './range.ts'
 import { defaultRangeCacheLimits, RangeCache, type RangeCacheLimits } from './range-cache.ts'
-import { revisionOfKey, subOfKey } from './rows.ts'
+import { freeLargeRows, restoredRows } from './restore.ts'
 import { defaultSessionLimits, type SessionLimits, Sessions, sessionRowsPrefix } from './sessions.ts'
 import { SnapshotDecoder, SnapshotEncoder, type SnapshotHead } from './snapshot.ts'
 import { type BeforeWrite, chainCounter, chainDigest, prefixRange, stateTables, Tables } from './tables.ts'
@@ -153,6 +153,8 @@ class Core implements ConsistentCore {
   #beforePaused: Shown | undefined
   /** The next batch has something to write, if only the applied index. */
   #isDirty = false
+  /** The batch that is being committed, if it comes from a snapshot. */
+  #restoredBatch: Batch | undefined
   /** True when the store was empty, or `load` has rebuilt the state in memory. */
   #isLoaded = true
   readonly #snapshots = new Set<SnapshotEncoder>()
@@ -283,11 +285,15 @@ class Core implements ConsistentCore {
     const batch = this.#store.takeBatch()
     if (batch === undefined) return undefined
     this.#isDirty = false
+    this.#restoredBatch = this.#applied.isRestoring ? batch : undefined
     return { batch, appliedIndex: this.#applied.index }
   }
 
   flushed(): void {
     this.#store.flushed()
+    // Reads are refused during a restore, so nothing else refers to its rows.
+    if (this.#applied.isRestoring && this.#restoredBatch !== undefined) freeLargeRows(this.#restoredBatch)
+    this.#restoredBatch = undefined
   }
 
   maintain(): boolean {
@@ -398,19 +404,7 @@ class Core implements ConsistentCore {
       head: (head) => {
         installed = head
       },
-      lease: (key, value) => {
-        this.#addRow('leases', key, value)
-        this.#leases.add(decodeLease(key, value))
-      },
-      session: (key, value) => {
-        this.#addRow('sessions', key, value)
-        this.#sessions.load(key, value)
-      },
-      catalog: (key, value) => {
-        this.#addRow('sessions', key, value)
-        catalog.push(decodeCatalogEntry(key, value))
-      },
-      revision: (key, value) => this.#keys.restore(revisionOfKey(key), subOfKey(key), value),
+      ...restoredRows({ keys: this.#keys, leases: this.#leases, sessions: this.#sessions, catalog }),
     })
     const generation = this.#generation
     return {
@@ -435,13 +429,6 @@ class Core implements ConsistentCore {
         this.catalog.notify()
       },
     }
-  }
-
-  /** Stores a row of a snapshot. A snapshot has each row once. */
-  #addRow(table: 'leases' | 'sessions', key: Uint8Array, value: Uint8Array): void {
-    if (this.#tables.get(table, key) !== undefined)
-      throw new QuorateError('data-damaged', `a snapshot contains a row of ${table} twice`)
-    this.#tables.put(table, key, value, undefined)
   }
 
   // ---- reads ----------------------------------------------------------------------------------------------

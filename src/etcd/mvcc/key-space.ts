@@ -188,7 +188,9 @@ export class KeySpace {
     const old = this.index.get(encodedKey)
     this.tables.putRevision(newRevisionKey(modRevision, sub), rowOfRecord(bytes, old))
     if (record.isPut) {
-      const { key, createRevision, version, lease } = record
+      const { createRevision, version, lease } = record
+      // The store keeps the key of a lease, and the caller reuses `bytes`.
+      const key = lease === 0n ? record.key : record.key.slice()
       this.#index(encodedKey, key, old, { modRevision, sub, createRevision, version, lease })
     } else {
       this.#unindex(encodedKey, old, modRevision, sub)

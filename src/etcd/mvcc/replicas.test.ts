@@ -377,3 +377,31 @@ function isOpen({ catalog }: ConsistentCore): boolean {
   const entry = catalog.get('access')
   return entry === undefined || utf8Decode(entry.value) === 'open'
 }
+
+test('a restore keeps nothing of a chunk, and frees large rows only while nothing can read them', () => {
+  const [main, copy] = [createReplica(), createReplica()]
+  const run = (write: WriteCommand): void =>
+    void apply(main.core, encodeCommand({ session: undefined, write }))
+  run({ kind: 'leaseGrant', id: 1n, ttlSeconds: 10 })
+  for (let i = 0; i < 40; i++)
+    run(put(`key${i}`, `${i}`.repeat(i % 2 === 0 ? 5_000 : 10), BigInt(i % 3 === 0)))
+  const isFreed = (): boolean => {
+    const { batch } = present(copy.core.takeBatch(), 'there are rows')
+    copy.backend.commit(batch).catch(assert.fail)
+    copy.core.flushed()
+    return batch.some(({ changes }) => changes.some(({ value }) => value?.length === 0))
+  }
+  const [source, sink] = [main.core.openSnapshot(), copy.core.beginRestore()]
+  let count = 0
+  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) {
+    sink.write(chunk)
+    chunk.fill(0)
+    if (++count === 1) assert.equal(isFreed(), true)
+  }
+  source.done()
+  sink.finish()
+  assert.equal(isFreed(), false)
+  flush(main)
+  for (const table of ['revisions', 'leases'] as const)
+    assert.deepEqual([...copy.backend.range(table, {})], [...main.backend.range(table, {})])
+})

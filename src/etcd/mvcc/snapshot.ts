@@ -1,8 +1,8 @@
 import {
-  assert,
   ByteReader,
   ByteWriter,
   compareBytes,
+  copyBytes,
   emptyBytes,
   latin1FromBytes,
   QuorateError,
@@ -204,6 +204,7 @@ export interface SnapshotRows {
   lease(key: Uint8Array, value: Uint8Array): void
   session(key: Uint8Array, value: Uint8Array): void
   catalog(key: Uint8Array, value: Uint8Array): void
+  /** Most items are records, so they are not copied: `value` is valid only during the call. */
   revision(key: Uint8Array, value: Uint8Array): void
 }
 
@@ -213,10 +214,8 @@ export interface SnapshotRows {
  */
 export class SnapshotDecoder {
   readonly #sink: SnapshotRows
-  #left: Uint8Array[] = []
-  #leftSize = 0
-  /** Number of bytes needed to decode the next item. */
-  #wanted = 0
+  /** The start of an item that continues in the next chunk. */
+  readonly #left = new ByteWriter()
   #items = 0
   #lastRevision: Uint8Array = emptyBytes
   #isOver = false
@@ -226,33 +225,31 @@ export class SnapshotDecoder {
   }
 
   write(chunk: Uint8Array): void {
-    this.#leftSize += chunk.length
-    if (this.#leftSize < this.#wanted) {
-      this.#left.push(chunk.slice())
-      return
+    const left = this.#left
+    let at = 0
+    while (left.size > 0 && at < chunk.length) {
+      // Byte by byte until the size of the item is known.
+      const missing = (itemSize(left.view(), 0) ?? left.size + 1) - left.size
+      left.raw(chunk.subarray(at, at + missing))
+      at += missing
+      if (this.#takeItems(left.view(), 0) > 0) left.reset()
     }
-    this.#left.push(chunk)
-    const bytes = joined(this.#left, this.#leftSize)
-    const rest = this.#takeItems(bytes)
-    this.#left = rest.length > 0 ? [rest] : []
-    this.#leftSize = rest.length
+    if (at < chunk.length) left.raw(chunk.subarray(this.#takeItems(chunk, at)))
   }
 
   finish(): void {
-    if (this.#isOver && this.#leftSize === 0) return
+    if (this.#isOver && this.#left.size === 0) return
     throw new QuorateError('data-damaged', 'the snapshot is incomplete: its last item is missing')
   }
 
-  #takeItems(bytes: Uint8Array): Uint8Array {
-    let at = 0
-    for (;;) {
+  /** Decodes the whole items from `first` on. Returns the position after them. */
+  #takeItems(bytes: Uint8Array, first: number): number {
+    for (let at = first; ; ) {
       const size = itemSize(bytes, at)
-      if (size === undefined || at + size > bytes.length) {
-        this.#wanted = size ?? 0
-        return bytes.subarray(at)
-      }
+      if (size === undefined || at + size > bytes.length) return at
       const reader = new ByteReader(bytes, at, at + size)
-      this.#take(reader.u8(), reader.sized(), reader.sized())
+      const [kind, key, value] = [reader.u8(), copyBytes(reader.sized()), reader.sized()]
+      this.#take(kind, key, kind === itemKind.revision ? value : copyBytes(value))
       at += size
     }
   }
@@ -329,18 +326,6 @@ function lengthAt(bytes: Uint8Array, at: number): { length: number; end: number 
   if (bytes.length >= at + 5)
     throw new QuorateError('data-damaged', 'an item of the snapshot has an invalid length')
   return undefined
-}
-
-/** Copies the parts into one array. The store keeps the rows, but the caller reuses the memory of chunks. */
-function joined(parts: readonly Uint8Array[], size: number): Uint8Array {
-  const whole = new Uint8Array(size)
-  let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
-  }
-  assert(at === size, 'the parts have the counted size')
-  return whole
 }
 
 function decodeHead(value: Uint8Array): SnapshotHead {

@@ -1,4 +1,4 @@
-import { ByteWriter, emptyBytes } from '../../base/util/index.ts'
+import { ByteWriter, copyBytes, emptyBytes } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import { catalogKey, decodeCatalogEntry, encodeCatalogRow } from './catalog.ts'
 import { decodeLease, encodeLease, type LeaseRecord, leaseKey } from './lease-table.ts'
@@ -29,7 +29,7 @@ export class StateItemReader {
       void this.#items.push({ kind: 'catalog', entry: decodeCatalogEntry(key, value) }),
     revision: (key, value) => {
       const [revision, sub] = [revisionOfKey(key), subOfKey(key)]
-      this.#items.push({ kind: 'change', revision, sub, record: decodeRecord(value) })
+      this.#items.push({ kind: 'change', revision, sub, record: decodeRecord(copyBytes(value)) })
     },
   })
 

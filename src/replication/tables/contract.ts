@@ -51,7 +51,7 @@ export interface StoreReader {
 export interface StoreBackend extends StoreReader {
   /**
    * Commits the whole batch; after a crash it is there completely or not at all. Resolves when it is durable. Batches become
-   * durable in order. After an error (`disk-failed`, `disk-full`) nothing of the batch is there.
+   * durable in order. After an error (`disk-failed`, `disk-full`) nothing of the batch is there. Keeps no reference to a value.
    */
   commit(batch: Batch): Promise<void>
   /** Empties all tables durably, before a snapshot is installed. */

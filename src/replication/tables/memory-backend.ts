@@ -113,7 +113,7 @@ function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBacken
           for (const { key, value } of changes) {
             usedBytes -= entrySize(tables[table].get(key))
             if (value === undefined) tables[table].remove(key)
-            else tables[table].set({ key, value })
+            else tables[table].set({ key, value: value.slice() })
             usedBytes += value === undefined ? 0 : key.length + value.length
           }
         }
