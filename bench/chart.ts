@@ -1,4 +1,4 @@
-// Line charts side by side as SVG, over the number of nodes on a logarithmic axis.
+// Charts as SVG: lines over the number of nodes, and bars of ratios. Both have a logarithmic axis.
 
 export interface Panel {
   readonly title: string
@@ -6,22 +6,90 @@ export interface Panel {
   readonly lines: readonly { readonly name: string; readonly values: readonly number[] }[]
 }
 
+export interface Bar {
+  /** The heading above it and its neighbours. */
+  readonly group: string
+  readonly name: string
+  readonly ratio: number
+  readonly target: number
+  readonly limit: number | undefined
+}
+
+const bars = {
+  width: 800,
+  left: 340,
+  plot: 400,
+  top: 84,
+  row: 17,
+  ticks: [0.125, 0.25, 0.5, 1, 2, 4, 8, 16],
+} as const
 const size = { panel: 290, height: 280, left: 48, plot: 220, top: 96, bottom: 232 } as const
 /** The dashes tell the lines apart without colour. */
 const styles = ['stroke="#1f62b5"', 'stroke="#c2570c" stroke-dasharray="5 3"'] as const
 
+/** Line charts side by side. */
 export function drawChart(title: string, nodes: readonly number[], panels: readonly Panel[]): string {
-  const width = size.panel * panels.length
+  const drawn = panels.flatMap((panel, at) => [
+    `<g transform="translate(${at * size.panel + size.left})">`,
+    ...drawPanel(panel, nodes),
+    '</g>',
+  ])
+  return svgOf(title, size.panel * panels.length, size.height, drawn)
+}
+
+/** Each bar leads from 1 to its ratio. */
+export function drawRatios(title: string, all: readonly Bar[]): string {
+  const [least, most] = [Math.min(...bars.ticks), Math.max(...bars.ticks)]
+  const xOf = (ratio: number): number =>
+    Math.round(
+      bars.left +
+        (bars.plot * Math.log(Math.min(most, Math.max(least, ratio)) / least)) / Math.log(most / least),
+    )
+  const bar = (from: number, to: number, y: number, isMet: boolean): string =>
+    `<path d="M${from} ${y}H${to}" stroke-width="11" stroke="${isMet ? '#1f62b5' : '#f0a868'}"/>`
+  const targetMark = (x: number, y: number): string =>
+    `<path d="M${x} ${y - 8}v16" stroke="#000" stroke-width="2"/>`
+  const limitMark = (x: number, y: number): string =>
+    `<circle cx="${x}" cy="${y}" r="3.5" fill="#fff" stroke="#000"/>`
+  const text = (x: number, y: number, words: string | number, style = ''): string =>
+    `<text x="${x}" y="${y + 4}"${style}>${words}</text>`
+  let y = bars.top - bars.row
+  const rows = all.flatMap(({ group, name, ratio, target, limit }, i) => {
+    const isFirst = group !== all[i - 1]?.group
+    y += isFirst ? 2 * bars.row + 6 : bars.row
+    return [
+      ...(isFirst ? [text(12, y - bars.row, group, ' font-weight="bold"')] : []),
+      text(24, y, name),
+      bar(xOf(1), xOf(ratio), y, ratio >= target),
+      targetMark(xOf(target), y),
+      ...(limit === undefined ? [] : [limitMark(xOf(limit), y)]),
+      text(bars.width - 12, y, ratio.toFixed(2), ' text-anchor="end"'),
+    ]
+  })
+  const grid = bars.ticks.flatMap((tick) => [
+    `<path d="M${xOf(tick)} ${bars.top}V${y + 10}" stroke="${tick === 1 ? '#666' : '#ddd'}"/>`,
+    text(xOf(tick), bars.top - 10, tick, ' text-anchor="middle"'),
+  ])
+  const legend = [
+    ...[
+      bar(12, 32, 46, true),
+      text(38, 46, 'target met'),
+      bar(122, 142, 46, false),
+      text(148, 46, 'not met'),
+    ],
+    ...[targetMark(222, 46), text(230, 46, 'target'), limitMark(292, 46)],
+    text(302, 46, 'limit: a Node server that only reads, syncs and replies'),
+  ]
+  return svgOf(title, bars.width, y + 22, [...legend, ...grid, ...rows])
+}
+
+function svgOf(title: string, width: number, height: number, elements: readonly string[]): string {
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${size.height}" font-family="sans-serif" font-size="12">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" font-family="sans-serif" font-size="12">`,
     `<title>${title}</title>`,
-    `<rect width="${width}" height="${size.height}" fill="#fff"/>`,
+    `<rect width="${width}" height="${height}" fill="#fff"/>`,
     `<text x="12" y="24" font-size="15" font-weight="bold">${title}</text>`,
-    ...panels.flatMap((panel, at) => [
-      `<g transform="translate(${at * size.panel + size.left})">`,
-      ...drawPanel(panel, nodes),
-      '</g>',
-    ]),
+    ...elements,
     '</svg>\n',
   ].join('\n')
 }

@@ -16,7 +16,8 @@ import { Generator, targetOf } from './generator.ts'
 import type { ProbeReport } from './load/probe.ts'
 import { loadKey } from './load/requests.ts'
 import { loadUntilStopped, requireOnlySuccess } from './many-clients.ts'
-import { fill, leaderOf, type Sample } from './parts.ts'
+import { fill, leaderOf } from './parts.ts'
+import type { Sample } from './rounds.ts'
 
 interface LoadShape {
   readonly connections: number

@@ -68,7 +68,7 @@ function percentiles(log: string): { p50Ms: number; p99Ms: number } {
   return { p50Ms: at(0.5), p99Ms: at(0.99) }
 }
 
-function grpcFrame(bytes: Uint8Array): Buffer {
+export function grpcFrame(bytes: Uint8Array): Buffer {
   const head = Buffer.alloc(5)
   head.writeUInt32BE(bytes.length, 1)
   return Buffer.concat([head, bytes])

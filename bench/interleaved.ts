@@ -7,8 +7,8 @@ import { processorMs, processorMsByThread } from '../test/support/processes.ts'
 import { Generator } from './generator.ts'
 import { type KeyOperationName, keyOperationNames } from './load/requests.ts'
 import { median } from './median.ts'
-import type { Sample } from './parts.ts'
 import { fill, leaderOf, type RandomLoad, runRandomLoad } from './parts.ts'
+import type { Sample } from './rounds.ts'
 import { startSecureCluster } from './secure-cluster.ts'
 
 const usage = `npm run bench:interleaved -- [options] NAME=COMMAND ...

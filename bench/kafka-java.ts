@@ -5,10 +5,10 @@ import { homedir } from 'node:os'
 import { basename, join } from 'node:path'
 import { killTree } from '../test/support/processes.ts'
 
-const kafkaVersion = '4.2.0'
+export const kafkaVersion = '4.2.0'
 /** The broker is compiled against log4j, but does not name it as a dependency. */
 const log4jVersion = '2.25.3'
-const toolHeap = '-Xmx512m'
+export const toolHeap = '-Xmx512m'
 
 /** Returns the class path of Kafka with its tools. */
 export function kafkaClassPath(): string {

@@ -11,9 +11,11 @@ import {
   sendRecord,
   type TopicOptions,
 } from './kafka-topics.ts'
+import type { Sample } from './rounds.ts'
 
 const toolDeadlineMs = 600_000
 const tools = 'org.apache.kafka.tools'
+export const producerTool: string = `${tools}.ProducerPerformance`
 /** These records are sent first, and the speed is that of the others. */
 const warmUpShare = 0.3
 const mebibyte = 1024 * 1024
@@ -21,8 +23,6 @@ const mebibyte = 1024 * 1024
 const pushedOutBytes = 96 * mebibyte
 const memorySampleMs = 200
 const idleMs = 5_000
-
-export type Sample = { [metric: string]: number }
 
 export type ProduceLoad = {
   records: number
@@ -63,22 +63,25 @@ async function produce(
   classPath: string,
   load: ProduceLoad,
 ): Promise<{ topic: string; output: string }> {
-  const { records, recordBytes, batchBytes, isInTurn = false } = load
   const topic = await createTopic(brokers.bootstrap, topicOptions(brokers, load.topic))
-  if (isInTurn) await brokers.settle()
-  const output = await runJava(
-    classPath,
-    `${tools}.ProducerPerformance`,
-    [
-      ...['--bootstrap-server', brokers.bootstrap, '--topic', topic, '--throughput', '-1'],
-      ...['--num-records', String(records), '--warmup-records', String(Math.floor(records * warmUpShare))],
-      ...['--record-size', String(recordBytes)],
-      ...['--command-property', 'acks=all', `batch.size=${batchBytes}`],
-      ...(isInTurn ? ['partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner'] : []),
-    ],
-    toolDeadlineMs,
-  )
-  return { topic, output }
+  if (load.isInTurn) await brokers.settle()
+  const options = producerOptions(brokers.bootstrap, topic, load)
+  return { topic, output: await runJava(classPath, producerTool, options, toolDeadlineMs) }
+}
+
+export function producerOptions(
+  bootstrap: string,
+  topic: string,
+  load: Omit<ProduceLoad, 'topic'>,
+): string[] {
+  const { records, recordBytes, batchBytes, isInTurn = false } = load
+  return [
+    ...['--bootstrap-server', bootstrap, '--topic', topic, '--throughput', '-1'],
+    ...['--num-records', String(records), '--warmup-records', String(Math.floor(records * warmUpShare))],
+    ...['--record-size', String(recordBytes)],
+    ...['--command-property', 'acks=all', `batch.size=${batchBytes}`],
+    ...(isInTurn ? ['partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner'] : []),
+  ]
 }
 
 function topicOptions({ size }: Brokers, options: Partial<TopicOptions>): TopicOptions {
@@ -100,17 +103,31 @@ export async function measureNodeProduce(
   return { recordsPerSecond, processorMsPerMb }
 }
 
-/** Java's consumer, from the first record. Cold: the records are neither in the memory of the server nor in the page cache. */
+export type FilledTopic = { topic: string; records: number; recordBytes: number }
+
+export async function fillTopic(
+  brokers: Brokers,
+  classPath: string,
+  records: number,
+  recordBytes: number,
+): Promise<FilledTopic> {
+  const load = { records, recordBytes, batchBytes: 16_384, topic: { isKept: true } }
+  return { topic: (await produce(brokers, classPath, load)).topic, records, recordBytes }
+}
+
+/** Afterwards, the server has earlier records only in its files. */
+export async function pushOutOfMemory(brokers: Brokers, classPath: string): Promise<void> {
+  const records = Math.ceil(pushedOutBytes / 1_024)
+  await produce(brokers, classPath, { records, recordBytes: 1_024, batchBytes: 262_144, topic: {} })
+}
+
+/** Java's consumer, from the first record. Cold: the files are not in the page cache. */
 export async function measureConsume(
   brokers: Brokers,
   classPath: string,
-  { records, recordBytes, isCold }: { records: number; recordBytes: number; isCold: boolean },
+  { topic, records, recordBytes }: FilledTopic,
+  isCold: boolean,
 ): Promise<Sample> {
-  const { topic } = await produce(brokers, classPath, { records, recordBytes, batchBytes: 16_384, topic: {} })
-  if (isCold) {
-    const others = Math.ceil(pushedOutBytes / 1_024)
-    await produce(brokers, classPath, { records: others, recordBytes: 1_024, batchBytes: 262_144, topic: {} })
-  }
   await brokers.settle()
   if (isCold) for (const file of brokers.files()) dropFromCache(file)
   const before = brokers.processorMs()
@@ -118,7 +135,7 @@ export async function measureConsume(
     classPath,
     `${tools}.ConsumerPerformance`,
     [
-      ...['--bootstrap-server', brokers.bootstrap, '--topic', topic, '--hide-header'],
+      ...['--bootstrap-server', brokers.bootstrap, '--topic', topic, '--hide-header', '--timeout', '60000'],
       ...['--num-records', String(records), '--command-property', 'auto.offset.reset=earliest'],
     ],
     toolDeadlineMs,

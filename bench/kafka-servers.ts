@@ -16,33 +16,31 @@ import { freePorts } from '../test/support/ports.ts'
 import { processorMs, residentBytes } from '../test/support/processes.ts'
 import { runJava } from './kafka-java.ts'
 import { withAdmin } from './kafka-topics.ts'
+import { untilIdle } from './rounds.ts'
 
 /** This word instead of a command means Apache Kafka. */
 export const kafkaWord = 'kafka'
 const javaHeap = ['-Xms1g', '-Xmx1g']
 const formatDeadlineMs = 60_000
 const readyDeadlineMs = 120_000
-const settleMsMax = 15_000
 const settleStepMs = 250
-/** Below this, a server only does what it does when idle. */
-const idleShareMax = 0.08
 
 export class Brokers {
-  readonly #cluster: ProcessCluster
+  readonly cluster: ProcessCluster
   readonly size: number
 
   constructor(cluster: ProcessCluster) {
-    this.#cluster = cluster
+    this.cluster = cluster
     this.size = cluster.nodes.length
   }
 
   /** host:port of each node, separated by commas. */
   get bootstrap(): string {
-    return this.#cluster.endpoints.join(',')
+    return this.cluster.endpoints.join(',')
   }
 
   start(): void {
-    this.#cluster.launch()
+    this.cluster.launch()
   }
 
   /** Resolves when all nodes know each other and a topic can be created. */
@@ -56,12 +54,12 @@ export class Brokers {
         })
         return
       } catch (error) {
-        const ended = this.#cluster.nodes.find((node) => node.endedByItself)
+        const ended = this.cluster.nodes.find((node) => node.endedByItself)
         if (performance.now() < untilMs && ended === undefined) {
           await sleep(100)
           continue
         }
-        const node = ended ?? this.#cluster.nodes[0]
+        const node = ended ?? this.cluster.nodes[0]
         throw new Error(`${node?.name} is not ready: ${String(error)}\n${node?.lastLogLines(15)}`)
       }
     }
@@ -83,20 +81,14 @@ export class Brokers {
 
   /** Kills the node at this address. */
   async kill(endpoint: string): Promise<void> {
-    const node = this.#cluster.nodes.find((each) => each.endpoint === endpoint)
+    const node = this.cluster.nodes.find((each) => each.endpoint === endpoint)
     if (node === undefined) throw new Error(`no node listens at ${endpoint}`)
     await node.end('SIGKILL')
   }
 
   /** Resolves when the servers have done what follows a load, and their files are on the disk. */
   async settle(): Promise<void> {
-    const untilMs = performance.now() + settleMsMax
-    for (let before = this.processorMs(); performance.now() < untilMs; ) {
-      await sleep(settleStepMs)
-      const now = this.processorMs()
-      if (now - before <= idleShareMax * settleStepMs * this.size) break
-      before = now
-    }
+    await untilIdle(() => this.processorMs(), this.size, settleStepMs)
     for (const path of this.files()) {
       const file = openSync(path, 'r')
       fdatasyncSync(file)
@@ -106,7 +98,7 @@ export class Brokers {
 
   /** The directories of partitions that Quorate's nodes have together. */
   partitionCount(): number {
-    const { directory } = this.#cluster
+    const { directory } = this.cluster
     const topics = Array.from({ length: this.size }, (_, i) => join(directory, `n${i + 1}`, 'topics'))
     const groups = topics.flatMap((path) => readdirSync(path).map((group) => join(path, group)))
     return groups.reduce((sum, path) => sum + readdirSync(path).length, 0)
@@ -114,18 +106,18 @@ export class Brokers {
 
   /** The files of all partitions and logs. */
   files(): readonly string[] {
-    const { directory } = this.#cluster
+    const { directory } = this.cluster
     return readdirSync(directory, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && entry.name.endsWith('.log'))
       .map((entry) => join(entry.parentPath, entry.name))
   }
 
   async stop(): Promise<void> {
-    await this.#cluster.stop()
+    await this.cluster.stop()
   }
 
   #pids(): number[] {
-    return this.#cluster.nodes.filter((node) => node.isRunning).map((node) => node.servingPid())
+    return this.cluster.nodes.filter((node) => node.isRunning).map((node) => node.servingPid())
   }
 }
 

@@ -7,14 +7,16 @@ const attemptMs = 2_000
 const pauseMs = 5
 const latestOffset = -1n
 
-export type TopicOptions = { partitions: number; replicas: number; isSynced: boolean }
+/** `isKept`: the retention has no limit. The minimal server keeps only such topics. */
+export type TopicOptions = { partitions: number; replicas: number; isSynced: boolean; isKept?: boolean }
 
 /** Returns the name of a new topic. `isSynced`: Kafka syncs each batch before it answers. Quorate always does. */
 export async function createTopic(bootstrap: string, options: TopicOptions): Promise<string> {
   const topic = `bench-${++topicCount}`
-  const { partitions, replicas, isSynced } = options
+  const { partitions, replicas, isSynced, isKept } = options
   await withAdmin(bootstrap, async (admin) => {
     const configs = isSynced ? [{ name: 'flush.messages', value: '1' }] : []
+    if (isKept) configs.push({ name: 'retention.ms', value: '-1' })
     await admin.createTopics({ topics: [topic], partitions, replicas, configs })
   })
   // Kafka answers before its partitions can be used.

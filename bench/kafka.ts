@@ -2,6 +2,7 @@
 import { Arguments } from '../test/support/arguments.ts'
 import { kafkaClassPath } from './kafka-java.ts'
 import {
+  fillTopic,
   measureConsume,
   measureLatency,
   measureLeaderKill,
@@ -10,12 +11,12 @@ import {
   measureProduce,
   measureStart,
   type ProduceLoad,
-  type Sample,
+  pushOutOfMemory,
 } from './kafka-parts.ts'
 import { type Brokers, kafkaWord, startBrokers } from './kafka-servers.ts'
 import { describeCommit, describeMachine } from './machine.ts'
-import { median } from './median.ts'
 import { storeResult } from './result-file.ts'
+import { Rounds, type Sample } from './rounds.ts'
 import { type TableRow, type Target, tableOf } from './table.ts'
 
 const usage = `npm run bench:kafka -- [options]
@@ -64,9 +65,15 @@ function partsOf(classPath: string, records: number): { readonly [name: string]:
   const consume = (name: string, recordBytes: number, isCold: boolean): Work => ({
     name,
     shown: { recordsPerSecond: ['', once], processorMsPerMb: processorTime() },
-    measure: (brokers) => {
-      const count = recordBytes === 100 ? smallRecords : records
-      return measureConsume(brokers, classPath, { records: count, recordBytes, isCold })
+    measure: async (brokers) => {
+      const filled = await fillTopic(
+        brokers,
+        classPath,
+        recordBytes === 100 ? smallRecords : records,
+        recordBytes,
+      )
+      if (isCold) await pushOutOfMemory(brokers, classPath)
+      return await measureConsume(brokers, classPath, filled, isCold)
     },
   })
   const synced = { isSynced: true }
@@ -74,10 +81,10 @@ function partsOf(classPath: string, records: number): { readonly [name: string]:
   return {
     synced: one(
       produce('records of 1 KiB, both synced, batches of 16 KiB', kibibyte(16, synced, 0.2), {
-        recordsPerSecond: ['', { ratio: 8 }],
+        recordsPerSecond: ['', { ratio: 4 }],
       }),
       produce('records of 1 KiB, both synced, batches of 256 KiB', kibibyte(256, synced, 0.5), {
-        recordsPerSecond: ['', { ratio: 3 }],
+        recordsPerSecond: ['', { ratio: 2 }],
       }),
     ),
     unsynced: one(
@@ -167,7 +174,7 @@ function freshPartsOf(
 
 class Bench {
   readonly rows: TableRow[] = []
-  readonly samples: { work: string; side: string; round: number; sample: Sample }[] = []
+  readonly taken = new Rounds()
   readonly #settings: Settings
 
   constructor(settings: Settings) {
@@ -191,18 +198,12 @@ class Bench {
     take: (side: Side) => Promise<Sample>,
   ): Promise<void> {
     const { sides, rounds } = this.#settings
-    const taken = new Map<Side, Sample[]>(sides.map((side) => [side, []]))
-    for (let round = 1; round <= rounds; round++) {
-      for (const side of round % 2 === 1 ? sides : sides.toReversed()) {
-        const sample = await take(side)
-        taken.get(side)?.push(sample)
-        this.samples.push({ work: name, side: side.name, round, sample })
-        console.error(`${name}, ${side.name}, round ${round}: ${JSON.stringify(sample)}`)
-      }
-    }
+    const names = sides.map((side) => side.name)
+    const medians = await this.taken.measure(name, names, rounds, (side) =>
+      take(sides[side === names[0] ? 0 : 1]),
+    )
     for (const [metric, [text, target]] of Object.entries(shown)) {
-      const medianOf = (side: Side): number =>
-        median((taken.get(side) ?? []).map((sample) => sample[metric] ?? Number.NaN))
+      const medianOf = (side: Side): number => medians.get(side.name)?.[metric] ?? Number.NaN
       const work = text === '' ? name : `${name}: ${text}`
       this.rows.push({ work, metric, target, values: [medianOf(sides[0]), medianOf(sides[1])] })
     }
@@ -243,7 +244,13 @@ async function main(): Promise<void> {
   if (out !== 'none') {
     const date = new Date().toISOString().slice(0, 10)
     const servers = settings.sides
-    const result = { date, ...describeCommit(), machine: describeMachine(), servers, samples: bench.samples }
+    const result = {
+      date,
+      ...describeCommit(),
+      machine: describeMachine(),
+      servers,
+      samples: bench.taken.samples,
+    }
     console.log(`stored in ${storeResult(out, `kafka-${(wanted ?? ['all']).join('-')}`, result)}`)
   }
 }

@@ -9,7 +9,8 @@ import { encode } from '../test/support/protobuf.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ProbeReport } from './load/probe.ts'
 import { loadKeys } from './load/requests.ts'
-import { fill, onlyNode, type Sample } from './parts.ts'
+import { fill, onlyNode } from './parts.ts'
+import type { Sample } from './rounds.ts'
 
 /** Sizes and durations. Tests use smaller ones. */
 export interface ManyClientsSizes {

@@ -1,4 +1,4 @@
-// The basic parts of the benchmark. Each function measures one server once; main.ts alternates between the two servers.
+// The basic parts of the benchmark. Each function measures one server once; etcd.ts alternates between the two servers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SeededRandom } from '../src/base/util/index.ts'
 import {
@@ -16,8 +16,7 @@ import { Generator, targetOf } from './generator.ts'
 import { type Load, type LoadResult, runLoad } from './h2load.ts'
 import { type KeyOperationName, loadKey, transactionOf } from './load/requests.ts'
 import type { LoadReport } from './load/run.ts'
-
-export type Sample = { [metric: string]: number }
+import type { Sample } from './rounds.ts'
 
 const keySizeBytes = 8
 const valueSizeBytes = 256
@@ -221,6 +220,19 @@ export async function measureLeaderKill(command: string): Promise<number> {
     await leader.end('SIGKILL')
     await firstWrite(survivors, start + 60_000)
     return performance.now() - start
+  } finally {
+    await cluster.stop()
+  }
+}
+
+/** The version that the server reports in its status. */
+export async function versionOf(command: string): Promise<string> {
+  const cluster = await startCluster(command, { label: 'bench-version', size: 1 })
+  try {
+    const client = new GrpcClient(cluster.endpoints[0] ?? '')
+    const { version } = await client.must('status', {})
+    client.close()
+    return String(version)
   } finally {
     await cluster.stop()
   }

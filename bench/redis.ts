@@ -1,19 +1,17 @@
 // Compares servers for Redis clients in short alternating windows of redis-benchmark. See README.md.
-import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { type ServerSet, startServerSet } from '../test/clients/redis/server-sets.ts'
 import { nodeOfCommand, type ProcessNode, splitCommand } from '../test/processes/harness.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { processorMs, processorMsByThread, residentBytes } from '../test/support/processes.ts'
 import { median } from './median.ts'
+import { minimalCommand } from './minimal/start.ts'
 import { type JobPlan, measureJobs } from './redis-jobs.ts'
-import { serveWithoutWork } from './redis-no-work.ts'
+import { type RedisLoad, runRedisBenchmark, syncAlways, untilPong } from './redis-parts.ts'
 
 const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
   NAME=COMMAND      a node of Quorate, with a name for the output: before='node ../before/dist/quorate.cjs'
@@ -32,9 +30,6 @@ redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the CP
 is steadier than requests per second. Then a table, with the ratios of the last server to each Redis.`
 
 const host = '127.0.0.1'
-/** With it, this program is the server that does no work. */
-const noWorkFlag = '--serve-without-work'
-const startDeadlineMs = 60_000
 const pipelineFactor = 8
 const sessionBytes = 300
 const sessionsAtOnce = 1_000
@@ -137,14 +132,14 @@ function redisSides(which: string): Side[] {
     async (directory, port) =>
       ['redis-server', `--port ${port}`, `--dir ${directory}`, ...flags].flatMap(splitCommand)
   const plain = { name: 'redis', command: start([]) }
-  const always = { name: 'redis always', command: start(['--appendonly yes', '--appendfsync always']) }
+  const always = { name: 'redis always', command: start(syncAlways) }
   const noWork: Side = {
     name: 'no work',
-    command: async (_, port) => [process.execPath, import.meta.filename, noWorkFlag, `${port}`],
+    command: async (_, port) => minimalCommand('redis', port),
   }
   const onlyDisk: Side = {
     name: 'only disk',
-    command: async (directory, port) => [...(await noWork.command(directory, port)), join(directory, 'log')],
+    command: async (directory, port) => minimalCommand('redis', port, directory),
   }
   if (which === 'both') return [plain, always, noWork, onlyDisk]
   return which === 'always' ? [always] : which === 'none' ? [] : [plain]
@@ -186,7 +181,7 @@ async function withServers(
       const node = nodeOfCommand(name, `${host}:${port}`, directory, await command(directory, port))
       servers.push({ name, port, node })
       node.start()
-      await answers(port, node)
+      await untilPong(node)
     }
     await use(servers)
   } finally {
@@ -195,39 +190,13 @@ async function withServers(
   }
 }
 
-async function answers(port: number, node: ProcessNode): Promise<void> {
-  const until = performance.now() + startDeadlineMs
-  while (performance.now() < until && !node.endedByItself) {
-    const isReady = await new Promise<boolean>((resolve) => {
-      const socket = connect(port, host, () => socket.write('*1\r\n$4\r\nPING\r\n'))
-      socket.on('error', () => resolve(false))
-      socket.on('close', () => resolve(false))
-      socket.on('data', (text) => {
-        resolve(`${text}`.startsWith('+'))
-        socket.destroy()
-      })
-    })
-    if (isReady) return
-    await sleep(50)
-  }
-  throw new Error(`${node.name} did not start:\n${node.lastLogLines(20)}`)
-}
-
-type Load = { command: string; clients: number; pipeline: number; keys: number; count: number }
-
-async function measure({ port, node }: Running, load: Load): Promise<Sample> {
+async function measure({ port, node }: Running, load: RedisLoad): Promise<Sample> {
   const pid = node.servingPid()
   const before = processorTimes(pid)
-  const { command, clients, pipeline, keys, count } = load
-  const args = [
-    ...['-p', port, '-t', command, '-c', clients, '-P', pipeline, '-r', keys, '-n', count],
-    '--csv',
-  ]
-  const { stdout } = await promisify(execFile)('redis-benchmark', args.map(String))
-  const [, perSecond] = /^"[^"]+","([\d.]+)"/m.exec(stdout) ?? []
+  const { requestsPerSecond: perSecond } = await runRedisBenchmark(port, load)
   const after = processorTimes(pid)
-  const each = (name: 'all' | 'main'): number => ((after[name] - before[name]) * 1_000) / count
-  return { perSecond: Number(perSecond), all: each('all'), main: each('main') }
+  const each = (name: 'all' | 'main'): number => ((after[name] - before[name]) * 1_000) / load.count
+  return { perSecond, all: each('all'), main: each('main') }
 }
 
 function processorTimes(pid: number): { readonly all: number; readonly main: number } {
@@ -283,5 +252,4 @@ async function measureSessions({ port, node }: Running, count: number): Promise<
   return residentBytes(node.servingPid()) / 2 ** 20
 }
 
-if (process.argv[2] === noWorkFlag) serveWithoutWork(host, Number(process.argv[3]), process.argv[4])
-else await main()
+await main()

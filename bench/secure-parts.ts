@@ -6,7 +6,8 @@ import { bytes } from '../test/support/keys.ts'
 import { Generator, targetOf } from './generator.ts'
 import type { ListsPlan } from './load/lists.ts'
 import { fillObjects, objectPrefix } from './objects.ts'
-import { type Measurement, measureRandomLoad, onlyNode, type Sample } from './parts.ts'
+import { type Measurement, measureRandomLoad, onlyNode } from './parts.ts'
+import type { Sample } from './rounds.ts'
 
 /** For reads and puts, 256 bytes each. */
 export const secureKeyCount = 100_000

@@ -32,6 +32,10 @@ export function tableOf(
       isMet ? 'met' : '**not met**',
     ]
   })
+  return markdownOf(head, cells)
+}
+
+export function markdownOf(head: readonly string[], cells: readonly (readonly string[])[]): string {
   const widths = head.map((title, i) => Math.max(3, title.length, ...cells.map((row) => row[i]?.length ?? 0)))
   const line = (row: readonly string[]): string =>
     `| ${row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(' | ')} |`

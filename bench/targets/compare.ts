@@ -1,0 +1,162 @@
+// Measures Quorate beside etcd, Kafka and Redis, and compares the ratios with their targets. See ../README.md.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { Arguments } from '../../test/support/arguments.ts'
+import { kafkaVersion } from '../kafka-java.ts'
+import { describeCommit, describeMachine, run } from '../machine.ts'
+import { versionOf } from '../parts.ts'
+import { storeResult } from '../result-file.ts'
+import { Rounds } from '../rounds.ts'
+import { etcdSuites } from './etcd.ts'
+import { kafkaSuite } from './kafka.ts'
+import { mixedSuite } from './mixed.ts'
+import { redisSuite } from './redis.ts'
+import { chartOfRows, type Row, tableOfRows } from './report.ts'
+import { measureSuite, type Plan, type Suite } from './suite.ts'
+
+const usage = `npm run bench -- [options]
+  --short                fewer rounds and shorter loads, on the same data
+  --rows etcd,redis-one  only these rows, or those whose names begin with these words; default: all
+  --list                 shows the names of the rows
+  --data 1               times the usual data: 100,000 keys, and topics of 200 and 100 MB
+  --rounds N             of each row; the median counts, and the order of the servers changes with each round
+  --scale 100            percentage of the requests of a load; 40 with --short
+  --quorate bin/quorate  the command of Quorate
+  --etcd COMMAND         etcd 3.6 or later; default: the one of \`npm run qualify\`, or else the one in PATH
+  --out bench/results    where the samples and the chart are stored; "none" stores nothing
+  --chart FILE           another place for the chart
+  --from FILE,FILE       measures nothing, and shows stored results; a later row replaces one of the same name
+  --parts PARTS          instead, etcd in depth: see --parts all --help
+Needs h2load, Java 17, Maven, and Redis 7.0. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
+Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`
+
+const tools =
+  process.env.QUORATE_TEST_TOOLS ??
+  join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'quorate-tools')
+
+async function main(): Promise<void> {
+  const options = new Arguments(usage)
+  const { plan, settings } = planOf(options)
+  const wanted = options.list('rows', '')
+  const [isList, from] = [options.flag('list'), options.list('from', '')]
+  const [out, chart] = [options.text('out', 'bench/results'), options.maybe('chart')]
+  options.refuseUnknown()
+  if (from.length > 0) return report(storedRows(from), chart)
+  const suites = chosenSuites(plan, wanted, options)
+  const ids = suites.flatMap(({ works }) => works.map(({ id }) => id))
+  if (isList) return console.log(ids.join('\n'))
+
+  const versions = await findPeers(ids, plan, options)
+  const begin = {
+    date: new Date().toISOString().slice(0, 10),
+    ...describeCommit(),
+    machine: describeMachine(),
+  }
+  const [taken, rows] = [new Rounds(), [] as Row[]]
+  for (const suite of suites) {
+    try {
+      for await (const row of measureSuite(suite, taken)) rows.push(row)
+    } catch (error) {
+      // The other rows took long, and are still good.
+      console.error(`rows beside ${suite.peer} are missing:`, error)
+      process.exitCode = 1
+    }
+    console.error(`${rows.length} rows after ${Math.round(performance.now() / 1_000)} s`)
+  }
+  if (out === 'none' || rows.length === 0) return report(rows, chart)
+  const name = ['targets', ...wanted.slice(0, 3), ...(settings.data === 1 ? [] : [`${settings.data}x`])].join(
+    '-',
+  )
+  const result = { ...begin, commands: plan.commands, versions, settings, rows, samples: taken.samples }
+  const path = storeResult(out, name, result)
+  report(rows, chart ?? path.replace(/json$/, 'svg'))
+  console.log(`stored in ${path}`)
+}
+
+function planOf(options: Arguments): { plan: Plan; settings: { data: number; scale: number } } {
+  const positive = (name: string, otherwise: number): number => {
+    const value = Number(options.text(name, `${otherwise}`))
+    return value > 0 && Number.isFinite(value) ? value : options.fail(`--${name} must be a number above 0`)
+  }
+  const isShort = options.flag('short')
+  const [data, scale] = [positive('data', 1), positive('scale', isShort ? 40 : 100)]
+  const roundsOf = (short: number, full: number): number =>
+    Math.ceil(positive('rounds', isShort ? short : full))
+  const installed = join(tools, 'etcd-3.6.6', 'etcd')
+  const plan: Plan = {
+    commands: {
+      etcd: options.text('etcd', existsSync(installed) ? installed : 'etcd'),
+      quorate: options.text('quorate', 'bin/quorate'),
+    },
+    rounds: { quick: roundsOf(3, 5), java: roundsOf(2, 5), catchUp: roundsOf(1, 3) },
+    load: (usual) => Math.ceil((usual * scale) / 100),
+    data: (usual) => Math.ceil(usual * data),
+  }
+  return { plan, settings: { data, scale } }
+}
+
+function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments): Suite[] {
+  const all: Suite[] = [
+    ...etcdSuites(plan),
+    kafkaSuite(plan),
+    redisSuite(plan, 1),
+    redisSuite(plan, 3),
+    mixedSuite(plan),
+  ]
+  const names = (word: string, id: string): boolean => `${id}-`.startsWith(`${word}-`)
+  for (const word of wanted) {
+    if (!all.some(({ works }) => works.some(({ id }) => names(word, id)))) options.fail(`unknown row ${word}`)
+  }
+  const isChosen = ({ id }: { id: string }): boolean =>
+    wanted.length === 0 || wanted.some((word) => names(word, id))
+  return all
+    .map((suite) => ({ ...suite, works: suite.works.filter(isChosen) }))
+    .filter(({ works }) => works.length > 0)
+}
+
+/** Returns the versions of the peers that the rows need, so that a missing one ends the run before it begins. */
+async function findPeers(
+  ids: readonly string[],
+  plan: Plan,
+  options: Arguments,
+): Promise<Record<string, string>> {
+  const needs = (peer: string): boolean => ids.some((id) => id.startsWith(peer) || id === 'mixed')
+  const versionAt = (program: string): string => {
+    try {
+      return run(program, ['--version'])
+    } catch {
+      return options.fail(`${program} was not found`)
+    }
+  }
+  const versions: Record<string, string> = {}
+  if (needs('etcd')) {
+    versions.h2load = versionAt('h2load')
+    versions.etcd = await versionOf(plan.commands.etcd)
+    if (/^3\.[0-5]\./.test(versions.etcd)) options.fail(`the targets are for etcd 3.6, not ${versions.etcd}`)
+  }
+  if (needs('kafka')) Object.assign(versions, { java: versionAt('java').split('\n')[0], kafka: kafkaVersion })
+  if (needs('redis')) {
+    const installed = join(tools, 'redis-debian')
+    if (existsSync(installed)) {
+      process.env.PATH = `${join(installed, 'usr', 'bin')}:${process.env.PATH}`
+      process.env.LD_LIBRARY_PATH = join(installed, 'libraries')
+    }
+    versions.redis = versionAt('redis-server')
+  }
+  return versions
+}
+
+function storedRows(paths: readonly string[]): Row[] {
+  const rows = paths.flatMap((path): Row[] => JSON.parse(readFileSync(path, 'utf8')).rows)
+  return [...new Map(rows.map((row) => [`${row.peer} ${row.work}`, row])).values()]
+}
+
+function report(rows: readonly Row[], chart: string | undefined): void {
+  console.log(tableOfRows(rows))
+  if (chart === undefined) return
+  writeFileSync(chart, chartOfRows(rows))
+  console.log(`\ndrawn in ${chart}`)
+}
+
+await main()

@@ -1,0 +1,102 @@
+import { kafkaClassPath } from '../kafka-java.ts'
+import {
+  type FilledTopic,
+  fillTopic,
+  measureConsume,
+  measureProduce,
+  pushOutOfMemory,
+} from '../kafka-parts.ts'
+import { Brokers, kafkaWord, startBrokers } from '../kafka-servers.ts'
+import { startMinimal } from '../minimal/start.ts'
+import { orStop } from './servers.ts'
+import { type Plan, rateOf, type Servers, type Shown, type Suite, type Work } from './suite.ts'
+
+/** `topics` are by the size of their records. */
+type Running = Servers & {
+  readonly brokers: Brokers
+  readonly classPath: string
+  readonly topics: Map<number, FilledTopic>
+}
+
+/** Each broker first gets the topic with records of 1 KiB. That warms it up, and the producers find it holding this data. */
+export function kafkaSuite(plan: Plan): Suite<Running> {
+  const common = { rounds: plan.rounds.java, hasLimit: true }
+  const topicAt = async (
+    { brokers, classPath, topics }: Running,
+    recordBytes: number,
+  ): Promise<FilledTopic> => {
+    const records = plan.data(recordBytes === 100 ? 1_000_000 : 200_000)
+    const topic = topics.get(recordBytes) ?? (await fillTopic(brokers, classPath, records, recordBytes))
+    topics.set(recordBytes, topic)
+    return topic
+  }
+  const consume = (recordBytes: number, isCold: boolean): Work<Running> => {
+    const work = `consume ${recordBytes === 100 ? '100 B' : '1 KiB'}, ${isCold ? 'from cold files' : 'just produced'}`
+    return {
+      ...common,
+      id: `kafka-consume-${recordBytes}-${isCold ? 'cold' : 'tail'}`,
+      shown: [rateOf(work, 1, 'recordsPerSecond')],
+      warmUp: async (running, side) => {
+        await topicAt(running, recordBytes)
+        // The others have no records in their own memory.
+        if (isCold && side === 'quorate') await pushOutOfMemory(running.brokers, running.classPath)
+      },
+      measure: async (running) =>
+        measureConsume(running.brokers, running.classPath, await topicAt(running, recordBytes), isCold),
+    }
+  }
+  const produce = (
+    isSynced: boolean,
+    batchKib: number,
+    records: number,
+    target: number,
+    ...more: Shown[]
+  ): Work<Running> => {
+    const work = `produce 1 KiB, ${isSynced ? 'both' : 'only Quorate'} synced, batches of ${batchKib} KiB`
+    const load = {
+      records: plan.load(records),
+      recordBytes: 1_024,
+      batchBytes: batchKib * 1_024,
+      topic: { isSynced },
+    }
+    return {
+      ...common,
+      id: `kafka-produce-${isSynced ? 'synced' : 'unsynced'}-${batchKib}`,
+      shown: [rateOf(work, target, 'recordsPerSecond'), ...more],
+      measure: async ({ brokers, classPath }) => {
+        const sample = await measureProduce(brokers, classPath, load)
+        return { ...sample, megabytesPerProcessorSecond: 1_000 / (sample.processorMsPerMb ?? Number.NaN) }
+      },
+    }
+  }
+  const perProcessorTime = {
+    work: 'the same, per second of broker CPU time',
+    metric: 'megabytesPerProcessorSecond',
+  }
+  return {
+    peer: 'Kafka 4.2',
+    start: async (side) => {
+      const classPath = kafkaClassPath()
+      const brokers =
+        side === 'limit'
+          ? new Brokers(await startMinimal('kafka', 1))
+          : await startBrokers(side === 'peer' ? kafkaWord : plan.commands.quorate, 1, classPath)
+      const running = {
+        brokers,
+        classPath,
+        topics: new Map(),
+        settle: () => brokers.settle(),
+        stop: () => brokers.stop(),
+      }
+      await orStop(brokers, () => topicAt(running, 1_024))
+      return running
+    },
+    works: [
+      ...[1_024, 100].flatMap((recordBytes) => [consume(recordBytes, false), consume(recordBytes, true)]),
+      produce(true, 16, 150_000, 4),
+      produce(true, 256, 400_000, 2),
+      produce(false, 16, 300_000, 1),
+      produce(false, 256, 500_000, 1, { ...perProcessorTime, unit: ' MB/s', target: 1 }),
+    ],
+  }
+}
