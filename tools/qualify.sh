@@ -36,6 +36,7 @@ kafka-overload    240  more records than are read, with each policy
 grow              900  three nodes grow to six and nine under Kafka and Redis load
 simulation        900  whole clusters under faults
 groups            240  sixty-four groups on three nodes
+system-calls      240  the system calls per request on the main paths of all protocols, beside recorded counts
 models            600  small models of raft, and checkers against every order
 fuzz              480  fuzzing of every decoder, in the process and over sockets
 kernel           1200  real kernel: kills, errors, power cuts, flipped bits
@@ -158,6 +159,11 @@ stage_simulation() {
     npm run simulate -- --seeds 100 --minutes 2 --from "$seed" --options '{"dataNodes":3}'
 }
 stage_groups() { npm run bench:groups; }
+
+stage_system_calls() {
+  need_debian nghttp2-client
+  npm run bench:system-calls
+}
 
 # Each of the two needs one core.
 stage_models() {

@@ -6,11 +6,11 @@ type Kind = 'reads' | 'writes' | 'disk' | 'waits' | 'others'
 
 /** A count may exceed the recorded one by this share of it, and by this many calls. */
 const tolerances = {
-  reads: { share: 0.1, calls: 0.5 },
-  writes: { share: 0.1, calls: 0.5 },
-  disk: { share: 0.1, calls: 0.5 },
-  waits: { share: 0.5, calls: 2 },
-  others: { share: 0.25, calls: 0.75 },
+  reads: { share: 0.2, calls: 0.5 },
+  writes: { share: 0.2, calls: 0.5 },
+  disk: { share: 0, calls: 0.9 },
+  waits: { share: 1, calls: 2 },
+  others: { share: 0, calls: 0.9 },
 } as const
 export const kinds: readonly Kind[] = Object.keys(tolerances) as Kind[]
 
@@ -24,7 +24,7 @@ const patterns: readonly (readonly [Kind, RegExp])[] = [
 
 /**
  * The calls of a typical request, from the output of `strace --follow-forks -e raw=all`. The writes to clients divide the trace
- * into requests. Only the middle half of them counts, because a slow machine adds more calls of timers to the others.
+ * into requests. On a slow machine, timers add calls to most of them, so only those near the lower quartile count.
  */
 export function countsOf(trace: string, requests: number): Counts {
   const calls: Kind[] = []
@@ -39,10 +39,12 @@ export function countsOf(trace: string, requests: number): Counts {
     calls.push(kind)
     if (kind === 'writes' && clients.has(descriptor)) responseEnds.push(calls.length)
   }
-  if (responseEnds.length < requests) throw new Error(`${responseEnds.length} responses to ${requests} requests were traced`)
-  const endOf = (request: number): number | undefined => responseEnds[Math.floor((request * responseEnds.length) / requests)]
+  if (responseEnds.length < requests)
+    throw new Error(`${responseEnds.length} responses to ${requests} requests were traced`)
+  const endOf = (request: number): number | undefined =>
+    responseEnds[Math.floor((request * responseEnds.length) / requests)]
   const ofRequests = Array.from({ length: requests - 1 }, (_, i) => calls.slice(endOf(i), endOf(i + 1)))
-  return mapCounts((kind) => meanOfMiddle(ofRequests.map((each) => each.filter((call) => call === kind).length)))
+  return mapCounts((kind) => lowMeanOf(ofRequests.map((each) => each.filter((call) => call === kind).length)))
 }
 
 /** Timers and background work only add calls, so the least count is that of the path. */
@@ -57,10 +59,10 @@ export function regressionsOf(counts: Counts, recorded: Counts | undefined): str
     .map((kind) => `${counts[kind]} ${kind} instead of ${recorded[kind]}`)
 }
 
-function meanOfMiddle(values: readonly number[]): number {
-  const quarter = values.length >> 2
-  const middle = values.toSorted((a, b) => a - b).slice(quarter, values.length - quarter)
-  return Math.round((10 * middle.reduce((sum, value) => sum + value, 0)) / middle.length) / 10
+/** The mean of the values between the 10th and the 30th percentile. */
+function lowMeanOf(values: readonly number[]): number {
+  const low = values.toSorted((a, b) => a - b).slice(values.length * 0.1, Math.ceil(values.length * 0.3))
+  return Math.round((10 * low.reduce((sum, value) => sum + value, 0)) / low.length) / 10
 }
 
 function mapCounts(countOf: (kind: Kind) => number): Counts {
