@@ -38,9 +38,7 @@ test('any range, whole or in parts, has the checksum of the bit-by-bit calculati
 test('long input, up to more than the memory of the fast loops, has the same checksum', () => {
   const random = new SeededRandom(7)
   const all = Uint8Array.from({ length: 140_001 }, () => random.between(0, 256))
-  for (const length of [
-    5_055, 5_056, 5_071, 5_072, 32_767, 32_769, 65_535, 65_536, 65_552, 70_591, 70_592, 140_001,
-  ]) {
+  for (const length of [1_695, 1_696, 1_697, 5_071, 17_231, 17_232, 17_233, 17_250, 33_617, 140_001]) {
     const expected = plainCrc32c(all.subarray(0, length))
     assert.equal(crc32c(all, 0, 0, length), expected, `${length} bytes`)
     const middle = random.between(0, length + 1)

@@ -1,4 +1,4 @@
-import { createFolding, foldedBytes } from './crc32c-fold.ts'
+import { createFold, foldedBytes } from './crc32c-fold.ts'
 import { createLongChecksum } from './crc32c-module.ts'
 
 /**
@@ -12,9 +12,9 @@ const table: Int32Array = buildTable()
 const long = createLongChecksum(table)
 /** From this size on, the faster loop saves more time than the copy to its memory costs. */
 const longBytesMin = 256
-const folding = createFolding()
+const fold = createFold()
 /** From this size on, it saves more time than it costs. */
-const foldedBytesMin = 4 * foldedBytes
+const foldedBytesMin = 2 * foldedBytes
 
 function buildTable(): Int32Array {
   const built = new Int32Array(slices * 256)
@@ -36,17 +36,11 @@ function buildTable(): Int32Array {
  */
 export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end: number = bytes.length): number {
   let crc = ~seed
-  let i = start
-  while (folding !== undefined && end - i >= foldedBytesMin) {
-    const { input } = folding
-    const size = Math.min(end - i, input.length) & ~(slices - 1)
-    input.set(bytes.subarray(i, i + size))
-    // The checksum so far changes only the first four bytes.
-    for (let at = 0; at < 4; at++) input[at] = (input[at] as number) ^ (crc >>> (8 * at))
-    long.input.set(folding.fold(size))
-    crc = long.run(0, long.inputStart, long.inputStart + foldedBytes)
-    i += size
+  if (end - start >= foldedBytesMin && fold !== undefined) {
+    long.input.set(fold(bytes, crc, start, end))
+    return ~long.run(0, long.inputStart, long.inputStart + foldedBytes) >>> 0
   }
+  let i = start
   while (end - i >= longBytesMin) {
     const size = Math.min(end - i, long.input.length) & ~(slices - 1)
     long.input.set(bytes.subarray(i, i + size))
