@@ -43,7 +43,7 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let size = 0
   for (const part of parts) size += part.length
-  const whole = new Uint8Array(size)
+  const whole = allocateMemory(size)
   let position = 0
   for (const part of parts) {
     whole.set(part, position)
@@ -392,6 +392,17 @@ export class ByteReader {
 }
 
 // ---- memory -----------------------------------------------------------------------------------------------
+
+/** For fewer bytes, zeros cost less than the call that avoids them. */
+const unfilledBytesMin = 8 * 1024
+
+/**
+ * Bytes with a buffer of their own and any content, also that of an earlier owner. So the caller must overwrite all that it
+ * passes on. Filling them with zeros would take almost as long as that.
+ */
+export function allocateMemory(size: number): Uint8Array {
+  return size < unfilledBytesMin ? new Uint8Array(size) : new Uint8Array(Buffer.allocUnsafeSlow(size).buffer)
+}
 
 const slabSize = 16 * 1024
 /** Larger requests get their own buffer, so at most an eighth of a slab is wasted at its end. */

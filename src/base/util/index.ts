@@ -4,6 +4,7 @@
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
 export {
+  allocateMemory,
   ByteReader,
   ByteWriter,
   bytesFromHex,

@@ -1,4 +1,5 @@
 import type { DiskFile } from '../../base/io/index.ts'
+import { allocateMemory } from '../../base/util/index.ts'
 import { batchHeaderBytes, isChecksumRight } from '../codec/index.ts'
 import {
   type BytesRange,
@@ -35,7 +36,7 @@ export async function readBatches(
   let { first: position, nextOffset } = range
   // A second round is only needed if offsets are missing before the wanted batch.
   while (position < range.end && batches.length === 0) {
-    const part = new Uint8Array(Math.min(partBytes, range.end - position))
+    const part = allocateMemory(Math.min(partBytes, range.end - position))
     await readFully(file, position, part)
     let at = 0
     let bytesLeft = bytesMax
@@ -65,7 +66,7 @@ export async function readBatches(
 }
 
 async function readWhole(file: DiskFile, position: number, size: number): Promise<Uint8Array> {
-  const batch = new Uint8Array(size)
+  const batch = allocateMemory(size)
   await readFully(file, position, batch)
   return batch
 }

@@ -1,4 +1,5 @@
 import {
+  allocateMemory,
   ByteReader,
   ByteWriter,
   QuorateError,
@@ -65,7 +66,7 @@ const shortTextLength = 64
 
 /** The buffer of the result has `spaceBytes` unused bytes before it. */
 export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8Array {
-  const writer = new ByteWriter(spaceBytes + expectedBytes(command))
+  const writer = new ByteWriter(allocateMemory(spaceBytes + expectedBytes(command)))
   writer.skip(spaceBytes)
   writer.u8(commandVersion)
   const isSettled = command.kind === 'completeTransaction' && command.hasSettled === true

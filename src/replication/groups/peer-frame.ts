@@ -1,4 +1,5 @@
 import {
+  allocateMemory,
   assert,
   ByteReader,
   ByteWriter,
@@ -41,7 +42,7 @@ export function framesOf(message: PeerMessageBytes): Uint8Array[] {
   const { payload } = message
   for (let start = 0; start === 0 || start < payload.length; start += framePayloadMax) {
     const end = Math.min(start + framePayloadMax, payload.length)
-    const frame = new Uint8Array(frameHeaderSize + end - start)
+    const frame = allocateMemory(frameHeaderSize + end - start)
     const writer = new ByteWriter(frame)
     writer.u8(magic)
     writer.u8(frameVersion)
@@ -135,7 +136,7 @@ export class FrameReader {
       this.#finishFrame(header, header.more ? copyBytes(payload) : payload, messages)
       return end
     }
-    const open = { header, payload: new Uint8Array(header.length), filled: 0 }
+    const open = { header, payload: allocateMemory(header.length), filled: 0 }
     this.#open = open
     return at + this.#fill(open, bytes, at, messages)
   }
