@@ -26,6 +26,7 @@ import {
   type FileChanges,
   type PartitionName,
   type PartitionState,
+  type SpareSlabs,
   slotCount,
 } from '../state/index.ts'
 import type { SearchedPartition } from './batch-inspector.ts'
@@ -43,6 +44,7 @@ export interface PartitionGroupOptions {
   readonly threads: PartitionThreads
   /** Memory for the last batches of all partitions. */
   readonly recentBytesMax: number
+  readonly spareSlabs: SpareSlabs
   appended(partitions: readonly PartitionName[]): void
 }
 
@@ -105,7 +107,7 @@ export class PartitionGroup {
 
   /** Errors: those of `startGroup`. */
   static async start(shape: ReplicaShape, options: PartitionGroupOptions): Promise<PartitionGroup> {
-    const { node, disk, logger, directory, threads, recentBytesMax, appended } = options
+    const { node, disk, logger, directory, threads, recentBytesMax, spareSlabs, appended } = options
     const replicas: FindReplicas = (...segment) =>
       started === undefined ? [] : started.#replicas(...segment)
     const files = new PartitionFiles({ disk, logger, directory, threads, replicas })
@@ -134,7 +136,7 @@ export class PartitionGroup {
         close: () => files.close(),
       },
       createMachine: () => {
-        log = new EventLog({ recentBytesMax, appended })
+        log = new EventLog({ recentBytesMax, spareSlabs, appended })
         return log
       },
     })

@@ -2,12 +2,13 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { GroupKind, LocalReplica, ReplicaHost, ReplicaShape } from '../../cluster/placement/index.ts'
 import { memoryShareOf } from '../../replication/groups/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
+import { SpareSlabs } from '../state/index.ts'
 import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
 import { PartitionSplitter, type PartitionSplitterOptions } from './partition-splitter.ts'
 import type { PartitionGroupEntry } from './topic-table.ts'
 
 export interface PartitionGroupsOptions
-  extends Omit<PartitionGroupOptions, 'directory' | 'threads'>,
+  extends Omit<PartitionGroupOptions, 'directory' | 'threads' | 'spareSlabs'>,
     Omit<PartitionSplitterOptions, 'groups'> {
   readonly replicas: Pick<ReplicaHost, 'host' | 'update' | 'holds'>
   /** For all groups together. */
@@ -27,10 +28,12 @@ export class PartitionGroups implements GroupKind {
   readonly #options: PartitionGroupsOptions
   readonly #running = new Map<number, PartitionGroup>()
   readonly #threads = new PartitionThreads()
+  readonly #spareSlabs: SpareSlabs
   #named: readonly PartitionGroupEntry[] = []
 
   constructor(options: PartitionGroupsOptions) {
     this.#options = options
+    this.#spareSlabs = new SpareSlabs(options.recentBytesMax / 2)
     this.splitter = new PartitionSplitter({ ...options, groups: this })
     options.splits.onChange(() => this.splitter.updateRoutes())
     this.splitter.updateRoutes()
@@ -71,6 +74,7 @@ export class PartitionGroups implements GroupKind {
         recentBytesMax: this.#recentShare(),
         directory: `${directory}/${number}`,
         threads: this.#threads,
+        spareSlabs: this.#spareSlabs,
       },
     )
     this.#running.set(number, group)

@@ -37,15 +37,13 @@ import { advanceClock, ClockTasks } from './group-clock.ts'
 import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
 import { Producers, producersPerPartition } from './producers.ts'
-import { RecentBatches } from './recent-batches.ts'
+import { RecentBatches, type RecentBatchesOptions } from './recent-batches.ts'
 import { type DroppedRow, newHead, type Row, type SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
 import { SnapshotRows } from './snapshot-rows.ts'
 import { type AppliedSplit, Splits, takeRows } from './splits.ts'
 import type { TransactionRow } from './transactions.ts'
 
-export interface EventLogOptions {
-  /** Memory for recent batches. */
-  readonly recentBytesMax: number
+export interface EventLogOptions extends RecentBatchesOptions {
   /** Called once for each applied entry that appended to partitions or gave them away, with their names. */
   appended(partitions: readonly PartitionName[]): void
 }
@@ -105,7 +103,7 @@ export class EventLog {
 
   constructor(options: EventLogOptions) {
     this.#options = options
-    this.#recent = new RecentBatches(options.recentBytesMax)
+    this.#recent = new RecentBatches(options)
   }
 
   clusterVersionFor(command: Uint8Array): number {
@@ -577,7 +575,7 @@ export class EventLog {
     this.#splits = new Splits()
     this.#groups = this.#noGroups()
     this.#coordinator = this.#noCoordinator(this.#groups)
-    this.#recent = new RecentBatches(this.#recent.bytesMax)
+    this.#recent = new RecentBatches({ ...this.#options, recentBytesMax: this.#recent.bytesMax })
     this.#changes = new PendingChanges(new Map())
     this.#taken = { index: -1, batches: 0 }
     this.#snapshot = undefined

@@ -64,6 +64,7 @@ export type {
   Trim,
 } from './contract.ts'
 export { EventLog } from './event-log.ts'
+export { SpareSlabs } from './recent-batches.ts'
 export { RestoredLog, type UndecidedTransactions } from './restored-log.ts'
 export { expiredBefore, type Retention } from './retention.ts'
 export { slotCount, slotOf } from './slots.ts'

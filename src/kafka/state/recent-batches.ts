@@ -1,4 +1,4 @@
-import { assert, emptyBytes, RingQueue } from '../../base/util/index.ts'
+import { allocateMemory, assert, emptyBytes, freeMemory, RingQueue } from '../../base/util/index.ts'
 
 interface RecentBatch {
   readonly tail: PartitionTail
@@ -13,8 +13,6 @@ const compactedAt = 64
 const slabBytesMax = 4 * 1024 * 1024
 /** The memory is at least this many slabs, and a slab has at least this many batches. */
 const slabShares = 4
-/** Empty slabs that are kept for later batches. */
-const emptySlabsMax = 2
 /** A dropped batch loses so much of its header that nobody can take it for a batch. */
 const erasedBytes = 17
 
@@ -23,6 +21,44 @@ interface Slab {
   readonly memory: Uint8Array
   usedBytes: number
   batches: number
+}
+
+export interface RecentBatchesOptions {
+  /** Memory for recent batches. */
+  readonly recentBytesMax: number
+  /** Shared with other partition groups. Default: its own, half as many bytes as the recent batches. */
+  readonly spareSlabs?: SpareSlabs | undefined
+}
+
+/**
+ * Keeps the memory of empty slabs for later batches. A busy group needs more than its share until its files are written, so all
+ * groups of a node use the same spares.
+ */
+export class SpareSlabs {
+  readonly #bytesMax: number
+  readonly #spares: Uint8Array[] = []
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  /** The content is undefined. Spares of another size are from before a resize, and are dropped. */
+  take(size: number): Uint8Array {
+    for (let spare = this.#spares.pop(); spare !== undefined; spare = this.#spares.pop()) {
+      this.#bytes -= spare.length
+      if (spare.length === size) return spare
+    }
+    return allocateMemory(size)
+  }
+
+  give(memory: Uint8Array): void {
+    if (this.#bytes + memory.length > this.#bytesMax) freeMemory(memory)
+    else {
+      this.#spares.push(memory)
+      this.#bytes += memory.length
+    }
+  }
 }
 
 /** The batches of one partition that are in memory: those at its end, without gaps. `RecentBatches` adds and drops them. */
@@ -64,7 +100,7 @@ export class PartitionTail {
       if (end > first && size + length > bytesMax) break
       size += length
     }
-    const copy = new Uint8Array(size)
+    const copy = allocateMemory(size)
     let at = 0
     return batches.slice(first, end).map(({ bytes }) => {
       copy.set(bytes, at)
@@ -112,11 +148,12 @@ export class RecentBatches {
   #slabBytes = 0
   /** By the buffer of their memory. */
   readonly #slabs = new Map<ArrayBufferLike, Slab>()
-  readonly #emptySlabs: Slab[] = []
+  readonly #spares: SpareSlabs
   #openSlab: Slab | undefined
 
-  constructor(bytesMax: number) {
-    this.resize(bytesMax)
+  constructor({ recentBytesMax, spareSlabs = new SpareSlabs(recentBytesMax / 2) }: RecentBatchesOptions) {
+    this.#spares = spareSlabs
+    this.resize(recentBytesMax)
   }
 
   get bytesMax(): number {
@@ -128,9 +165,7 @@ export class RecentBatches {
     if (bytesMax === this.#bytesMax) return
     this.#bytesMax = bytesMax
     this.#slabBytes = Math.min(Math.floor(bytesMax / slabShares), slabBytesMax)
-    this.#openSlab = undefined
-    this.#emptySlabs.length = 0
-    for (const [buffer, { batches }] of this.#slabs) if (batches === 0) this.#slabs.delete(buffer)
+    this.#closeSlab()
     this.#dropOldest()
   }
 
@@ -141,29 +176,26 @@ export class RecentBatches {
 
   /** Memory for the batch that is added next. */
   take(size: number): Uint8Array {
-    if (size > this.#slabBytes / slabShares) return new Uint8Array(size)
+    if (size > this.#slabBytes / slabShares) return allocateMemory(size)
     let slab = this.#openSlab
     if (slab === undefined || slab.usedBytes + size > this.#slabBytes) {
-      this.#openSlab = undefined
-      if (slab?.batches === 0) this.#emptied(slab)
-      slab = this.#emptySlabs.pop() ?? this.#newSlab()
+      this.#closeSlab()
+      slab = { memory: this.#spares.take(this.#slabBytes), usedBytes: 0, batches: 0 }
+      this.#slabs.set(slab.memory.buffer, slab)
       this.#openSlab = slab
     }
     slab.usedBytes += size
     return slab.memory.subarray(slab.usedBytes - size, slab.usedBytes)
   }
 
-  #newSlab(): Slab {
-    const slab = { memory: new Uint8Array(this.#slabBytes), usedBytes: 0, batches: 0 }
-    this.#slabs.set(slab.memory.buffer, slab)
-    return slab
+  #closeSlab(): void {
+    if (this.#openSlab?.batches === 0) this.#emptied(this.#openSlab)
+    this.#openSlab = undefined
   }
 
-  #emptied(slab: Slab): void {
-    slab.usedBytes = 0
-    if (this.#emptySlabs.length < emptySlabsMax && slab.memory.length === this.#slabBytes)
-      this.#emptySlabs.push(slab)
-    else this.#slabs.delete(slab.memory.buffer)
+  #emptied({ memory }: Slab): void {
+    this.#slabs.delete(memory.buffer)
+    this.#spares.give(memory)
   }
 
   /** The bytes of the batch are in memory from `take`. */
