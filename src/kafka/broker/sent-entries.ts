@@ -1,7 +1,7 @@
 import { freeMemory, RingQueue } from '../../base/util/index.ts'
 
 /** Smaller entries cost the garbage collector little. */
-const freedBytesMin = 16 * 1024
+const freedBytesMin = 8 * 1024
 
 /**
  * Frees the large log entries that this node made, as soon as the log no longer has them in memory. The garbage collector would

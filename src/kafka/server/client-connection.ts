@@ -525,7 +525,7 @@ export class ClientConnection {
       for (const memory of next.unused) unused.push(memory)
       this.#lastTrafficMs = time.monotonicMs()
     }
-    const joined = joinSmall(parts)
+    const joined = joinSmall(parts, unused)
     for (const [i, part] of joined.entries()) {
       const isLast = i === joined.length - 1 && unused.length > 0
       if (!connection.write(part, isLast ? unused : undefined)) this.#blockedMs ??= time.monotonicMs()

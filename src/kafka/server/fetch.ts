@@ -17,13 +17,11 @@ import { type Failure, failureOf, refusal } from './error-map.ts'
 import { NearestReplica } from './nearest-replica.ts'
 import { currentLeader, endpointsOf, partitionProblem, readCommitted } from './partitions.ts'
 import { forbidden } from './permissions.ts'
+import { freedBytesMin } from './response-parts.ts'
 import { itemsPerTurn, mapPartitions } from './turns.ts'
 
 /** From this version on, requests have topic ids and no names. */
 const topicIdVersionMin = 13
-
-/** Smaller reads cost the garbage collector little. */
-const freedBytesMin = 16 * 1024
 
 /** One partition of a request, with the batches that were read for it so far. */
 interface Position {

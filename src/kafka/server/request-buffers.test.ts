@@ -54,11 +54,11 @@ test('a large chunk is freed when it is read, and its requests stay as they are'
   const freed: Uint8Array[] = []
   const reader = new RequestReader(1_000_000, new RequestBuffers(), (bytes) => freed.push(bytes.fill(0)))
   const requests: Uint8Array[] = []
-  for (const chunk of [stream.slice(0, 40_000), stream.slice(40_000)]) {
+  for (const chunk of [stream.slice(0, 45_000), stream.slice(45_000)]) {
     reader.push(chunk)
     for (let request = readNext(reader); request !== undefined; request = readNext(reader))
       requests.push(request)
-    assert.equal(freed.pop(), chunk.length === 40_000 ? chunk : undefined, 'only large chunks are freed')
+    assert.equal(freed.pop(), chunk.length === 45_000 ? chunk : undefined, 'only large chunks are freed')
   }
   assert.deepEqual(
     requests,

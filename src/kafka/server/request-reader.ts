@@ -1,8 +1,8 @@
 import { assert, copyBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { RequestBuffers } from './request-buffers.ts'
 
-/** Larger chunks are freed as soon as they are read. */
-const freedBytesMin = 16 * 1024
+/** Larger chunks are freed as soon as they are read. A full batch of a Java producer has just under 16 KiB. */
+const freedBytesMin = 8 * 1024
 /** A rest of this size is copied, because it would keep the whole received chunk in memory until the next one arrives. */
 const copiedRestBytesMax = 1024
 
