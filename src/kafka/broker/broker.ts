@@ -43,6 +43,7 @@ import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
 import { PlacedGroups, type PlacedGroupsOptions } from './placed-groups.ts'
+import { ReadAhead } from './read-ahead.ts'
 import { Reassignments } from './reassignments.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 import { LocalReads } from './replica-reads.ts'
@@ -105,6 +106,7 @@ export class TopicBroker implements Broker {
   readonly #brokerConfigurations: ConfigurationTable
   readonly #clientQuotas: ConfigurationTable
   readonly #listeners = new AppendListeners()
+  readonly #readAhead = new ReadAhead()
   readonly #waiters: Waiters
   readonly #inspector: BatchInspector
   readonly #partitionGroups: PartitionGroups
@@ -141,6 +143,7 @@ export class TopicBroker implements Broker {
       ...options,
       coordinators,
       recentBytesMax,
+      readAhead: this.#readAhead,
       directory: `${dataDirectory}/topics`,
       table: this.#table,
       appended: (partitions) => this.#listeners.appended(partitions),
@@ -392,6 +395,7 @@ export class TopicBroker implements Broker {
       this.transactions.poll()
       this.outbox.poll()
       this.#waiters.poll()
+      this.#readAhead.tick()
       this.#wakeReaders()
       const isRound = this.#ticks % housekeepingTicks === 0
       if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()

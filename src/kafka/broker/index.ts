@@ -27,6 +27,7 @@
  *   them, or `placed-groups` once placement is active. `topic-changes` creates and changes topics.
  * - `reassignments` with `reassignment-rules`: partitions on the brokers that a client has chosen
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
+ * - `read-ahead`: the next batches from the files, before a consumer asks for them
  * - `split-part`: what the child of a split gets. `partition-splitter` proposes the split and records it in the catalog.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
  * - `group-access`: a partition group, here or elsewhere. `coordination` builds the following parts on it.

@@ -31,6 +31,7 @@ import {
 } from '../state/index.ts'
 import type { SearchedPartition } from './batch-inspector.ts'
 import { slotsOf } from './group-slots.ts'
+import type { ReadAhead, ReadSource } from './read-ahead.ts'
 import { SentEntries } from './sent-entries.ts'
 
 export interface PartitionGroupOptions {
@@ -42,6 +43,7 @@ export interface PartitionGroupOptions {
   readonly directory: string
   /** For the partition files of all groups. */
   readonly threads: PartitionThreads
+  readonly readAhead: ReadAhead
   /** Memory for the last batches of all partitions. */
   readonly recentBytesMax: number
   readonly spareSlabs: SpareSlabs
@@ -276,14 +278,25 @@ export class PartitionGroup {
 
   /** Errors: `offset-out-of-range`, and that of `requireOwn`, also if the files leave during the read. */
   async read(name: PartitionName, offset: number, bytesMax: number): Promise<readonly Uint8Array[]> {
-    const { startOffset, endOffset, segments } = this.partition(name)
+    const { startOffset, endOffset } = this.partition(name)
     if (offset < startOffset || offset > endOffset) {
       const text = `offset ${offset} is not in ${name}, which has ${startOffset} to ${endOffset}`
       throw new QuorateError('offset-out-of-range', text)
     }
     const isCompacted = offset < this.#files.compactedEnd(name)
     const recent = isCompacted ? undefined : this.#log.readRecent(name, offset, bytesMax)
-    return recent ?? this.#files.read(name, segments, offset, bytesMax).finally(() => this.requireOwn(name))
+    if (recent !== undefined) return recent
+    const reading = this.#options.readAhead.read(this.#filesOf(name), offset, bytesMax)
+    return await reading.finally(() => this.requireOwn(name))
+  }
+
+  #filesOf(name: PartitionName): ReadSource {
+    const files = this.#files
+    return {
+      key: `${name} ${this.#fetchedIndex} ${files.compactedEnd(name)}`,
+      read: (offset, bytesMax) => files.read(name, this.partition(name).segments, offset, bytesMax),
+      has: (offset) => offset < files.endOffset(name) && this.#log.peekRecent(name, offset) === undefined,
+    }
   }
 
   searched(name: PartitionName): SearchedPartition {
