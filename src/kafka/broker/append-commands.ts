@@ -21,7 +21,8 @@ export function commandsOf(appends: readonly Append[]): EventAppend[][] {
     }
     bytes += batch.length
     const partition = partitionName(topic, number)
-    commands.at(-1)?.push({ partition, batch, ...segmentsOf(topic), transaction, anySequence })
+    const { segmentBytesMax, segmentMsMax } = segmentsOf(topic)
+    commands.at(-1)?.push({ partition, batch, segmentBytesMax, segmentMsMax, transaction, anySequence })
   }
   return commands
 }

@@ -52,8 +52,18 @@ export class BatchInspector {
   }
 
   /** For a batch that `checkProducedBatch` has accepted. */
-  async check(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
+  check(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
     const header = readBatchHeader(batch)
+    return header.codec === compressionCodec.none
+      ? this.#finish(checkRecords(header, batch.subarray(batchHeaderBytes), rules))
+      : this.#checkCompressed(batch, header, rules)
+  }
+
+  async #checkCompressed(
+    batch: Uint8Array,
+    header: BatchHeader,
+    rules: RecordRules,
+  ): Promise<AcceptedRecords | RefusedRecords> {
     try {
       return await this.#scan(batch, header, async (records, isPortable) => {
         const checked = await this.#finish(checkRecords(header, records, rules))

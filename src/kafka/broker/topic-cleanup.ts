@@ -16,8 +16,7 @@ const defaults = {
 
 /** A topic can have both policies: then it keeps the newest record of each key, and deletes that too when it is old. */
 export function hasPolicy(configuration: TopicConfiguration, policy: 'compact' | 'delete'): boolean {
-  const policies = configuration['cleanup.policy'] ?? defaults['cleanup.policy']
-  return policies.split(',').some((part) => part.trim() === policy)
+  return (configuration['cleanup.policy'] ?? defaults['cleanup.policy']).includes(policy)
 }
 
 /** When records expire. */

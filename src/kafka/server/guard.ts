@@ -23,11 +23,11 @@ export function guardWhole<Request, Response>(
 ): GuardedHandler<Request, Response> {
   return {
     isGuarded: true,
-    async handle(call, request) {
+    handle(call, request) {
       const refused = refusalOf(call, request)
       return refused === undefined
-        ? await handler.handle(call, request)
-        : handler.fail(request, refused, call)
+        ? handler.handle(call, request)
+        : Promise.resolve(handler.fail(request, refused, call))
     },
     fail: (request, failure, call) => handler.fail(request, failure, call),
   }
@@ -81,27 +81,35 @@ export function guardEach<
 ): GuardedHandler<Request, Response> {
   type Item = ElementOf<Request[Items]>
   const withItems = (request: Request, some: readonly Item[]): Request => ({ ...request, [items]: some })
+  const handleEach = async (
+    call: Call,
+    request: Request,
+    all: readonly Item[],
+  ): Promise<Response | undefined> => {
+    const refused = await mapInTurns(call.time, all, (item) => refusalOf(call, item, request))
+    const allowed = all.filter((_, i) => refused[i] === undefined)
+    if (allowed.length === all.length) return await handler.handle(call, request)
+    // An empty list can mean everything.
+    let response: Response | undefined
+    if (allowed.length > 0) response = await handler.handle(call, withItems(request, allowed))
+    const served = listIn(response, results) ?? []
+    let next = 0
+    const parts = await mapInTurns(call.time, all.entries(), async ([i, item]) => {
+      const failure = refused[i]
+      if (failure === undefined) return served.slice(next, ++next)
+      const refusal = await handler.fail(withItems(request, [item]), failure, call)
+      response ??= refusal
+      return listIn(refusal, results) ?? []
+    })
+    return response && { ...response, [results]: parts.flat() }
+  }
   return {
     isGuarded: true,
-    async handle(call, request) {
+    handle(call, request) {
       const all = request[items] as readonly Item[] | undefined
-      if (call.permissions === everything || all === undefined) return await handler.handle(call, request)
-      const refused = await mapInTurns(call.time, all, (item) => refusalOf(call, item, request))
-      const allowed = all.filter((_, i) => refused[i] === undefined)
-      if (allowed.length === all.length) return await handler.handle(call, request)
-      // An empty list can mean everything.
-      let response: Response | undefined
-      if (allowed.length > 0) response = await handler.handle(call, withItems(request, allowed))
-      const served = listIn(response, results) ?? []
-      let next = 0
-      const parts = await mapInTurns(call.time, all.entries(), async ([i, item]) => {
-        const failure = refused[i]
-        if (failure === undefined) return served.slice(next, ++next)
-        const refusal = await handler.fail(withItems(request, [item]), failure, call)
-        response ??= refusal
-        return listIn(refusal, results) ?? []
-      })
-      return response && { ...response, [results]: parts.flat() }
+      return call.permissions === everything || all === undefined
+        ? handler.handle(call, request)
+        : handleEach(call, request, all)
     },
     fail: (request, failure, call) => handler.fail(request, failure, call),
   }

@@ -48,8 +48,11 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
       acks < -1 || acks > 1 ? refusal('invalidRequiredAcks', `acks is -1, 0 or 1, not ${acks}`) : undefined
     const outcomes: ProduceResponsePartition[] = []
     if (refused === undefined) {
-      const checked = await withinBacklog(call, request, await checkAll(call, request, outcomes), outcomes)
-      const batches = await joinTransactions(call, request, checked, outcomes)
+      let batches: readonly CheckedBatch[] = await checkAll(call, request, outcomes)
+      if (batches.some(({ topic }) => hasBacklogLimit(topic)))
+        batches = await withinBacklog(call, request, batches, outcomes)
+      if (batches.some(({ producer }) => producer !== undefined))
+        batches = await joinTransactions(call, request, batches, outcomes)
       await appendAll(call, request, batches, outcomes)
     } else
       for (const { partitionData } of request.topicData)
@@ -128,7 +131,6 @@ async function withinBacklog(
   batches: readonly CheckedBatch[],
   outcomes: ProduceResponsePartition[],
 ): Promise<readonly CheckedBatch[]> {
-  if (!batches.some(({ topic }) => hasBacklogLimit(topic))) return batches
   const admitted: CheckedBatch[] = []
   await mapInTurns(call.time, batches, async (batch) => {
     const failure = hasBacklogLimit(batch.topic)
@@ -151,7 +153,6 @@ async function joinTransactions(
   outcomes: ProduceResponsePartition[],
 ): Promise<readonly CheckedBatch[]> {
   const transactional = batches.filter(({ producer }) => producer !== undefined)
-  if (transactional.length === 0) return batches
   const byProducer = Map.groupBy(transactional, ({ producer }) => `${producer?.id} ${producer?.epoch}`)
   const transactions = new Map<CheckedBatch, number>()
   await mapInTurns(call.time, [...byProducer.values()], async (joining) => {
@@ -233,31 +234,6 @@ async function appendAll(
   batches: readonly CheckedBatch[],
   outcomes: ProduceResponsePartition[],
 ): Promise<void> {
-  const appendPart = async (appends: readonly CheckedBatch[]): Promise<void> => {
-    try {
-      const results = await appendInOrder(call, appends, timeoutOf(request.timeoutMs))
-      for (const [i, { errorCode, baseOffset, startOffset }] of results.entries()) {
-        const batch = appends[i]
-        if (batch === undefined) continue
-        outcomes[batch.outcomeAt] = {
-          ...failed(batch.partition, inPipeline(call, batch, outcomeOf(errorCode, batch))),
-          baseOffset,
-          logAppendTimeMs: batch.appendTimeMs,
-          logStartOffset: startOffset,
-        }
-      }
-    } catch (error) {
-      for (const batch of appends) {
-        const { topic, partition, outcomeAt, isNumbered } = batch
-        const failure = inPipeline(call, batch, failureOf(error, isNumbered))
-        const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
-        outcomes[outcomeAt] = {
-          ...failed(partition, failure),
-          currentLeader: isElsewhere ? currentLeader(call, topic, partition) : undefined,
-        }
-      }
-    }
-  }
   const appending: Promise<void>[] = []
   let startedShare = 0
   for (const part of partsOf(batches)) {
@@ -265,7 +241,7 @@ async function appendAll(
       startedShare = 0
       await call.time.yieldTurn()
     }
-    const appended = appendPart(part)
+    const appended = appendPart(call, part, timeoutOf(request.timeoutMs), outcomes)
     // Its error is thrown below. Until then it must not count as unhandled.
     appended.catch(() => undefined)
     appending.push(appended)
@@ -273,20 +249,53 @@ async function appendAll(
   }
   // The appends have their order now, so the next request may start.
   call.passOn()
-  await Promise.all(appending)
+  for (const appended of appending) await appended
 }
 
-/**
- * Appends the batches. If the first one of a producer does not begin with 0, an earlier one is still on its way, and the client
- * sends this one again. But if the topic was deleted and created again, its producers continue with any number, and an error
- * would end some of them. Then the batch is accepted after a moment, in case an earlier one is on its way here too.
- */
-async function appendInOrder(
+async function appendPart(
   call: Call,
   appends: readonly CheckedBatch[],
   timeoutMs: number,
+  outcomes: ProduceResponsePartition[],
+): Promise<void> {
+  try {
+    let results = await call.broker.append(appends, timeoutMs)
+    if (results.some(({ errorCode }) => errorCode === errorCodes.unknownProducerId))
+      results = await retryEarly(call, appends, [...results], timeoutMs)
+    for (const [i, { errorCode, baseOffset, startOffset }] of results.entries()) {
+      const batch = appends[i]
+      if (batch === undefined) continue
+      outcomes[batch.outcomeAt] = {
+        ...failed(batch.partition, inPipeline(call, batch, outcomeOf(errorCode, batch))),
+        baseOffset,
+        logAppendTimeMs: batch.appendTimeMs,
+        logStartOffset: startOffset,
+      }
+    }
+  } catch (error) {
+    for (const batch of appends) {
+      const { topic, partition, outcomeAt, isNumbered } = batch
+      const failure = inPipeline(call, batch, failureOf(error, isNumbered))
+      const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
+      outcomes[outcomeAt] = {
+        ...failed(partition, failure),
+        currentLeader: isElsewhere ? currentLeader(call, topic, partition) : undefined,
+      }
+    }
+  }
+}
+
+/**
+ * If the first batch of a producer does not begin with 0, an earlier one is still on its way, and the client sends this one
+ * again. But if the topic was deleted and created again, its producers continue with any number, and an error would end some of
+ * them. Then the batch is accepted after a moment, in case an earlier one is on its way here too. Returns the changed `results`.
+ */
+async function retryEarly(
+  call: Call,
+  appends: readonly CheckedBatch[],
+  results: AppendResult[],
+  timeoutMs: number,
 ): Promise<readonly AppendResult[]> {
-  const results = [...(await call.broker.append(appends, timeoutMs))]
   const early: [number, CheckedBatch][] = []
   for (const [i, result] of results.entries()) {
     const batch = appends[i]
