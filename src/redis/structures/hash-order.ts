@@ -11,7 +11,11 @@ export interface Hashed {
 export type HashOrder = Order<Hashed>
 
 export function orderByHash(fields: Iterable<string>): HashOrder {
-  return new Order(compare, Array.from(fields, hashed))
+  return new Order(compare, Array.from(fields, hashed), hashIn)
+}
+
+function hashIn({ hash }: Hashed): number {
+  return hash
 }
 
 export function hashed(field: string): Hashed {

@@ -31,3 +31,27 @@ test('members are in the order of their scores after any changes, also when ther
     below,
   )
 })
+
+test('ranks stay right while an order grows to three levels and shrinks to nothing', () => {
+  const random = new SeededRandom(4)
+  const all = Array.from({ length: 6_000 }, (_, at) => ({ member: `${10_000 + at}`, score: (at >> 2) / 3 }))
+  const shuffled = () =>
+    all
+      .map((one) => ({ one, place: random.unit() }))
+      .sort((first, second) => first.place - second.place)
+      .map(({ one }) => one)
+  const order = orderByScore(shuffled())
+  const left = new Set(all)
+  for (const one of shuffled()) {
+    if (left.size % 500 === 0 || left.size < 5) {
+      const expected = [...left]
+      assert.deepEqual([...order], expected)
+      assert.deepEqual([order.at(0), order.at(left.size - 1)], [expected[0], expected.at(-1)])
+      assert.equal(order.rankOf(one), expected.indexOf(one))
+    }
+    assert.equal(order.find({ ...one }), one)
+    assert.deepEqual([order.remove({ ...one }), order.remove(one), order.find(one)], [true, false, undefined])
+    left.delete(one)
+  }
+  assert.deepEqual([order.count, order.at(0), order.slice(-1, 5)], [0, undefined, []])
+})

@@ -1,78 +1,82 @@
-/** A larger chunk is split in half. */
-const chunkSizeMax = 512
+/** A larger node is split in half. Each item that an insertion moves costs a write barrier. */
+const nodeSizeMax = 64
 
 /** Negative if `one` comes first, positive if `other` does, 0 for the same item. */
 export type Compare<T> = (one: T, other: T) => number
 
-/**
- * A sorted set of distinct items with ranks from 0. It is a chunked array, so a change moves few items: a million of them are in
- * a few thousand chunks.
- */
+/** A number that never falls from one item to the next. Only items of equal weight need to be compared. */
+type Weight<T> = (item: T) => number
+
+/** Only the root can be empty. */
+interface Node<T> {
+  /** In an inner node, the first item of each child. */
+  readonly items: T[]
+  /** Those of `items`. They lie side by side in memory, while each item that a search reads is a cache miss. */
+  readonly weights: number[]
+  /** Undefined in a leaf. */
+  readonly children: Node<T>[] | undefined
+  /** The items in its leaves. */
+  count: number
+}
+
+const noWeight = (): number => 0
+
+/** A sorted set of distinct items with ranks from 0: a B+ tree with counts. A node is not merged, but goes when it is empty. */
 export class Order<T> implements Iterable<T> {
   readonly #compare: Compare<T>
-  readonly #chunks: T[][] = []
-  #count = 0
+  readonly #weightOf: Weight<T>
+  #root: Node<T> = nodeOf([], [], undefined)
 
   /** `items` come in any order. */
-  constructor(compare: Compare<T>, items: Iterable<T>) {
+  constructor(compare: Compare<T>, items: Iterable<T>, weightOf: Weight<T> = noWeight) {
     this.#compare = compare
-    const sorted = [...items].sort(compare)
-    this.#count = sorted.length
-    for (let first = 0; first < sorted.length; first += chunkSizeMax / 2) {
-      this.#chunks.push(sorted.slice(first, first + chunkSizeMax / 2))
-    }
+    this.#weightOf = weightOf
+    for (const one of items) this.add(one)
   }
 
   get count(): number {
-    return this.#count
+    return this.#root.count
   }
 
   add(one: T): void {
-    const at = Math.max(
-      0,
-      this.#chunkOf((first) => this.#compare(first, one) <= 0),
-    )
-    const chunk = this.#chunks[at]
-    this.#count++
-    if (chunk === undefined) {
-      this.#chunks.push([one])
-      return
-    }
-    chunk.splice(
-      countWhile(chunk, (other) => this.#compare(other, one) < 0),
-      0,
-      one,
-    )
-    if (chunk.length > chunkSizeMax) this.#chunks.splice(at + 1, 0, chunk.splice(chunkSizeMax / 2))
+    const root = this.#root
+    const weight = this.#weightOf(one)
+    // Unlike `push`, a literal reserves no room, and many sets stay at one item.
+    if (root.count === 0) this.#root = nodeOf([one], [weight], undefined)
+    else this.#add(root, one, weight)
+    if (root.items.length <= nodeSizeMax) return
+    this.#root = nodeOf(root.items.slice(0, 1), root.weights.slice(0, 1), [root])
+    splitChild(this.#root, 0)
   }
 
   /** The stored item that compares equal to `one`. */
   find(one: T): T | undefined {
-    const chunk = this.#chunks[this.#chunkOf((first) => this.#compare(first, one) <= 0)] ?? []
-    const found = chunk[countWhile(chunk, (other) => this.#compare(other, one) < 0)]
-    return found !== undefined && this.#compare(found, one) === 0 ? found : undefined
+    const weight = this.#weightOf(one)
+    for (let node = this.#root; ; ) {
+      const at = this.#countUpTo(node, one, weight) - 1
+      if (at < 0) return undefined
+      if (node.children === undefined) return this.#isAt(node, at, one) ? node.items[at] : undefined
+      node = node.children[at] as Node<T>
+    }
   }
 
   /** Returns whether the item was there. */
   remove(one: T): boolean {
-    const at = this.#chunkOf((first) => this.#compare(first, one) <= 0)
-    const chunk = this.#chunks[at] ?? []
-    const index = countWhile(chunk, (other) => this.#compare(other, one) < 0)
-    const found = chunk[index]
-    if (found === undefined || this.#compare(found, one) !== 0) return false
-    chunk.splice(index, 1)
-    this.#count--
-    if (chunk.length === 0) this.#chunks.splice(at, 1)
-    return true
+    const isRemoved = this.#remove(this.#root, one, this.#weightOf(one))
+    while (this.#root.children?.length === 1) this.#root = this.#root.children[0] as Node<T>
+    return isRemoved
   }
 
   /** The number of items that satisfy `isBefore`, which must hold for a prefix of the order. */
   countBefore(isBefore: (one: T) => boolean): number {
-    const at = this.#chunkOf(isBefore)
-    if (at < 0) return 0
-    let count = countWhile(this.#chunks[at] as T[], isBefore)
-    for (let i = 0; i < at; i++) count += (this.#chunks[i] as T[]).length
-    return count
+    let count = 0
+    for (let node = this.#root; ; ) {
+      const { items, children } = node
+      const end = countWhile(items, isBefore)
+      if (children === undefined || end === 0) return count + end
+      for (let at = 0; at < end - 1; at++) count += (children[at] as Node<T>).count
+      node = children[end - 1] as Node<T>
+    }
   }
 
   /** The position of an item that is in the order. */
@@ -82,54 +86,129 @@ export class Order<T> implements Iterable<T> {
 
   /** The item at a position, or undefined. */
   at(position: number): T | undefined {
-    return this.slice(position, position + 1)[0]
+    return position === 0 ? this.#root.items[0] : this.slice(position, position + 1)[0]
   }
 
   /** The items at the positions [first, end). */
   slice(first: number, end: number): readonly T[] {
     const found: T[] = []
-    let position = Math.max(0, first)
-    if (position >= Math.min(end, this.#count)) return found
-    for (let [at, start] = this.#chunkAt(position); position < end && at < this.#chunks.length; at++) {
-      const chunk = this.#chunks[at] as T[]
-      for (; position < end && position - start < chunk.length; position++)
-        found.push(chunk[position - start] as T)
-      start += chunk.length
-    }
+    collect(this.#root, first, end, found)
     return found
   }
 
   /** Valid until the next change. */
   *[Symbol.iterator](): Iterator<T> {
-    for (const chunk of this.#chunks) yield* chunk
+    for (let first = 0; first < this.count; first += nodeSizeMax)
+      yield* this.slice(first, first + nodeSizeMax)
   }
 
-  /** The chunk with a position, and the position of its first item. The ends are found at once. */
-  #chunkAt(position: number): [at: number, start: number] {
-    if (position < this.#count / 2) {
-      let [at, end] = [0, this.#sizeOf(0)]
-      while (end <= position) end += this.#sizeOf(++at)
-      return [at, end - this.#sizeOf(at)]
+  #add(node: Node<T>, one: T, weight: number): void {
+    const end = this.#countUpTo(node, one, weight)
+    node.count++
+    if (node.children === undefined) {
+      insertAt(node, end, one, weight)
+      return
     }
-    let at = this.#chunks.length - 1
-    let start = this.#count - this.#sizeOf(at)
-    while (start > position) start -= this.#sizeOf(--at)
-    return [at, start]
+    const at = Math.max(0, end - 1)
+    const child = node.children[at] as Node<T>
+    this.#add(child, one, weight)
+    if (end === 0) copyFirst(node, at, child)
+    if (child.items.length > nodeSizeMax) splitChild(node, at)
   }
 
-  #sizeOf(at: number): number {
-    return (this.#chunks[at] as T[]).length
+  #remove(node: Node<T>, one: T, weight: number): boolean {
+    const at = this.#countUpTo(node, one, weight) - 1
+    if (at < 0) return false
+    const child = node.children?.[at]
+    if (child === undefined ? !this.#isAt(node, at, one) : !this.#remove(child, one, weight)) return false
+    node.count--
+    if (child === undefined || child.count === 0) removeAt(node, at)
+    else if (node.items[at] !== child.items[0]) copyFirst(node, at, child)
+    return true
   }
 
-  /** The last chunk whose first item fulfils the condition, or -1. */
-  #chunkOf(isBefore: (first: T) => boolean): number {
-    return countWhile(this.#chunks, ([first]) => isBefore(first as T)) - 1
+  /** The number of the node's items that do not come after `one`. */
+  #countUpTo({ items, weights }: Node<T>, one: T, weight: number): number {
+    let low = 0
+    let high = weights.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const other = weights[middle] as number
+      if (other === weight ? this.#compare(items[middle] as T, one) <= 0 : other < weight) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  #isAt({ items }: Node<T>, at: number, one: T): boolean {
+    return items[at] === one || this.#compare(items[at] as T, one) === 0
+  }
+}
+
+function nodeOf<T>(items: T[], weights: number[], children: Node<T>[] | undefined): Node<T> {
+  return {
+    items,
+    weights,
+    children,
+    count: children?.reduce((sum, { count }) => sum + count, 0) ?? items.length,
+  }
+}
+
+/** `splice` takes several times as long. */
+function insertAt<T>({ items, weights }: Node<T>, index: number, one: T, weight: number): void {
+  items.push(one)
+  weights.push(weight)
+  for (let at = items.length - 1; at > index; at--) {
+    items[at] = items[at - 1] as T
+    weights[at] = weights[at - 1] as number
+  }
+  items[index] = one
+  weights[index] = weight
+}
+
+function removeAt<T>({ items, weights, children }: Node<T>, index: number): void {
+  for (let at = index + 1; at < items.length; at++) {
+    items[at - 1] = items[at] as T
+    weights[at - 1] = weights[at] as number
+  }
+  items.pop()
+  weights.pop()
+  children?.splice(index, 1)
+}
+
+function copyFirst<T>(parent: Node<T>, at: number, child: Node<T>): void {
+  parent.items[at] = child.items[0] as T
+  parent.weights[at] = child.weights[0] as number
+}
+
+/** Both halves are copies, which have no spare capacity. */
+function splitChild<T>(parent: Node<T>, at: number): void {
+  const { items, weights, children } = (parent.children as Node<T>[])[at] as Node<T>
+  const part = (first: number, end: number): Node<T> =>
+    nodeOf(items.slice(first, end), weights.slice(first, end), children?.slice(first, end))
+  const half = nodeSizeMax / 2
+  parent.children?.splice(at, 1, part(0, half), part(half, items.length))
+  insertAt(parent, at + 1, items[half] as T, weights[half] as number)
+}
+
+/** Appends the items at the positions [first, end) of the node to `found`. */
+function collect<T>({ items, children }: Node<T>, first: number, end: number, found: T[]): void {
+  if (children === undefined) {
+    for (let at = Math.max(0, first); at < Math.min(end, items.length); at++) found.push(items[at] as T)
+    return
+  }
+  let start = 0
+  for (const child of children) {
+    if (start >= end) return
+    if (start + child.count > first) collect(child, first - start, end - start, found)
+    start += child.count
   }
 }
 
 /** Binary search: the length of the prefix that satisfies `condition`. */
 function countWhile<T>(items: readonly T[], condition: (item: T) => boolean): number {
-  let [low, high] = [0, items.length]
+  let low = 0
+  let high = items.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if (condition(items[middle] as T)) low = middle + 1

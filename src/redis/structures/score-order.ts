@@ -10,7 +10,11 @@ export interface Scored {
 export type ScoreOrder = Order<Scored>
 
 export function orderByScore(members: Iterable<Scored>): ScoreOrder {
-  return new Order(compare, members)
+  return new Order(compare, members, scoreOf)
+}
+
+function scoreOf({ score }: Scored): number {
+  return score
 }
 
 function compare(one: Scored, other: Scored): number {
