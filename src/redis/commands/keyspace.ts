@@ -124,7 +124,12 @@ export interface Keyspace {
   /** Overwrites a string from `offset`, after padding it with zero bytes. The key keeps its TTL. */
   setRange(key: string, offset: number, part: string): void
   /** Increments the integer in a string or hash field. Returns the result, or the problem. */
-  add(key: string, part: 'string' | 'hash', field: string, amount: bigint): bigint | 'no integer' | 'overflow'
+  add(
+    key: string,
+    part: 'string' | 'hash',
+    field: string,
+    amount: bigint,
+  ): number | bigint | 'no integer' | 'overflow'
 
   versions(key: string): Versions
   /** The siblings that `seen` does not cover. Undefined if it misses increments, which cannot stay on their own. */

@@ -104,7 +104,15 @@ export const listCommands: Readonly<Record<string, Command>> = {
   LPOS: { ...read, arity: -3, run: find },
 }
 
-function* push(keyspace: Keyspace, [key = '', ...values]: readonly string[], side: Side): Steps<Reply> {
+/** One element needs no steps. */
+function push(keyspace: Keyspace, args: readonly string[], side: Side): Reply | Steps<Reply> {
+  if (args.length > 2) return pushAll(keyspace, args, side)
+  const key = args[0] as string
+  keyspace.pushElement(key, side, args[1] as string)
+  return keyspace.count(key, 'list')
+}
+
+function* pushAll(keyspace: Keyspace, [key = '', ...values]: readonly string[], side: Side): Steps<Reply> {
   yield* eachInSteps(values, (value) => keyspace.pushElement(key, side, value))
   return keyspace.count(key, 'list')
 }

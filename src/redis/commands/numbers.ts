@@ -1,14 +1,15 @@
-import { parseInteger } from '../structures/index.ts'
+import { parseDigits, parseInteger, parseSmallInteger } from '../structures/index.ts'
 
 /** An integer in its shortest form, or undefined. It is for counts and positions: beyond 2^53 it is not exact. */
 export function parseIndex(text: string): number | undefined {
-  if (/^[0-9]$/.test(text)) return Number(text)
-  const number = parseInteger(text)
+  const number = parseSmallInteger(text) ?? parseInteger(text)
   return number === undefined ? undefined : Number(number)
 }
 
 /** A float, also as `1e3`, `inf` or `-Infinity`, or undefined. */
 export function parseFloatArgument(text: string): number | undefined {
+  const whole = parseDigits(text)
+  if (whole !== undefined) return whole
   if (/^[+-]?inf(inity)?$/i.test(text)) {
     return text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY
   }

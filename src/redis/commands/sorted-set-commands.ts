@@ -15,7 +15,7 @@ const untyped = { keys: [1, 1, 1], isWrite: true } as const
 const noNumber = { error: 'ERR resulting score is not a number (NaN)' }
 
 export const sortedSetCommands: Readonly<Record<string, Command>> = {
-  ZADD: { ...change, arity: -4, run: addScores },
+  ZADD: { ...change, arity: -4, run: addScore },
   ZINCRBY: {
     ...change,
     arity: 4,
@@ -112,6 +112,13 @@ function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number):
   const taken = isLast ? [...order.slice(order.count - count, order.count)].reverse() : order.slice(0, count)
   yield* eachInSteps(taken, ({ member }) => keyspace.removeField(key, 'sortedSet', member))
   return taken
+}
+
+/** One member without options needs no steps. */
+function addScore(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+  const score = args.length === 3 ? parseFloatArgument(args[1] as string) : undefined
+  if (score === undefined) return addScores(keyspace, args)
+  return Number(keyspace.setScore(args[0] as string, args[2] as string, score))
 }
 
 function* addScores(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {

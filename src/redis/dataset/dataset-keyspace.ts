@@ -20,6 +20,7 @@ import {
   orderByScore,
   orderEntries,
   parseInteger,
+  parseSmallInteger,
   positionFor,
   type ScoreOrder,
   type StreamEntries,
@@ -219,7 +220,8 @@ export class DatasetKeyspace implements Keyspace {
     // With 'keep', the command has read the string, which was the access.
     if (entry !== undefined && expiresAt !== 'keep') this.#usage.use(entry)
     this.#write('string', key, '', value)
-    if (expiresAt !== 'keep') this.setExpiry(key, expiresAt)
+    if (expiresAt !== 'keep' && (expiresAt !== never || entry?.expiry !== undefined))
+      this.setExpiry(key, expiresAt)
   }
 
   stringSize(key: string): number {
@@ -251,12 +253,10 @@ export class DatasetKeyspace implements Keyspace {
     part: 'string' | 'hash',
     field: string,
     amount: bigint,
-  ): bigint | 'no integer' | 'overflow' {
+  ): number | bigint | 'no integer' | 'overflow' {
     const before = part === 'string' ? this.string(key) : this.field(key, field)
-    const number = parseInteger(before ?? '0')
-    if (number === undefined) return 'no integer'
-    const sum = number + amount
-    if (BigInt.asIntN(64, sum) !== sum) return 'overflow'
+    const sum = sumOf(before ?? '0', amount)
+    if (typeof sum === 'string') return sum
     if (part === 'string') this.#write('string', key, '', `${sum}`)
     else this.setField(key, field, `${sum}`, 'keep')
     return sum
@@ -487,10 +487,14 @@ export class DatasetKeyspace implements Keyspace {
 
   /** The collection for a write. The caller adds an item, because no collection stays empty. */
   #prepare(key: string, type: FieldsName): Collection {
-    if (this.#live(key) === undefined) this.#write('create', key, '', type)
-    const collection = this.#collection(key, type)
-    assert(collection !== undefined, 'a command checks the type before it writes')
-    return collection
+    let entry = this.#live(key)
+    if (entry === undefined) {
+      this.#write('create', key, '', type)
+      entry = this.#live(key)
+    }
+    const value = entry?.value
+    assert(value instanceof Collection && value.type === type, 'a command checks the type before it writes')
+    return value
   }
 
   /** Expired fields stay until active expiry deletes them: a million can expire at once, and a read must not wait for that. */
@@ -545,6 +549,16 @@ export class DatasetKeyspace implements Keyspace {
       before: undefined,
     })
   }
+}
+
+/** Most counters are small, and a `bigint` costs more than the rest of INCR. */
+function sumOf(text: string, amount: bigint): number | bigint | 'no integer' | 'overflow' {
+  const small = parseSmallInteger(text)
+  if (small !== undefined && BigInt.asIntN(32, amount) === amount) return small + Number(amount)
+  const number = parseInteger(text)
+  if (number === undefined) return 'no integer'
+  const sum = number + amount
+  return BigInt.asIntN(64, sum) === sum ? sum : 'overflow'
 }
 
 function typeIn(entry: Entry | undefined): TypeName | undefined {

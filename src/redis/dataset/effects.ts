@@ -81,13 +81,15 @@ function sizeOf(scalar: Scalar): number {
 /** Reads `effects` only as far as the next chunk needs. */
 export function* encodeEffects(effects: Iterable<Effect>): Iterable<Uint8Array> {
   let last: Effect | undefined
+  let code = 0
   writer.reset()
   for (const effect of effects) {
     const { key, field, value } = effect
     const isSameKey =
       last?.key === key && last.database === effect.database && !isLong(field) && !isLong(value)
     if (!isSameKey && (isLong(key) || isLong(field) || isLong(value))) yield* writePieces([key, field, value])
-    writeEffect(effect, isSameKey)
+    if (effect.kind !== last?.kind) code = codes.get(effect.kind) as number
+    writeEffect(effect, code, isSameKey)
     last = effect
     if (writer.size < fullChunkSize) continue
     last = undefined
@@ -113,8 +115,7 @@ function* writePieces(scalars: readonly (Scalar | undefined)[]): Iterable<Uint8A
   }
 }
 
-function writeEffect({ kind, database, key, field, value }: Effect, isSameKey: boolean): void {
-  const code = codes.get(kind) as number
+function writeEffect({ database, key, field, value }: Effect, code: number, isSameKey: boolean): void {
   writeHead(code | (isSameKey ? sameKeyFlag : 0) | (value === undefined ? 0 : valueFlag))
   if (!isSameKey) {
     writer.u8(database)

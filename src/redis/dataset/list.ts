@@ -129,7 +129,11 @@ export class List implements ListView {
 
   /** The last chunk that begins at or before the position, or else the first. */
   #chunkOf(position: number): number {
-    let [low, high] = [0, this.#chunks.length - 1]
+    let low = 0
+    let high = this.#chunks.length - 1
+    // Pushes and pops are at the ends.
+    if (high < 1 || position < (this.#chunks[1] as Chunk).first) return 0
+    if (position >= (this.#chunks[high] as Chunk).first) return high
     while (low < high) {
       const middle = (low + high + 1) >>> 1
       if ((this.#chunks[middle] as Chunk).first <= position) low = middle

@@ -22,4 +22,4 @@ export {
   type StreamGroup,
   StreamGroups,
 } from './stream-groups.ts'
-export { parseInteger, type TypeName } from './values.ts'
+export { parseDigits, parseInteger, parseSmallInteger, type TypeName } from './values.ts'

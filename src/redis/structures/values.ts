@@ -1,8 +1,33 @@
 export type TypeName = 'string' | 'set' | 'hash' | 'sortedSet' | 'list' | 'stream'
 
+/** Numbers with this many digits are exact, and so is the sum of two. */
+const exactDigitCountMax = 15
+
 /** An integer of 64 bits in its shortest form, or undefined. Redis takes no spaces, plus signs or leading zeros. */
 export function parseInteger(value: string): bigint | undefined {
-  if (!/^(0|-?[1-9][0-9]{0,18})$/.test(value)) return undefined
+  const small = parseSmallInteger(value)
+  if (small !== undefined) return BigInt(small)
+  if (!/^-?[1-9][0-9]{0,18}$/.test(value)) return undefined
   const number = BigInt(value)
   return BigInt.asIntN(64, number) === number ? number : undefined
+}
+
+/** The same for up to 15 digits, without the cost of a `bigint`. */
+export function parseSmallInteger(value: string): number | undefined {
+  const first = value.startsWith('-') ? 1 : 0
+  if (value.length > 1 && value[first] === '0') return undefined
+  const number = parseDigits(value, first)
+  return number !== undefined && first === 1 ? -number : number
+}
+
+/** The number that a text has from `first` on, if that is 1 to 15 digits. */
+export function parseDigits(text: string, first = 0): number | undefined {
+  if (text.length === first || text.length - first > exactDigitCountMax) return undefined
+  let number = 0
+  for (let at = first; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 0x30
+    if (digit < 0 || digit > 9) return undefined
+    number = 10 * number + digit
+  }
+  return number
 }
