@@ -23,6 +23,7 @@ export interface Entry extends Linked<Entry> {
 
 /** The memory of a key and of its TTL, besides their strings. */
 const [keyBytes, expiryBytes] = [140, 70]
+const prefetchedSizeMax = 256
 
 /** The keys of one physical database, including expired ones. */
 export class Database {
@@ -41,6 +42,12 @@ export class Database {
   #lastKey: string | undefined
   #lastHash = 0
   #lastEntry: Entry | undefined
+  /** The keys of the last `prefetch` and their hashes. The lookups of those from `#nextAt` on have not come yet. */
+  #next: readonly string[] = []
+  #nextHashes: readonly number[] = []
+  #nextAt = 0
+  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
+  prefetched = 0
 
   constructor(slots: SlotSizes | undefined) {
     this.slots = slots
@@ -49,10 +56,39 @@ export class Database {
   entry(key: string): Entry | undefined {
     if (key !== this.#lastKey) {
       this.#lastKey = key
-      this.#lastHash = hashOfString(key)
+      const isExpected = this.#nextAt < this.#next.length && key === this.#next[this.#nextAt]
+      this.#lastHash = isExpected ? (this.#nextHashes[this.#nextAt++] as number) : hashOfString(key)
       this.#lastEntry = this.table.get(key, this.#lastHash)
     }
     return this.#lastEntry
+  }
+
+  /** The CPU overlaps reads that are close together and independent, so each loop takes one step for all keys. */
+  prefetch(keys: readonly string[]): void {
+    const next: string[] = []
+    const hashes: number[] = []
+    let last = this.#lastKey
+    for (const key of keys) {
+      if (key === last || key.length > prefetchedSizeMax) continue
+      last = key
+      next.push(key)
+      hashes.push(hashOfString(key))
+    }
+    const entries = hashes.map((hash) => this.table.headOf(hash))
+    let sum = 0
+    for (const entry of entries) if (entry !== undefined) sum ^= entry.hash ^ entry.frequency
+    for (let at = 0; at < entries.length; at++) {
+      let entry = entries[at]
+      while (entry !== undefined && entry.hash !== hashes[at]) entry = entry.next
+      entries[at] = entry
+    }
+    for (const entry of entries)
+      if (entry !== undefined)
+        sum ^= entry.key.length ^ entry.frequency ^ Number(typeof entry.value === 'string')
+    this.prefetched = sum
+    this.#next = next
+    this.#nextHashes = hashes
+    this.#nextAt = 0
   }
 
   hashOf(key: string): number {

@@ -192,7 +192,7 @@ export class Dataset {
 
   /** Brings keys into the CPU cache. Only the speed depends on it. */
   prefetch(database: number, keys: readonly string[]): void {
-    this.#shared.state.database(database)?.table.prefetch(keys)
+    this.#shared.state.database(database)?.prefetch(keys)
   }
 
   counts(database: number): DatabaseCounts {

@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { hashOfString, slotCount } from '../structures/index.ts'
+import { slotCount } from '../structures/index.ts'
 
 /** What the table keeps in each of its items. */
 export interface Linked<Item> {
@@ -19,7 +19,6 @@ const slotsPerShard = slotCount / shardCount
 const chainSizeMax = 16
 /** After so many empty buckets, `random` takes the next slot with keys. */
 const randomTriesMax = 32
-const prefetchedSizeMax = 256
 
 /**
  * A hash table with chaining, for millions of keys. A lookup has half the cache misses of one in a Map for each slot.
@@ -28,30 +27,23 @@ const prefetchedSizeMax = 256
  * do not count: they would fill one slot.
  */
 export class KeyTable<Item extends Linked<Item>> {
-  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
-  prefetched = 0
   readonly #shards: (Buckets<Item> | undefined)[] = []
   readonly #counts: number[] = []
   /** By slot: the items whose chains were full. A Map has a secret seed. */
   readonly #overflow = new Map<number, StringMap<Item>>()
 
   get(key: string, hash: number): Item | undefined {
-    const buckets = this.#shards[hash % shardCount]
-    let item = buckets?.[(hash >>> shardBits) & (buckets.length - 1)]
+    let item = this.headOf(hash)
     while (item !== undefined && (item.hash !== hash || item.key !== key)) item = item.next
     return item !== undefined || this.#overflow.size === 0
       ? item
       : this.#overflow.get(hash % slotCount)?.get(key)
   }
 
-  /** The CPU overlaps reads that are close together and independent, so each loop takes one step for all keys. */
-  prefetch(keys: readonly string[]): void {
-    const hashes = keys.map((key) => (key.length > prefetchedSizeMax ? 0 : hashOfString(key)))
-    const items = hashes.map((hash) => {
-      const buckets = this.#shards[hash % shardCount]
-      return buckets?.[(hash >>> shardBits) & (buckets.length - 1)]
-    })
-    for (const item of items) this.prefetched ^= (item?.key.length ?? 0) ^ (item?.next?.key.length ?? 0)
+  /** The first item of the chain for this hash. */
+  headOf(hash: number): Item | undefined {
+    const buckets = this.#shards[hash % shardCount]
+    return buckets?.[(hash >>> shardBits) & (buckets.length - 1)]
   }
 
   /** Its key must not be in the table. */
