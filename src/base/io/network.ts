@@ -64,8 +64,10 @@ export interface Connection {
 }
 
 export interface ConnectionHandlers {
-  /** The receiver owns the bytes and may keep them. */
+  /** The receiver owns the bytes and may keep them, unless it `borrowsData`. */
   onData(bytes: Uint8Array): void
+  /** `onData` neither keeps nor frees its bytes, so the next read may overwrite them. That saves an allocation for each. */
+  readonly borrowsData?: true
   onDrain(): void
   /**
    * The other side sends nothing more, and may still read. Call `end` when everything is sent; after a few seconds the connection

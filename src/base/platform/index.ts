@@ -11,7 +11,7 @@
  * 4. A handler that throws closes its own connection and affects no other.
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
- * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `listen`, `datagrams`; `tls-server`,
+ * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `listen`, `datagrams`; `tls-server`,
  * `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`. The lock:
  * `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *

@@ -61,6 +61,34 @@ async function pair(t: TestContext, options: { writeBufferBytesMax?: number } = 
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
+test('a receiver that borrows its data gets all reads in one buffer, can pause, and hears of the end', async (t) => {
+  const { client, server } = await pair(t)
+  const buffers = new Set<ArrayBufferLike>()
+  const ended = Promise.withResolvers<void>()
+  let [text, isPaused] = ['', false]
+  observe(client)
+  observe(server, {
+    borrowsData: true,
+    onData(data) {
+      text += isPaused ? 'in a pause' : new TextDecoder().decode(data)
+      buffers.add(data.buffer)
+      isPaused = true
+      server.pauseReading()
+      setImmediate(() => {
+        isPaused = false
+        server.resumeReading()
+      })
+    },
+    onEnd: ended.resolve,
+  })
+  const sent = '0123456789'.repeat(30_000)
+  client.write(bytes(sent))
+  client.end()
+  await ended.promise
+  assert.ok(text === sent)
+  assert.equal(buffers.size, 1)
+})
+
 test('the memory of received bytes can be freed', async (t) => {
   const { client, server } = await pair(t)
   const freed = Promise.withResolvers<number>()

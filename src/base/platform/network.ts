@@ -10,6 +10,7 @@ import type {
 } from '../io/index.ts'
 import { assert, freeMemory, messageOf, QuorateError } from '../util/index.ts'
 import { type ListenAt, listenAt } from './listen.ts'
+import { shareReads } from './shared-reads.ts'
 import { clientNameOf } from './tls-server.ts'
 
 export interface NodeNetworkOptions {
@@ -186,11 +187,14 @@ class NodeConnection implements Connection {
       setImmediate(() => this.#notifyClose(handlers))
       return
     }
-    this.#socket.on('data', (chunk: Buffer) => {
-      // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
-      const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
+    const onData = (bytes: Uint8Array): void =>
       guard(this, this.#logger, 'data', () => handlers.onData(bytes))
-    })
+    if (handlers.borrowsData !== true || !shareReads(this.#socket, onData)) {
+      // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
+      this.#socket.on('data', (chunk: Buffer) =>
+        onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)),
+      )
+    }
     if (handlers.onEnd !== undefined) {
       this.#socket.allowHalfOpen = true
       this.#socket.on('end', () => {
