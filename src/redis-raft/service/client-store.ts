@@ -2,10 +2,12 @@ import type { Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
+  alone,
   type Batch,
   type Client,
   type ConsistentStore,
   isError,
+  type Later,
   type Replies,
   type Request,
   type ServerState,
@@ -74,6 +76,35 @@ export class ClientStore implements ConsistentStore {
   }
 
   execute(batches: readonly Batch[], form?: 'structured'): Replies {
+    const { isTransaction, requests } = batches[0] as Batch
+    if (isTransaction && this.#hasWatchFailed) return [watchBroken]
+    const call = this.#callOf(batches, form)
+    const { changeCount } = this.#routes
+    const attempt = this.#attempt(call, this.#client.isReadOnly)
+    const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount)
+    return isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies)
+  }
+
+  executeQuick(requests: readonly Request[], later: Later): readonly Reply[] | 'later' | undefined {
+    const routes = this.#routes
+    const leadership = routes.leadership()
+    if (leadership === undefined) return undefined
+    const { changeCount } = routes
+    const { beganMs } = leadership.server.turns
+    return leadership.executeQuick(requests, this.#client, this.#standInOn(leadership.server), (outcome) => {
+      if (typeof outcome !== 'string') later(outcome)
+      else later(this.#persist(this.#callOf(requests.map(alone)), outcome, changeCount, beganMs))
+    })
+  }
+
+  unwatch(): void {
+    if (this.#standIn?.isWatching === true) this.#standIn.unwatch()
+    else if (this.#watchCount > 0) this.#routes.forwarder.unwatch(this.#client.link.id)
+    this.#watchCount = 0
+    this.#hasWatchFailed = false
+  }
+
+  #callOf(batches: readonly Batch[], form?: 'structured'): Call {
     const {
       databaseNumber,
       version,
@@ -84,9 +115,7 @@ export class ClientStore implements ConsistentStore {
       isNoLoop = false,
       tracksScripts = false,
     } = this.#client
-    const { isTransaction, requests } = batches[0] as Batch
-    if (isTransaction && this.#hasWatchFailed) return [watchBroken]
-    const call: Call = {
+    return {
       batches,
       databaseNumber,
       version,
@@ -103,17 +132,6 @@ export class ClientStore implements ConsistentStore {
       hasDatabaseZero: this.#routes.isConsistent(0),
       slotEnd: this.#routes.slotEnd,
     }
-    const { changeCount } = this.#routes
-    const attempt = this.#attempt(call, this.#client.isReadOnly)
-    const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount)
-    return isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies)
-  }
-
-  unwatch(): void {
-    if (this.#standIn?.isWatching === true) this.#standIn.unwatch()
-    else if (this.#watchCount > 0) this.#routes.forwarder.unwatch(this.#client.link.id)
-    this.#watchCount = 0
-    this.#hasWatchFailed = false
   }
 
   async #countWatch(replies: Replies): Promise<readonly Reply[]> {
@@ -174,11 +192,16 @@ export class ClientStore implements ConsistentStore {
   }
 
   /** The time for which a call was blocked does not count towards its deadline. */
-  async #persist(call: Call, first: Attempt, changeCount: number): Promise<readonly Reply[]> {
+  async #persist(
+    call: Call,
+    first: Attempt,
+    changeCount: number,
+    beganMs: number = this.#routes.time.monotonicMs(),
+  ): Promise<readonly Reply[]> {
     const routes = this.#routes
     const { time } = routes
     const forAll = (error: Reply): readonly Reply[] => call.batches.map(() => error)
-    let endMs = time.monotonicMs() + waitMsMax
+    let endMs = beganMs + waitMsMax
     for (let [attempt, since] = [first, changeCount]; ; ) {
       const startMs = time.monotonicMs()
       const outcome = await attempt

@@ -83,6 +83,27 @@ test('a transaction can change the database and the connection, on the leader an
   }
 })
 
+test('quick requests take the short cut at the leader, unless they wake a client or memory is short', async (t) => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  const leadership = present(leader.wired?.redis?.consistent.routes.leadership(), 'it leads')
+  const { mock } = t.mock.method(leadership, 'execute')
+  const [send, worker] = [await story.clientAt(leader), await story.clientAt(leader)]
+  // The requests behind a blocked one arrive before it ends, and so form one pipeline.
+  const pipeline = async (...commands: readonly string[]): Promise<string> =>
+    (await story.end(send('blpop none 0.5', ...commands))).slice('$-1 '.length)
+  const replies = await pipeline('set a 1', 'incr a', 'hget a f', 'zadd z nx 1 m', 'get a')
+  assert.match(replies, /^\+OK :2 -WRONGTYPE .* :1 2$/)
+  assert.equal(mock.callCount(), 1)
+
+  const job = worker('blpop jobs 0')
+  assert.equal(await pipeline('rpush jobs first', 'rpush jobs second'), ':1 :1')
+  assert.equal(await story.end(job), '*2 jobs first')
+
+  assert.equal(await story.end(send('config set maxmemory 140000')), '+OK')
+  assert.match(await pipeline(`set b ${'x'.repeat(10_000)}`, 'set c 1', 'get a'), /^\+OK -OOM .* 2$/)
+})
+
 test('a write in flight at the death of the leader is retried, and runs once', async () => {
   const story = await Story.begin()
   const [leader, follower] = story.roles

@@ -6,6 +6,7 @@ import {
   isReady,
   type RedisServer,
   type Replies,
+  type Request,
   type ServerState,
   type StandIn,
 } from '../../redis/server/index.ts'
@@ -94,6 +95,28 @@ export class Leadership implements Speculation {
   /** Runs a call of a client of this node. */
   execute(call: Call, standIn: StandIn): Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>> {
     return this.#execute(call, standIn, (replies) => replies)
+  }
+
+  /** Runs quick requests of a client of this node: see `ConsistentStore.executeQuick`. */
+  executeQuick(
+    requests: readonly Request[],
+    caller: Pick<Call, 'databaseNumber' | 'name'>,
+    standIn: StandIn,
+    later: (outcome: Outcome<readonly Reply[]>) => void,
+  ): readonly Reply[] | 'later' | undefined {
+    if (this.#writer.isBehind) return undefined
+    const before = this.#writer.openBytes
+    this.#setTime()
+    if (requests.length > 1)
+      this.#options.replica.dataset.prefetch(caller.databaseNumber, requests.map(firstKeyOf))
+    let replies: readonly Reply[] | undefined
+    try {
+      replies = standIn.runQuick(requests, caller)
+    } catch (error) {
+      replies = this.#failed(error, standIn.client.link.remote, requests)
+    }
+    if (replies === undefined) return undefined
+    return this.#isSafe(replies, this.#writer.openBytes > before, later) ? replies : 'later'
   }
 
   /**
@@ -215,19 +238,22 @@ export class Leadership implements Speculation {
     return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
   }
 
-  /** An exception must not stop the node: the call would be retried at each next leader, and stop them all. */
   *#repliesOf(call: Call, standIn: StandIn): Steps<Replies> {
     const startMs = this.#setTime()
-    // Most requests name their key first.
-    const keys = call.batches.length > 1 ? call.batches.map(({ requests }) => requests[0]?.args[1] ?? '') : []
+    const keys = call.batches.length > 1 ? call.batches.map(({ requests }) => firstKeyOf(requests[0])) : []
     if (keys.length > 0) this.#options.replica.dataset.prefetch(call.databaseNumber, keys)
     const goesOn = (): boolean => !this.#writer.isBehind && Math.abs(this.#setTime() - startMs) < callMsMax
     try {
       return yield* standIn.run(call, goesOn)
     } catch (error) {
-      this.#options.logger.log('error', 'redis-command-failed', { remote: call.remote, error: String(error) })
-      return call.batches.map(() => commandFailed)
+      return this.#failed(error, call.remote, call.batches)
     }
+  }
+
+  /** An exception must not stop the node: the call would be retried at each next leader, and stop them all. */
+  #failed(error: unknown, remote: string, items: readonly unknown[]): readonly Reply[] {
+    this.#options.logger.log('error', 'redis-command-failed', { remote, error: String(error) })
+    return items.map(() => commandFailed)
   }
 
   /** The result of a pop must be in the commit unit of its effect, so it cannot wait for the promise. */
@@ -256,28 +282,40 @@ export class Leadership implements Speculation {
     return promise
   }
 
-  /** Invariant 1. The commit of a unit that was still open proves the leadership too. */
   #whenSafe<Result>(result: Result, hasEffects: boolean): Outcome<Result> | Promise<Outcome<Result>> {
+    if (!this.isCurrent) return 'retry'
+    const { promise, resolve } = Promise.withResolvers<Outcome<Result>>()
+    return this.#isSafe(result, hasEffects, resolve) ? result : promise
+  }
+
+  /**
+   * Invariant 1. Returns true if the result may leave now. Otherwise `later` gets the outcome. The commit of a unit that was
+   * still open proves the leadership too.
+   */
+  #isSafe<Result>(result: Result, hasEffects: boolean, later: (outcome: Outcome<Result>) => void): boolean {
     const { group, machine, time } = this.#options
     const { slots } = machine
-    if (!this.isCurrent) return 'retry'
     const open = this.#writer.flush()
     const unit = open ?? this.#writer.inFlight
     const needsQuorum = open === undefined && !group.isOnlyVoter
-    if (unit === undefined && !needsQuorum) return result
-    return new Promise((resolve, reject) => {
-      const sinceMs = time.monotonicMs()
-      const settled = (fate: Fate): void =>
-        resolve(fate === 'committed' ? result : fate === 'unknown' && hasEffects ? 'unknown' : 'retry')
-      const wait = (): void => (unit === undefined ? resolve(result) : unit.wait(sinceMs, settled))
-      if (!needsQuorum) wait()
-      else {
-        const failed = (error: unknown): void => (isQuorateError(error) ? resolve('retry') : reject(error))
+    if (unit === undefined && !needsQuorum) return true
+    const sinceMs = time.monotonicMs()
+    const settled = (fate: Fate): void =>
+      later(fate === 'committed' ? result : fate === 'unknown' && hasEffects ? 'unknown' : 'retry')
+    if (!needsQuorum) unit?.wait(sinceMs, settled)
+    else {
+      const confirmed = (): void => {
         // The child of a split may have taken writes before the read began, while this node had not applied the entry.
-        const confirmed = (): void => (machine.slots === slots ? wait() : resolve('retry'))
-        group.confirmLeadership({ timeoutMs: waitMsMax }).then(confirmed, failed)
+        if (machine.slots !== slots) later('retry')
+        else if (unit === undefined) later(result)
+        else unit.wait(sinceMs, settled)
       }
-    })
+      group.confirmLeadership({ timeoutMs: waitMsMax }).then(confirmed, (error) => {
+        if (!isQuorateError(error)) throw error
+        later('retry')
+      })
+    }
+    return false
   }
 
   /** Returns the wall clock. */
@@ -322,6 +360,11 @@ export class Leadership implements Speculation {
         : sleep(time, replicasPollMs).then(poll)
     return poll()
   }
+}
+
+/** Most requests name their key first. */
+function firstKeyOf(request: Request | undefined): string {
+  return request?.args[1] ?? ''
 }
 
 function mayCountSubscribers({ batches }: Call): boolean {

@@ -1,6 +1,6 @@
 import type { Reply } from '../../redis/codec/index.ts'
 import { readStreamsRequest } from '../../redis/commands/index.ts'
-import { type Batch, type ConsistentStore, isError, Request } from '../../redis/server/index.ts'
+import { alone, type Batch, type ConsistentStore, isError, Request } from '../../redis/server/index.ts'
 
 /** So many streams are looked up in one call. */
 const streamCountMax = 512
@@ -17,7 +17,9 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
     const idsAt = args.length - streams.length
     const open = streams.flatMap(({ key, after }, at) => (after === '$' ? { key, at: idsAt + at } : []))
     while (open.length > 0) {
-      const lookups = open.slice(0, streamCountMax).map(({ key }) => alone(['XREVRANGE', key, ...lastEntry]))
+      const lookups = open
+        .slice(0, streamCountMax)
+        .map(({ key }) => alone(new Request(['XREVRANGE', key, ...lastEntry])))
       const replies = await store.execute(lookups, 'structured')
       const failure = replies.find(isError)
       if (failure !== undefined) return [failure]
@@ -26,9 +28,10 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
         args[at] = `${entry?.[0] ?? 0}`
       }
     }
-    return store.execute([alone(args)], form)
+    return store.execute([alone(new Request(args))], form)
   }
   return {
+    executeQuick: (requests, later) => store.executeQuick?.(requests, later),
     execute: (batches, form) => {
       const { requests, isTransaction } = batches[0] as Batch
       const request = isTransaction ? undefined : requests[0]
@@ -37,8 +40,4 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
     },
     unwatch: () => store.unwatch(),
   }
-}
-
-function alone(args: readonly string[]): Batch {
-  return { requests: [new Request(args)], isTransaction: false }
 }

@@ -20,18 +20,23 @@ export interface UnitWriterOptions {
 /** `lost`: it is in no log. `unknown`: it may be committed, now or later. */
 export type Fate = 'committed' | 'lost' | 'unknown'
 
+interface Waiter {
+  readonly sinceMs: number
+  readonly settled: (fate: Fate) => void
+}
+
 /** Effects, notices and results that take effect together, and the calls that wait for that. */
 export class CommitUnit {
   readonly items: (Effects | LogRecord)[] = []
   /** An estimate of the size of `items`. */
   bytes = 0
   #fate: Fate | undefined
-  #waiting: { readonly sinceMs: number; readonly settled: (fate: Fate) => void }[] = []
+  #waiting: Waiter[] = []
 
-  /** Calls back once: with the fate, or with `unknown` when `expire` has passed `sinceMs`. */
+  /** Calls back once, in a microtask: with the fate, or with `unknown` when `expire` has passed `sinceMs`. */
   wait(sinceMs: number, settled: (fate: Fate) => void): void {
     if (this.#fate === undefined) this.#waiting.push({ sinceMs, settled })
-    else settled(this.#fate)
+    else tell([{ sinceMs, settled }], this.#fate)
   }
 
   get waitingCount(): number {
@@ -40,13 +45,13 @@ export class CommitUnit {
 
   settle(fate: Fate): void {
     this.#fate ??= fate
-    for (const { settled } of this.#waiting.splice(0)) settled(fate)
+    tell(this.#waiting.splice(0), fate)
   }
 
   expire(beforeMs: number): void {
     const late = this.#waiting.filter(({ sinceMs }) => sinceMs < beforeMs)
     if (late.length > 0) this.#waiting = this.#waiting.filter(({ sinceMs }) => sinceMs >= beforeMs)
-    for (const { settled } of late) settled('unknown')
+    tell(late, 'unknown')
   }
 
   *records(): Iterable<LogRecord> {
@@ -209,6 +214,14 @@ export class UnitWriter {
     }
     return !this.#isEnded
   }
+}
+
+/** A fate comes while an entry is applied or undone, when no request may run. */
+function tell(waiters: readonly Waiter[], fate: Fate): void {
+  if (waiters.length === 0) return
+  void Promise.resolve().then(() => {
+    for (const { settled } of waiters) settled(fate)
+  })
 }
 
 function bytesOf(record: LogRecord): number {

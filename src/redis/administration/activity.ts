@@ -41,6 +41,8 @@ export class Activity {
   readonly spikes: Map<string, Spikes> = new Map()
   readonly #time: Time
   readonly #settings: Settings
+  /** Each call of a command asks twice, and most repeat the command before. */
+  #last: { readonly name: string; readonly statistics: CommandStatistics } | undefined
 
   constructor(time: Time, settings: Settings) {
     this.#time = time
@@ -49,16 +51,17 @@ export class Activity {
 
   /** `name` must be that of a known command. */
   statisticsOf(name: string): CommandStatistics {
-    const known = this.commands.get(name)
-    if (known !== undefined) return known
-    const statistics = new CommandStatistics()
+    if (this.#last?.name === name) return this.#last.statistics
+    const statistics = this.commands.get(name) ?? new CommandStatistics()
     this.commands.set(name, statistics)
+    this.#last = { name, statistics }
     return statistics
   }
 
   /** CONFIG RESETSTAT. */
   reset(): void {
     this.commands.clear()
+    this.#last = undefined
     this.errors.clear()
   }
 

@@ -41,6 +41,17 @@ test('requests are the same, however their bytes are cut', () => {
   }
 })
 
+test('after `keep`, a chunk may be overwritten', () => {
+  const reader = new RequestReader(limits)
+  const chunk = bytesFromLatin1(`${sent('GET', 'a')}${sent('GET', 'b')}*2\r\n$3\r\nGE`)
+  reader.push(chunk)
+  assert.deepEqual(reader.next(), ['GET', 'a'])
+  reader.keep()
+  chunk.fill(0)
+  reader.push(bytesFromLatin1('T\r\n$1\r\nc\r\n'))
+  assert.deepEqual([reader.next()?.[1], reader.next(), reader.next()], ['b', ['GET', 'c'], undefined])
+})
+
 test('requests that were read ahead count as held, and come before a problem that follows them', () => {
   const reader = new RequestReader(limits)
   const requests = [['GET', 'a'], ['GEt', 'b'], ['GE'], ['GET', 'c']]

@@ -16,5 +16,5 @@
 export { splitInline } from './inline-request.ts'
 export { isShortReply, sizeOfReply, writeInSteps } from './long-reply.ts'
 export { packReply, readList, unpackReply, writeList } from './packed-reply.ts'
-export { formatDouble, type Reply, writeReply } from './reply.ts'
+export { formatDouble, ok, type Reply, writeReply } from './reply.ts'
 export { RequestReader } from './request-reader.ts'

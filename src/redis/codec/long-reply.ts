@@ -1,5 +1,5 @@
 import type { Steps } from '../../base/util/index.ts'
-import { type Aggregate, headOf, listIn, type Reply, writeReply } from './reply.ts'
+import { type Aggregate, headOf, listIn, ok, type Reply, writeReply } from './reply.ts'
 
 /** The bytes that one step writes. */
 const chunkSize = 32 * 1024
@@ -9,7 +9,7 @@ const replySizeMin = 3
 /** A lower bound of a reply's size on the wire. Counting stops after `sizeMax`. */
 export function sizeOfReply(reply: Reply, sizeMax: number): number {
   if (typeof reply === 'string') return replySizeMin + reply.length
-  if (typeof reply !== 'object' || reply === null) return replySizeMin
+  if (typeof reply !== 'object' || reply === null || reply === ok) return replySizeMin
   if (!Array.isArray(reply)) {
     const content = contentOf(reply)
     return content === undefined ? replySizeMin : sizeOfReply(content, sizeMax)

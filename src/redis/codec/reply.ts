@@ -31,13 +31,16 @@ export type Reply =
   /** The bytes of a reply, or a part of them, as another node has encoded them for this client. */
   | { readonly encoded: string }
 
+export const ok: Reply = { status: 'OK' }
+
 /** The bytes of a reply. `version` is that of the protocol: 2, or 3 after HELLO 3. */
 export function writeReply(reply: Reply, version: 2 | 3): string {
+  if (reply === ok) return '+OK\r\n'
   if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`
   if (typeof reply === 'number' || typeof reply === 'bigint') return `:${reply}\r\n`
   if (reply === null) return version === 2 ? '$-1\r\n' : '_\r\n'
   if (isList(reply)) return writeList('*', reply, version)
-  if ('status' in reply) return reply.status === 'OK' ? '+OK\r\n' : `+${oneLine(reply.status)}\r\n`
+  if ('status' in reply) return `+${oneLine(reply.status)}\r\n`
   if ('encoded' in reply) return reply.encoded
   if ('error' in reply) return `-${oneLine(reply.error)}\r\n`
   if ('double' in reply) return writeDouble(reply.double, version)

@@ -19,6 +19,9 @@ const digitCountMax = 15
 const noBytes = new Uint8Array()
 const noRequests: readonly Arguments[] = []
 const nameSizeMax = 32
+/** The limits of `#readWhole`, whose work is lost if a request is incomplete. */
+const wholeCountMax = 64
+const wholeDigitCountMax = 5
 
 /** Parses a client's bytes into requests. Call `push` with each chunk, then `next` until it returns undefined. */
 export class RequestReader {
@@ -64,7 +67,7 @@ export class RequestReader {
     return this.#aheadPosition < this.#ahead.length ? undefined : this.#problem
   }
 
-  /** The reader keeps a view of `chunk` until its requests are read. */
+  /** The reader keeps a view of `chunk` until its requests are read, or until `keep`. */
   push(chunk: Uint8Array): void {
     const left = this.#end - this.#position
     if (left === 0) {
@@ -87,6 +90,15 @@ export class RequestReader {
     }
     this.#bytes.set(chunk, this.#end)
     this.#end += chunk.length
+  }
+
+  /** Copies what is still unread of the last chunk, which may then change. */
+  keep(): void {
+    if (this.#isOwn || this.#position === this.#end) return
+    this.#bytes = this.#bytes.slice(this.#position, this.#end)
+    this.#isOwn = true
+    this.#position = 0
+    this.#end = this.#bytes.length
   }
 
   /** The arguments of the next request, or undefined if it is not complete. An empty request is left out, as Redis does. */
@@ -133,6 +145,8 @@ export class RequestReader {
           else if (args.length > 0) return args
           continue
         }
+        const whole = this.#readWhole()
+        if (whole !== undefined) return whole
         const first = this.#position + 1
         const end = this.#skipLine('too big mbulk count string')
         if (end < 0) return undefined
@@ -150,11 +164,45 @@ export class RequestReader {
       const args = this.#args
       this.#args = []
       this.#argBytes = 0
-      // An idle client must not keep the memory of its last large request.
-      if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
+      this.#dropIfRead()
       return args
     }
     return undefined
+  }
+
+  /** The usual request has arrived whole, and needs no state between its parts. Undefined for any other, which stays unread. */
+  #readWhole(): Arguments | undefined {
+    const bytes = this.#bytes
+    const end = this.#end
+    let at = this.#position
+    let args: string[] | undefined
+    // The line of the count comes first, and then that of each argument.
+    for (let index = -1; args === undefined || index < args.length; index++) {
+      if (at >= end || bytes[at] !== (args === undefined ? star : dollar)) return undefined
+      const first = ++at
+      let number = 0
+      for (; at < end && at - first < wholeDigitCountMax && isDigit(bytes[at] as number); at++)
+        number = 10 * number + (bytes[at] as number) - zero
+      if (at === first || at + 2 > end || bytes[at] !== carriageReturn || bytes[at + 1] !== lineFeed)
+        return undefined
+      at += 2
+      if (args === undefined) {
+        if (number === 0 || number > Math.min(wholeCountMax, this.limits.argumentCountMax)) return undefined
+        args = new Array(number)
+      } else {
+        if (at + number + 2 > end || number > this.limits.stringSizeMax) return undefined
+        args[index] = index === 0 ? this.#name(at, at + number) : latin1FromRange(bytes, at, at + number)
+        at += number + 2
+      }
+    }
+    this.#position = at
+    this.#dropIfRead()
+    return args
+  }
+
+  /** An idle client must not keep the memory of its last large request. */
+  #dropIfRead(): void {
+    if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
   }
 
   #arg(): string | undefined {
@@ -177,15 +225,19 @@ export class RequestReader {
     }
     const end = this.#position + this.#argSize
     if (this.#end < end + 2) return undefined
-    const isName = this.#args.length === 0 && this.#argSize <= nameSizeMax
-    const arg = isName ? this.#name(end) : latin1FromRange(this.#bytes, this.#position, end)
+    const arg =
+      this.#args.length === 0
+        ? this.#name(this.#position, end)
+        : latin1FromRange(this.#bytes, this.#position, end)
     this.#position = end + 2
     this.#argSize = -1
     return arg
   }
 
-  #name(end: number): string {
-    const [bytes, first, last] = [this.#bytes, this.#position, this.#lastName]
+  #name(first: number, end: number): string {
+    const bytes = this.#bytes
+    const last = this.#lastName
+    if (end - first > nameSizeMax) return latin1FromRange(bytes, first, end)
     let isSame = end - first === last.length
     for (let i = 0; isSame && i < last.length; i++) isSame = bytes[first + i] === last.charCodeAt(i)
     if (!isSame) this.#lastName = latin1FromRange(bytes, first, end)
@@ -213,6 +265,10 @@ export class RequestReader {
     const found = bytes.indexOf(lineFeed, shortEnd)
     return found < this.#end ? found : -1
   }
+}
+
+function isDigit(byte: number): boolean {
+  return byte >= zero && byte <= zero + 9
 }
 
 /** The integer in [first, end), or undefined. Making a string first would take twice the time. */

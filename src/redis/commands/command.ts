@@ -77,4 +77,4 @@ export function isMergeRefusal(reply: Reply): boolean {
   return reply === errors.noLists || reply === errors.noStreams
 }
 
-export const ok: Reply = { status: 'OK' }
+export { ok } from '../codec/index.ts'

@@ -70,8 +70,14 @@ export class Blocking {
     return [...this.#clients.values()].reduce((sum, { keyCount }) => sum + keyCount, 0)
   }
 
+  /** Whether a client is blocked on the key. */
+  awaits(databaseNumber: number, key: string): boolean {
+    return this.#clients.size > 0 && this.#clients.get(databaseNumber)?.has(key) === true
+  }
+
   /** Notes a change of a key, or of all keys of the database. */
   changed(databaseNumber: number, key: string | undefined): void {
+    if (this.#clients.size === 0) return
     const clients = this.#clients.get(databaseNumber)
     if (key === undefined) clients?.changedAll()
     else clients?.changed(key)

@@ -10,7 +10,7 @@ import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
 import { argumentBytes, Request } from './request.ts'
 import { Session } from './session.ts'
-import { isError, isReady, type Replies, replyBytesMax, type Storage } from './store.ts'
+import { isError, isReady, type Later, type Replies, replyBytesMax, type Storage } from './store.ts'
 import type { Turns } from './turns.ts'
 
 export interface ClientConnectionOptions {
@@ -66,6 +66,7 @@ export class ClientConnection {
   #unsentBytes = 0
   #heldBytes = 0
   #isClosed = false
+  #isPaused = false
   /** The client has not read the replies that were sent. */
   #isBehind = false
   /** A request is pending, or the next one waits for its turn. Later ones stay in the reader. */
@@ -115,6 +116,7 @@ export class ClientConnection {
     this.#session = new Session(this.client, storeFor(new Executor(this.client)))
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
+      borrowsData: true,
       onDrain: () => {
         this.#isBehind = false
         this.measure()
@@ -194,7 +196,10 @@ export class ClientConnection {
     }
     this.#reader.push(bytes)
     if (!this.#isWaiting) this.#takeTurn()
-    if (this.#isWaiting && this.#reader.heldBytes > waitingBytesMax) this.#connection.pauseReading()
+    // The task has measured.
+    if (this.#reader.heldBytes === 0) return
+    this.#reader.keep()
+    if (this.#isWaiting && this.#reader.heldBytes > waitingBytesMax) this.#pauseReading()
     if (this.#reader.heldBytes > requestBytesMax) this.close()
     else this.measure()
   }
@@ -226,14 +231,15 @@ export class ClientConnection {
     let text = ''
     this.#heldPushes ??= ''
     for (let request = this.#gather(); request !== undefined; request = this.#gather()) {
-      const replies = request === 'pipeline' ? this.#session.flush() : this.#session.run(request)
-      if (!isReady(replies) || !isShortReply(replies)) {
-        if (request !== 'pipeline' && !isReady(replies) && mayBlock(request)) text += this.#releasePushes()
+      const replies = request === 'pipeline' ? this.#flush() : this.#session.run(request)
+      if (replies === 'later' || !isReady(replies) || !isShortReply(replies)) {
+        if (request !== 'pipeline' && replies instanceof Promise && mayBlock(request))
+          text += this.#releasePushes()
         if (text !== '') this.#send(text)
         this.#isWaiting = true
         this.#requestBytes = request === 'pipeline' ? 0 : request.heldBytes
         this.#isBlocked = request !== 'pipeline' && mayBlock(request)
-        this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
+        if (replies !== 'later') this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
         return
       }
       text += this.#textOf(this.#unmuted(replies))
@@ -256,6 +262,19 @@ export class ClientConnection {
       this.client.isEnding = true
     }
     if (text !== '') this.#send(text)
+  }
+
+  #flush(): Replies | 'later' {
+    return this.#session.pipeline.flushQuick(this.#later) ?? this.#session.flush()
+  }
+
+  readonly #later: Later = (replies) => {
+    try {
+      if (isReady(replies) && isShortReply(replies)) this.#reply(this.#unmuted(replies))
+      else this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
+    } catch (error) {
+      this.#fail(error)
+    }
   }
 
   /** The next work: a request, or the pipeline that the session has gathered for the leader of the consistent databases. */
@@ -290,9 +309,16 @@ export class ClientConnection {
 
   #next(): readonly string[] | undefined {
     // No read-ahead before a login, because the login changes the limits.
-    const coming = this.#reader.limits === limits ? this.#reader.readAhead(aheadCountMax) : []
-    if (coming.length > 1 && !this.client.isConsistent) this.#storage.prefetch(coming)
+    if (this.#reader.limits === limits && !this.client.isConsistent) {
+      const coming = this.#reader.readAhead(aheadCountMax)
+      if (coming.length > 1) this.#storage.prefetch(coming)
+    }
     return this.#reader.next()
+  }
+
+  #peek(): readonly string[] {
+    if (this.#reader.limits === limits && this.client.isConsistent) this.#reader.readAhead(1)
+    return this.#reader.peek() ?? []
   }
 
   /** Clients often repeat a command, and the reader then returns the same string for its name. */
@@ -309,7 +335,7 @@ export class ClientConnection {
     if (request === 'pipeline') return this.#turns.isOver
     if (request.isQuick && ++this.#quickCount % quickPerClockRead !== 0) return false
     // The end of the task reads the clock anyway. An HTTP request must be closed before its first line gets a reply.
-    return this.#reader.heldBytes > 0 && this.#turns.isOver && !isHttp(this.#reader.peek() ?? [])
+    return this.#reader.heldBytes > 0 && this.#turns.isOver && !isHttp(this.#peek())
   }
 
   /** Runs the next requests when the disk, the client and the other clients allow it. */
@@ -323,18 +349,42 @@ export class ClientConnection {
 
   #goOnIfRead(): void {
     this.#awaitsDrain = this.#isBehind && this.#connection.bufferedBytes > unsentBytesMax
-    if (!this.#awaitsDrain) this.#takeTurn()
+    if (this.#awaitsDrain) return
+    if (this.#hasWork) this.#takeTurn()
+    else {
+      this.#isWaiting = false
+      this.#readOn()
+    }
+  }
+
+  /** Most clients send their next request when they have the reply, and need no turn until then. */
+  get #hasWork(): boolean {
+    if (this.#reader.heldBytes > 0 || this.#reader.problem !== undefined || this.#hasAllRequests) return true
+    return this.#parsed !== undefined || !this.#session.pipeline.isEmpty
   }
 
   /** Sends replies that are pending, or so long that they are encoded in steps. */
   async #replyLater(replies: Replies): Promise<void> {
     const ready = this.#unmuted(isReady(replies) ? replies : await replies.catch(errorReplies))
     this.#isBlocked = false
+    if (isShortReply(ready)) return this.#reply(ready)
     this.#measureAll()
     if (this.#isClosed) return
+    await this.#turns.run(() => this.#sendInSteps(ready))
+    this.#replied()
+  }
+
+  #reply(replies: readonly Reply[]): void {
+    if (this.#isClosed) return
+    this.#requestBytes = 0
+    this.#sessionBytes = this.#session.heldBytes
     // In one write, so that the client reads its invalidations before it acts on the reply.
-    if (isShortReply(ready)) this.#send(this.#textOf(ready) + this.#releasePushes())
-    else await this.#turns.run(() => this.#sendInSteps(ready))
+    this.#send(this.#textOf(replies) + this.#releasePushes())
+    if (this.#unsentBytes > 0) this.measure()
+    this.#replied()
+  }
+
+  #replied(): void {
     const pushes = this.#releasePushes()
     if (pushes !== '') this.#send(pushes, false)
     this.#requestBytes = 0
@@ -426,7 +476,14 @@ export class ClientConnection {
   }
 
   #readOn(): void {
-    if (!this.#isBehind && !this.#isWaiting) this.#connection.resumeReading()
+    if (!this.#isPaused || this.#isBehind || this.#isWaiting) return
+    this.#isPaused = false
+    this.#connection.resumeReading()
+  }
+
+  #pauseReading(): void {
+    this.#isPaused = true
+    this.#connection.pauseReading()
   }
 
   /** A reply waits until the earlier changes of all clients are durable, because it may show one. */
@@ -449,7 +506,7 @@ export class ClientConnection {
     this.#counts.bytesSent += text.length
     if (!(connection.writeLatin1?.(text) ?? connection.write(bytesFromLatin1(text)))) {
       this.#isBehind = true
-      connection.pauseReading()
+      this.#pauseReading()
     }
     if (isLast) {
       this.#isClosed = true

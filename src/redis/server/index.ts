@@ -6,7 +6,8 @@
  * `Executor`, runs it on the `Database` of this node. The connection sends the reply when `Storage` reports it durable.
  *
  * For a consistent database, the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a
- * `StandIn` runs it through an `Executor`.
+ * `StandIn` runs it through an `Executor`. Steps, promises and the checks of each layer cost more than a GET or SET itself. So a
+ * pipeline of quick requests takes a short cut at the leader, if nothing is on that would make it pause: `StandIn.runQuick`.
  *
  * Invariants
  * 1. The requests of a connection run in order, and their replies leave in the same order.
@@ -50,12 +51,14 @@ export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './
 export { crossSlot, type Sharding, spansShards } from './sharding.ts'
 export { type PipelineCall, StandIn } from './stand-in.ts'
 export {
+  alone,
   type Backend,
   type Batch,
   type ConsistentStore,
   type Database,
   isError,
   isReady,
+  type Later,
   ok,
   type Replies,
   replyBytesMax,

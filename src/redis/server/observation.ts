@@ -45,7 +45,7 @@ export function ended(client: Client, request: Request, beganMs: number, work: W
   return work
 }
 
-/** The same for a command that a script has called. */
+/** The same for a command that has its reply at once, such as one that a script has called. */
 export function record(client: Client, request: Request, beganMs: number, reply: Reply): Reply {
   count(client, request, beganMs, reply)
   return reply

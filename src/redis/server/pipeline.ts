@@ -5,7 +5,15 @@ import { observed } from './observation.ts'
 import { withLoadedScripts } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
-import { type Batch, type ConsistentStore, isReady, type Replies, type Work } from './store.ts'
+import {
+  alone,
+  type Batch,
+  type ConsistentStore,
+  isReady,
+  type Later,
+  type Replies,
+  type Work,
+} from './store.ts'
 
 /** A batch for the leader, or replies that only wait for their place, such as QUEUED. */
 type Item = Batch | readonly Reply[]
@@ -20,6 +28,8 @@ export class Pipeline {
   readonly #client: Client
   #store: ConsistentStore | undefined
   #items: Item[] = []
+  /** While it has only quick requests, they are here instead of in `#items`. */
+  #quick: Request[] = []
   #itemBytes = 0
   #watchedBytes = 0
 
@@ -28,11 +38,11 @@ export class Pipeline {
   }
 
   get isEmpty(): boolean {
-    return this.#items.length === 0
+    return this.#items.length + this.#quick.length === 0
   }
 
   get hasRoom(): boolean {
-    return this.#items.length < itemCountMax && this.#itemBytes < heldBytesMax
+    return this.#items.length + this.#quick.length < itemCountMax && this.#itemBytes < heldBytesMax
   }
 
   /** An estimate of the memory of the requests and the watched keys. */
@@ -41,12 +51,32 @@ export class Pipeline {
   }
 
   add(item: Item): void {
+    this.#endQuick()
     this.#items.push(item)
     this.#itemBytes += bytesOf(item)
   }
 
+  /** Adds a quick request that has the right number of arguments. */
+  addQuick(request: Request): void {
+    if (this.#items.length === 0) this.#quick.push(request)
+    else this.#items.push(alone(request))
+    this.#itemBytes += request.heldBytes
+  }
+
+  /** Like `flush`, by `ConsistentStore.executeQuick`. Undefined: call `flush`. */
+  flushQuick(later: Later): readonly Reply[] | 'later' | undefined {
+    if (this.#quick.length === 0) return undefined
+    const replies = this.#open().executeQuick?.(this.#quick, (found) =>
+      later(
+        isReady(found) ? this.#takeQuick(found) : found.then((ready) => this.#takeQuick(ready), failPipeline),
+      ),
+    )
+    return typeof replies === 'object' ? this.#takeQuick(replies) : replies
+  }
+
   /** The replies to the first items. The leader may leave the others for the next call. */
   flush(): Replies {
+    this.#endQuick()
     const batches = this.#items.filter(isBatch)
     const replies = batches.length === 0 ? [] : this.#open().execute(batches, this.#form())
     return isReady(replies) ? this.#take(replies) : replies.then((ready) => this.#take(ready), failPipeline)
@@ -87,6 +117,19 @@ export class Pipeline {
       yield
     }
     return all
+  }
+
+  #endQuick(): void {
+    if (this.#quick.length === 0) return
+    this.#items = this.#quick.map(alone)
+    this.#quick = []
+  }
+
+  #takeQuick(replies: readonly Reply[]): readonly Reply[] {
+    this.#quick = replies.length === this.#quick.length ? [] : this.#quick.slice(replies.length)
+    this.#itemBytes = 0
+    for (const request of this.#quick) this.#itemBytes += request.heldBytes
+    return replies
   }
 
   #take(replies: readonly Reply[]): readonly Reply[] {

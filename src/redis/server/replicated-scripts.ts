@@ -56,6 +56,7 @@ export function withLoadedScripts({ server: { scripts } }: Client, store: Consis
     return undefined
   }
   return {
+    executeQuick: (requests, later) => store.executeQuick?.(requests, later),
     execute: (batches, form) => {
       if (scripts.unshared.size === 0 || !batches.some(usesScriptCache)) return store.execute(batches, form)
       return share().then((failure) =>

@@ -36,9 +36,15 @@ export class Request {
     return this.command.isQuick && this.args.length <= quickArgumentCountMax
   }
 
+  get hasRightArity(): boolean {
+    const { arity } = this.command
+    return arity < 0 ? this.args.length >= -arity : this.args.length === arity
+  }
+
   /** The error for an unknown command or a wrong number of arguments. */
   get problem(): Reply | undefined {
     const { kind, arity } = this.command
+    if (kind !== 'unknown' && this.hasRightArity) return undefined
     return requestProblem(this.args, kind === 'unknown' ? undefined : arity)?.[0]
   }
 
@@ -99,7 +105,9 @@ export class Request {
 
   /** An estimate of its memory. */
   get heldBytes(): number {
-    return this.args.reduce((sum, arg) => sum + arg.length + argumentBytes, argumentBytes)
+    let bytes = argumentBytes
+    for (const arg of this.args) bytes += arg.length + argumentBytes
+    return bytes
   }
 }
 

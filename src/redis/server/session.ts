@@ -115,12 +115,23 @@ export class Session {
     if (!this.client.isConsistent || !this.#canTravel(request)) return false
     if (this.client.status.mutedCount > 0 || this.#isPaused(request)) return false
     if (this.client.login.refusalOf(request) !== undefined) return false
+    if (request.isQuick && request.hasRightArity && this.#isPlain) {
+      this.pipeline.addQuick(request)
+      return true
+    }
     this.#isGathering = true
     const replies = this.#admit(request, undefined)
     this.#isGathering = false
     assert(isReady(replies), 'a gathered request waits only in the pipeline')
     if (replies !== noReplies) this.pipeline.add(replies)
     return true
+  }
+
+  /** `#admit` would pass a data command on as it is. */
+  get #isPlain(): boolean {
+    const { client } = this
+    if (this.#transaction !== undefined || client.sharding !== undefined) return false
+    return client.subscriptions.count === 0 && client.server.tracking.of(client) === undefined
   }
 
   /** The replies to the first requests of the pipeline. Call it like `run`. */

@@ -1,10 +1,10 @@
-import { isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
+import { finish, isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { Client, type ServerState } from './client.ts'
 import { Executor } from './executor.ts'
 import type { Login } from './login.ts'
-import { rejected } from './observation.ts'
+import { beginning, record, rejected } from './observation.ts'
 import type { Request } from './request.ts'
 import { type Batch, isReady, ok, type Replies, type Work, watchBroken } from './store.ts'
 
@@ -34,6 +34,8 @@ export interface Caller {
 const repliesBytesMax = 4 * 1024 * 1024
 /** A pause reads the clock, which costs a tenth of a GET. */
 const quickPerStep = 16
+/** A quick request adds less memory than this to that of its arguments. */
+const quickGrowthBytesMax = 2_048
 const nothing = (): void => undefined
 
 /** Runs the pipelines of one client on the consistent databases, on the node that executes them. */
@@ -84,6 +86,39 @@ export class StandIn {
       quickCount = 0
       yield
       if (!goesOn()) break
+    }
+    return all
+  }
+
+  /**
+   * Like `run`, for quick requests, whose only key comes first. Undefined, and nothing has run, if they could cause work that
+   * needs steps: notifications, an eviction, or the service of blocked clients.
+   */
+  runQuick(
+    requests: readonly Request[],
+    caller: Pick<PipelineCall, 'databaseNumber' | 'name'>,
+  ): readonly Reply[] | undefined {
+    const { client } = this
+    const { blocking, publisher } = client.server
+    const { databaseNumber } = caller
+    client.databaseNumber = databaseNumber
+    client.name = caller.name
+    let growthBytes = 0
+    for (const request of requests) {
+      if (blocking.awaits(databaseNumber, request.args[1] as string)) return undefined
+      if (request.command.access === 'write') growthBytes += request.heldBytes + quickGrowthBytesMax
+    }
+    if (publisher.classes.setting !== '' || (growthBytes > 0 && !client.hasRoomFor(growthBytes)))
+      return undefined
+    const database = client.server.databaseOf(databaseNumber)
+    const all: Reply[] = []
+    let bytes = 0
+    for (const request of requests) {
+      const beganMs = beginning(client, request, 'toplevel')
+      const reply = record(client, request, beganMs, finish(database.start(request)))
+      all.push(reply)
+      bytes += sizeOfReply(reply, repliesBytesMax)
+      if (bytes >= repliesBytesMax) break
     }
     return all
   }

@@ -1,5 +1,5 @@
 import type { Steps } from '../../base/util/index.ts'
-import type { Reply } from '../codec/index.ts'
+import { ok, type Reply } from '../codec/index.ts'
 import type { Watch } from '../commands/index.ts'
 import type { Message } from './channels.ts'
 import type { Request } from './request.ts'
@@ -109,22 +109,34 @@ export interface ConsistentStore {
    * come `encoded`, unless `form` says otherwise.
    */
   execute(batches: readonly Batch[], form?: 'structured'): Replies
+  /**
+   * Like `execute`, for quick requests at a leader on this node, without steps or promises. Call it in a task of `Turns`.
+   * Undefined: nothing has run, and they need `execute`.
+   */
+  executeQuick?(requests: readonly Request[], later: Later): readonly Reply[] | 'later' | undefined
   unwatch(): void
 }
+
+/** Gets the replies of a call that has returned `later`: once, and outside of any task. It must not throw. */
+export type Later = (replies: Replies) => void
 
 /** The limit for the replies to one request. The longest string fits, with much else. */
 export const replyBytesMax: number = 96 * 1024 * 1024
 
-export const ok: Reply = { status: 'OK' }
+export { ok }
 /** The reply to EXEC after a watched key has changed. */
 export const watchBroken: Reply = { noList: true }
+
+export function alone(request: Request): Batch {
+  return { requests: [request], isTransaction: false }
+}
 
 export function isReady(replies: Replies): replies is readonly Reply[] {
   return !(replies instanceof Promise)
 }
 
 export function isError(reply: Reply): reply is { readonly error: string } {
-  return typeof reply === 'object' && reply !== null && 'error' in reply
+  return typeof reply === 'object' && reply !== null && reply !== ok && 'error' in reply
 }
 
 export function* inList(steps: Steps<Reply>): Steps<readonly Reply[]> {

@@ -53,9 +53,13 @@ export class WaitingClients {
     }
   }
 
+  has(key: string): boolean {
+    return this.#keyCount > 0 && this.#byKey.has(key)
+  }
+
   /** Notes a change of the key. Returns whether a client is blocked on it. */
   changed(key: string): boolean {
-    const isAwaited = this.#byKey.size > 0 && this.#byKey.has(key)
+    const isAwaited = this.has(key)
     if (isAwaited) this.#changed.add(key)
     return isAwaited
   }
