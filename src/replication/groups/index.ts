@@ -45,9 +45,9 @@
  * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired).
  * - Moves: `move-pace` (the throttle), `drop-replica`.
  * - After an operator's restore or `--force-new-cluster`: `old-copy`, `stranded`.
- * - Peers: `peers`, `peer-channel` (sends), `peer-listener` (receives), `rpc-endpoint` with `waiting-list`, `peer-url`,
- *   `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`, `node-message-codec`,
- *   `wire-fields`.
+ * - Peers: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives), `rpc-endpoint` with `waiting-list`,
+ *   `peer-url`, `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`,
+ *   `node-message-codec`, `wire-fields`.
  * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store`, `recovery`,
  *   `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a directory.
  */

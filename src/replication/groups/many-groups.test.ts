@@ -334,7 +334,8 @@ test('a member gets its votes back soon after its removal was abandoned', async 
     .filter((name) => name !== cluster.leaders()[0])
     .map((name) => cluster.of(name))
   assert.ok(stays !== undefined && leaves !== undefined)
-  const removal = stays.node.group.removeMember(leaves.node.group.nodeId, { timeoutMs: 150 })
+  // A removal takes more than a tick.
+  const removal = stays.node.group.removeMember(leaves.node.group.nodeId, { timeoutMs: 60 })
   await assert.rejects(cluster.scheduler.complete(removal))
   await cluster.until(() => stays.groups[0]?.replicas.voters.length === 2)
   await cluster.until(() => stays.groups[0]?.replicas.voters.length === 3, 2_000)

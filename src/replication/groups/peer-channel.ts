@@ -8,6 +8,7 @@ import {
   RingQueue,
   type SeededRandom,
 } from '../../base/util/index.ts'
+import { CommitNotices } from './commit-notices.ts'
 import { decodeHelloResponse, encodeHello, type Hello, type Refusal } from './handshake.ts'
 import { classOf, encodePeerMessage, type PeerMessage } from './peer-codec.ts'
 import { FrameReader, frameClass, framesOf } from './peer-frame.ts'
@@ -65,6 +66,7 @@ const helloResponseBytesMax = 64 * 1024
  * queue ends with its connection, so a new connection never carries a message of an old one.
  */
 export class PeerChannel {
+  readonly notices: CommitNotices
   readonly #options: PeerChannelOptions
   readonly #maybe: Maybe | undefined
   #control = new RingQueue<Uint8Array>(queueFramesMax)
@@ -88,6 +90,7 @@ export class PeerChannel {
   constructor(options: PeerChannelOptions) {
     this.#options = options
     this.#maybe = options.maybe
+    this.notices = new CommitNotices(options.time, (group, notice) => void this.#queue(group, notice))
     this.#lastUsedMs = options.time.monotonicMs()
     this.#lastOpenMs = this.#lastUsedMs
     this.#dial()
@@ -113,12 +116,12 @@ export class PeerChannel {
 
   /** Queues a message. False: the peer is not connected or its queue is full, and the message is dropped. */
   send(group: number, message: PeerMessage): boolean {
-    if (message.kind !== 'ping' && message.kind !== 'logPositions')
-      this.#lastUsedMs = this.#options.time.monotonicMs()
+    const nowMs = this.#options.time.monotonicMs()
+    if (message.kind !== 'ping' && message.kind !== 'logPositions') this.#lastUsedMs = nowMs
     if (this.#isOpen && this.#maybe?.('peer-reconnect')) this.#lost('closed by an injected fault')
     if (!this.#isOpen) return false
     if (this.#maybe?.('peer-message-lost')) return true
-    return this.#queue(group, message)
+    return this.notices.holds(group, message, nowMs) || this.#queue(group, message)
   }
 
   #queue(group: number, message: PeerMessage): boolean {
@@ -149,6 +152,7 @@ export class PeerChannel {
   }
 
   close(): void {
+    this.notices.flush()
     this.#isClosed = true
     this.#retry?.cancel()
     this.#retry = undefined
@@ -311,6 +315,7 @@ export class PeerChannel {
     const wasOpen = this.#isOpen
     if (wasOpen) this.#lastOpenMs = this.#options.time.monotonicMs()
     this.#pinger?.cancel()
+    this.notices.clear()
     this.#isOpen = false
     this.#isBlocked = false
     this.#connection?.destroy()

@@ -138,6 +138,8 @@ export class Peers {
       identify: (request) => this.#identify(request, source),
       onMessage: (from, group, message) => {
         const isRpc = message.kind === 'rpcRequest' || message.kind === 'rpcResponse'
+        if (message.kind === 'forward' || message.kind === 'forwardInTerm')
+          this.#channels.get(from)?.notices.peerForwarded()
         if (isRpc && group === rpcGroup) this.rpc.receive(from, message)
         else if (message.kind === 'logPositions') this.oldCopy?.received(from, message)
         else groups.receive(from, group, message)
