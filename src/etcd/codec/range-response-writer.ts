@@ -1,3 +1,4 @@
+import { emptyBytes } from '../../base/util/index.ts'
 import { encodeRangeResponse, type KeyValue, type ResponseHeader } from './kv.ts'
 
 /** Small responses share a page of this size. A part that does not fit into a page gets a larger one. */
@@ -8,7 +9,7 @@ const copyByLoopBytesMax = 24
 const fixedBytesMax = 6 + 5 * 10 + 3 * 5
 
 /** Free end of the last used page. The next response begins there. */
-let sparePage: Uint8Array = new Uint8Array(0)
+let sparePage: Uint8Array = emptyBytes
 let spareStart = 0
 
 /**
@@ -34,7 +35,7 @@ export class RangeResponseWriter {
     this.#start = spareStart
     this.#end = spareStart
     // Takes the spare page. A response that starts before this one is finished gets a new page.
-    sparePage = new Uint8Array(0)
+    sparePage = emptyBytes
     spareStart = 0
     this.#copy(encodeRangeResponse({ header, kvs: [], more: false, count: 0 }))
   }
@@ -111,7 +112,9 @@ export class RangeResponseWriter {
 
   /** Returns the whole message, whose bytes belong to the caller. Call nothing else afterwards. */
   finish(more: boolean, count: number): Uint8Array | readonly Uint8Array[] {
-    this.#copy(encodeRangeResponse({ header: undefined, kvs: [], more, count }))
+    this.#ensureSpace(fixedBytesMax)
+    this.#count(0x18, Number(more))
+    this.#count(0x20, count)
     const last = this.#piece()
     if (this.#page.length <= pageBytes) {
       sparePage = this.#page

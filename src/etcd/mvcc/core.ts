@@ -41,7 +41,7 @@ import {
 import { decodeLease, LeaseTable, leaseRowsPrefix } from './lease-table.ts'
 import { type AppliedPosition, decodeMeta, encodeMeta, metaKey } from './meta-row.ts'
 import { checkOperation, choosePath, noOperationLimits, readBranch, validatePath } from './operations.ts'
-import { checkRevision, rangeOf } from './range.ts'
+import { checkRevision, rangeOf, readSingle } from './range.ts'
 import { defaultRangeCacheLimits, RangeCache, type RangeCacheLimits } from './range-cache.ts'
 import { freeLargeRows, restoredRows } from './restore.ts'
 import { defaultSessionLimits, type SessionLimits, Sessions, sessionRowsPrefix } from './sessions.ts'
@@ -447,6 +447,8 @@ class Core implements ConsistentCore {
       checkOperation(operation, noOperationLimits) ?? checkRevision(this.#keys, operation.revision)
     if (refusal !== undefined) return refusal
     const revision = operation.revision > 0 ? operation.revision : this.#keys.revision
+    // One key is read in one step, so no compaction can come between.
+    if (operation.rangeEnd.length === 0) return readSingle({ keys: this.#keys, revision }, operation, sink)
     return yield* this.#pinned(revision, revision, (view) => rangeOf(view, operation, sink))
   }
 

@@ -43,7 +43,6 @@ interface Collector {
   readonly sink: RangeSink | undefined
   add(pair: KeyValue): void
   pair(modRevision: number, sub: number): KeyValue
-  pairAt(key: Uint8Array, revision: number): KeyValue | undefined
 }
 
 function collectorFor(keys: KeySpace, sink: RangeSink | undefined): Collector {
@@ -53,7 +52,6 @@ function collectorFor(keys: KeySpace, sink: RangeSink | undefined): Collector {
       sink,
       add: (pair) => sink.add(pair),
       pair: (modRevision, sub) => keys.peekPair(modRevision, sub),
-      pairAt: (key, revision) => keys.peekPairAt(key, revision),
     }
   }
   const pairs: KeyValue[] = []
@@ -62,7 +60,6 @@ function collectorFor(keys: KeySpace, sink: RangeSink | undefined): Collector {
     sink,
     add: (pair) => void pairs.push(pair),
     pair: (modRevision, sub) => keys.pair(modRevision, sub),
-    pairAt: (key, revision) => keys.pairAt(key, revision),
   }
 }
 
@@ -75,9 +72,9 @@ export function* rangeOf(
   operation: RangeOperation,
   sink?: RangeSink,
 ): Generator<void, RangeResult, void> {
-  const collector = collectorFor(view.keys, sink)
   const bounds = encodeBounds(operation.key, operation.rangeEnd)
-  if (bounds === undefined) return readSingle(view, operation, collector)
+  if (bounds === undefined) return readSingle(view, operation, sink)
+  const collector = collectorFor(view.keys, sink)
   if (operation.countOnly) return resultOf(collector, yield* countWithin(view, bounds), false)
   const limit = operation.limit > 0 ? operation.limit : Infinity
   const { sortOrder, sortTarget } = operation
@@ -118,13 +115,21 @@ function* cutThenSorted(
   return resultOf(collector, count, candidates.length > limit)
 }
 
-function readSingle(view: View, operation: RangeOperation, collector: Collector): RangeResult {
-  const pair = collector.pairAt(operation.key, view.revision)
-  if (pair === undefined) return resultOf(collector, 0, false)
-  if (!operation.countOnly && passes(operation, pair)) {
-    collector.add(operation.keysOnly ? withoutValue(pair) : pair)
+/** Like `rangeOf`, for an operation without a range end. */
+export function readSingle(
+  { keys, revision }: Pick<View, 'keys' | 'revision'>,
+  operation: RangeOperation,
+  sink: RangeSink | undefined,
+): RangeResult {
+  const { key, countOnly, keysOnly } = operation
+  const pair = sink === undefined ? keys.pairAt(key, revision) : keys.peekPairAt(key, revision)
+  const pairs: KeyValue[] = []
+  if (pair !== undefined && !countOnly && passes(operation, pair)) {
+    const shown = keysOnly ? withoutValue(pair) : pair
+    if (sink === undefined) pairs.push(shown)
+    else sink.add(shown)
   }
-  return resultOf(collector, 1, false)
+  return { kind: 'range', pairs, count: pair === undefined ? 0 : 1, more: false }
 }
 
 /** Returns the first `limit` keys that pass the filters. Later keys are counted and not read. */
