@@ -111,6 +111,7 @@ export class TestGroup implements Group<Applied> {
   leader: NodeId = self.id
   isLearner = false
   readonly isOnlyVoter = false
+  readonly isUpToDate = false
   readonly replicas: Group<Applied>['replicas'] = {
     epoch: 0,
     voters: [self.id],

@@ -116,7 +116,9 @@ export function waitUntilFresh(
 ): Promise<void> | undefined {
   const revision = minRevisionOf(call.metadata)
   if (revision > node.core.revision) return waitForRevision(node, call, isLinearizable, revision)
-  return isLinearizable ? node.group.readBarrier(waitOptions(node, call)) : undefined
+  return isLinearizable && !node.group.isUpToDate
+    ? node.group.readBarrier(waitOptions(node, call))
+    : undefined
 }
 
 async function waitForRevision(

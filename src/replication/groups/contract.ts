@@ -118,6 +118,8 @@ export interface Group<Result> {
    * Errors: `timeout`, `overloaded`, `stopped`, `no-leader` (this replica has no state).
    */
   readBarrier(options: CallOptions): Promise<void>
+  /** A read in this same turn needs no `readBarrier`: this replica is the only voter, and has applied all that is committed. */
+  readonly isUpToDate: boolean
   /**
    * Like `readBarrier`, but only for the leader: it also confirms that this node still leads.
    * Errors: `not-leader`, `leader-changed`, and those of `readBarrier`.

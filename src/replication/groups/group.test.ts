@@ -285,6 +285,7 @@ test('a command that expires before it is proposed is rejected, and the leader c
   assert.equal((await next).result.revision, 2)
   assert.deepEqual(failures, [])
   assert.ok(group.isSettledLeader)
+  assert.ok(!group.isUpToDate, 'one of three voters needs a quorum round for each read')
 })
 
 test('when this node stops, the outcome of a running member change or leadership transfer is unknown', async () => {

@@ -266,6 +266,11 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     return this.#read(options, false)
   }
 
+  get isUpToDate(): boolean {
+    if (this.#isStopped || this.#condition.phase !== 'serving' || !this.#raft.isSettledLeader) return false
+    return this.#context.machine.appliedIndex >= this.#raft.commitIndex && this.isOnlyVoter
+  }
+
   confirmLeadership(options: CallOptions): Promise<void> {
     if (!this.isSettledLeader) return Promise.reject(notLeaderError(this.#raft.leader))
     return this.#read(options, true)
@@ -512,11 +517,14 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   #tick(): void {
-    const { time, limits, host } = this.#context
+    const { time, limits, host, preferredLeader } = this.#context
     const nowMs = time.monotonicMs()
     const lateMs = nowMs - this.#lastTickMs
     this.#lastTickMs = nowMs
-    this.#tickRaft()
+    this.#raft.tick({ isPatient: host.pauses.isPatient })
+    // A new group has no other leader, so the preferred one need not wait for an election timeout to find that out.
+    const isFirst = (): boolean => this.#raft.term === 0 && preferredLeader() === this.nodeId
+    for (let i = 1; i < limits.electionTicks && isFirst(); i++) this.#raft.tick()
     const electionMs = limits.tickMs * limits.electionTicks
     const cause = this.#raft.leader === noNode ? 'there was no leader' : 'no majority confirmed the read'
     this.#readers.tick(nowMs, electionMs / 2, `${cause} in time`)
@@ -532,14 +540,6 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (!this.isSettledLeader) return
     this.changes.promoteReadyLearner()
     this.changes.cancelAbandonedRemoval()
-  }
-
-  /** A new group has no other leader, so the preferred one need not wait for an election timeout to find that out. */
-  #tickRaft(): void {
-    const { limits, host, preferredLeader } = this.#context
-    this.#raft.tick({ isPatient: host.pauses.isPatient })
-    const isFirst = (): boolean => this.#raft.term === 0 && preferredLeader() === this.nodeId
-    for (let i = 1; i < limits.electionTicks && isFirst(); i++) this.#raft.tick()
   }
 
   // ---- what changes the whole group -----------------------------------------------------------------------------

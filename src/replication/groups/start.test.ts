@@ -8,7 +8,7 @@ import {
   createNodeTime,
 } from '../../base/platform/index.ts'
 import { QuorateError, SeededRandom } from '../../base/util/index.ts'
-import { type Applied, createConsistentCore } from '../../etcd/mvcc/index.ts'
+import { type Applied, createConsistentCore, encodeCommand } from '../../etcd/mvcc/index.ts'
 import { createMemoryBackend, createStore } from '../tables/index.ts'
 import { establishIdentity, newIdentity } from './establish-identity.ts'
 import { encodeYouAre } from './handshake.ts'
@@ -58,6 +58,27 @@ test('the only voter leads and serves an early read without waiting for a tick',
   assert.ok(node.group.isSettledLeader)
   await read
   await node.stop()
+})
+
+test('the only voter needs no read barrier while it has applied all that is committed', async (t) => {
+  // The store takes one command at a time, so the others wait for their turn.
+  const options = { ...optionsOf(['n1']), limits: { ...defaultGroupLimits, pendingOperationsMax: 1 } }
+  const node = await openNode(options)
+  t.after(() => node.stop())
+  const { group } = node
+  assert.ok(!group.isUpToDate)
+  const grants = [1n, 2n, 3n].map((id) => {
+    const command = encodeCommand({ session: undefined, write: { kind: 'leaseGrant', id, ttlSeconds: 60 } })
+    return group.propose(command, { timeoutMs: 60_000 })
+  })
+  await grants[0]
+  assert.ok(group.isSettledLeader && !group.isUpToDate)
+  await Promise.all(grants)
+  // The node also publishes itself.
+  await group.readBarrier({ timeoutMs: 60_000 })
+  assert.ok(group.isUpToDate)
+  await node.stop()
+  assert.ok(!group.isUpToDate)
 })
 
 test('a node whose peer address is in use does not connect to the other members', async () => {
