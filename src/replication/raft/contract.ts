@@ -179,7 +179,7 @@ export interface InstallOperation {
 /**
  * Requests entries [first, end) from the log on disk: at least one, and about `bytesMax` bytes at most. The node
  * returns them with `entriesRead`.
- * `to` is the peer that needs them, or this node when it has to apply them after a restart.
+ * `to` is the peer that needs them, or this node when it has to apply entries that are no longer in memory.
  */
 export interface LogRead {
   readonly to: NodeId

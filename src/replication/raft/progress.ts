@@ -1,4 +1,5 @@
 import { assert } from '../../base/util/index.ts'
+import type { EntryId } from './contract.ts'
 
 /**
  * The leader's view of one peer, which decides what to send next.
@@ -26,6 +27,8 @@ export class Progress {
   isPingDue = false
   /** Commit index that was last sent to the peer. */
   commitSent = 0
+  /** Where the last append ended. */
+  sentEnd: EntryId | undefined
   /** Latest heartbeat round that the peer acknowledged. */
   ackedRound = 0
   silentTicks = 0

@@ -17,6 +17,8 @@ import { Progress } from './progress.ts'
 const appendsPerRead = 4
 /** Many small entries take long to check and to encode. */
 const entriesPerReadMax = 8192
+/** The disk has entries ready faster than a peer stores them. More appends in flight would only wait in its memory. */
+const inflightFromDiskMax = 16
 
 /** Appends entries of the current term. Returns the index of the first. */
 export function appendAsLeader(core: Core, kind: EntryKind, payloads: readonly Uint8Array[]): number {
@@ -141,7 +143,7 @@ export function sendEntriesRead(
   for (const entries of appendsOf(read.entries, core.options.appendBytesMax)) {
     if (!peer.canSend) return
     sendAppend(core, { id: read.to, peer }, previous, entries)
-    previous = idOf(present(entries.at(-1), 'an append from disk has an entry'))
+    previous = present(peer.sentEnd, 'an append was sent')
   }
 }
 
@@ -303,16 +305,24 @@ function sendAppend(
   const commit = core.commitIndex
   send(core, { kind: 'appendRequest', from: core.id, to: id, term: core.term, previous, entries, commit })
   peer.commitSent = Math.min(commit, last)
+  peer.sentEnd = entries.length === 0 ? previous : idOf(present(entries.at(-1), 'there is an entry'))
   peer.sent(last)
 }
 
 function requestEntries(core: Core, id: NodeId, peer: Progress): void {
+  const inflightMax = Math.min(core.options.inflightMax, inflightFromDiskMax)
+  const room = peer.state === 'probe' ? 1 : inflightMax - peer.inflight
+  if (room <= 0) {
+    // The appends in flight may be lost. Then the peer refuses an empty one that follows them.
+    if (peer.isPingDue) sendAppend(core, { id, peer }, present(peer.sentEnd, 'appends are in flight'), [])
+    return
+  }
   peer.reading = peer.next
-  const room = peer.state === 'probe' ? 1 : core.options.inflightMax - peer.inflight
   core.outbox.logReads.push({
     to: id,
     first: peer.next,
-    end: Math.min(core.log.firstIndex, peer.next + entriesPerReadMax),
+    // Into the window, whose start moves on during the read. A read that ended there would never reach it.
+    end: Math.min(core.storage.durableIndex + 1, peer.next + entriesPerReadMax),
     bytesMax: Math.min(room, appendsPerRead) * appendBytesFor(core, peer),
   })
 }
