@@ -18,8 +18,9 @@ const overheadBytes = 1024 * 1024
 const freeEntryBytes = 16
 /** Upper limit for the size of a node without its key and value. */
 const nodeOverheadBytes = 16
-/** Zeros are written in parts of this size. */
 const zeros = new Uint8Array(1024 * 1024)
+/** Zeros in one write. Each write waits for a turn of the event loop, and meanwhile the next batch grows. */
+const writeBytesMax = 16 * zeros.length
 /** Errors after which a later attempt can succeed. lmdb reports ENOSPC as the number 28. */
 const fullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 28]
 
@@ -89,7 +90,7 @@ export async function reserveSpace(path: string, end: number, neededBytes: numbe
   const file = await open(path, 'r+')
   try {
     for (let at = size; at < size + missing; ) {
-      const { bytesWritten } = await file.write(zeros, 0, Math.min(zeros.length, size + missing - at), at)
+      const { bytesWritten } = await file.writev(zerosOf(Math.min(writeBytesMax, size + missing - at)), at)
       at += bytesWritten
     }
   } catch (cause) {
@@ -100,6 +101,11 @@ export async function reserveSpace(path: string, end: number, neededBytes: numbe
   } finally {
     await file.close()
   }
+}
+
+function zerosOf(size: number): Uint8Array[] {
+  const length = Math.ceil(size / zeros.length)
+  return Array.from({ length }, (_, part) => zeros.subarray(0, size - part * zeros.length))
 }
 
 /** Whether a system call failed for lack of space: full disk, quota, or limit of the file size. */
