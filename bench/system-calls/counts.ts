@@ -4,13 +4,16 @@
 export type Counts = { readonly [kind in Kind]: number }
 type Kind = 'reads' | 'writes' | 'disk' | 'waits' | 'others'
 
-/** A count may exceed the recorded one by this share of it, and by this many calls. */
+/**
+ * A count may exceed the recorded one by `calls`, or by `share` of the calls after the first. Where a request has many, their
+ * number depends on timing: the responses of two followers arrive together or apart, and so do the parts of a large request.
+ */
 const tolerances = {
-  reads: { share: 0.2, calls: 0.5 },
-  writes: { share: 0.2, calls: 0.5 },
-  disk: { share: 0, calls: 0.9 },
-  waits: { share: 1, calls: 2 },
-  others: { share: 0, calls: 0.9 },
+  reads: { calls: 0.9, share: 0.75 },
+  writes: { calls: 0.9, share: 0.75 },
+  disk: { calls: 0.9, share: 0 },
+  waits: { calls: 2, share: 2 },
+  others: { calls: 0.9, share: 0 },
 } as const
 export const kinds: readonly Kind[] = Object.keys(tolerances) as Kind[]
 
@@ -54,8 +57,10 @@ export function leastOf(windows: readonly Counts[]): Counts {
 
 export function regressionsOf(counts: Counts, recorded: Counts | undefined): string[] {
   if (recorded === undefined) return ['nothing is recorded']
+  const excessMax = (kind: Kind): number =>
+    Math.max(tolerances[kind].calls, tolerances[kind].share * (recorded[kind] - 1))
   return kinds
-    .filter((kind) => counts[kind] > recorded[kind] * (1 + tolerances[kind].share) + tolerances[kind].calls)
+    .filter((kind) => counts[kind] - recorded[kind] > excessMax(kind))
     .map((kind) => `${counts[kind]} ${kind} instead of ${recorded[kind]}`)
 }
 
