@@ -21,7 +21,7 @@ const usage = `npm run bench -- [options]
   --list                 shows the names of the rows
   --data 1               times the usual data: 100,000 keys, and topics of 200 and 100 MB
   --rounds N             of each row; the median counts, and the order of the servers changes with each round
-  --scale 100            percentage of the requests of a load; 40 with --short
+  --scale 100            percentage of the requests of a load; 30 with --short
   --quorate bin/quorate  the command of Quorate
   --etcd COMMAND         etcd 3.6 or later; default: the one of \`npm run qualify\`, or else the one in PATH
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
@@ -65,7 +65,7 @@ async function main(): Promise<void> {
     console.error(`${rows.length} rows after ${Math.round(performance.now() / 1_000)} s`)
   }
   if (out === 'none' || rows.length === 0) return report(rows, chart)
-  const name = ['targets', ...wanted.slice(0, 3), ...(settings.data === 1 ? [] : [`${settings.data}x`])].join(
+  const name = ['targets', ...wanted.slice(0, 1), ...(settings.data === 1 ? [] : [`${settings.data}x`])].join(
     '-',
   )
   const result = { ...begin, commands: plan.commands, versions, settings, rows, samples: taken.samples }
@@ -80,7 +80,7 @@ function planOf(options: Arguments): { plan: Plan; settings: { data: number; sca
     return value > 0 && Number.isFinite(value) ? value : options.fail(`--${name} must be a number above 0`)
   }
   const isShort = options.flag('short')
-  const [data, scale] = [positive('data', 1), positive('scale', isShort ? 40 : 100)]
+  const [data, scale] = [positive('data', 1), positive('scale', isShort ? 30 : 100)]
   const roundsOf = (short: number, full: number): number =>
     Math.ceil(positive('rounds', isShort ? short : full))
   const installed = join(tools, 'etcd-3.6.6', 'etcd')

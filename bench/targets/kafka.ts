@@ -16,6 +16,7 @@ type Running = Servers & {
   readonly brokers: Brokers
   readonly classPath: string
   readonly topics: Map<number, FilledTopic>
+  hasConsumed?: boolean
 }
 
 /** Each broker first gets the topic with records of 1 KiB. That warms it up, and the producers find it holding this data. */
@@ -37,7 +38,10 @@ export function kafkaSuite(plan: Plan): Suite<Running> {
       id: `kafka-consume-${recordBytes}-${isCold ? 'cold' : 'tail'}`,
       shown: [rateOf(work, 1, 'recordsPerSecond')],
       warmUp: async (running, side) => {
-        await topicAt(running, recordBytes)
+        const topic = await topicAt(running, recordBytes)
+        // The first consumer makes a broker start its group coordinator, and compile its fetch path.
+        if (!running.hasConsumed) await measureConsume(running.brokers, running.classPath, topic, false)
+        running.hasConsumed = true
         // The others have no records in their own memory.
         if (isCold && side === 'quorate') await pushOutOfMemory(running.brokers, running.classPath)
       },

@@ -47,7 +47,7 @@ export function redisSuite(plan: Plan, size: 1 | 3): Suite<Running> {
     }
   }
   return {
-    peer: size === 1 ? 'Redis with appendfsync always' : 'the same with two replicas, beside three nodes',
+    peer: size === 1 ? 'Redis with appendfsync always' : 'three nodes: Redis with two replicas',
     start: (side) => start(side, size, plan.commands.quorate),
     works: commands.flatMap((command) => [workOf(command, 1), workOf(command, pipelined)]),
   }
