@@ -35,6 +35,8 @@ export interface NodeNetworkOptions {
 /** When one side has ended, the other one has this long to close the connection. */
 const lingerMs = 5_000
 const keepAliveMs = 15_000
+/** Smaller chunks cost the garbage collector little. */
+const freedBytesMin = 8 * 1024
 
 type SocketLimits = { highWaterMark: number }
 
@@ -190,10 +192,11 @@ class NodeConnection implements Connection {
     const onData = (bytes: Uint8Array): void =>
       guard(this, this.#logger, 'data', () => handlers.onData(bytes))
     if (handlers.borrowsData !== true || !shareReads(this.#socket, onData)) {
-      // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
-      this.#socket.on('data', (chunk: Buffer) =>
-        onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)),
-      )
+      this.#socket.on('data', (chunk: Buffer) => {
+        // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
+        onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length))
+        if (handlers.borrowsData === true && chunk.length >= freedBytesMin) this.free(chunk)
+      })
     }
     if (handlers.onEnd !== undefined) {
       this.#socket.allowHalfOpen = true

@@ -143,14 +143,13 @@ export class ClientConnection {
     const { connection, limits, time } = options
     this.#options = options
     this.remote = connection.remote
-    this.#reader = new RequestReader(limits.requestBytesMax, options.requestBuffers, (bytes) =>
-      connection.free?.(bytes),
-    )
+    this.#reader = new RequestReader(limits.requestBytesMax, options.requestBuffers)
     this.#requests = new RingQueue(limits.requestCountMax)
     this.#waiting = new RingQueue(limits.requestCountMax)
     this.#lastTrafficMs = time.monotonicMs()
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
+      borrowsData: true,
       onDrain: () => this.#drained(),
       onClose: () => {
         const unfinished = this.#isStopping ? undefined : this.#reader.unfinished
@@ -274,8 +273,7 @@ export class ClientConnection {
         return
       }
     }
-    this.#reader.push(bytes)
-    this.#read()
+    this.#reader.receive(bytes, () => this.#read())
   }
 
   #endForeign(foreign: { cause: string; response: Uint8Array | undefined }): void {

@@ -6,16 +6,16 @@ import { RequestReader } from './request-reader.ts'
 
 /** Reads a request whose bytes all have this value. It arrives in pieces. */
 function read(buffers: RequestBuffers, size: number, value: number): Uint8Array {
-  const reader = new RequestReader(1_000_000, buffers, () => undefined)
+  const reader = new RequestReader(1_000_000, buffers)
   const sent = new Uint8Array(4 + size).fill(value)
   new DataView(sent.buffer).setInt32(0, size)
+  let request: Uint8Array | undefined
   for (let at = 0; at < sent.length; at += 30_000) {
-    reader.push(sent.slice(at, at + 30_000))
-    if (reader.size === undefined) continue
-    const request = reader.read()
-    if (request !== undefined) return request
+    reader.receive(sent.slice(at, at + 30_000), () => {
+      request = readNext(reader)
+    })
   }
-  return assert.fail('the request is complete')
+  return request ?? assert.fail('the request is complete')
 }
 
 test('a request that was given back loses its first batch, and its buffer serves the next one of this size', () => {
@@ -43,27 +43,32 @@ test('a buffer is given back once, and other memory is ignored', () => {
   assert.deepEqual(small, new Uint8Array(1_000).fill(4))
 })
 
-test('a large chunk is freed when it is read, and its requests stay as they are', () => {
-  const sizes = [100, 20_000, 30_000]
+test('received bytes may be overwritten at once, also if they are read later', () => {
+  const sizes = [100, 20_000, 30_000, 8, 50]
   const sent = sizes.map((size, i) => {
     const request = new Uint8Array(4 + size).fill(i + 1)
     new DataView(request.buffer).setInt32(0, size)
     return request
   })
   const stream = concatBytes(sent)
-  const freed: Uint8Array[] = []
-  const reader = new RequestReader(1_000_000, new RequestBuffers(), (bytes) => freed.push(bytes.fill(0)))
-  const requests: Uint8Array[] = []
-  for (const chunk of [stream.slice(0, 45_000), stream.slice(45_000)]) {
-    reader.push(chunk)
-    for (let request = readNext(reader); request !== undefined; request = readNext(reader))
-      requests.push(request)
-    assert.equal(freed.pop(), chunk.length === 45_000 ? chunk : undefined, 'only large chunks are freed')
+  for (const chunkBytes of [3, 106, 45_000, stream.length]) {
+    const reader = new RequestReader(1_000_000, new RequestBuffers())
+    const requests: Uint8Array[] = []
+    const readOne = (): void => {
+      const request = readNext(reader)
+      if (request !== undefined) requests.push(request)
+    }
+    for (let at = 0; at < stream.length; at += chunkBytes) {
+      const chunk = stream.slice(at, at + chunkBytes)
+      reader.receive(chunk, readOne)
+      chunk.fill(0)
+    }
+    sizes.forEach(readOne)
+    assert.deepEqual(
+      requests,
+      sent.map((request) => request.subarray(4)),
+    )
   }
-  assert.deepEqual(
-    requests,
-    sent.map((request) => request.subarray(4)),
-  )
 })
 
 function readNext(reader: RequestReader): Uint8Array | undefined {

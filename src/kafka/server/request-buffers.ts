@@ -7,8 +7,8 @@ const freeBytesMax = 8 * 1024 * 1024
 const erasedBytes = 256
 
 /**
- * Memory for requests that arrive in several pieces, for all connections. Buffers that are given back are used again, because the
- * garbage collector runs more often the more memory is allocated.
+ * Memory for the requests of all connections. Buffers that are given back are used again, because the garbage collector runs more
+ * often the more memory is allocated.
  *
  * A buffer that is given back is erased where its first batch begins. So whoever keeps that batch too long has a wrong checksum,
  * and not the records of another client.

@@ -1,51 +1,36 @@
-import { assert, copyBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { assert, concatBytes, copyBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { RequestBuffers } from './request-buffers.ts'
-
-/** Larger chunks are freed as soon as they are read. A full batch of a Java producer has just under 16 KiB. */
-const freedBytesMin = 8 * 1024
-/** A rest of this size is copied, because it would keep the whole received chunk in memory until the next one arrives. */
-const copiedRestBytesMax = 1024
 
 /**
  * Splits the bytes of a connection into requests. Shape of a request: i32 size (big-endian) | `size` bytes.
  *
  * Reading has two steps, so that the caller can wait for memory between them: `size` is known after four bytes, and only
- * `read` keeps the request in memory.
+ * `read` keeps the request in memory. Requests are copies, so the received bytes are only borrowed.
  */
 export class RequestReader {
   readonly #requestBytesMax: number
   readonly #buffers: RequestBuffers
-  /** Frees the memory of received bytes. */
-  readonly #free: (bytes: Uint8Array) => void
   /** Received and not yet read. */
   #rest: Uint8Array = emptyBytes
-  /** The large chunk that contains `#rest`. No request refers to it, so it is freed when it is read. */
-  #chunk: Uint8Array | undefined
   #size: number | undefined
   /** The next request has no header, so it can have any size. */
   isRaw = false
-  /** A request that is longer than what was received, and how much of it is there. */
+  /** The request that has begun, and how much of it is there. */
   #open: { readonly request: Uint8Array; filled: number } | undefined
 
-  constructor(requestBytesMax: number, buffers: RequestBuffers, free: (bytes: Uint8Array) => void) {
+  constructor(requestBytesMax: number, buffers: RequestBuffers) {
     this.#requestBytesMax = requestBytesMax
     this.#buffers = buffers
-    this.#free = free
   }
 
-  /** Adds received bytes and owns them from now on. */
-  push(bytes: Uint8Array): void {
-    if (this.#rest.length === 0) {
-      this.#freeChunk()
-      this.#rest = bytes
-      if (bytes.length >= freedBytesMin) this.#chunk = bytes
-      return
+  /** Adds received bytes, calls `readAll`, and copies what that has not read. */
+  receive(bytes: Uint8Array, readAll: () => void): void {
+    this.#rest = this.#rest.length === 0 ? bytes : concatBytes([this.#rest, bytes])
+    try {
+      readAll()
+    } finally {
+      if (this.#rest.length > 0) this.#rest = copyBytes(this.#rest)
     }
-    const joined = new Uint8Array(this.#rest.length + bytes.length)
-    joined.set(this.#rest)
-    joined.set(bytes, this.#rest.length)
-    this.#rest = joined
-    this.#freeChunk()
   }
 
   /** Describes the request that has begun and is not complete; undefined between two requests. For logs. */
@@ -81,34 +66,15 @@ export class RequestReader {
   read(): Uint8Array | undefined {
     const size = this.#size
     assert(size !== undefined, 'the size of a request is read first')
-    let request: Uint8Array
-    if (this.#open === undefined && this.#chunk === undefined && this.#rest.length >= size) {
-      request = this.#rest.subarray(0, size)
-      this.#rest = this.#rest.subarray(size)
-    } else {
-      this.#open ??= { request: this.#buffers.take(size), filled: 0 }
-      const part = this.#rest.subarray(0, size - this.#open.filled)
-      this.#open.request.set(part, this.#open.filled)
-      this.#open.filled += part.length
-      this.#rest = this.#rest.subarray(part.length)
-      if (this.#rest.length === 0) {
-        this.#rest = emptyBytes
-        this.#freeChunk()
-      }
-      if (this.#open.filled < size) return undefined
-      request = this.#open.request
-      this.#open = undefined
-    }
+    this.#open ??= { request: this.#buffers.take(size), filled: 0 }
+    const { request, filled } = this.#open
+    const part = this.#rest.subarray(0, size - filled)
+    request.set(part, filled)
+    this.#open.filled += part.length
+    this.#rest = part.length === this.#rest.length ? emptyBytes : this.#rest.subarray(part.length)
+    if (this.#open.filled < size) return undefined
+    this.#open = undefined
     this.#size = undefined
-    if (this.#rest.length > 0 && this.#rest.length < copiedRestBytesMax) {
-      this.#rest = copyBytes(this.#rest)
-      this.#freeChunk()
-    }
     return request
-  }
-
-  #freeChunk(): void {
-    if (this.#chunk !== undefined) this.#free(this.#chunk)
-    this.#chunk = undefined
   }
 }
