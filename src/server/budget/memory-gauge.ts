@@ -4,6 +4,9 @@
  *
  * A measurement includes garbage, and V8 lets the heap grow to four times the live data. A forced collection would stop the event
  * loop for seconds. So the gauge lowers V8's growth factor as the budget fills, and V8 collects concurrently, in time.
+ *
+ * New buffers count as growth too. With a small heap, V8 would mark all of it for every few megabytes that pass through, such as
+ * the log entries of a follower. So a small heap with many buffers gets the highest factor that the budget allows.
  */
 import { totalmem } from 'node:os'
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
@@ -33,6 +36,7 @@ const youngBytesMax = 192 * mebibyte
 const usableHeapShare = 0.9
 /** Below `min`, V8 would collect all the time. At `max`, its own choice is never higher. */
 const growthPercent = { min: 10, max: 300, step: 10 }
+const smallHeapBytesMax = 64 * mebibyte
 /** An eager collection finishes a running one in a single pause, which only a small heap can afford. */
 const eagerHeapBytesMax = 256 * mebibyte
 
@@ -54,12 +58,14 @@ export function createMemoryGauge(budgetBytes: number): MemoryGauge {
     bytesMax: Math.min(budgetBytes, heapBytesMax),
     measure() {
       const heapBytes = oldGenerationBytes()
-      const usedBytes = heapBytes + getHeapStatistics().external_memory
+      const bufferBytes = getHeapStatistics().external_memory
+      const usedBytes = heapBytes + bufferBytes
       const { collected } = memoryLevels
       const roomBytes = Math.min(collected * budgetBytes - usedBytes, collected * heapBytesMax - heapBytes)
       const { min, max, step } = growthPercent
       const percent = Math.max(min, step * Math.floor((100 * roomBytes) / heapBytes / step))
-      setGrowth(percent < max ? percent : 0)
+      const isMostlyBuffers = heapBytes <= Math.min(bufferBytes, smallHeapBytesMax)
+      setGrowth(percent < max || isMostlyBuffers ? Math.min(percent, max) : 0)
       return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapBytes / heapBytesMax) }
     },
     async collect() {
