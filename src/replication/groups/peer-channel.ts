@@ -50,7 +50,7 @@ export interface PeerChannelOptions {
 
 const queueFramesMax = 65_536
 /** The memory of smaller frames costs the garbage collector little. */
-const freedBytesMin = 16 * 1024
+const freedBytesMin = 8 * 1024
 /** Control frames are joined into writes of about this size. */
 const joinedBytesMax = 8 * 1024
 /** A resting channel waits this many ping intervals after a pong. The listener of the peer allows twenty. */
