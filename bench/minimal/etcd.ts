@@ -18,6 +18,7 @@ import { encode } from '../../test/support/protobuf.ts'
 import { grpcFrame } from '../h2load.ts'
 import { operations } from '../parts.ts'
 import type { Log } from './log.ts'
+import { readBorrowed } from './sockets.ts'
 
 const headers = headerList([':status', '200', 'content-type', 'application/grpc'])
 const trailers = headerList(['grpc-status', '0'])
@@ -29,7 +30,7 @@ const rangeResponse = grpcFrame(encode({ header, kvs: [operations.put], count: 1
  * Serves a connection of h2load, which repeats its first request: a range gets a fixed response at once, and a put when it is
  * in the log. The windows of both sides are larger than all that a load sends.
  */
-export function serveEtcd(socket: Socket, log: Log): void {
+export function serveEtcd(accepted: Socket, log: Log): void {
   const [reader, writer, encoder] = [new FrameReader(), new FrameWriter(), new HpackEncoder()]
   let prefaceLeft = clientPreface.length
   let isReader: boolean | undefined
@@ -45,7 +46,7 @@ export function serveEtcd(socket: Socket, log: Log): void {
   }
   writer.settings([])
   writer.windowUpdate(0, windowBytesMax - initialWindowBytes)
-  socket.on('data', (bytes: Buffer) => {
+  const socket = readBorrowed(accepted, (bytes) => {
     reader.push(prefaceLeft > 0 ? bytes.subarray(prefaceLeft) : bytes)
     prefaceLeft -= Math.min(prefaceLeft, bytes.length)
     const streams: number[] = []
@@ -56,7 +57,7 @@ export function serveEtcd(socket: Socket, log: Log): void {
       else if (type === frameType.settings && (flags & frameFlag.ack) === 0) writer.constant(settingsAck)
     }
     if (isReader || streams.length === 0) reply(streams)
-    else log.add(bytes, streams.length, () => reply(streams))
+    else log.add(Buffer.from(bytes), streams.length, () => reply(streams))
   })
 }
 

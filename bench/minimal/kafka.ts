@@ -1,10 +1,11 @@
 // One broker for Java's load tools: topics of one partition, and groups of one member.
 import { read } from 'node:fs'
-import { Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import * as codec from '../../src/kafka/codec/index.ts'
 import { setUpCalls, type Topic } from './kafka-setup.ts'
 import { Log, LogFile } from './log.ts'
+import { readInto } from './sockets.ts'
 
 /** More than the requests that a producer has in flight, whose bytes stay here until they are written. */
 const receivedBytesMax = 8 * 1024 * 1024
@@ -103,10 +104,7 @@ export class KafkaServer {
   }
 }
 
-/**
- * Returns the socket to write to. The kernel puts the frames side by side into one buffer, so they are never copied. Node offers
- * `onread` only for a new socket, which therefore takes over the handle of the accepted one.
- */
+/** Returns the socket to write to. The kernel puts the frames side by side into one buffer, so they are never copied. */
 function receiveFrames(accepted: Socket, onFrame: (frame: Buffer) => void): Socket {
   const bytes = Buffer.allocUnsafeSlow(receivedBytesMax)
   let [start, end] = [0, 0]
@@ -123,8 +121,7 @@ function receiveFrames(accepted: Socket, onFrame: (frame: Buffer) => void): Sock
     }
     return true
   }
-  const options = { handle: Reflect.get(accepted, '_handle'), onread: { buffer, callback } }
-  return new Socket(options).on('error', () => undefined)
+  return readInto(accepted, { buffer, callback })
 }
 
 /** The index of the last of the ascending values that is at most `wanted`. */

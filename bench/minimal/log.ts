@@ -4,6 +4,7 @@ import { constants, openSync, writeFileSync, writev, writevSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { readBorrowed } from './sockets.ts'
 
 export const host = '127.0.0.1'
 /** As in Quorate, a write waits for more requests while they keep arriving, up to these limits. */
@@ -98,9 +99,9 @@ export class Log {
 }
 
 /** A follower writes what arrives, and replies with the number of all bytes that it has written. */
-export function serveLeader(socket: Socket, file: LogFile): void {
+export function serveLeader(accepted: Socket, file: LogFile): void {
   let writtenBytes = 0
-  socket.on('data', (bytes: Buffer) => {
+  const socket = readBorrowed(accepted, (bytes) => {
     writtenBytes += writevSync(file.descriptor, [bytes], file.reserve(bytes.length))
     const reply = Buffer.allocUnsafe(8)
     reply.writeDoubleBE(writtenBytes)

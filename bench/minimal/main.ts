@@ -23,7 +23,4 @@ async function handlerOf(): Promise<(socket: Socket) => void> {
   return (socket) => kafka.serve(socket)
 }
 
-const handle = await handlerOf()
-createServer({ noDelay: true, pauseOnConnect: protocol === 'kafka' }, (socket) => {
-  handle(socket.on('error', () => undefined))
-}).listen(Number(port), host)
+createServer({ noDelay: true, pauseOnConnect: true }, await handlerOf()).listen(Number(port), host)

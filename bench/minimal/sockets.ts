@@ -1,0 +1,19 @@
+// Reads from sockets without an allocation or a stream for each read.
+import { type OnReadOpts, Socket } from 'node:net'
+
+const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
+/** Returns the socket to write to. Node offers `onread` only for a new socket, which takes over the paused, accepted one. */
+export function readInto(accepted: Socket, onread: OnReadOpts): Socket {
+  const options = { handle: Reflect.get(accepted, '_handle'), onread }
+  return new Socket(options).on('error', () => undefined)
+}
+
+/** The same with one buffer for all sockets, so the bytes are valid only during the call. */
+export function readBorrowed(accepted: Socket, onBytes: (bytes: Buffer) => void): Socket {
+  const callback = (size: number): boolean => {
+    onBytes(sharedBuffer.subarray(0, size))
+    return true
+  }
+  return readInto(accepted, { buffer: sharedBuffer, callback })
+}
