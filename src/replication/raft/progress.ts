@@ -12,6 +12,8 @@ export class Progress {
   readonly #inflightMax: number
   /** The last index of each append in flight, in ascending order. */
   #inflight: number[] = []
+  /** Those of them that were read from disk, with the size of their payloads. */
+  #fromDisk: { readonly last: number; readonly bytes: number }[] = []
   #state: 'probe' | 'replicate' | 'snapshot' = 'probe'
   #match = 0
   #next: number
@@ -62,6 +64,11 @@ export class Progress {
     return this.#inflight.length
   }
 
+  /** Bytes in flight that were read from disk. */
+  get bytesFromDisk(): number {
+    return this.#fromDisk.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
   /** A probe was sent and has no response yet. */
   get hasProbed(): boolean {
     return this.#hasProbed
@@ -86,12 +93,18 @@ export class Progress {
     }
   }
 
+  /** The last append had this many bytes from disk. */
+  sentFromDisk(bytes: number): void {
+    if (this.#state === 'replicate') this.#fromDisk.push({ last: this.#next - 1, bytes })
+  }
+
   /** The peer has all entries up to `index`. Returns whether the match index advanced. */
   acknowledged(index: number): boolean {
     assert(index >= 0, 'an index is not negative')
     let freed = 0
     while (freed < this.#inflight.length && (this.#inflight[freed] as number) <= index) freed++
     if (freed > 0) this.#inflight.splice(0, freed)
+    if (this.#fromDisk.length > 0) this.#fromDisk = this.#fromDisk.filter(({ last }) => last > index)
     const isAdvanced = index > this.#match
     this.#match = Math.max(this.#match, index)
     this.#next = Math.max(this.#next, this.#match + 1)
@@ -148,6 +161,7 @@ export class Progress {
   #enter(state: 'probe' | 'replicate' | 'snapshot'): void {
     this.#state = state
     this.#inflight = []
+    this.#fromDisk = []
     this.#isPaused = false
     this.#hasProbed = false
     this.snapshotDelivered = undefined

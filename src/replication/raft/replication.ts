@@ -17,7 +17,7 @@ import { Progress } from './progress.ts'
 const appendsPerRead = 4
 /** Many small entries take long to check and to encode. */
 const entriesPerReadMax = 8192
-/** The disk has entries ready faster than a peer stores them. More appends in flight would only wait in its memory. */
+/** Bytes from disk in flight, in full appends. The disk is faster than the peer, so more would only wait in its memory. */
 const inflightFromDiskMax = 16
 
 /** Appends entries of the current term. Returns the index of the first. */
@@ -143,6 +143,7 @@ export function sendEntriesRead(
   for (const entries of appendsOf(read.entries, core.options.appendBytesMax)) {
     if (!peer.canSend) return
     sendAppend(core, { id: read.to, peer }, previous, entries)
+    peer.sentFromDisk(entries.reduce((sum, { payload }) => sum + payload.length, 0))
     previous = present(peer.sentEnd, 'an append was sent')
   }
 }
@@ -310,8 +311,9 @@ function sendAppend(
 }
 
 function requestEntries(core: Core, id: NodeId, peer: Progress): void {
-  const inflightMax = Math.min(core.options.inflightMax, inflightFromDiskMax)
-  const room = peer.state === 'probe' ? 1 : inflightMax - peer.inflight
+  const { inflightMax, appendBytesMax } = core.options
+  const roomByBytes = inflightFromDiskMax - Math.floor(peer.bytesFromDisk / appendBytesMax)
+  const room = peer.state === 'probe' ? 1 : Math.min(inflightMax - peer.inflight, roomByBytes)
   if (room <= 0) {
     // The appends in flight may be lost. Then the peer refuses an empty one that follows them.
     if (peer.isPingDue) sendAppend(core, { id, peer }, present(peer.sentEnd, 'appends are in flight'), [])
