@@ -364,6 +364,13 @@ export class ByteReader {
     return this.raw(this.varint())
   }
 
+  /** The same as a Latin-1 string. */
+  sizedLatin1(): string {
+    const size = this.varint()
+    this.skip(size)
+    return latin1FromRange(this.#bytes, this.position - size, this.position)
+  }
+
   skip(count: number): void {
     this.#take(count)
   }

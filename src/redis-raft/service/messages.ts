@@ -11,14 +11,7 @@
  *
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own.
  */
-import {
-  ByteReader,
-  ByteWriter,
-  latin1FromBytes,
-  type NodeId,
-  QuorateError,
-  type Steps,
-} from '../../base/util/index.ts'
+import { ByteReader, ByteWriter, type NodeId, QuorateError, type Steps } from '../../base/util/index.ts'
 import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   isShortReply,
@@ -70,7 +63,7 @@ const nameSizeMax = 1_024
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
 export function writeMessage({ type, group, node, run, term, number, call, tail }: Message): Uint8Array {
-  const writer = new ByteWriter(256)
+  const writer = new ByteWriter(256 + (call === undefined ? 0 : argumentBytesOf(call)))
   writer.raw(header)
   writer.u8(types.indexOf(type))
   writer.u32(group)
@@ -108,6 +101,14 @@ export function readMessage(bytes: Uint8Array): Message {
   return { type, group, node, run, term, number, tail }
 }
 
+/** An estimate: each time that a writer grows, it allocates and copies. */
+function argumentBytesOf({ batches }: Call): number {
+  let bytes = 0
+  for (const { requests } of batches)
+    for (const { args } of requests) for (const arg of args) bytes += arg.length + 3
+  return bytes
+}
+
 function writeCall(writer: ByteWriter, call: Call): void {
   const flags = [
     call.version === 3,
@@ -133,7 +134,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
 }
 
 function readCall(reader: ByteReader): Call {
-  const readString = (): string => latin1FromBytes(reader.sized())
+  const readString = (): string => reader.sizedLatin1()
   const flags = reader.u8()
   return {
     version: (flags & 1) === 0 ? 2 : 3,

@@ -66,6 +66,7 @@ function isAggregate(reply: Reply): reply is Aggregate {
 /** The only field of a typed reply, if it can be long. */
 function contentOf(reply: Extract<Reply, object>): string | readonly Reply[] | undefined {
   if ('status' in reply) return reply.status
+  if ('encoded' in reply) return reply.encoded
   if ('double' in reply) return undefined
   const [content] = Object.values(reply)
   return typeof content === 'boolean' ? undefined : content

@@ -1,10 +1,12 @@
 // Replies between nodes. Unlike RESP, this form is the same for both versions of the protocol.
-import { type ByteReader, type ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import { type ByteReader, type ByteWriter, QuorateError } from '../../base/util/index.ts'
 import type { Reply } from './reply.ts'
 
 /** The replies with a named field that holds another reply. Their numbers in the format begin at 7. */
 const wrappers = ['status', 'error', 'verbatim', 'map', 'set', 'pairs', 'named', 'push', 'encoded'] as const
 const wrapperFirst = 7
+/** Nearly every forwarded reply has this type, so it does without the search in `wrappers`. */
+const encodedType = wrapperFirst + wrappers.indexOf('encoded')
 /** Deeper than the reply of a script can be. */
 const depthMax = 2_000
 const number = new DataView(new ArrayBuffer(8))
@@ -21,6 +23,9 @@ export function packReply(writer: ByteWriter, reply: Reply): void {
   } else if (isList(reply)) {
     writer.u8(3)
     writeList(writer, reply, (item) => packReply(writer, item))
+  } else if ('encoded' in reply) {
+    writer.u8(encodedType)
+    packReply(writer, reply.encoded)
   } else if ('double' in reply) {
     writer.u8(4)
     number.setFloat64(0, reply.double, true)
@@ -45,9 +50,9 @@ export function unpackReply(reader: ByteReader, depth = 0): Reply {
     case 0:
       return null
     case 1:
-      return latin1FromBytes(reader.sized())
+      return reader.sizedLatin1()
     case 2:
-      return integerOf(latin1FromBytes(reader.sized()))
+      return integerOf(reader.sizedLatin1())
     case 3:
       return readList(reader, () => unpackReply(reader, depth + 1))
     case 4:
@@ -64,7 +69,7 @@ export function unpackReply(reader: ByteReader, depth = 0): Reply {
   if (name === undefined || (isString ? typeof content !== 'string' : !isList(content))) {
     throw new QuorateError('frame-malformed', 'a reply has an unknown type')
   }
-  return { [name]: content } as Reply
+  return (type === encodedType ? { encoded: content } : { [name]: content }) as Reply
 }
 
 function integerOf(digits: string): number | bigint {

@@ -4,7 +4,7 @@ import { slotOf } from '../structures/index.ts'
 import { ChangeLog } from './change-log.ts'
 import type { Entry } from './database.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
-import { EffectDecoder, encodeEffects } from './effects.ts'
+import { type Effect, EffectDecoder, encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
 import { SlotSizes } from './slot-sizes.ts'
 import { checkEffect, effectsOfEach, State, systemDatabase } from './state.ts'
@@ -30,6 +30,7 @@ export interface DatabaseCounts {
 /** What a frozen dataset may copy before its reader has taken it. */
 const frozenBytesMax = 256 * 1024 * 1024
 
+const prefetchedCount = 32
 const noKeys = new SlotSizes()
 
 /** The consistent databases of one replica. */
@@ -101,10 +102,12 @@ export class Dataset {
     const { state, watches } = this.#shared
     const effects = this.#decoder.decode(chunk)
     for (const effect of effects) checkEffect(effect)
-    for (const effect of effects) {
+    for (let at = 0; at < effects.length; at++) {
+      if (at % prefetchedCount === 0) state.prefetch(effects.slice(at, at + prefetchedCount))
+      const effect = effects[at] as Effect
       const { kind, database, key } = effect
       state.perform(effect)
-      const number = state.mapping.indexOf(String.fromCharCode(database))
+      const number = state.logicalOf(database)
       const isWhole = kind === 'reset' || kind === 'flush' || kind === 'mapping'
       this.applied(number, isWhole ? undefined : key)
       if (kind === 'reset') this.#noteRollback()

@@ -50,6 +50,18 @@ export class State {
     return this.mapping.charCodeAt(logical)
   }
 
+  logicalOf(physical: number): number {
+    return this.physicalOf(physical) === physical
+      ? physical
+      : this.mapping.indexOf(String.fromCharCode(physical))
+  }
+
+  /** A hint that these effects come next. Most neighbours are in the same database. */
+  prefetch(effects: readonly Effect[]): void {
+    if (effects.length > 1)
+      this.#databases[(effects[0] as Effect).database]?.prefetch(effects.map(({ key }) => key))
+  }
+
   /** The memory of all databases. */
   get bytes(): number {
     let bytes = 0

@@ -69,6 +69,11 @@ export class StandIn {
     client.name = call.name
     client.isNoLoop = call.isNoLoop
     client.tracksScripts = call.tracksScripts
+    const quick =
+      call.isNoLoop || !call.batches.every(isQuick)
+        ? undefined
+        : this.runQuick(call.batches.map(firstOf), call)
+    if (quick !== undefined) return quick
     const all: Reply[] = []
     let [bytes, quickCount] = [0, 0]
     for (const batch of call.batches) {
@@ -105,7 +110,7 @@ export class StandIn {
     client.name = caller.name
     let growthBytes = 0
     for (const request of requests) {
-      if (blocking.awaits(databaseNumber, request.args[1] as string)) return undefined
+      if (blocking.awaits(databaseNumber, request.args[1] ?? '')) return undefined
       if (request.command.access === 'write') growthBytes += request.heldBytes + quickGrowthBytesMax
     }
     if (publisher.classes.setting !== '' || (growthBytes > 0 && !client.hasRoomFor(growthBytes)))
@@ -166,6 +171,10 @@ export class StandIn {
     }
     return undefined
   }
+}
+
+function firstOf({ requests }: Batch): Request {
+  return requests[0] as Request
 }
 
 function isQuick({ requests, isTransaction }: Batch): boolean {

@@ -15,6 +15,7 @@ export function hasFlushAll({ requests }: Batch): boolean {
 export function withFlushAll(store: ConsistentStore, flushOthers: FlushOthers): ConsistentStore {
   return {
     unwatch: () => store.unwatch(),
+    executeQuick: (requests, later) => store.executeQuick?.(requests, later),
     execute(batches, form) {
       const at = batches.findIndex(hasFlushAll)
       if (at !== 0) return store.execute(at < 0 ? batches : batches.slice(0, at), form)
