@@ -61,15 +61,19 @@ export class CasRequests {
 
   /** Whether the batch uses or creates a linearizable key. */
   isNeeded({ requests }: Batch): boolean {
-    const { acceptors, data, memberCount } = this.#options
+    if (this.isUnused) return false
+    const { data, memberCount } = this.#options
     const isAlone = memberCount() < 2
-    // The last node of a cluster keeps using Paxos, so that nodes that join later learn its changes of linearizable keys.
-    if (isAlone && acceptors.isEmpty) return false
     for (const request of requests) {
       for (const key of keysOf(request)) if (isLinearizable(data.key(key))) return true
       if (!isAlone && request.isConditional && request.problem === undefined) return true
     }
     return false
+  }
+
+  /** The last node of a cluster keeps using Paxos, so that nodes that join later learn its changes of linearizable keys. */
+  get isUnused(): boolean {
+    return this.#options.acceptors.isEmpty && this.#options.memberCount() < 2
   }
 
   /** Whether only a trial can tell if the batch depends on what other nodes write. */

@@ -65,9 +65,19 @@ export class Coordinator implements Store {
     return this.#afterPending(batch, () => this.#runHere(batch))
   }
 
+  direct(): Store | undefined {
+    const { cas, antiEntropy } = this.#options
+    return cas.isUnused && antiEntropy.isAlone && this.#isLocal ? this.#executor : undefined
+  }
+
+  get #isLocal(): boolean {
+    return this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
+  }
+
   #runHere(batch: Batch): Replies {
-    const isLocal = this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
-    return isLocal ? this.#executor.execute(batch) : this.#withQuorums(batch, this.#executor.prepare(batch))
+    return this.#isLocal
+      ? this.#executor.execute(batch)
+      : this.#withQuorums(batch, this.#executor.prepare(batch))
   }
 
   #afterPending(batch: Batch, run: () => Replies): Replies {

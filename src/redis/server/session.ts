@@ -40,6 +40,8 @@ export class Session {
   /** The requests on their way to the leader of the consistent databases. */
   readonly pipeline: Pipeline
   readonly #store: Store
+  #direct: Store | undefined
+  #directTask = -1
   #isGathering = false
   /** The modes of the databases in which keys are watched. */
   readonly #watches = { consistent: false, alwaysWritable: false }
@@ -213,15 +215,26 @@ export class Session {
   }
 
   #send(batch: Batch): Replies {
-    if (!this.client.isConsistent)
+    if (!this.client.isConsistent) {
+      if (!batch.isTransaction && batch.requests[0]?.isQuick === true)
+        return this.#quickStore().execute(batch)
       return callsFunction(batch)
         ? afterLibraries(this.client, () => this.#store.execute(batch))
         : this.#store.execute(batch)
+    }
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
     if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)
     this.pipeline.add(batch)
     return noReplies
+  }
+
+  /** The requests of a pipeline ask the chain of stores once. */
+  #quickStore(): Store {
+    const { taskCount } = this.client.server.turns
+    if (taskCount !== this.#directTask) this.#direct = this.#store.direct?.()
+    this.#directTask = taskCount
+    return this.#direct ?? this.#store
   }
 
   #refuse(request: Request, refusal: Reply): Replies {
