@@ -170,7 +170,7 @@ export function withoutConflicts(options: SimulationOptions): SimulationOptions 
   return {
     ...options,
     ...(Boolean(partitions || groups) && { users: false }),
-    ...((!redisClients || members || healsMajority) && { dataMembers: 0 }),
+    ...((!redisClients || groups || members || healsMajority) && { dataMembers: 0 }),
   }
 }
 
