@@ -68,7 +68,7 @@ async function main(): Promise<void> {
   const name = ['targets', ...wanted.slice(0, 1), ...(settings.data === 1 ? [] : [`${settings.data}x`])].join(
     '-',
   )
-  const result = { ...begin, commands: plan.commands, versions, settings, rows, samples: taken.samples }
+  const result = { ...begin, versions, settings, rows, samples: taken.samples }
   const path = storeResult(out, name, result)
   report(rows, chart ?? path.replace(/json$/, 'svg'))
   console.log(`stored in ${path}`)
