@@ -94,7 +94,10 @@ export class CoordinatorStore implements GroupStore {
     return this.#propose({ kind: 'saveGroup', group, state }, timeoutMs)
   }
 
+  /** The next coordinator reads the groups once, when its tenure begins. So no command of this one may come later. */
   async #propose(command: EventCommand & { readonly group: string }, timeoutMs: number): Promise<void> {
-    await this.#coordinators.requireLed(command.group).propose(command, 'done', timeoutMs)
+    const replica = this.#coordinators.requireLed(command.group)
+    const { term } = this.#tenures.get(replica.number) ?? replica
+    await replica.propose(command, 'done', timeoutMs, term)
   }
 }

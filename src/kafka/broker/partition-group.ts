@@ -235,11 +235,12 @@ export class PartitionGroup {
     command: EventCommand,
     kind: Kind,
     timeoutMs: number,
+    leaderTerm?: number,
   ): Promise<Extract<EventResult, { kind: Kind }>> {
     const encoded = encodeEventCommand(command, entryHeadBytes)
     // The log copies small commands to memory that they share. Each buffer of its own would need more than its content.
     const hasHeadSpace = encoded.length >= ownBufferBytesMin
-    const { result, index } = await this.#group.propose(encoded, { timeoutMs, hasHeadSpace })
+    const { result, index } = await this.#group.propose(encoded, { timeoutMs, hasHeadSpace, leaderTerm })
     if (hasHeadSpace) this.#sentEntries.applied(index, encoded)
     if (result.kind === 'moved') throw new QuorateError('not-leader', `group ${this.number} has split`)
     assert(result.kind === kind, 'a command has the result of its kind')

@@ -28,6 +28,11 @@ export interface ProposeOptions extends CallOptions {
    * log entry is made there, without a copy of the command.
    */
   readonly hasHeadSpace?: boolean
+  /**
+   * The command depends on what this node knows as the leader of that term. It fails with `not-leader` instead of going to a later
+   * leader, which may already have acted without it.
+   */
+  readonly leaderTerm?: number | undefined
 }
 
 /** The result of a command, as this replica computed it when it applied the command. */

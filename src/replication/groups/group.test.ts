@@ -519,6 +519,18 @@ test('a write during an election waits for the next leader or its deadline', asy
   assert.equal((await late).result.revision, 2)
 })
 
+test('a command for one leadership does not go to the next leader', async () => {
+  const fixture = await openLeader()
+  const { group, time, sent } = fixture
+  const command = encodeCommand({ session: undefined, write: put('fenced') })
+  const proposed = group.propose(command, { timeoutMs: 5_000, leaderTerm: group.term })
+  const refused = assert.rejects(proposed, (error) => isQuorateError(error, 'not-leader'))
+  group.receive(2n, leaderHeartbeat(group.term + 1))
+  await time.settle()
+  assert.ok(sent.every(({ message }) => message.kind !== 'forwardInTerm'))
+  await refused
+})
+
 function isLeaderWait(error: unknown): boolean {
   return isQuorateError(error, 'leader-wait-timeout')
 }

@@ -14,7 +14,7 @@ import type { Proposed, ProposeOptions } from './contract.ts'
 import type { DiskCondition } from './group-host.ts'
 import type { ForwardedCommand, NodeMessage } from './node-message-codec.ts'
 import type { GroupLimits } from './options.ts'
-import { leaderWaitError, refusalText, stateLostText, stoppedError } from './refusals.ts'
+import { leaderWaitError, notLeaderError, refusalText, stateLostText, stoppedError } from './refusals.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { StateMachine } from './state-machine.ts'
 
@@ -40,6 +40,7 @@ interface Proposal<Result> {
   readonly command: Uint8Array
   /** See `ProposeOptions`. False once an entry was made there, because entries never change. */
   hasHeadSpace: boolean
+  readonly leaderTerm: number | undefined
   readonly deadlineMs: number
   resolve(response: Proposed<Result>): void
   reject(error: QuorateError): void
@@ -107,6 +108,7 @@ export class Proposals<Result> {
         term: inQueue,
         isTraced: false,
         hasHeadSpace: options.hasHeadSpace === true,
+        leaderTerm: options.leaderTerm,
       }
       this.#enqueue({ ...state, command, deadlineMs, resolve, reject })
     })
@@ -261,11 +263,15 @@ export class Proposals<Result> {
     return isQueued
   }
 
-  /** Empties the queue. Returns the commands whose callers still wait. */
+  /** Empties the queue. Returns the commands whose callers still wait, and refuses those of a leadership that has ended. */
   #takeQueue(): Proposal<Result>[] {
+    const { raft } = this.#options
     const batch: Proposal<Result>[] = []
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
-      if (this.#open.has(next.sequence)) batch.push(next)
+      if (!this.#open.has(next.sequence)) continue
+      const { leaderTerm } = next
+      if (leaderTerm === undefined || (leaderTerm === raft.term && raft.role === 'leader')) batch.push(next)
+      else this.#reject(next, notLeaderError(raft.leader))
     }
     this.#queuedBytes = 0
     return batch
