@@ -8,7 +8,7 @@ declare global {
     /** Only V8 has it. Others ignore it. */
     stackTraceLimit: number
   }
-  var Buffer: { compare: typeof compare; from: typeof from }
+  var Buffer: { allocUnsafeSlow(size: number): Uint8Array; compare: typeof compare; from: typeof from }
   var process: { nextTick(callback: () => void): void; emitWarning(text: string, options: object): void }
 }
 
@@ -52,7 +52,7 @@ const nextTick = (callback: () => void): void => {
   wait()
 }
 
-const ownBuffer: typeof Buffer = { compare, from }
+const ownBuffer: typeof Buffer = { allocUnsafeSlow: (size) => new Uint8Array(size), compare, from }
 const ownProcess: typeof process = { nextTick, emitWarning: (text) => console.warn(text) }
 
 export { ownBuffer as Buffer, ownProcess as process }
