@@ -155,7 +155,7 @@ class FileReceiver implements SnapshotReceiver {
     await this.#exclusively(async () => {
       this.#isEnded = true
       try {
-        await this.#settle().finally(() => this.#file.close())
+        await this.#settleAndClose()
       } catch (error) {
         // A full disk ends only this attempt.
         if (!isQuorateError(error, 'disk-full')) throw error
@@ -163,6 +163,14 @@ class FileReceiver implements SnapshotReceiver {
         this.#options.onEnd()
       }
     })
+  }
+
+  async #settleAndClose(): Promise<void> {
+    try {
+      await this.#settle()
+    } finally {
+      await this.#file.close()
+    }
   }
 
   async #exclusively<T>(work: () => Promise<T>): Promise<T> {
