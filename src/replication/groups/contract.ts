@@ -29,8 +29,8 @@ export interface ProposeOptions extends CallOptions {
    */
   readonly hasHeadSpace?: boolean
   /**
-   * The command depends on what this node knows as the leader of that term. It fails with `not-leader` instead of going to a later
-   * leader, which may already have acted without it.
+   * The command depends on what this node knows as the leader of that term. It fails with `not-leader` instead of going to a
+   * later leader, which may already have acted without it.
    */
   readonly leaderTerm?: number | undefined
 }
