@@ -45,12 +45,28 @@ export function machineMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
 }
 
+interface HeapSizes {
+  readonly heapBytes: number
+  readonly bufferBytes: number
+  readonly budgetBytes: number
+  readonly heapBytesMax: number
+}
+
+/** How much the heap may grow before its next collection. Zero is V8's own choice. */
+export function heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapBytesMax }: HeapSizes): number {
+  const { collected } = memoryLevels
+  const roomBytes = Math.min(collected * budgetBytes - bufferBytes, collected * heapBytesMax) - heapBytes
+  const { min, max, step } = growthPercent
+  const percent = Math.max(min, step * Math.floor((100 * roomBytes) / heapBytes / step))
+  const isMostlyBuffers = heapBytes <= Math.min(bufferBytes, smallHeapBytesMax)
+  return percent < max || isMostlyBuffers ? Math.min(percent, max) : 0
+}
+
 export function createMemoryGauge(budgetBytes: number): MemoryGauge {
   const { heap_size_limit: limit } = getHeapStatistics()
   const heapBytesMax = Math.floor(usableHeapShare * Math.max(limit - youngBytesMax, limit / 2))
   let growth = 0
   const setGrowth = (percent: number): void => {
-    // Zero is V8's own choice.
     if (percent !== growth) setFlagsFromString(`--heap-growing-percent=${percent}`)
     growth = percent
   }
@@ -60,12 +76,7 @@ export function createMemoryGauge(budgetBytes: number): MemoryGauge {
       const heapBytes = oldGenerationBytes()
       const bufferBytes = getHeapStatistics().external_memory
       const usedBytes = heapBytes + bufferBytes
-      const { collected } = memoryLevels
-      const roomBytes = Math.min(collected * budgetBytes - usedBytes, collected * heapBytesMax - heapBytes)
-      const { min, max, step } = growthPercent
-      const percent = Math.max(min, step * Math.floor((100 * roomBytes) / heapBytes / step))
-      const isMostlyBuffers = heapBytes <= Math.min(bufferBytes, smallHeapBytesMax)
-      setGrowth(percent < max || isMostlyBuffers ? Math.min(percent, max) : 0)
+      setGrowth(heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapBytesMax }))
       return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapBytes / heapBytesMax) }
     },
     async collect() {

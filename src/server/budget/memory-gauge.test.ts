@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { heapGrowthPercent } from './memory-gauge.ts'
+
+const mebibyte = 1024 * 1024
+const leftToV8 = 0
+
+/** Sizes in MiB. With the default budget, garbage is collected before 700 MiB are used. */
+function growthOf({ heap = 0, buffers = 0, budget = 1_000, heapMax = 4_000 }): number {
+  return heapGrowthPercent({
+    heapBytes: heap * mebibyte,
+    bufferBytes: buffers * mebibyte,
+    budgetBytes: budget * mebibyte,
+    heapBytesMax: heapMax * mebibyte,
+  })
+}
+
+test('V8 chooses the growth while the heap has room for four times its size', () => {
+  assert.equal(growthOf({ heap: 20 }), leftToV8)
+  assert.equal(growthOf({ heap: 174 }), leftToV8)
+  assert.equal(growthOf({ heap: 176 }), 290)
+})
+
+test('the growth falls as heap and buffers fill the budget, rounded down to steps of 10 %', () => {
+  assert.equal(growthOf({ heap: 300 }), 130)
+  assert.equal(growthOf({ heap: 300, buffers: 200 }), 60)
+  assert.equal(growthOf({ heap: 550 }), 20)
+})
+
+test('the growth stays at 10 % without room, also above the budget', () => {
+  assert.equal(growthOf({ heap: 690 }), 10)
+  assert.equal(growthOf({ heap: 1_200 }), 10)
+  assert.equal(growthOf({ heap: 25, buffers: 900 }), 10)
+})
+
+test('the heap limit of V8 bounds the growth too, and buffers do not count against it', () => {
+  assert.equal(growthOf({ heap: 300, budget: 8_000, heapMax: 1_000 }), 130)
+  assert.equal(growthOf({ heap: 300, buffers: 2_000, budget: 8_000, heapMax: 1_000 }), 130)
+})
+
+test('a heap of up to 64 MiB with at least as much in buffers gets the highest growth that fits', () => {
+  assert.equal(growthOf({ heap: 25, buffers: 25 }), 300)
+  assert.equal(growthOf({ heap: 25, buffers: 24 }), leftToV8)
+  assert.equal(growthOf({ heap: 64, buffers: 100 }), 300)
+  assert.equal(growthOf({ heap: 65, buffers: 100 }), leftToV8)
+  assert.equal(growthOf({ heap: 25, buffers: 644 }), 120)
+})
