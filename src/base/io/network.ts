@@ -48,7 +48,7 @@ export interface Connection {
    * takes ownership of `unused`, and frees it when these bytes and all before them are sent.
    */
   write(bytes: Uint8Array, unused?: readonly Uint8Array[]): boolean
-  /** The same for a Latin-1 string. It saves a buffer for each short string. */
+  /** The same for a Latin-1 string. It saves a buffer for each short string, which may be held until the end of the turn. */
   writeLatin1?(text: string): boolean
   /** Bytes queued and not yet accepted by the network. */
   readonly bufferedBytes: number

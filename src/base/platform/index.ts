@@ -11,9 +11,9 @@
  * 4. A handler that throws closes its own connection and affects no other.
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
- * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `listen`, `datagrams`; `tls-server`,
- * `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`. The lock:
- * `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
+ * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `flush-queue`, `listen`, `datagrams`;
+ * `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`.
+ * The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
  *
@@ -27,6 +27,7 @@ export { type DirectoryLock, type LockOptions, lockDirectory } from './directory
 export { confirmOwnership, createNodeDisk } from './disk.ts'
 export { createNodeEntropy } from './entropy.ts'
 export { availableBytes } from './file-system.ts'
+export { flushSoon, holdingWrites } from './flush-queue.ts'
 export { refuseForeignDirectory } from './foreign-directory.ts'
 export { type ListenAt, listenAt } from './listen.ts'
 export { createMemoryDisk, type DiskImage, MemoryDisk } from './memory-disk.ts'

@@ -206,6 +206,26 @@ test('a text is sent with a byte for each character', async (t) => {
   )
 })
 
+for (const ending of ['end', 'destroy'] as const) {
+  test(`held text keeps its place among other writes, and leaves before \`${ending}\``, async (t) => {
+    const { client, server } = await pair(t)
+    const long = 'x'.repeat(20_000)
+    let text = ''
+    const observed = observe(client, { onData: (data) => (text += new TextDecoder().decode(data)) })
+    observe(server, {
+      onData() {
+        server.writeLatin1?.('a')
+        server.write(bytes('b'))
+        for (const part of ['c', long, 'd']) server.writeLatin1?.(part)
+        server[ending]()
+      },
+    })
+    client.write(bytes('?'))
+    await observed.closed()
+    assert.equal(text, `abc${long}d`)
+  })
+}
+
 test('a handler that throws closes only its own connection', async (t) => {
   const { logger, network, listener, client, server } = await pair(t)
   const serverClosed = Promise.withResolvers<string>()

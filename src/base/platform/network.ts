@@ -9,6 +9,7 @@ import type {
   Network,
 } from '../io/index.ts'
 import { assert, freeMemory, messageOf, QuorateError } from '../util/index.ts'
+import { flushSoon, holdingWrites } from './flush-queue.ts'
 import { type ListenAt, listenAt } from './listen.ts'
 import { shareReads } from './shared-reads.ts'
 import { clientNameOf } from './tls-server.ts'
@@ -37,6 +38,8 @@ const lingerMs = 5_000
 const keepAliveMs = 15_000
 /** Smaller chunks cost the garbage collector little. */
 const freedBytesMin = 8 * 1024
+/** More text is written at once. What is held does not count as buffered. */
+const heldSizeMax = 16 * 1024
 
 type SocketLimits = { highWaterMark: number }
 
@@ -169,6 +172,8 @@ class NodeConnection implements Connection {
   #reason = 'closed by the other side'
   #isClosed = false
   #linger: NodeJS.Timeout | undefined
+  /** Text that waits for `flush`. */
+  #held = ''
 
   constructor(socket: Socket, logger: Logger) {
     this.#socket = socket
@@ -189,8 +194,9 @@ class NodeConnection implements Connection {
       setImmediate(() => this.#notifyClose(handlers))
       return
     }
-    const onData = (bytes: Uint8Array): void =>
-      guard(this, this.#logger, 'data', () => handlers.onData(bytes))
+    const onData = holdingWrites((bytes: Uint8Array) =>
+      guard(this, this.#logger, 'data', () => handlers.onData(bytes)),
+    )
     if (handlers.borrowsData !== true || !shareReads(this.#socket, onData)) {
       this.#socket.on('data', (chunk: Buffer) => {
         // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
@@ -212,6 +218,7 @@ class NodeConnection implements Connection {
   write(bytes: Uint8Array, unused?: readonly Uint8Array[]): boolean {
     // After end or destroy the bytes are lost, and `onDrain` is never called. So do not ask the caller to wait.
     if (!this.#socket.writable) return true
+    this.flush()
     if (unused === undefined) return this.#socket.write(bytes)
     return this.#socket.write(bytes, (error) => {
       // After an error, it is not certain that the system has finished with the bytes.
@@ -220,7 +227,22 @@ class NodeConnection implements Connection {
   }
 
   writeLatin1(text: string): boolean {
-    return !this.#socket.writable || this.#socket.write(text, 'latin1')
+    const socket = this.#socket
+    if (this.#held.length + text.length > heldSizeMax || socket.writableLength > 0) {
+      const all = this.#held + text
+      this.#held = ''
+      return !socket.writable || socket.write(all, 'latin1')
+    }
+    if (this.#held === '') flushSoon(this)
+    this.#held += text
+    return true
+  }
+
+  flush(): void {
+    if (this.#held === '') return
+    const text = this.#held
+    this.#held = ''
+    if (this.#socket.writable) this.#socket.write(text, 'latin1')
   }
 
   get bufferedBytes(): number {
@@ -243,6 +265,7 @@ class NodeConnection implements Connection {
   end(): void {
     if (this.#isClosed) return
     this.#reason = 'ended'
+    this.flush()
     this.#socket.end()
     this.#closeLater()
   }
@@ -254,6 +277,7 @@ class NodeConnection implements Connection {
   destroy(): void {
     if (this.#isClosed) return
     this.#reason = 'destroyed'
+    this.flush()
     this.#socket.destroy()
   }
 

@@ -1,0 +1,52 @@
+// A write to a socket wakes the process at the other end, which costs as much as a short request. That process stays awake if the
+// writes to its sockets follow each other closely. So replies are held, and written together.
+
+/** Has output for a socket. `flush` must not throw. */
+export interface Flushable {
+  flush(): void
+}
+
+let waiting: Flushable[] = []
+let isReading = false
+let isDueAfterReads = false
+let isDueAfterTurn = false
+
+/** Wraps the handler of a socket's data. What it writes is held until all sockets that are ready have been read. */
+export function holdingWrites<Data>(onData: (data: Data) => void): (data: Data) => void {
+  return (data) => {
+    isReading = true
+    try {
+      onData(data)
+    } finally {
+      isReading = false
+    }
+  }
+}
+
+/** Calls `flush` at the end of the current turn, or after the reads if that turn is one of `holdingWrites`. */
+export function flushSoon(output: Flushable): void {
+  waiting.push(output)
+  if (isReading) {
+    if (!isDueAfterReads) setImmediate(flushAfterReads)
+    isDueAfterReads = true
+  } else {
+    if (!isDueAfterTurn) process.nextTick(flushAfterTurn)
+    isDueAfterTurn = true
+  }
+}
+
+function flushAfterReads(): void {
+  isDueAfterReads = false
+  flushAll()
+}
+
+function flushAfterTurn(): void {
+  isDueAfterTurn = false
+  flushAll()
+}
+
+function flushAll(): void {
+  const outputs = waiting
+  waiting = []
+  for (const output of outputs) output.flush()
+}
