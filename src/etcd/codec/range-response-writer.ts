@@ -11,6 +11,8 @@ const fixedBytesMax = 6 + 5 * 10 + 3 * 5
 /** Free end of the last used page. The next response begins there. */
 let sparePage: Uint8Array = emptyBytes
 let spareStart = 0
+/** All reads between two writes have the same header. */
+let lastHeader: { readonly header: ResponseHeader; readonly bytes: Uint8Array } | undefined
 
 /**
  * Encodes a RangeResponse while the state machine reads the pairs. `add` copies each pair into the response, so no list of
@@ -37,7 +39,7 @@ export class RangeResponseWriter {
     // Takes the spare page. A response that starts before this one is finished gets a new page.
     sparePage = emptyBytes
     spareStart = 0
-    this.#copy(encodeRangeResponse({ header, kvs: [], more: false, count: 0 }))
+    if (header !== undefined) this.#copy(encodedHeader(header))
   }
 
   /** Appends a pair. Its revisions and version must not be negative. */
@@ -187,6 +189,17 @@ export class RangeResponseWriter {
     for (; rest >= 0x80n; rest >>= 7n) this.#byte(Number(rest & 0x7fn) | 0x80)
     this.#byte(Number(rest))
   }
+}
+
+function encodedHeader(header: ResponseHeader): Uint8Array {
+  if (lastHeader === undefined || !isSameHeader(lastHeader.header, header))
+    lastHeader = { header, bytes: encodeRangeResponse({ header, kvs: [], more: false, count: 0 }) }
+  return lastHeader.bytes
+}
+
+function isSameHeader(one: ResponseHeader, other: ResponseHeader): boolean {
+  if (one.revision !== other.revision || one.raftTerm !== other.raftTerm) return false
+  return one.memberId === other.memberId && one.clusterId === other.clusterId
 }
 
 function headBytes(key: Uint8Array, ...counts: readonly [number, number, number]): number {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Logger, Time } from '../../base/io/index.ts'
-import { clientNameOf } from '../../base/platform/index.ts'
+import { clientNameOf, flushSoon, holdingWrites } from '../../base/platform/index.ts'
 import { stackOf } from '../../base/util/index.ts'
 import type { CallContext, Calls } from '../grpc/index.ts'
 import {
@@ -33,7 +33,6 @@ export interface OwnSessionContext {
   readonly limits: Http2Limits
   /** Bytes that may wait for a client whose socket is blocked. Above it, the server stops reading from the client. */
   readonly unreadResponseBytesMax: number
-  readonly flushes: FlushQueue
   /** Sessions that have received more than one turn may handle. */
   readonly readQueue: TurnQueue<OwnSession>
   /** Sessions with more to write, whose clients read megabytes as fast as they are sent. */
@@ -82,7 +81,10 @@ export class OwnSession implements Session, ConnectionListener {
     const burstShare = context.penalties.burstShare(socket)
     this.#http2 = new ServerConnection(context.limits, this, burstShare)
     this.onOutput()
-    socket.on('data', (bytes: Buffer) => this.#receive(bytes))
+    socket.on(
+      'data',
+      holdingWrites((bytes: Buffer) => this.#receive(bytes)),
+    )
     socket.on('drain', () => {
       if (this.#writtenBytes < largeWriteBytes) this.continueWriting()
       else context.writeQueue.add(this)
@@ -154,11 +156,11 @@ export class OwnSession implements Session, ConnectionListener {
     calls.start(stream, headers, this.#callContext)
   }
 
-  /** Flushes once, at the end of the current turn. */
+  /** Flushes once, so that all responses of a turn are written together. */
   onOutput(): void {
     if (this.#isFlushDue) return
     this.#isFlushDue = true
-    this.#context.flushes.add(this)
+    flushSoon(this)
   }
 
   onEnd(code: Http2ErrorCode, error: string): void {
@@ -218,6 +220,7 @@ export class OwnSession implements Session, ConnectionListener {
       socket.uncork()
     }
     if (!this.#isBlocked) this.#writtenBytes = 0
+    if (socket.writableLength === 0) this.#http2.sent()
   }
 
   /**
@@ -284,25 +287,5 @@ export class OwnSession implements Session, ConnectionListener {
 
   #resume(): void {
     if (this.#reading === 'direct' && !this.#isClientBehind) this.#socket.resume()
-  }
-}
-
-/** Flushes sessions at the end of the current turn, so that all responses of a turn are written together. */
-export class FlushQueue {
-  #sessions: OwnSession[] = []
-  #isScheduled = false
-
-  add(session: OwnSession): void {
-    this.#sessions.push(session)
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    process.nextTick(() => this.#run())
-  }
-
-  #run(): void {
-    this.#isScheduled = false
-    const sessions = this.#sessions
-    this.#sessions = []
-    for (const session of sessions) session.flush()
   }
 }

@@ -6,7 +6,7 @@ import type { AddressPenalties } from './address-penalties.ts'
 import type { ConnectionContext } from './client-connection.ts'
 import type { GrpcLimits } from './limits.ts'
 import { NodeSession } from './node-session.ts'
-import { FlushQueue, OwnSession } from './own-session.ts'
+import { OwnSession } from './own-session.ts'
 import { TurnQueue } from './turn-queue.ts'
 
 /** Sessions that handle their next 64 KiB read in one event-loop turn. */
@@ -35,7 +35,6 @@ export function ownSessionFactory(
     calls,
     limits: http2LimitsOf(limits),
     unreadResponseBytesMax: limits.unreadResponseBytesMax,
-    flushes: new FlushQueue(),
     readQueue: new TurnQueue<OwnSession>(time, readsPerTurn, (session) => session.continueReading()),
     writeQueue: new TurnQueue<OwnSession>(time, writesPerTurn, (session) => {
       session.continueWriting()

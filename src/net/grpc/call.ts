@@ -19,8 +19,10 @@ import {
   MessageDecoder,
   type MessageLimits,
   messagePrefix,
+  messagePrefixBytes,
   sizeOf,
   wholeMessage,
+  writePrefix,
 } from './framing.ts'
 import {
   type CallMetadata,
@@ -40,6 +42,9 @@ const okTrailers: HeaderList = headerList(['grpc-status', '0'])
 
 /** Larger messages are not copied. Their prefix is sent as a separate piece. */
 const copiedBytesMax = 16 * 1024
+
+/** Reused for each message that a stream copies at once. */
+const sharedPrefix = new Uint8Array(messagePrefixBytes)
 
 /** Waiting calls to resume when a call of the same connection ends. */
 const resumedPerEnd = 2
@@ -62,6 +67,7 @@ export interface CallStream {
   sendHeaders(headers: HeaderList, isConstant: boolean, isEnd: boolean): void
   /** Do not change `bytes` afterwards. If they have to wait, `onDrain` follows when they are sent. */
   write(bytes: Uint8Array): void
+  tryWrite?(head: Uint8Array, body: Uint8Array): boolean
   end(trailers: HeaderList, isConstant: boolean): void
   reset(code: Http2ErrorCode): void
   /** Stops updating the window. The client can still send what its window allows. */
@@ -280,6 +286,8 @@ export class Call implements GrpcUnaryCall, StreamListener {
       this.#sendPieces(message)
       return
     }
+    writePrefix(sharedPrefix, message.length)
+    if (this.stream.tryWrite?.(sharedPrefix, message) === true) return
     if (message.length <= copiedBytesMax) this.stream.write(frameMessage(message))
     else this.#sendPieces([message])
   }

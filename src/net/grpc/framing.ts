@@ -52,7 +52,7 @@ export function messagePrefix(length: number): Uint8Array {
   return prefix
 }
 
-function writePrefix(bytes: Uint8Array, length: number): void {
+export function writePrefix(bytes: Uint8Array, length: number): void {
   bytes[1] = length >>> 24
   bytes[2] = length >>> 16
   bytes[3] = length >>> 8

@@ -144,6 +144,11 @@ export class ServerConnection {
     return this.#sender.output.take()
   }
 
+  /** The socket needs none of the taken bytes any more. */
+  sent(): void {
+    this.#sender.output.reuse()
+  }
+
   pump(): void {
     if (!this.#isEnded) this.#sender.pump()
   }
@@ -393,7 +398,7 @@ export class ServerConnection {
     const stream = this.#receivingStream(streamId)
     if (stream === undefined) return
     if (payload.length === 0 && !isEnd) this.#countOverhead()
-    stream.receive(payload, frameBytes)
+    stream.receive(payload, frameBytes, isEnd)
     if (isEnd) this.#endRemote(stream)
   }
 

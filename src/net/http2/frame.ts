@@ -181,7 +181,9 @@ export class FrameReader {
 const firstPageBytes = 1024
 const pageBytesMax = 32 * 1024
 /** Larger payloads are passed on without a copy. For smaller ones, a copy is cheaper than another piece. */
-const copiedBytesMax = 2 * 1024
+export const copiedBytesMax: number = 2 * 1024
+/** Up to this size, a loop is faster than Uint8Array.set. */
+const copyByLoopBytesMax = 16
 
 /** A complete SETTINGS frame with the ACK flag. */
 export const settingsAck: Uint8Array = Uint8Array.of(0, 0, 0, frameType.settings, frameFlag.ack, 0, 0, 0, 0)
@@ -211,6 +213,13 @@ export class FrameWriter {
     this.#pieces = []
     this.#size = 0
     return pieces
+  }
+
+  /** The pieces that were taken may be overwritten. Their page is still in the CPU cache, and a new one would be zeroed first. */
+  reuse(): void {
+    if (this.#size > 0) return
+    this.#start = 0
+    this.#used = 0
   }
 
   settings(values: readonly (readonly [id: number, value: number])[]): void {
@@ -272,6 +281,13 @@ export class FrameWriter {
     this.#payload(payload)
   }
 
+  /** One DATA frame with a copy of both parts, which have at most `copiedBytesMax` each. */
+  copiedData(streamId: number, head: Uint8Array, body: Uint8Array): void {
+    this.#header(head.length + body.length, frameType.data, 0, streamId)
+    this.#payload(head)
+    this.#payload(body)
+  }
+
   #header(length: number, type: number, flags: number, streamId: number): void {
     this.#reserve(frameHeaderBytes)
     const page = this.#page
@@ -309,7 +325,9 @@ export class FrameWriter {
   #payload(bytes: Uint8Array): void {
     if (bytes.length <= copiedBytesMax) {
       this.#reserve(bytes.length)
-      this.#page.set(bytes, this.#used)
+      const [page, at] = [this.#page, this.#used]
+      if (bytes.length > copyByLoopBytesMax) page.set(bytes, at)
+      else for (let i = 0; i < bytes.length; i++) page[at + i] = bytes[i] as number
       this.#advance(bytes.length)
       return
     }

@@ -1,6 +1,7 @@
 import { assert, ErrorWithoutStack, emptyBytes } from '../../base/util/index.ts'
 import {
   ConnectionError,
+  copiedBytesMax,
   FrameWriter,
   frameBytesMax,
   type Http2ErrorCode,
@@ -46,6 +47,8 @@ export class ServerStream {
   /** Received since the last WINDOW_UPDATE. */
   #consumedBytes = 0
   #isPaused = false
+  /** The last frame of the request is being handled, or has been. */
+  #hasLastFrame = false
   #isRemoteEnded = false
   #isLocalEnded = false
   #isClosed = false
@@ -108,6 +111,13 @@ export class ServerStream {
     return !this.#wantsDrain
   }
 
+  /** Sends a copy of both parts, if they are small and need not wait. Otherwise it returns false, and has sent nothing. */
+  tryWrite(head: Uint8Array, body: Uint8Array): boolean {
+    const isFree =
+      !this.#isClosed && this.#hasHeaders && this.#ending === undefined && this.#pendingBytes === 0
+    return isFree && this.#sender.tryData(this, head, body)
+  }
+
   end(trailers: HeaderList, isConstant: boolean): void {
     if (this.#isClosed || this.#ending !== undefined) return
     assert(this.#hasHeaders, 'a response begins with its headers')
@@ -155,7 +165,7 @@ export class ServerStream {
   }
 
   /** `frameBytes` includes the padding, which counts for the window. */
-  receive(bytes: Uint8Array, frameBytes: number): void {
+  receive(bytes: Uint8Array, frameBytes: number, isLast: boolean): void {
     if (frameBytes > this.#receiveWindow) {
       throw new StreamError(http2Error.flowControlError, this, 'more data than the window allows')
     }
@@ -166,6 +176,7 @@ export class ServerStream {
       if (this.expectedBytes < 0)
         throw new StreamError(http2Error.protocolError, this, 'more data than content-length')
     }
+    this.#hasLastFrame = isLast
     if (bytes.length > 0) this.#listener?.onData(bytes)
     this.#updateWindowIfDue()
   }
@@ -174,13 +185,14 @@ export class ServerStream {
     if (this.expectedBytes !== undefined && this.expectedBytes > 0) {
       throw new StreamError(http2Error.protocolError, this, 'less data than content-length')
     }
+    this.#hasLastFrame = true
     this.#isRemoteEnded = true
     this.#listener?.onEnd()
   }
 
   endLocal(): void {
     this.#isLocalEnded = true
-    if (!this.#isRemoteEnded) this.#listener?.onLocalEnd()
+    if (!this.#hasLastFrame) this.#listener?.onLocalEnd()
   }
 
   drained(): void {
@@ -192,7 +204,7 @@ export class ServerStream {
   close(code: Http2ErrorCode | undefined): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#pending = []
+    if (this.#pendingBytes > 0) this.#pending = []
     this.#pendingFirst = 0
     this.#pendingBytes = 0
     this.#listener?.onClose(code)
@@ -322,11 +334,23 @@ export class Sender {
   pending(stream: ServerStream, bytes: number): void {
     this.#pendingBytes += bytes
     const { queue, ending } = this.#responses
-    if (!queue.has(stream) && !ending.has(stream)) {
+    if (queue.size + ending.size === 0 || (!queue.has(stream) && !ending.has(stream))) {
       this.#writeFrames(stream, Number.POSITIVE_INFINITY)
       this.#enqueue(stream)
     }
     if (this.output.size > 0 || stream.pendingBytes > 0) this.#events.output()
+  }
+
+  /** See `ServerStream.tryWrite`. */
+  tryData(stream: ServerStream, head: Uint8Array, body: Uint8Array): boolean {
+    const size = head.length + body.length
+    if (!this.#mayWrite || size > Math.min(stream.sendWindow, this.#window, copiedBytesMax)) return false
+    stream.sendWindow -= size
+    this.#window -= size
+    this.output.copiedData(stream.id, head, body)
+    this.#dataFrameCount++
+    this.#events.output()
+    return true
   }
 
   /** Sends as much as the windows and the socket allow. */
@@ -343,8 +367,12 @@ export class Sender {
 
   /** Drops a closed stream and its pending bytes. */
   forget(stream: ServerStream): void {
-    this.#responseState?.queue.delete(stream)
-    this.#responseState?.ending.delete(stream)
+    const state = this.#responseState
+    // A Set would compute a hash for the stream even if it is empty.
+    if (state !== undefined && state.queue.size + state.ending.size > 0) {
+      state.queue.delete(stream)
+      state.ending.delete(stream)
+    }
     this.#pendingBytes -= stream.pendingBytes
   }
 
