@@ -13,6 +13,7 @@
  * 2. Everything that waits has a limit (limits.ts): calls, connections, unread responses and stored requests. One sweep a
  *    second checks the time limits of all connections, so there is no timer per connection.
  * 3. No client occupies a whole turn: large reads, large writes and mass disconnects are spread over turns (turn-queue.ts).
+ *    While Kafka or Redis clients are active, so are all reads.
  *
  * Files in reading order: server, client-connection (protocol and time limits), own-session,
  * session-factories, limits, turn-queue, address-penalties; node-session and node-stream.

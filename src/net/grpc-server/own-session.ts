@@ -35,6 +35,10 @@ export interface OwnSessionContext {
   readonly unreadResponseBytesMax: number
   /** Sessions that have received more than one turn may handle. */
   readonly readQueue: TurnQueue<OwnSession>
+  /** While `isShared`, all received bytes wait here. */
+  readonly sharedReadQueue: TurnQueue<OwnSession>
+  /** Whether clients of other protocols need the event loop too. */
+  isShared(nowMs: number): boolean
   /** Sessions with more to write, whose clients read megabytes as fast as they are sent. */
   readonly writeQueue: TurnQueue<OwnSession>
   /** Sessions with a closed socket. Each may have a thousand calls to cancel. */
@@ -46,8 +50,8 @@ export interface OwnSessionContext {
 
 /**
  * `direct`: received bytes are handled as they arrive.
- * `queued`: more was received than one turn may handle. The rest waits for a turn in `readQueue`.
- * `suspended`: the rest has left `readQueue`, because the client is behind. It queues again when the client has read something.
+ * `queued`: more was received than one turn may handle. The rest waits for a turn in a read queue.
+ * `suspended`: the rest has left that queue, because the client is behind. It queues again when the client has read something.
  * `over`: the client broke the protocol.
  */
 type Reading = 'direct' | 'queued' | 'suspended' | 'over'
@@ -88,6 +92,10 @@ export class OwnSession implements Session, ConnectionListener {
     socket.on('drain', () => {
       if (this.#writtenBytes < largeWriteBytes) this.continueWriting()
       else context.writeQueue.add(this)
+    })
+    socket.on('end', () => {
+      // The connection closes next. Its last requests must not depend on whether they had to wait.
+      if (this.#reading === 'queued') this.continueReading()
     })
     socket.on('close', () => context.closeQueue.add(this))
     this.#receive(received)
@@ -251,14 +259,18 @@ export class OwnSession implements Session, ConnectionListener {
 
   #receive(bytes: Uint8Array): void {
     if (this.#reading === 'over') return
+    const { time, isShared, sharedReadQueue } = this.#context
+    const nowMs = time.monotonicMs()
+    const mustWait = isShared(nowMs) && bytes.length < wholeReadBytes
     let mayBeMore = false
     try {
-      mayBeMore = this.#http2.receive(bytes, this.#context.time.monotonicMs(), framesPerSlice)
+      mayBeMore = this.#http2.receive(bytes, nowMs, mustWait ? 0 : framesPerSlice)
     } catch (error) {
       this.#onInternalError(error)
       return
     }
-    if (mayBeMore || bytes.length >= wholeReadBytes) this.#queueRead()
+    if (mustWait) this.#queueRead(sharedReadQueue)
+    else if (mayBeMore || bytes.length >= wholeReadBytes) this.#queueRead()
     else if (this.#isClientBehind) this.#socket.pause()
     this.#onBuffered()
   }
@@ -279,10 +291,10 @@ export class OwnSession implements Session, ConnectionListener {
     return outputBytes > outputBytesMax || this.bufferedBytes > this.#context.unreadResponseBytesMax
   }
 
-  #queueRead(): void {
+  #queueRead(queue: TurnQueue<OwnSession> = this.#context.readQueue): void {
     this.#reading = 'queued'
     this.#socket.pause()
-    this.#context.readQueue.add(this)
+    queue.add(this)
   }
 
   #resume(): void {

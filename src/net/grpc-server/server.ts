@@ -44,6 +44,8 @@ export interface GrpcServerOptions {
   readonly limits?: Partial<GrpcLimits>
   /** Lowers `totalBufferedBytesMax` while the node has little memory. */
   readonly budget?: NodeBudget | undefined
+  /** The requests so far of the other protocols in this process. While it rises, calls leave them their share of the time. */
+  readonly otherRequestCount?: () => number
   /** Binds the ports. Default: `listenAt` of base/platform. */
   readonly listenAt?: ListenAt | undefined
   /** Handles HTTP/1 requests on the same port. Without it, such connections are closed. */
@@ -82,7 +84,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const calls = new Calls({ ...limits, services, counts: callCounts, time, logger, defer, gunzip })
   const sessionFactory = options.http2Library === 'node' ? nodeSessionFactory : ownSessionFactory
   const penalties = new AddressPenalties(time)
-  const startSession = sessionFactory({ calls, time, logger, penalties }, limits)
+  const startSession = sessionFactory({ ...options, calls, penalties }, limits)
   const listener = new ClientListener<ClientConnection>(time, options.budget ?? unlimitedBudget, {
     connectionCountMax: limits.connectionCountMax,
     bufferedBytesMax: limits.totalBufferedBytesMax,

@@ -21,7 +21,13 @@ import {
   type TopicSource,
 } from '../console/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
-import { HistoryReports, MemberReports, serveCheckups, withSlowCallsLogged } from '../monitor/index.ts'
+import {
+  HistoryReports,
+  kafkaAndRedisRequestCount,
+  MemberReports,
+  serveCheckups,
+  withSlowCallsLogged,
+} from '../monitor/index.ts'
 import {
   etcdServicesOf,
   type Parts,
@@ -90,6 +96,7 @@ export function createClientServer(
     logger: environment.logger,
     listenAt: environment.listenAt,
     budget: environment.budget,
+    otherRequestCount: () => kafkaAndRedisRequestCount(wired),
     limits: {
       messageBytesMax,
       streamCountMax: config.streamCountMax,

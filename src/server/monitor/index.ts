@@ -12,6 +12,7 @@
  * - `checkups`, `node-facts`: the facts of all nodes, for `quorate doctor`.
  */
 export { serveCheckups } from './checkups.ts'
+export { kafkaAndRedisRequestCount } from './history-reading.ts'
 export { HistoryReports } from './history-reports.ts'
 export { Instruments, instrumented } from './instruments.ts'
 export { MemberReports } from './member-reports.ts'
