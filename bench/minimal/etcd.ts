@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { flushSoon } from '../../src/base/platform/index.ts'
 import {
   clientPreface,
   FrameReader,
@@ -56,7 +57,7 @@ export function serveEtcd(accepted: Socket, log: Log): void {
       else if (type === frameType.headers) isReader ??= pathOf(reader.payload) === methods.range.path
       else if (type === frameType.settings && (flags & frameFlag.ack) === 0) writer.constant(settingsAck)
     }
-    if (isReader || streams.length === 0) reply(streams)
+    if (isReader || streams.length === 0) flushSoon({ flush: () => reply(streams) })
     else log.add(Buffer.from(bytes), streams.length, () => reply(streams))
   })
 }

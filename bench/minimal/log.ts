@@ -4,6 +4,7 @@ import { constants, openSync, writeFileSync, writev, writevSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { question } from './leadership.ts'
 import { readBorrowed } from './sockets.ts'
 
 export const host = '127.0.0.1'
@@ -102,6 +103,10 @@ export class Log {
 export function serveLeader(accepted: Socket, file: LogFile): void {
   let writtenBytes = 0
   const socket = readBorrowed(accepted, (bytes) => {
+    if (writtenBytes === 0 && bytes[0] === question[0]) {
+      socket.write(Buffer.from(bytes))
+      return
+    }
     writtenBytes += writevSync(file.descriptor, [bytes], file.reserve(bytes.length))
     const reply = Buffer.allocUnsafe(8)
     reply.writeDoubleBE(writtenBytes)

@@ -6,19 +6,24 @@ import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { serveEtcd } from './etcd.ts'
 import { KafkaServer } from './kafka.ts'
+import { Leadership } from './leadership.ts'
 import { connectTo, host, Log, LogFile, serveLeader } from './log.ts'
 import { serveRedis } from './redis.ts'
 
 const [protocol, port, directory, ...followerPorts] = process.argv.slice(2)
 
 async function handlerOf(): Promise<(socket: Socket) => void> {
-  if (directory === undefined) return (socket) => serveRedis(socket, undefined)
+  if (directory === undefined) return (socket) => serveRedis(socket)
   mkdirSync(directory, { recursive: true })
   const file = new LogFile(join(directory, 'ring'), 'ring')
   if (protocol === 'follower') return (socket) => serveLeader(socket, file)
-  const log = new Log(file, await Promise.all(followerPorts.map(Number).map(connectTo)))
+  const connectAll = (): Promise<Socket[]> => Promise.all(followerPorts.map(Number).map(connectTo))
+  const log = new Log(file, await connectAll())
   if (protocol === 'etcd') return (socket) => serveEtcd(socket, log)
-  if (protocol === 'redis') return (socket) => serveRedis(socket, log)
+  if (protocol === 'redis') {
+    const leadership = followerPorts.length === 0 ? undefined : new Leadership(await connectAll())
+    return (socket) => serveRedis(socket, log, leadership)
+  }
   const kafka = new KafkaServer(log, directory, Number(port))
   return (socket) => kafka.serve(socket)
 }

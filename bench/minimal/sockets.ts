@@ -1,5 +1,6 @@
-// Reads from sockets without an allocation or a stream for each read.
+// Reads from sockets without an allocation or a stream for each read, and writes replies together as Quorate does.
 import { type OnReadOpts, Socket } from 'node:net'
+import { holdingWrites } from '../../src/base/platform/index.ts'
 
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
@@ -11,8 +12,9 @@ export function readInto(accepted: Socket, onread: OnReadOpts): Socket {
 
 /** The same with one buffer for all sockets, so the bytes are valid only during the call. */
 export function readBorrowed(accepted: Socket, onBytes: (bytes: Buffer) => void): Socket {
+  const onData = holdingWrites(onBytes)
   const callback = (size: number): boolean => {
-    onBytes(sharedBuffer.subarray(0, size))
+    onData(sharedBuffer.subarray(0, size))
     return true
   }
   return readInto(accepted, { buffer: sharedBuffer, callback })
