@@ -12,9 +12,9 @@ import { type Pace, TurnQueue } from './turn-queue.ts'
 /** Sessions that handle their next 64 KiB read in one event-loop turn. */
 const readsPerTurn = 2
 /**
- * The time for new calls while clients of other protocols are active. Otherwise each turn would begin all calls that have arrived,
- * and a write of those clients needs about four turns. The rest of a put takes four times as long as its start, so puts get about
- * a third of a busy thread.
+ * The time for new calls while clients of other protocols are active. Otherwise each turn would begin all calls that have
+ * arrived, and a write of those clients needs about four turns. The rest of a put takes four times as long as its start, so puts
+ * get about a third of a busy thread.
  */
 const sharedPace: Pace = {
   nextTurn: (time) => time.yieldTurn(),
