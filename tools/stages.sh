@@ -34,7 +34,7 @@ stage() {
     failed+=("$name")
     echo "=== $name: FAILED after $((SECONDS - started)) s"
     # What explains the failure is repeated at the end. The lines of tests that passed do not.
-    { echo "=== FAILED: $name"; grep -avE '^ *(✔|ℹ|ok |seed [0-9]+  ok )' "$work/stage.log" | tail -80 | cut -c1-1000; } >>"$work/failures.log"
+    { echo "=== FAILED: $name"; grep -avE '^ *(✔|ℹ|﹣|ok |seed [0-9]+  ok )' "$work/stage.log" | tail -80 | cut -c1-1000; } >>"$work/failures.log"
     return 1
   fi
 }
