@@ -26,7 +26,8 @@ const usage = `npm run bench -- [options]
   --etcd COMMAND         etcd 3.6 or later; default: the one of \`npm run qualify\`, or else the one in PATH
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
   --chart FILE           another place for the chart
-  --from FILE,FILE       measures nothing, and shows stored results; a later row replaces one of the same name
+  --from FILE,FILE       measures nothing, and shows stored results; a later row replaces one of the same name, and
+                         those of --data 10 fill a column
   --parts PARTS          instead, etcd in depth: see --parts all --help
 Needs h2load, Java 17, Maven, and Redis 7.0. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
 Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`
@@ -148,8 +149,15 @@ async function findPeers(
 }
 
 function storedRows(paths: readonly string[]): Row[] {
-  const rows = paths.flatMap((path): Row[] => JSON.parse(readFileSync(path, 'utf8')).rows)
-  return [...new Map(rows.map((row) => [`${row.peer} ${row.work}`, row])).values()]
+  const results = paths.map((path): { settings: { data: number }; rows: Row[] } =>
+    JSON.parse(readFileSync(path, 'utf8')),
+  )
+  const byName = (data: number): Map<string, Row> => {
+    const rows = results.flatMap(({ settings, rows }) => (settings.data === data ? rows : []))
+    return new Map(rows.map((row) => [`${row.peer} ${row.work}`, row]))
+  }
+  const [first, tenfold] = [byName(Math.min(...results.map(({ settings }) => settings.data))), byName(10)]
+  return [...first].map(([name, row]) => ({ ...row, tenfold: tenfold.get(name)?.values }))
 }
 
 function report(rows: readonly Row[], chart: string | undefined): void {

@@ -17,13 +17,25 @@ export interface Row {
   readonly target?: number | undefined
   readonly values: Figures
   readonly p99Ms: Figures
+  /** The values of a run with `--data 10`. */
+  readonly tenfold?: Figures | undefined
 }
 
 /** With this share of the minimal server's speed, little is left to gain. */
 const nearLimitShare = 0.85
 
 export function tableOfRows(rows: readonly Row[]): string {
-  const head = ['work', 'peer', 'Quorate', 'ratio', 'target', 'limit', 'p99 in ms: peer, Quorate', '']
+  const head = [
+    'work',
+    'peer',
+    'Quorate',
+    'ratio',
+    '10x data',
+    'target',
+    'limit',
+    'p99 in ms: peer, Quorate',
+    '',
+  ]
   const cells = rows.flatMap((row, i) => {
     const { work, peer, unit, target, values, p99Ms } = row
     const line = [
@@ -31,6 +43,7 @@ export function tableOfRows(rows: readonly Row[]): string {
       `${show(values.peer)}${unit}`,
       `${show(values.quorate)}${unit}`,
       ratioOf(row, 'quorate')?.toFixed(2) ?? '',
+      ratioOf({ unit, values: row.tenfold ?? {} }, 'quorate')?.toFixed(2) ?? '',
       `${target ?? ''}`,
       ratioOf(row, 'limit')?.toFixed(2) ?? '',
       p99Ms.peer === undefined ? '' : `${show(p99Ms.peer)}, ${show(p99Ms.quorate)}`,
@@ -50,7 +63,7 @@ export function chartOfRows(rows: readonly Row[]): string {
   return drawRatios('Quorate divided by the system that it replaces; more is better', bars)
 }
 
-function ratioOf({ unit, values }: Row, side: Side): number | undefined {
+function ratioOf({ unit, values }: Pick<Row, 'unit' | 'values'>, side: Side): number | undefined {
   if (values[side] === undefined) return undefined
   const [own, peer] = [values[side] ?? Number.POSITIVE_INFINITY, values.peer ?? Number.POSITIVE_INFINITY]
   return unit.endsWith('/s') ? own / peer : peer / own

@@ -22,9 +22,11 @@ test('a row is met, near the limit or not met, whether more or less is better', 
   ]
   const lines = tableOfRows(rows).split('\n').slice(3)
   assert.deepEqual(
-    lines.map((line) => line.split(/ *\| */)).map((cells) => `${cells[4]} ${cells[8]}`),
+    lines.map((line) => line.split(/ *\| */)).map((cells) => `${cells[4]} ${cells[9]}`),
     ['2.00 met', '0.90 near the limit', '0.80 **not met**', '3.00 met', '0.00 **not met**'],
   )
+  const larger = { ...rowOf('/s', { peer: 10, quorate: 20 }), tenfold: { peer: 8, quorate: 12 } }
+  assert.match(tableOfRows([larger]), /\| 2\.00 +\| 1\.50 +\|/)
   assert.doesNotMatch(chartOfRows(rows), /NaN|Infinity|undefined/)
 })
 
