@@ -147,3 +147,12 @@ test('a large response has pieces of limited size, and small ones share a page',
   }
   assert.ok(pages.size <= 3, `${pages.size} pages for 100 responses of a kilobyte`)
 })
+
+test('a response has its own header, also if that differs from the last one in a single field', () => {
+  for (const change of [{ clusterId: 1n }, { memberId: 8n }, { revision: 13 }, { raftTerm: 4 }]) {
+    for (const each of [header, { ...header, ...change }]) {
+      const expected = encodeRangeResponse({ header: each, kvs: [], more: false, count: 0 })
+      assert.deepEqual(new RangeResponseWriter(each).finish(false, 0), expected)
+    }
+  }
+})
