@@ -23,7 +23,7 @@ export function holdingWrites<Data>(onData: (data: Data) => void): (data: Data) 
   }
 }
 
-/** Calls `flush` at the end of the current turn, or after the reads if that turn is one of `holdingWrites`. */
+/** Calls `flush` at the end of the current turn. Within a handler of `holdingWrites`, it waits for the other reads. */
 export function flushSoon(output: Flushable): void {
   waiting.push(output)
   if (isReading) {

@@ -35,7 +35,7 @@ export interface OwnSessionContext {
   readonly unreadResponseBytesMax: number
   /** Sessions that have received more than one turn may handle. */
   readonly readQueue: TurnQueue<OwnSession>
-  /** While `isShared`, all received bytes wait here. */
+  /** While `isShared`, reads below `wholeReadBytes` wait here. */
   readonly sharedReadQueue: TurnQueue<OwnSession>
   /** Whether clients of other protocols need the event loop too. */
   isShared(nowMs: number): boolean

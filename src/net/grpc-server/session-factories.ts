@@ -20,8 +20,8 @@ const sharedPace: Pace = {
   nextTurn: (time) => time.yieldTurn(),
   turnMs: (waitedMs) => Math.max(0.05, waitedMs / 16),
 }
-/** Other clients count as active for so long after a request. */
-const activeMs = 20
+/** The requests of other clients are counted at most this often. They are active if the count has risen. */
+const countEveryMs = 20
 /** Sessions that write more in one turn, a quarter of a mebibyte each. */
 const writesPerTurn = 1
 /** Disconnected sessions that cancel their calls in one turn. */
@@ -74,7 +74,7 @@ export function ownSessionFactory(
 function hasRisenLately(count: () => number): (nowMs: number) => boolean {
   let [lastCount, lastMs, hasRisen] = [0, Number.NEGATIVE_INFINITY, false]
   return (nowMs) => {
-    if (nowMs - lastMs < activeMs) return hasRisen
+    if (nowMs - lastMs < countEveryMs) return hasRisen
     const newCount = count()
     hasRisen = newCount > lastCount
     lastCount = newCount
