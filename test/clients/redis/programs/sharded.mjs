@@ -6,10 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Queue, Worker } from 'bullmq'
 import { Cluster } from 'ioredis'
-import { createCluster } from 'redis'
+import { createCluster, DisconnectsClientError } from 'redis'
 
 const host = '127.0.0.1'
 const keyCount = 64
+/** One command of each loop of node-redis, for each of the four nodes. */
+const interruptedMax = 12
 /** A busy machine needs more than the default of a second. */
 const patient = { slotsRefreshTimeout: 15_000 }
 const library =
@@ -32,15 +34,22 @@ export async function startClients(port) {
   await node.functionLoad(library)
   const counts = {}
   let isRunning = true
+  let interrupted = 0
   /** `step` gets a key of its own, and returns the value to which it has raised it. */
   const count = async (name, step, pauseMs = 5) => {
+    const values = Array(keyCount).fill(0)
+    const versions = Array(keyCount).fill(0)
     for (counts[name] = 0; isRunning; counts[name]++) {
-      const at = counts[name]
-      assert.equal(
-        Number(await step(`{${at % keyCount}}${name}`)),
-        Math.floor(at / keyCount) + 1,
-        `${name} ${at}`,
-      )
+      const at = counts[name] % keyCount
+      const key = `{${at}}${name}:${versions[at]}`
+      try {
+        assert.equal(Number(await step(key)), ++values[at], key)
+      } catch (error) {
+        // node-redis closes its connection to a node that leads no shard any more. A command in flight may or may not run.
+        if (!(error instanceof DisconnectsClientError) || ++interrupted > interruptedMax) throw error
+        versions[at]++
+        values[at] = 0
+      }
       await sleep(pauseMs)
     }
   }
