@@ -94,6 +94,16 @@ export function latin1FromRange(bytes: Uint8Array, first: number, end: number): 
   return String.fromCharCode(...codes)
 }
 
+/** Up to this size, a loop is faster than Uint8Array.set. */
+const copyByLoopBytesMax = 24
+
+/** Copies `source` to offset `first`. The caller ensures the space. */
+export function putBytes(bytes: Uint8Array, first: number, source: Uint8Array): void {
+  const size = source.length
+  if (size > copyByLoopBytesMax) bytes.set(source, first)
+  else for (let i = 0; i < size; i++) bytes[first + i] = source[i] as number
+}
+
 /** Writes a Latin-1 string at offset `first`. */
 export function putLatin1(bytes: Uint8Array, first: number, text: string): void {
   if (text.length > shortTextSizeMax) bufferOf(bytes, first, first + text.length).write(text, 'latin1')

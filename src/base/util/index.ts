@@ -20,6 +20,7 @@ export {
   latin1FromBytes,
   latin1FromRange,
   printableBytes,
+  putBytes,
   putLatin1,
   Slab,
   utf8Decode,

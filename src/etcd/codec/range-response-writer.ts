@@ -1,10 +1,8 @@
-import { emptyBytes } from '../../base/util/index.ts'
+import { emptyBytes, putBytes } from '../../base/util/index.ts'
 import { encodeRangeResponse, type KeyValue, type ResponseHeader } from './kv.ts'
 
 /** Small responses share a page of this size. A part that does not fit into a page gets a larger one. */
 const pageBytes = 64 * 1024
-/** Up to this size, a loop is faster than Uint8Array.set. */
-const copyByLoopBytesMax = 24
 /** Space for a pair without key and value: six tags, five numbers and three lengths. */
 const fixedBytesMax = 6 + 5 * 10 + 3 * 5
 
@@ -158,11 +156,8 @@ export class RangeResponseWriter {
       rest = rest.subarray(free)
       this.#ensureSpace(rest.length)
     }
-    const page = this.#page
-    const start = this.#end
-    if (rest.length > copyByLoopBytesMax) page.set(rest, start)
-    else for (let i = 0; i < rest.length; i++) page[start + i] = rest[i] as number
-    this.#end = start + rest.length
+    putBytes(this.#page, this.#end, rest)
+    this.#end += rest.length
   }
 
   #byte(value: number): void {

@@ -3,7 +3,7 @@
  *
  * Source: the protocol buffers encoding specification.
  */
-import { assert, emptyBytes, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { assert, emptyBytes, putBytes, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 
 /** Nesting limit of embedded messages. Each nested transaction takes two levels. */
 const nestingMax = 512
@@ -192,8 +192,6 @@ function malformed(detail: string): QuorateError {
 
 /** Small messages share a buffer (slab) of this size. A larger message gets its own. */
 const slabSize = 64 * 1024
-/** Up to this size, a loop is faster than Uint8Array.set. */
-const copyByLoopBytesMax = 24
 
 /**
  * Writes protobuf messages backwards, from the last byte to the first. The length of an embedded message precedes it, so this
@@ -294,11 +292,8 @@ export class MessageWriter {
   byteStringAlways(tag: number, value: Uint8Array): void {
     const size = value.length
     this.#ensureSpace(size)
-    const start = this.#position - size
-    const slab = this.#slab
-    if (size <= copyByLoopBytesMax) for (let i = 0; i < size; i++) slab[start + i] = value[i] as number
-    else slab.set(value, start)
-    this.#position = start
+    this.#position -= size
+    putBytes(this.#slab, this.#position, value)
     this.#varint(size)
     this.#varint(tag)
   }

@@ -7,7 +7,7 @@
  *
  * Source: RFC 9113, section 4.1 (layout), 6 (types and flags), 7 (error codes).
  */
-import { concatBytes, copyBytes, ErrorWithoutStack, emptyBytes } from '../../base/util/index.ts'
+import { concatBytes, copyBytes, ErrorWithoutStack, emptyBytes, putBytes } from '../../base/util/index.ts'
 
 /** Size of the header in front of each payload. */
 export const frameHeaderBytes = 9
@@ -182,8 +182,6 @@ const firstPageBytes = 1024
 const pageBytesMax = 32 * 1024
 /** Larger payloads are passed on without a copy. For smaller ones, a copy is cheaper than another piece. */
 export const copiedBytesMax: number = 2 * 1024
-/** Up to this size, a loop is faster than Uint8Array.set. */
-const copyByLoopBytesMax = 16
 
 /** A complete SETTINGS frame with the ACK flag. */
 export const settingsAck: Uint8Array = Uint8Array.of(0, 0, 0, frameType.settings, frameFlag.ack, 0, 0, 0, 0)
@@ -325,9 +323,7 @@ export class FrameWriter {
   #payload(bytes: Uint8Array): void {
     if (bytes.length <= copiedBytesMax) {
       this.#reserve(bytes.length)
-      const [page, at] = [this.#page, this.#used]
-      if (bytes.length > copyByLoopBytesMax) page.set(bytes, at)
-      else for (let i = 0; i < bytes.length; i++) page[at + i] = bytes[i] as number
+      putBytes(this.#page, this.#used, bytes)
       this.#advance(bytes.length)
       return
     }
