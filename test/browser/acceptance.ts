@@ -26,7 +26,9 @@ else {
 }
 
 function testLog({ tab, open, put, url }: Session): void {
-  const firstOf = (kind: string): string => `document.querySelector('.log ${kind}')?.innerText`
+  // The leases of earlier tests may expire at any time.
+  const newestPut =
+    "[...document.querySelectorAll('.log summary')].find((one) => one.querySelector('.kind').innerText === 'put')"
   const click = (text: string): Promise<void> =>
     tab.until(`(() => {
       const button = [...document.querySelectorAll('.steps button')].find((one) => one.innerText === '${text}')
@@ -39,15 +41,15 @@ function testLog({ tab, open, put, url }: Session): void {
     await open('#log')
     await tab.sees('leads in term')
     await put('/log/first', markup)
-    await tab.until(`${firstOf('li')}.includes('/log/first')`)
+    await tab.until(`${newestPut}.innerText.includes('/log/first')`)
     await tab.until("document.querySelectorAll('.log li:first-child .member-mark').length === 3")
-    await tab.read("document.querySelector('.log summary').focus()")
+    await tab.read(`${newestPut}.focus()`)
     await tab.press('Enter')
     await tab.until(`document.querySelector('.log pre')?.textContent === ${JSON.stringify(markup)}`)
     await click('Pause')
     await put('/log/second', 'x')
     await click('Show new entries')
-    await tab.until(`${firstOf('li')}.includes('/log/second')`)
+    await tab.until(`${newestPut}.innerText.includes('/log/second')`)
     // More entries than the page holds.
     for (let i = 0; i < 150; i += 30) {
       await Promise.all(Array.from({ length: 30 }, (_, k) => put(`/log/${i + k}`, 'x')))
@@ -63,7 +65,7 @@ function testLog({ tab, open, put, url }: Session): void {
       await Promise.all(Array.from({ length: 20 }, () => put('/log/large', 'x'.repeat(200_000))))
     }
     await put('/log/last', 'x')
-    await tab.until(`${firstOf('li')}.includes('/log/last')`)
+    await tab.until(`${newestPut}.innerText.includes('/log/last')`)
   })
 
   test('the log shows who was elected', async () => {
@@ -74,7 +76,9 @@ function testLog({ tab, open, put, url }: Session): void {
     const path = '/v3/maintenance/transfer-leadership'
     assert.ok((await fetch(`${leader?.clientUrls[0]}${path}`, { method: 'POST', body })).ok)
     const term = (leader?.report?.term ?? 0) + 1
-    await tab.until(`${firstOf('.election')}.includes('${next?.name} leads in term ${term}')`)
+    await tab.until(
+      `document.querySelector('.log .election')?.innerText.includes('${next?.name} leads in term ${term}')`,
+    )
     await tab.sees(`${next?.name}, leader`)
   })
 }
