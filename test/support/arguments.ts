@@ -48,7 +48,9 @@ export class Arguments {
   }
 
   flag(name: string): boolean {
-    return this.text(name, 'false') === 'true'
+    const value = this.text(name, 'false')
+    if (value !== 'true' && value !== 'false') this.fail(`--${name} takes no value, but got ${value}`)
+    return value === 'true'
   }
 
   list(name: string, otherwise: string): string[] {
