@@ -12,11 +12,13 @@ export type LoadResult = { requestsPerSecond: number; p50Ms: number; p99Ms: numb
 
 const deadlineMs = 180_000
 
+/** `responseBytes` is the size of each framed response, if they are all alike. An error has none. */
 export async function runLoad(
   endpoint: string,
   method: MethodName,
   request: Message,
   load: Load,
+  responseBytes?: number,
 ): Promise<LoadResult> {
   const directory = mkdtempSync(join(tmpdir(), 'bench-'))
   try {
@@ -34,6 +36,9 @@ export async function runLoad(
     if (rate === undefined || counts === null)
       throw new Error(`the output of h2load was not understood:\n${out}`)
     if (Number(counts[3]) !== load.requests) throw new Error(`${counts[0]}, of ${load.requests}`)
+    const bodyBytes = Number(/\((\d+)\) data/.exec(out)?.[1])
+    if (responseBytes !== undefined && bodyBytes !== responseBytes * load.requests)
+      throw new Error(`${bodyBytes} bytes of responses, not ${load.requests} times ${responseBytes}`)
     return { requestsPerSecond: Number(rate), ...percentiles(readFileSync(logPath, 'utf8')) }
   } finally {
     rmSync(directory, { recursive: true, force: true })

@@ -8,12 +8,13 @@ import {
   startCluster,
   waitReady,
 } from '../test/processes/harness.ts'
+import { methods } from '../test/support/etcd-messages.ts'
 import { GrpcClient } from '../test/support/grpc-client.ts'
 import { allKeys, bytes, messageOf, numberOf, revisionOf } from '../test/support/keys.ts'
 import { processorMs } from '../test/support/processes.ts'
-import type { Message } from '../test/support/protobuf.ts'
+import { encode, type Message } from '../test/support/protobuf.ts'
 import { Generator, targetOf } from './generator.ts'
-import { type Load, type LoadResult, runLoad } from './h2load.ts'
+import { grpcFrame, type Load, type LoadResult, runLoad } from './h2load.ts'
 import { type KeyOperationName, loadKey, transactionOf } from './load/requests.ts'
 import type { LoadReport } from './load/run.ts'
 import type { Sample } from './rounds.ts'
@@ -59,7 +60,7 @@ export type Measurement = {
   readonly measure: (cluster: ProcessCluster) => Promise<Sample>
 }
 
-/** Runs the load on the leader and checks by the revisions that every request was done. */
+/** Runs the load on the leader and checks by the revisions, or by the size of the ranges, that every request was done. */
 export async function measureLoad(
   cluster: ProcessCluster,
   operation: OperationName,
@@ -70,7 +71,11 @@ export async function measureLoad(
   try {
     const before = await client.must('put', operations.put)
     const method = methodOf[operation]
-    const result = await runLoad(endpoint, method, operations[operation], load)
+    const responseBytes =
+      method === 'range'
+        ? grpcFrame(encode(await client.must('range', { key: theKey }), methods.range.response)).length
+        : undefined
+    const result = await runLoad(endpoint, method, operations[operation], load, responseBytes)
     const after = await client.must('range', { key: theKey })
     const written = revisionOf(after) - revisionOf(before)
     const expected = method === 'range' ? 0 : load.requests
