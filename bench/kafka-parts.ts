@@ -4,14 +4,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { runJava } from './kafka-java.ts'
 import { type Brokers, planBrokers } from './kafka-servers.ts'
 import {
-  countRecords,
   createTopic,
+  followRecords,
   leaderOf,
   produceFromNode,
   sendRecord,
   type TopicOptions,
 } from './kafka-topics.ts'
 import type { Sample } from './rounds.ts'
+import { steadyRate } from './steady-rate.ts'
 
 const toolDeadlineMs = 600_000
 const tools = 'org.apache.kafka.tools'
@@ -24,6 +25,8 @@ const pushedOutBytes = 96 * mebibyte
 const memorySampleMs = 200
 const idleMs = 5_000
 
+type Destination = Pick<Brokers, 'bootstrap' | 'size' | 'settle'>
+
 export type ProduceLoad = {
   records: number
   recordBytes: number
@@ -33,40 +36,55 @@ export type ProduceLoad = {
   isInTurn?: boolean
 }
 
-/** Java's producer with acks=all. */
+/**
+ * Java's producer with acks=all. The rate is that of the broker's end offsets. The tool's own clock starts when the warm-up is
+ * queued, so its rate is too low by as much as its queue of 32 MiB holds then, which harms the slower broker more.
+ */
 export async function measureProduce(
   brokers: Brokers,
   classPath: string,
   load: ProduceLoad,
 ): Promise<Sample> {
   const before = brokers.processorMs()
-  const { topic, output } = await produce(brokers, classPath, load)
-  const steady = /steady state records sent, ([\d.]+) records\/sec.*, (\d+) ms 50th,.* (\d+) ms 99th/.exec(
-    output,
+  const { topic, ended } = await startProducer(brokers, classPath, load)
+  const counts = await followRecords(
+    brokers.bootstrap,
+    { topic, partitions: load.topic.partitions ?? 1 },
+    ended,
   )
+  const output = await ended
+  const steady = /steady state records sent,.*, (\d+) ms 50th,.* (\d+) ms 99th/.exec(output)
   if (steady === null) throw new Error(`no result in the output of the producer:\n${output}`)
   await brokers.settle()
   const usedMs = brokers.processorMs() - before
-  const stored = await countRecords(brokers.bootstrap, topic)
+  const stored = counts.at(-1)?.count
   if (stored !== load.records)
     throw new Error(`${stored} records are stored, ${load.records} were sent:\n${output.slice(0, 2_000)}`)
   return {
-    recordsPerSecond: Number(steady[1]),
-    p50Ms: Number(steady[2]),
-    p99Ms: Number(steady[3]),
+    recordsPerSecond: steadyRate(counts, load.records * warmUpShare),
+    p50Ms: Number(steady[1]),
+    p99Ms: Number(steady[2]),
     processorMsPerMb: usedMs / ((load.records * load.recordBytes) / mebibyte),
   }
 }
 
-async function produce(
-  brokers: Brokers,
+/** Returns the name of the new topic. */
+async function produce(brokers: Destination, classPath: string, load: ProduceLoad): Promise<string> {
+  const { topic, ended } = await startProducer(brokers, classPath, load)
+  await ended
+  return topic
+}
+
+/** `ended` has the output of the tool. */
+async function startProducer(
+  brokers: Destination,
   classPath: string,
   load: ProduceLoad,
-): Promise<{ topic: string; output: string }> {
+): Promise<{ topic: string; ended: Promise<string> }> {
   const topic = await createTopic(brokers.bootstrap, topicOptions(brokers, load.topic))
   if (load.isInTurn) await brokers.settle()
   const options = producerOptions(brokers.bootstrap, topic, load)
-  return { topic, output: await runJava(classPath, producerTool, options, toolDeadlineMs) }
+  return { topic, ended: runJava(classPath, producerTool, options, toolDeadlineMs) }
 }
 
 export function producerOptions(
@@ -84,7 +102,7 @@ export function producerOptions(
   ]
 }
 
-function topicOptions({ size }: Brokers, options: Partial<TopicOptions>): TopicOptions {
+function topicOptions({ size }: Destination, options: Partial<TopicOptions>): TopicOptions {
   return { partitions: 1, replicas: size, isSynced: false, ...options }
 }
 
@@ -106,13 +124,13 @@ export async function measureNodeProduce(
 export type FilledTopic = { topic: string; records: number; recordBytes: number }
 
 export async function fillTopic(
-  brokers: Brokers,
+  brokers: Destination,
   classPath: string,
   records: number,
   recordBytes: number,
 ): Promise<FilledTopic> {
   const load = { records, recordBytes, batchBytes: 16_384, topic: { isKept: true } }
-  return { topic: (await produce(brokers, classPath, load)).topic, records, recordBytes }
+  return { topic: await produce(brokers, classPath, load), records, recordBytes }
 }
 
 /** Afterwards, the server has earlier records only in its files. */

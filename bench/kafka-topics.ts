@@ -1,10 +1,13 @@
 // What the Kafka benchmark does beside the load tools: topics, their sizes, and single records. Uses @platformatic/kafka.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Admin, Producer } from '@platformatic/kafka'
+import type { Progress } from './steady-rate.ts'
 
 const recordDeadlineMs = 60_000
 const attemptMs = 2_000
 const pauseMs = 5
+const countEveryMs = 50
+const countMsPerPartition = 0.25
 const latestOffset = -1n
 
 /** `isKept`: the retention has no limit. The minimal server keeps only such topics. */
@@ -37,14 +40,39 @@ let topicCount = 0
 export async function countRecords(bootstrap: string, topic: string): Promise<number> {
   return await withAdmin(bootstrap, async (admin) => {
     const { topics } = await admin.metadata({ topics: [topic] })
-    const count = topics.get(topic)?.partitionsCount ?? 0
-    const partitions = Array.from({ length: count }, (_, partitionIndex) => ({
-      partitionIndex,
-      timestamp: latestOffset,
-    }))
-    const [answer] = await admin.listOffsets({ topics: [{ name: topic, partitions }] })
-    return (answer?.partitions ?? []).reduce((sum, { offset }) => sum + Number(offset), 0)
+    return await endOffsetSum(admin, topic, topics.get(topic)?.partitionsCount ?? 0)
   })
+}
+
+/** Counts the records of a topic again and again while `load` runs, and once after it. */
+export async function followRecords(
+  bootstrap: string,
+  { topic, partitions }: { topic: string; partitions: number },
+  load: Promise<unknown>,
+): Promise<Progress[]> {
+  let isRunning = true
+  const ended = load.finally(() => {
+    isRunning = false
+  })
+  const following = withAdmin(bootstrap, async (admin) => {
+    const counts: Progress[] = []
+    for (let isLast = false; !isLast; await sleep(countEveryMs + partitions * countMsPerPartition)) {
+      isLast = !isRunning
+      const count = await endOffsetSum(admin, topic, partitions)
+      counts.push({ count, atMs: performance.now() })
+    }
+    return counts
+  })
+  return (await Promise.all([following, ended]))[0]
+}
+
+async function endOffsetSum(admin: Admin, topic: string, partitionCount: number): Promise<number> {
+  const partitions = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
+    partitionIndex,
+    timestamp: latestOffset,
+  }))
+  const [answer] = await admin.listOffsets({ topics: [{ name: topic, partitions }] })
+  return (answer?.partitions ?? []).reduce((sum, { offset }) => sum + Number(offset), 0)
 }
 
 /** host:port of the leader of partition 0. */
