@@ -54,13 +54,13 @@ export function etcdSuites(plan: Plan): Suite[] {
   return [
     { peer, start: startOf(1), works: one },
     { peer, start: startOf(3), works: three },
-    catchUpSuite(plan),
+    ...(plan.data(1) > 1 ? [] : [catchUpSuite(plan)]),
   ]
 }
 
 /** Each sample starts its own nodes. More data would exceed the 8 GiB that etcd recommends at most. */
 function catchUpSuite(plan: Plan): Suite {
-  const behindMib = Math.min(1_024, plan.data(1_024))
+  const behindMib = plan.data(1_024)
   const sizes = { ...busy, behindMib, keyCount: 1_000_000, warmUpMs: 1_000, countedMs: plan.load(5_000) }
   const work = `a follower catches up ${behindMib.toLocaleString('en')} MiB under load`
   const catchUp: Work<Servers> = {

@@ -5,7 +5,7 @@ import { eventually, nodeOfCommand, type ProcessCluster, startCluster } from '..
 import { residentBytes } from '../../test/support/processes.ts'
 import { Generator, targetOf } from '../generator.ts'
 import { kafkaClassPath, toolHeap } from '../kafka-java.ts'
-import { producerOptions, producerTool } from '../kafka-parts.ts'
+import { fillTopic, producerOptions, producerTool } from '../kafka-parts.ts'
 import { kafkaWord, startBrokers } from '../kafka-servers.ts'
 import { countRecords, createTopic } from '../kafka-topics.ts'
 import { requireOnlySuccess } from '../many-clients.ts'
@@ -53,7 +53,8 @@ export function mixedSuite(plan: Plan): Suite<Running> {
           { work: 'its SETs, 64 clients', metric: 'setsPerSecond', unit: '/s' },
           { work: 'most resident memory meanwhile', metric: 'residentMib', unit: ' MiB', target: 3 },
         ],
-        warmUp: async ({ cluster, redis }) => {
+        warmUp: async ({ cluster, bootstrap, redis, settle }) => {
+          await fillTopic({ bootstrap, settle, size: 1 }, kafkaClassPath(), plan.data(200_000), 1_024)
           await fill(cluster.node(0).endpoint, keys)
           await runRedisBenchmark(redis.redisPort, { ...sets, pipeline: 16, keys, count: 2 * keys })
         },
