@@ -1,9 +1,10 @@
 // Measures Quorate beside etcd, Kafka and Redis, and compares the ratios with their targets. See ../README.md.
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { homedir } from 'node:os'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { exitOnSignals } from '../../test/processes/harness.ts'
 import { Arguments } from '../../test/support/arguments.ts'
-import { kafkaVersion } from '../kafka-java.ts'
+import { kafkaClassPath, kafkaVersion } from '../kafka-java.ts'
 import { describeCommit, describeMachine, run } from '../machine.ts'
 import { versionOf } from '../parts.ts'
 import { storeResult } from '../result-file.ts'
@@ -30,11 +31,14 @@ const usage = `npm run bench -- [options]
                          those of --data 10 fill a column
   --parts PARTS          instead, etcd in depth: see --parts all --help
 Needs h2load, Java 17, Maven, and Redis 7.0. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
+The servers store their data under TMPDIR, which must be on a disk.
 Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`
 
 const tools =
   process.env.QUORATE_TEST_TOOLS ??
   join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'quorate-tools')
+
+const tmpfsType = 0x01021994
 
 async function main(): Promise<void> {
   const options = new Arguments(usage)
@@ -43,11 +47,13 @@ async function main(): Promise<void> {
   const [isList, from] = [options.flag('list'), options.list('from', '')]
   const [out, chart] = [options.text('out', 'bench/results'), options.maybe('chart')]
   options.refuseUnknown()
-  if (from.length > 0) return report(storedRows(from), chart)
+  if (from.length > 0 && wanted.length > 0) options.fail('--from shows all stored rows, and takes no --rows')
+  if (from.length > 0) return report(storedRows(from, options), chart)
   const suites = chosenSuites(plan, wanted, options)
   const ids = suites.flatMap(({ works }) => works.map(({ id }) => id))
   if (isList) return console.log(ids.join('\n'))
 
+  useOwnDirectory(options)
   const versions = await findPeers(ids, plan, options)
   const begin = {
     date: new Date().toISOString().slice(0, 10),
@@ -116,6 +122,16 @@ function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments)
     .filter(({ works }) => works.length > 0)
 }
 
+/** All servers get their directories in one, which is removed also after Ctrl-C. */
+function useOwnDirectory(options: Arguments): void {
+  if (statfsSync(tmpdir()).type === tmpfsType)
+    options.fail(`${tmpdir()} is in memory, where a sync costs nothing: set TMPDIR to a directory on a disk`)
+  const directory = mkdtempSync(join(tmpdir(), 'bench-'))
+  process.env.TMPDIR = directory
+  exitOnSignals()
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
+}
+
 /** Returns the versions of the peers that the rows need, so that a missing one ends the run before it begins. */
 async function findPeers(
   ids: readonly string[],
@@ -130,25 +146,32 @@ async function findPeers(
       return options.fail(`${program} was not found`)
     }
   }
+  const versionAfterStart = (command: string): Promise<string> =>
+    versionOf(command).catch((error) => options.fail(error.message))
+  await versionAfterStart(plan.commands.quorate)
   const versions: Record<string, string> = {}
   if (needs('etcd')) {
     versions.h2load = versionAt('h2load')
-    versions.etcd = await versionOf(plan.commands.etcd)
+    versions.etcd = await versionAfterStart(plan.commands.etcd)
     if (/^3\.[0-5]\./.test(versions.etcd)) options.fail(`the targets are for etcd 3.6, not ${versions.etcd}`)
   }
-  if (needs('kafka')) Object.assign(versions, { java: versionAt('java').split('\n')[0], kafka: kafkaVersion })
+  if (needs('kafka')) {
+    Object.assign(versions, { java: versionAt('java').split('\n')[0], kafka: kafkaVersion })
+    kafkaClassPath()
+  }
   if (needs('redis')) {
     const installed = join(tools, 'redis-debian')
     if (existsSync(installed)) {
       process.env.PATH = `${join(installed, 'usr', 'bin')}:${process.env.PATH}`
       process.env.LD_LIBRARY_PATH = join(installed, 'libraries')
     }
+    for (const tool of ['redis-benchmark', 'redis-cli']) versionAt(tool)
     versions.redis = versionAt('redis-server')
   }
   return versions
 }
 
-function storedRows(paths: readonly string[]): Row[] {
+function storedRows(paths: readonly string[], options: Arguments): Row[] {
   const results = paths.map((path): { settings: { data: number }; rows: Row[] } =>
     JSON.parse(readFileSync(path, 'utf8')),
   )
@@ -156,8 +179,12 @@ function storedRows(paths: readonly string[]): Row[] {
     const rows = results.flatMap(({ settings, rows }) => (settings.data === data ? rows : []))
     return new Map(rows.map((row) => [`${row.peer} ${row.work}`, row]))
   }
-  const [first, tenfold] = [byName(Math.min(...results.map(({ settings }) => settings.data))), byName(10)]
-  return [...first].map(([name, row]) => ({ ...row, tenfold: tenfold.get(name)?.values }))
+  const sizes = [...new Set(results.map(({ settings }) => settings.data))].sort((a, b) => a - b)
+  if (sizes.length === 1) return [...byName(sizes[0] as number).values()]
+  if (sizes.join() !== '1,10')
+    options.fail(`results with --data ${sizes.join(' and ')} do not fit into one table`)
+  const tenfold = byName(10)
+  return [...byName(1)].map(([name, row]) => ({ ...row, tenfold: tenfold.get(name)?.values }))
 }
 
 function report(rows: readonly Row[], chart: string | undefined): void {

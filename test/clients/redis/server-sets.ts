@@ -52,7 +52,10 @@ async function startQuorate(laboratory: Laboratory | undefined, program: string)
   const monitors = cluster.nodes.map((node, i) => `http://${node.host}:${ports[2 * i + 1]}`)
   for (const [i, node] of cluster.nodes.entries())
     node.flags = [...node.flags, `--listen-redis-urls=${urls[i]}`, `--listen-metrics-urls=${monitors[i]}`]
-  await cluster.start()
+  await cluster.start().catch(async (error) => {
+    await cluster.stop()
+    throw error
+  })
   const findLeader = async (): Promise<number | undefined> => {
     // Each node serves, and the group exists.
     for (const url of urls) if ((await ask(url, 'SET', 'probe', '1')) !== 'OK') return undefined
