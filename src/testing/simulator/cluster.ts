@@ -184,6 +184,13 @@ export class SimulatedCluster {
     )
   }
 
+  /** Whether a member stays away after the faults. */
+  get hasAbsentMember(): boolean {
+    return this.nodes.some(
+      ({ membership, isLost, isLeftOut }) => membership !== undefined && (isLost || isLeftOut),
+    )
+  }
+
   get dataMembers(): readonly ClusterNode[] {
     return this.nodes.filter(({ membership }) => membership?.isDataMember === true)
   }

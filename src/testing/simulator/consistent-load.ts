@@ -108,10 +108,9 @@ export class ConsistentLoad {
 
   /** The conversion of database 0 waits for every member, also for one that is gone. */
   #isConversionBlocked(healed: readonly ClusterNode[]): boolean {
-    const isAnyGone = this.#cluster.nodes.some(
-      ({ membership, isLost, isLeftOut }) => membership !== undefined && (isLost || isLeftOut),
+    return (
+      this.#cluster.hasAbsentMember && healed.every(({ life }) => life?.server?.isConvertingRedis === true)
     )
-    return isAnyGone && healed.every(({ life }) => life?.server?.isConvertingRedis === true)
   }
 
   /** Repeats a check until it finds no problem. Returns the problem that remains at the deadline. */
