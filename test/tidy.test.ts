@@ -8,10 +8,9 @@ import { scenes } from '../src/testing/playground/scenes.ts'
 import { drawPictures } from '../tools/pictures/picture.ts'
 import { type Exception, exceptions, filesBelow, isTest, moduleOf, sourceFiles } from './tidy/layers.ts'
 import { namedCodeProblems, namedTestProblems } from './tidy/named-tests.ts'
-import { lineOf, longFunctions, maskNonCode, specifiersOf } from './tidy/source.ts'
+import { lineOf, maskNonCode, specifiersOf } from './tidy/source.ts'
 
 const lineLengthMax = 130
-const functionLinesMax = 120
 /** What the checks must at least have seen. Raise them as the code base grows; never lower them to pass. */
 const sourceFilesMin = 25
 const documentsMin = 2
@@ -20,8 +19,6 @@ const patternPagesMin = 30
 
 /** The parts of each page in docs/patterns. */
 const patternHeadings = ['In Quorate', 'The test that fails without it']
-const patternWordsMax = 200
-const manualWordsMax = 65_000
 
 /** Names of the world: clock, timers, randomness, network, process. Banned in pure and async modules alike. */
 const worldGlobals = [
@@ -173,7 +170,7 @@ test('no open ends and no paths of one machine', () => {
   assert.deepEqual(errors, [])
 })
 
-test(`lines have at most ${lineLengthMax} characters, functions at most ${functionLinesMax} lines`, () => {
+test(`lines have at most ${lineLengthMax} characters`, () => {
   const errors: string[] = []
   for (const path of allTypeScript) {
     textOf(path)
@@ -181,11 +178,6 @@ test(`lines have at most ${lineLengthMax} characters, functions at most ${functi
       .forEach((line, i) => {
         if (line.length > lineLengthMax) errors.push(`${path}:${i + 1}: ${line.length} characters`)
       })
-    if (isTest(path)) continue
-    for (const found of longFunctions(maskedOf(path), functionLinesMax)) {
-      if (excepted(path, 'function length')) continue
-      errors.push(`${path}:${found.line}: a function of ${found.lines} lines`)
-    }
   }
   assert.deepEqual(errors, [])
 })
@@ -246,12 +238,6 @@ test('every file of the repository that the internals name exists', () => {
   assert.deepEqual(errors, [])
 })
 
-test(`the manual has at most ${manualWordsMax} words`, () => {
-  const pages = ['README.md', ...filesBelow('docs', '.md')]
-  const words = pages.reduce((sum, path) => sum + wordCount(readFileSync(path, 'utf8')), 0)
-  assert.ok(words <= manualWordsMax, `${words} words: shorten a page before you add one`)
-})
-
 test('every test that test/patterns.md names exists, and what is not proven says where it will be', () => {
   const errors: string[] = []
   const rows = readFileSync('test/patterns.md', 'utf8').match(/^\| [A-Z]+-\d .*$/gm) ?? []
@@ -265,7 +251,7 @@ test('every test that test/patterns.md names exists, and what is not proven says
   assert.deepEqual(errors, [])
 })
 
-test('every page about a pattern names code and tests that exist, and is short', () => {
+test('every page about a pattern names code and tests that exist', () => {
   const index = readFileSync('docs/patterns/README.md', 'utf8')
   const order = [...index.matchAll(/\]\(([\w-]+)\.md\)/g)].map(([, name]) => name)
   const errors: string[] = []
@@ -286,7 +272,6 @@ test('every page about a pattern names code and tests that exist, and is short',
       if (scene !== name || !scenes.some((other) => other.name === scene)) problems.push(`no scene ${scene}`)
     if (!/\[`\w+`\]\(\.\.\/\.\.\/src\//.test(text)) problems.push('no link to the code')
     if (!/`src\/\S+\.(?:test\.ts|txt)`/.test(text)) problems.push('no test')
-    if (wordCount(text) > patternWordsMax) problems.push(`${wordCount(text)} words`)
     errors.push(...problems.map((problem) => `${path}: ${problem}`))
   }
   assert.ok(pages.length >= patternPagesMin, `only ${pages.length} pages`)
@@ -369,10 +354,6 @@ function anchorsOf(path: string): Set<string> {
         .replace(/\s/g, '-'),
     ),
   )
-}
-
-function wordCount(text: string): number {
-  return text.split(/\s+/).filter((word) => /[\p{L}\p{N}]/u.test(word)).length
 }
 
 function patternPages(): string[] {

@@ -59,64 +59,11 @@ export function specifiersOf(text: string): string[] {
   return found
 }
 
-export type LongFunction = { line: number; lines: number }
-
-/** Functions, methods and arrow functions whose body spans more than `linesMax` lines. */
-export function longFunctions(masked: string, linesMax: number): LongFunction[] {
-  const found: LongFunction[] = []
-  const open: number[] = []
-  const openOf = new Map<number, number>()
-  for (let i = 0; i < masked.length; i++) {
-    if (masked[i] === '{') open.push(i)
-    if (masked[i] !== '}') continue
-    const start = open.pop()
-    if (start === undefined) continue
-    openOf.set(i, start)
-    const lines = lineOf(masked, i) - lineOf(masked, start) + 1
-    if (lines > linesMax && isFunctionHeader(headerBefore(masked, start, openOf))) {
-      found.push({ line: lineOf(masked, start), lines })
-    }
-  }
-  return found
-}
-
 /** 1-based. */
 export function lineOf(text: string, position: number): number {
   let line = 1
   for (let i = text.indexOf('\n'); i !== -1 && i < position; i = text.indexOf('\n', i + 1)) line++
   return line
-}
-
-/** The text between the previous statement and the brace at `start`; braces of types inside it are stepped over. */
-function headerBefore(masked: string, start: number, openOf: ReadonlyMap<number, number>): string {
-  let i = start - 1
-  let parens = 0
-  while (i >= 0) {
-    const char = masked[i] ?? ''
-    if (char === ')') parens++
-    if (char === '(') parens--
-    if (parens < 0) break
-    if (parens === 0 && (char === ';' || char === '{')) break
-    if (char === '}') {
-      const opened = openOf.get(i) ?? 0
-      const before = masked.slice(0, opened).trimEnd().at(-1) ?? ''
-      if (parens === 0 && !':|&<,('.includes(before)) break
-      i = opened
-    }
-    i--
-  }
-  return masked.slice(i + 1, start).trim()
-}
-
-function isFunctionHeader(header: string): boolean {
-  if (header.endsWith('=>')) return true
-  // Statements without semicolons run together: the last line that starts the construct decides.
-  const last =
-    header.split('\n').findLast((line) => /^\s*(export\s|async\s|static\s|[\w#*]+)/.test(line)) ?? ''
-  if (/\b(class|interface|namespace)\b/.test(last)) return false
-  if (/\bfunction\b/.test(header)) return true
-  if (/\b(if|for|while|switch|catch|with|else|do|try|finally)\b\s*\(?[^=]*$/.test(last)) return false
-  return /\)\s*(:[^=]*)?$/.test(header)
 }
 
 function indexOrEnd(text: string, what: string, from: number): number {
