@@ -4,7 +4,13 @@ import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { PlacementServices } from '../../cluster/placement/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
-import type { BrokerAddress, PartitionLeader, PartitionReplicas, Topic } from './contract.ts'
+import {
+  type BrokerAddress,
+  groupOf,
+  type PartitionLeader,
+  type PartitionReplicas,
+  type Topic,
+} from './contract.ts'
 import { shownReplicas } from './shown-replicas.ts'
 import { brokersChange, type RegisteredBroker, type TopicTable } from './topic-table.ts'
 
@@ -89,7 +95,7 @@ export class BrokerView {
 
   replicasOf(topic: Topic, partition: number): PartitionReplicas {
     const { placements, directory, table } = this.#options
-    const number = topic.partitions[partition] ?? 0
+    const number = groupOf(topic, partition)
     const placement = placements.get(number)
     const { leader, voters, learners, lagging } = directory.locate(number)
     const entry =

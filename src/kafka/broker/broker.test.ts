@@ -28,6 +28,26 @@ test('records are there after a stop, after a kill, and after a second kill', as
   await machines.stop()
 })
 
+test('a partition that the topic lacks is refused as unknown, and never taken for one of group 0', async () => {
+  const machines = new TopicMachines(['n1'])
+  await machines.start()
+  const broker = machines.brokerOf('n1')
+  const topic = await machines.run(() => broker.createTopic(orders, timeoutMs))
+  for (const partition of [3, -1]) {
+    const unknown = {
+      code: 'topic-not-found',
+      message: new RegExp(`unknown partition ${partition} of topic orders`),
+    }
+    assert.throws(() => broker.leaderOf(topic, partition), unknown)
+    assert.throws(() => broker.replicasOf(topic, partition), unknown)
+    assert.throws(() => broker.partition(topic, partition), unknown)
+    assert.throws(() => broker.shares.partition(topic, partition), unknown)
+    await assert.rejects(broker.replicaReads.catchUp(topic, partition, timeoutMs), unknown)
+    await assert.rejects(broker.reassignments.elect(topic, partition, 1, timeoutMs), unknown)
+  }
+  await machines.stop()
+})
+
 test('the partitions of a deleted topic are deleted, and a new topic of the same name is empty', async () => {
   const machines = new TopicMachines(['n1'])
   await machines.start()

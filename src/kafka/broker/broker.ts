@@ -27,6 +27,7 @@ import {
   type BrokerAddress,
   type Configuration,
   type FoundRecord,
+  groupOf,
   type NewTopic,
   type PartitionLeader,
   type PartitionReplicas,
@@ -186,7 +187,7 @@ export class TopicBroker implements Broker {
       isEverywhere: (number) => !options.placements.isTaken(number) && options.replicas.holds(number),
       groupOf: (name) =>
         this.topicById(topicIdOf(name))?.partitions[Number(name.slice(name.indexOf('-') + 1))],
-      leaderOf: (topic, partition) => this.#groupOf(topic, partition),
+      leaderOf: (topic, partition) => this.#ledGroup(topic, partition),
       confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs).then(() => this.#table.isWhole),
     })
     this.#coordination = coordination
@@ -455,11 +456,10 @@ export class TopicBroker implements Broker {
     })
   }
 
-  #groupOf(topic: Topic, partition: number): PartitionGroup {
-    const { name, partitions } = topic
-    const group = this.#partitionGroups.get(partitions[partition] ?? 0)
+  #ledGroup(topic: Topic, partition: number): PartitionGroup {
+    const group = this.#partitionGroups.get(groupOf(topic, partition))
     if (group === undefined) {
-      throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${name}`)
+      throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${topic.name}`)
     }
     group.requireReady()
     if (group.log.splits.size > 0) group.requireOwn(partitionName(topic, partition))
@@ -468,8 +468,8 @@ export class TopicBroker implements Broker {
 
   // ---- partitions -------------------------------------------------------------------------------------------------
 
-  leaderOf({ partitions }: Topic, partition: number): PartitionLeader {
-    return this.#view.leaderOf(partitions[partition] ?? 0)
+  leaderOf(topic: Topic, partition: number): PartitionLeader {
+    return this.#view.leaderOf(groupOf(topic, partition))
   }
 
   replicasOf(topic: Topic, partition: number): PartitionReplicas {
@@ -477,7 +477,7 @@ export class TopicBroker implements Broker {
   }
 
   storedBytes(topic: Topic, partition: number): number | undefined {
-    const group = this.#partitionGroups.get(topic.partitions[partition] ?? 0)
+    const group = this.#partitionGroups.get(groupOf(topic, partition))
     const name = partitionName(topic, partition)
     if (group === undefined || group.log.hasGivenAway(name)) return undefined
     return group.compactedPartition(name).segments.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -486,7 +486,7 @@ export class TopicBroker implements Broker {
   async append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]> {
     const [first] = appends
     if (first === undefined) return []
-    const group = this.#groupOf(first.topic, first.partition)
+    const group = this.#ledGroup(first.topic, first.partition)
     const commands = commandsOf(appends).map((command) =>
       group.propose({ kind: 'append', appends: command }, 'appended', timeoutMs),
     )
@@ -501,7 +501,7 @@ export class TopicBroker implements Broker {
 
   async appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult> {
     const { topic, partition } = append
-    const number = topic.partitions[partition] ?? 0
+    const number = groupOf(topic, partition)
     await this.awaitLeader(number, timeoutMs)
     const command = { kind: 'append', appends: commandsOf([append]).flat() } as const
     const { results } = await this.#coordination.access.propose(number, command, 'appended', timeoutMs)
@@ -509,12 +509,12 @@ export class TopicBroker implements Broker {
   }
 
   partition(topic: Topic, partition: number): PartitionState {
-    return this.#groupOf(topic, partition).partition(partitionName(topic, partition))
+    return this.#ledGroup(topic, partition).partition(partitionName(topic, partition))
   }
 
   async confirmPartition(topic: Topic, partition: number, timeoutMs: number): Promise<PartitionState> {
-    await this.#groupOf(topic, partition).confirm(timeoutMs)
-    return this.#groupOf(topic, partition).compactedPartition(partitionName(topic, partition))
+    await this.#ledGroup(topic, partition).confirm(timeoutMs)
+    return this.#ledGroup(topic, partition).compactedPartition(partitionName(topic, partition))
   }
 
   async read(
@@ -523,7 +523,7 @@ export class TopicBroker implements Broker {
     offset: number,
     bytesMax: number,
   ): Promise<readonly Uint8Array[]> {
-    const group = this.#groupOf(topic, partition)
+    const group = this.#ledGroup(topic, partition)
     const batches = await group.read(partitionName(topic, partition), offset, bytesMax)
     this.traffic.read(topic, batches)
     return batches
@@ -536,20 +536,20 @@ export class TopicBroker implements Broker {
     end: number,
   ): readonly AbortedTransaction[] {
     const name = partitionName(topic, partition)
-    return this.#groupOf(topic, partition).log.abortedTransactions(name, offset, end)
+    return this.#ledGroup(topic, partition).log.abortedTransactions(name, offset, end)
   }
 
   producers(topic: Topic, partition: number): readonly PartitionProducer[] {
-    return this.#groupOf(topic, partition).log.producers(partitionName(topic, partition))
+    return this.#ledGroup(topic, partition).log.producers(partitionName(topic, partition))
   }
 
   async findTimestamp(topic: Topic, partition: number, timestamp: number): Promise<FoundRecord | undefined> {
-    const searched = this.#groupOf(topic, partition).searched(partitionName(topic, partition))
+    const searched = this.#ledGroup(topic, partition).searched(partitionName(topic, partition))
     return await this.#inspector.find(searched, timestamp)
   }
 
   async deleteRecords(topic: Topic, partition: number, offset: number, timeoutMs: number): Promise<number> {
-    const group = this.#groupOf(topic, partition)
+    const group = this.#ledGroup(topic, partition)
     const name = partitionName(topic, partition)
     const startOffset = offset === -1 ? group.partition(name).endOffset : offset
     const command = { kind: 'trim', trims: [{ partition: name, startOffset }] } as const

@@ -1,3 +1,4 @@
+import { QuorateError } from '../../base/util/index.ts'
 import type {
   AbortedTransaction,
   AppendResult,
@@ -360,6 +361,14 @@ export interface TransactionStore {
 
 export function partitionName(topic: Pick<Topic, 'id'>, partition: number): PartitionName {
   return `${topic.id}-${partition}`
+}
+
+/** The number of the partition group that holds the partition. Error `topic-not-found`: the topic has no such partition. */
+export function groupOf({ name, partitions }: Pick<Topic, 'name' | 'partitions'>, partition: number): number {
+  const group = partitions[partition]
+  if (group === undefined)
+    throw new QuorateError('topic-not-found', `unknown partition ${partition} of topic ${name}`)
+  return group
 }
 
 export function topicIdOf(partition: PartitionName): string {

@@ -55,6 +55,7 @@ export {
   type Configuration,
   type FoundRecord,
   type GroupStore,
+  groupOf,
   type PartitionLeader,
   type PartitionReplicas,
   partitionName,

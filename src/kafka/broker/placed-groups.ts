@@ -178,11 +178,11 @@ export class PlacedGroups {
 
 /** A partition returns to its former group if that has enough copies, because the leader epoch of another one may be lower. */
 function spread(groups: readonly Candidate[], shared: readonly Candidate[], wanted: NewPartitions): number[] {
-  const { present, count, former, replicationFactor = 0 } = wanted
+  const { present: before, count, former, replicationFactor = 0 } = wanted
   const fitting = new Set(
     groups.flatMap(({ number, voters }) => (voters.length >= replicationFactor ? number : [])),
   )
-  const kept = Array.from({ length: count }, (_, i) => former[present.length + i]).map((number) =>
+  const kept = Array.from({ length: count }, (_, i) => former[before.length + i]).map((number) =>
     fitting.has(number ?? 0) ? number : undefined,
   )
   const taken = kept.filter((number) => number !== undefined)
@@ -190,8 +190,8 @@ function spread(groups: readonly Candidate[], shared: readonly Candidate[], want
   const complete = shared.filter(({ number }) => fitting.has(number))
   const others = placePartitions(
     complete.length > 0 ? complete : shared,
-    [...present, ...taken],
+    [...before, ...taken],
     count - taken.length,
   ).reverse()
-  return kept.map((number) => number ?? others.pop() ?? 0)
+  return kept.map((number) => number ?? present(others.pop(), 'each new partition is placed'))
 }

@@ -17,7 +17,13 @@ import {
 } from '../../cluster/placement/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { BrokerView } from './broker-view.ts'
-import type { Assignments, Configuration, ReassignmentStore, Topic } from './contract.ts'
+import {
+  type Assignments,
+  type Configuration,
+  groupOf,
+  type ReassignmentStore,
+  type Topic,
+} from './contract.ts'
 import type { PlacedGroups } from './placed-groups.ts'
 import {
   finished,
@@ -95,12 +101,7 @@ export class Reassignments implements ReassignmentStore {
     const body = new ByteWriter()
     body.u64(view.memberOf(broker) ?? 0n)
     const options = { timeoutMs, isIdempotent: true }
-    await calls.call(
-      topic.partitions[partition] ?? 0,
-      groupCallKinds.transferLeadership,
-      body.view(),
-      options,
-    )
+    await calls.call(groupOf(topic, partition), groupCallKinds.transferLeadership, body.view(), options)
   }
 
   /** Kafka's throttles pace all moves of this node, but only during a reassignment: a forgotten one must not slow repairs. */
@@ -175,7 +176,7 @@ export class Reassignments implements ReassignmentStore {
         const brokers = topic.assignments?.[partition] ?? before
         const members = brokers.map((broker) => view.memberOf(broker) ?? 0n)
         const target = members.every((id) => able.has(id)) ? members : undefined
-        const number = topic.partitions[partition] ?? 0
+        const number = groupOf(topic, partition)
         const moving = groups.get(number) ?? []
         moving.push({ topic, partition, target, isCancelled: brokers.join() === before.join() })
         groups.set(number, moving)

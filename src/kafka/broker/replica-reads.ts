@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/util/index.ts'
 import type { GroupDirectory } from '../../cluster/placement/index.ts'
 import type { AbortedTransaction, PartitionState } from '../state/index.ts'
-import { partitionName, type ReplicaReads, type Topic } from './contract.ts'
+import { groupOf, partitionName, type ReplicaReads, type Topic } from './contract.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import type { PartitionGroups } from './partition-groups.ts'
 import type { Traffic } from './traffic.ts'
@@ -25,7 +25,7 @@ export class LocalReads implements ReplicaReads {
   }
 
   partition(topic: Topic, partition: number): PartitionState {
-    return this.#groupOf(topic, partition).partition(partitionName(topic, partition))
+    return this.#replicaInSync(topic, partition).partition(partitionName(topic, partition))
   }
 
   async read(
@@ -34,7 +34,7 @@ export class LocalReads implements ReplicaReads {
     offset: number,
     bytesMax: number,
   ): Promise<readonly Uint8Array[]> {
-    const batches = await this.#groupOf(topic, partition).read(
+    const batches = await this.#replicaInSync(topic, partition).read(
       partitionName(topic, partition),
       offset,
       bytesMax,
@@ -49,7 +49,7 @@ export class LocalReads implements ReplicaReads {
     offset: number,
     end: number,
   ): readonly AbortedTransaction[] {
-    return this.#groupOf(topic, partition).log.abortedTransactions(
+    return this.#replicaInSync(topic, partition).log.abortedTransactions(
       partitionName(topic, partition),
       offset,
       end,
@@ -57,15 +57,15 @@ export class LocalReads implements ReplicaReads {
   }
 
   async catchUp(topic: Topic, partition: number, timeoutMs: number): Promise<void> {
-    await this.#groupOf(topic, partition).catchUp(timeoutMs)
+    await this.#replicaInSync(topic, partition).catchUp(timeoutMs)
   }
 
-  #groupOf({ name, partitions }: Topic, partition: number): PartitionGroup {
-    const group = this.#options.groups.get(partitions[partition] ?? 0)
+  #replicaInSync(topic: Topic, partition: number): PartitionGroup {
+    const group = this.#options.groups.get(groupOf(topic, partition))
     if (group !== undefined && (group.isReady || this.#isInSync(group))) return group
     throw new QuorateError(
       'not-leader',
-      `this node has no replica of partition ${partition} of ${name} that is in sync`,
+      `this node has no replica of partition ${partition} of ${topic.name} that is in sync`,
     )
   }
 

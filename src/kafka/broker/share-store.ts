@@ -1,6 +1,6 @@
 import { bytesFromHex, hexFromBytes, QuorateError } from '../../base/util/index.ts'
 import type { PartitionName, PartitionState, PlacedShare, SavedShare } from '../state/index.ts'
-import { partitionName, type ShareProgress, type ShareStore, type Topic } from './contract.ts'
+import { groupOf, partitionName, type ShareProgress, type ShareStore, type Topic } from './contract.ts'
 import type { AskPartitions, GroupAccess, Replica } from './group-access.ts'
 
 /** Its state is in hex. */
@@ -51,9 +51,7 @@ export class PartitionShares implements ShareStore {
 
   /** Timers call it, also after the replica has moved away. */
   find(topic: Topic, partition: number, group: string): SavedShare | undefined {
-    return this.#groups
-      .local(topic.partitions[partition] ?? 0)
-      ?.log.share(partitionName(topic, partition), group)
+    return this.#groups.local(groupOf(topic, partition))?.log.share(partitionName(topic, partition), group)
   }
 
   count(topic: Topic, partition: number): number {
@@ -105,7 +103,7 @@ export class PartitionShares implements ShareStore {
   ): Promise<number | undefined> {
     const command = { kind: 'saveShare', partition: partitionName(topic, partition), ...share } as const
     const { version } = await this.#groups.propose(
-      topic.partitions[partition] ?? 0,
+      groupOf(topic, partition),
       command,
       'shareSaved',
       timeoutMs,
@@ -114,7 +112,7 @@ export class PartitionShares implements ShareStore {
   }
 
   #require(topic: Topic, partition: number): Replica {
-    const group = this.#groups.local(topic.partitions[partition] ?? 0)
+    const group = this.#groups.local(groupOf(topic, partition))
     if (group === undefined)
       throw new QuorateError('not-leader', `this node does not have partition ${partition} of ${topic.name}`)
     return group

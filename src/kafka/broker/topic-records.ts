@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { type NewRecord, partitionOfKey, setLogAppendTime, writeBatch } from '../codec/index.ts'
 import type { Append } from '../state/index.ts'
-import { partitionName, type Topic } from './contract.ts'
+import { groupOf, partitionName, type Topic } from './contract.ts'
 import { hasPolicy } from './topic-cleanup.ts'
 
 /** A record for a topic. Its timestamp is the present time unless it has one. */
@@ -94,7 +94,7 @@ export function planRecords(records: readonly TopicRecord[], options: PlanOption
       batch: batchOf(topic, ofPartition, options.timestamp),
       ...options.segmentsOf(topic),
     }
-    const group = topic.partitions[partition] ?? 0
+    const group = groupOf(topic, partition)
     appends.set(group, [...(appends.get(group) ?? []), append])
   }
   return { records: planned, appends }

@@ -1,5 +1,5 @@
 import { sleep } from '../../base/io/index.ts'
-import { partitionName } from '../broker/index.ts'
+import { groupOf, partitionName } from '../broker/index.ts'
 import {
   errorCodes,
   type ProduceRequest,
@@ -178,7 +178,7 @@ async function join(
     return refusal('transactionalIdAuthorizationFailed', 'the request has no transactional id')
   const partitions = batches.map(({ topic, partition }) => ({
     partition: partitionName(topic, partition),
-    group: topic.partitions[partition] ?? 0,
+    group: groupOf(topic, partition),
   }))
   const canBegin = call.version >= joinVersionMin
   const request = { transactionalId, producer, partitions, canBegin }
@@ -208,9 +208,9 @@ async function join(
  */
 function partsOf(batches: readonly CheckedBatch[]): CheckedBatch[][] {
   const parts: CheckedBatch[][] = []
-  const open = new Map<number | undefined, { readonly part: CheckedBatch[]; bytes: number }>()
+  const open = new Map<number, { readonly part: CheckedBatch[]; bytes: number }>()
   for (const batch of batches) {
-    const group = batch.topic.partitions[batch.partition]
+    const group = groupOf(batch.topic, batch.partition)
     let last = open.get(group)
     if (
       last === undefined ||
