@@ -57,6 +57,8 @@ import {
   type MetadataResponse,
   type OffsetCommitRequest,
   type OffsetCommitResponse,
+  type OffsetDeleteRequest,
+  type OffsetDeleteResponse,
   type OffsetFetchRequest,
   type OffsetFetchResponse,
   type ProduceRequest,
@@ -88,6 +90,7 @@ import {
   readListOffsetsResponse,
   readMetadataResponse,
   readOffsetCommitResponse,
+  readOffsetDeleteResponse,
   readOffsetFetchResponse,
   readProduceResponse,
   readSaslAuthenticateResponse,
@@ -141,6 +144,7 @@ import {
   writeListOffsetsRequest,
   writeMetadataRequest,
   writeOffsetCommitRequest,
+  writeOffsetDeleteRequest,
   writeOffsetFetchRequest,
   writeProduceRequest,
   writeSaslAuthenticateRequest,
@@ -207,6 +211,7 @@ interface Calls {
   readonly heartbeat: KafkaCall<HeartbeatRequest, HeartbeatResponse>
   readonly leaveGroup: KafkaCall<LeaveGroupRequest, LeaveGroupResponse>
   readonly offsetFetch: KafkaCall<OffsetFetchRequest, OffsetFetchResponse>
+  readonly offsetDelete: KafkaCall<OffsetDeleteRequest, OffsetDeleteResponse>
   readonly offsetCommit: KafkaCall<OffsetCommitRequest, OffsetCommitResponse>
   readonly deleteRecords: KafkaCall<DeleteRecordsRequest, DeleteRecordsResponse>
   readonly shareGroupHeartbeat: KafkaCall<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>
@@ -278,6 +283,7 @@ export const calls: Calls = {
   heartbeat: call(apiKeys.heartbeat, writeHeartbeatRequest, readHeartbeatResponse),
   leaveGroup: call(apiKeys.leaveGroup, writeLeaveGroupRequest, readLeaveGroupResponse, 2),
   offsetFetch: call(apiKeys.offsetFetch, writeOffsetFetchRequest, readOffsetFetchResponse, 7),
+  offsetDelete: call(apiKeys.offsetDelete, writeOffsetDeleteRequest, readOffsetDeleteResponse),
   offsetCommit: call(apiKeys.offsetCommit, writeOffsetCommitRequest, readOffsetCommitResponse, 9),
   deleteRecords: call(apiKeys.deleteRecords, writeDeleteRecordsRequest, readDeleteRecordsResponse),
   shareGroupHeartbeat: call(

@@ -218,6 +218,25 @@ export async function deleteGroup(client: KafkaClient, name: string): Promise<vo
   })
 }
 
+/** Deletes some offsets of a group that has no members. */
+export async function deleteOffsets(
+  client: KafkaClient,
+  group: string,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  const topics = byTopic(partitions).map(([name, theirs]) => ({
+    name,
+    partitions: theirs.map(({ partition }) => ({ partitionIndex: partition })),
+  }))
+  await client.atCoordinator(group, async (broker) => {
+    const response = await client.callBroker(broker, calls.offsetDelete, { groupId: group, topics })
+    check(response.errorCode, `offsets of group ${group}`)
+    for (const { name, partitions: theirs } of response.topics)
+      for (const { partitionIndex, errorCode } of theirs)
+        check(errorCode, `offset of group ${group} in partition ${partitionIndex} of ${name}`)
+  })
+}
+
 /** The lag of a group in these partitions, in their order. */
 export async function groupLag(
   client: KafkaClient,

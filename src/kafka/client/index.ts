@@ -31,6 +31,7 @@ export {
   commitOffsets,
   committedOffsets,
   deleteGroup,
+  deleteOffsets,
   describeGroup,
   type GroupOffsets,
   groupLag,

@@ -1,4 +1,4 @@
-import { type KafkaRecord, RecordDecoder } from '../codec/index.ts'
+import { type KafkaRecord, RecordDecoder, readBatchHeader } from '../codec/index.ts'
 import type { TopicPartition } from './client.ts'
 
 export interface ReceivedRecord extends KafkaRecord, TopicPartition {}
@@ -9,6 +9,7 @@ export class ReceivedBatch implements TopicPartition {
   readonly partition: number
   /** Without compression. */
   readonly bytes: number
+  readonly isTransactional: boolean
   readonly #decoder: RecordDecoder
   readonly #first: number
 
@@ -21,6 +22,7 @@ export class ReceivedBatch implements TopicPartition {
     this.topic = from.topic
     this.partition = from.partition
     this.bytes = (decompressed ?? batch).length
+    this.isTransactional = readBatchHeader(batch).isTransactional
     this.#decoder = new RecordDecoder(batch, decompressed)
     this.#first = from.offset
   }
