@@ -1,5 +1,5 @@
 import type { Logger, Time } from '../../base/io/index.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import {
   isEnding,
@@ -204,7 +204,7 @@ export class TransactionCoordinator implements TransactionStore {
   }
 
   async #end(group: Replica, { transactionalId, transaction }: TransactionRow): Promise<void> {
-    if (transaction === undefined) return
+    assert(transaction !== undefined && isEnding(transaction), 'markers follow the decision')
     const { groups, coordinators } = this.#options
     const { number, phase, producer } = transaction
     const staging = group.log.coordinator.slots === undefined ? [] : [...transaction.offsets.keys()]

@@ -1,5 +1,6 @@
 /** One group whose partitions the server assigns. */
 
+import { assert, present } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import type { LeaveRequest, MemberRequest, RebalanceEvent } from './contract.ts'
 import { assignors, defaultAssignor } from './epoch-assignor.ts'
@@ -25,6 +26,7 @@ import {
   topicNamesOf,
 } from './epoch-subscriptions.ts'
 import {
+  areDisjoint,
   areEqual,
   isSubset,
   noPartitions,
@@ -428,6 +430,7 @@ export class EpochGroup {
     // A target that stays the same is the same object, so that its member need not be encoded again.
     for (const { id, target } of subscribers)
       if (areEqual(target, targets.get(id) ?? noPartitions)) targets.set(id, target)
+    assert(areDisjoint(targets.values()), 'the targets of an epoch are disjoint')
     this.#targets = targets
     this.#weighTargets()
     this.#matches.keep(new Set(Array.from(this.#members.values(), ({ topicPattern }) => topicPattern)))
@@ -465,7 +468,10 @@ export class EpochGroup {
       isFree: (name: PartitionName) => (this.#owners.get(name) ?? member.id) === member.id,
     }
     const next = advance(member, goal, owned)
-    if (next !== member) this.#put(next)
+    if (next === member) return member
+    for (const name of next.assigned) assert(goal.isFree(name), 'a partition has one member at a time')
+    assert(next.epoch <= this.#epoch, 'no member is ahead of its group')
+    this.#put(next)
     return next
   }
 
@@ -483,9 +489,9 @@ export class EpochGroup {
 
   #endRebalance(outcome: RebalanceEvent['outcome'], nowMs: number): void {
     const facts = { groupId: this.id, generationId: this.#epoch, outcome, memberCount: this.#members.size }
-    const event = this.#rebalance?.end(facts, nowMs)
+    const event = present(this.#rebalance, 'a rebalance ends once').end(facts, nowMs)
     this.#rebalance = undefined
-    if (event !== undefined) this.#environment.log(event)
+    this.#environment.log(event)
   }
 
   // ---- responses ----------------------------------------------------------------------------------------------

@@ -1,5 +1,5 @@
 /** One consumer group: its requests, and the rebalances that take it from one generation to the next. */
-import { assert, copyBytes, emptyBytes } from '../../base/util/index.ts'
+import { assert, copyBytes, emptyBytes, present } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import type {
   DescribedGroup,
@@ -266,6 +266,7 @@ export class ConsumerGroup {
   /** The members get the assignments of the leader when these are durable, so that a new coordinator knows them too. */
   #assign(request: SyncRequest, nowMs: number): void {
     const generation = this.#generation
+    assert(this.#assignedGeneration < generation, 'a generation is assigned once')
     this.#assignedGeneration = generation
     const assignments = new Map<string, Uint8Array>()
     for (const { memberId, assignment } of request.assignments)
@@ -286,6 +287,7 @@ export class ConsumerGroup {
   }
 
   #assigned(errorCode: number, nowMs: number): void {
+    assert(this.#state === 'CompletingRebalance', 'only a completing rebalance gets assignments')
     if (errorCode !== errorCodes.none) {
       this.#refuseSyncs(errorCode, nowMs)
       const text = `the assignments could not be saved (error code ${errorCode})`
@@ -460,6 +462,7 @@ export class ConsumerGroup {
 
   /** Everyone who has joined is in the next generation. Static members stay in any case, until their session ends. */
   #complete(nowMs: number): void {
+    assert(this.#state === 'PreparingRebalance', 'only a prepared rebalance begins a generation')
     const timeoutMs = this.#rebalanceTimeoutMs()
     for (const member of this.#members.all()) {
       if (member.hasJoined || member.instanceId !== undefined) continue
@@ -483,6 +486,7 @@ export class ConsumerGroup {
       this.#save(() => undefined)
       return
     }
+    assert(this.#protocol !== undefined, 'the members of a generation share a protocol')
     this.#state = 'CompletingRebalance'
     this.#phaseEndMs = nowMs + timeoutMs
     for (const member of this.#members.all()) {
@@ -506,9 +510,9 @@ export class ConsumerGroup {
       outcome,
       memberCount: this.#members.size,
     }
-    const event = this.#rebalance?.end(facts, nowMs)
+    const event = present(this.#rebalance, 'a rebalance ends once').end(facts, nowMs)
     this.#rebalance = undefined
-    if (event !== undefined) this.#environment.log(event)
+    this.#environment.log(event)
   }
 
   #rebalanceTimeoutMs(): number {
@@ -543,6 +547,8 @@ export class ConsumerGroup {
   }
 
   #assignmentOf({ assignment }: Member): SyncResult {
+    assert(this.#state === 'Stable', 'a member gets its assignment only when the generation is durable')
+    assert(this.#assignedGeneration === this.#generation, 'an assignment belongs to the current generation')
     const { none } = errorCodes
     return { errorCode: none, protocolType: this.#protocolType, protocolName: this.#protocol, assignment }
   }

@@ -3,6 +3,7 @@
  * what it asked for, when its member is removed, or when its client sends another one. Only `cancel` drops it.
  */
 
+import { assert } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import type { GroupLimits, JoinResult, MemberRequest, SyncResult } from './contract.ts'
 import {
@@ -62,6 +63,9 @@ export class Members {
   }
 
   insert(member: Member): void {
+    // A member that is replaced without `remove` would never get the responses that it waits for.
+    assert(!this.#members.has(member.id), 'a member id is used once')
+    assert(this.instance(member.instanceId) === undefined, 'an instance id has one member')
     this.#members.set(member.id, member)
     if (member.instanceId !== undefined) this.#instances.set(member.instanceId, member.id)
     this.weigh(member)
@@ -187,6 +191,7 @@ export class Members {
   close(errorCode: number): void {
     for (const member of this.all()) this.remove(member, errorCode)
     for (const id of [...this.#reservedIds.keys()]) this.release(id)
+    assert(this.bytes === 0, 'a closed group holds no memory')
   }
 
   #wakeAt(atMs: number): void {

@@ -51,3 +51,14 @@ export function isSubset(left: Partitions, right: Partitions): boolean {
 export function areEqual(left: Partitions, right: Partitions): boolean {
   return left.size === right.size && isSubset(left, right)
 }
+
+export function areDisjoint(sets: Iterable<Partitions>): boolean {
+  const seen = new Set<PartitionName>()
+  for (const partitions of sets) {
+    for (const name of partitions) {
+      if (seen.has(name)) return false
+      seen.add(name)
+    }
+  }
+  return true
+}

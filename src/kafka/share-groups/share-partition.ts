@@ -1,3 +1,4 @@
+import { assert } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import {
   type DeathCause,
@@ -178,7 +179,7 @@ export class SharePartition {
     }
     for (const batch of batches)
       for (const { first, end, type } of runsOf(batch)) {
-        this.#deliveries.update(first, end, (state) => this.#acknowledged(member, state, type, nowMs))
+        this.#update(first, end, (state) => this.#acknowledged(member, state, type, nowMs))
         this.counts.acknowledged[typeNames[type] ?? 'gap'] += end - first
       }
     this.#advance()
@@ -196,7 +197,7 @@ export class SharePartition {
   /** The member did not get these records, so they do not count as delivered. */
   takeBack(member: string, records: readonly DeliveredRecords[]): void {
     for (const { first, end } of records)
-      this.#deliveries.update(first, end, (state) =>
+      this.#update(first, end, (state) =>
         state.kind === 'held' && state.member === member
           ? { kind: 'available', count: state.count - 1, fromMs: 0 }
           : state,
@@ -232,11 +233,22 @@ export class SharePartition {
 
   /** The dead records from `first` up to `end` were copied. */
   buried(first: number, end: number): void {
-    this.#deliveries.update(first, end, (state) => (state.kind === 'dead' ? done : state))
+    this.#update(first, end, (state) => (state.kind === 'dead' ? done : state))
     this.#advance()
   }
 
   // ---- steps --------------------------------------------------------------------------------------------------
+
+  /** Every change of a delivered record passes here. */
+  #update(first: number, end: number, next: (state: Delivery) => Delivery): void {
+    this.#deliveries.update(first, end, (state) => {
+      const changed = next(state)
+      assert(state.kind !== 'done' || changed.kind === 'done', 'a record that is done stays so')
+      if (state.kind === 'held' && changed.kind === 'held')
+        assert(changed.member === state.member, 'a record has one holder')
+      return changed
+    })
+  }
 
   /** How many records can be delivered for the first time. */
   #room(): number {
@@ -248,7 +260,7 @@ export class SharePartition {
   /** There are no records for consumers from `first` up to `end`. */
   #skip(first: number, end: number): void {
     if (first >= end) return
-    this.#deliveries.update(first, end, (state) => (state.kind === 'available' ? done : state))
+    this.#update(first, end, (state) => (state.kind === 'available' ? done : state))
     this.#deliveries.append(end, done)
   }
 
@@ -269,7 +281,7 @@ export class SharePartition {
         end: Math.min(range.end, range.first + left),
         count: state.count + 1,
       }
-      this.#deliveries.update(records.first, records.end, () => {
+      this.#update(records.first, records.end, () => {
         return { kind: 'held', count: records.count, member, untilMs }
       })
       taken.push(records)
@@ -301,6 +313,8 @@ export class SharePartition {
 
   #acknowledged(member: string, state: Delivery, type: number, nowMs: number): Delivery {
     if (state.kind !== 'held' && state.kind !== 'available') return state
+    if (state.kind === 'held') assert(state.member === member, 'only its holder acknowledges a record')
+    else assert(type === types.renew, 'a record without a holder can only be taken back')
     switch (type) {
       case types.release:
         return this.#returned(state, nowMs)
@@ -336,7 +350,7 @@ export class SharePartition {
     const meant = Array.from(this.#deliveries).filter(({ state }) => isMeant(state))
     let count = 0
     for (const { first, end } of meant) {
-      this.#deliveries.update(first, end, next)
+      this.#update(first, end, next)
       count += end - first
     }
     this.#advance()

@@ -1,3 +1,4 @@
+import { assert } from '../../base/util/index.ts'
 import { AbortedTransactions } from './aborted-transactions.ts'
 import type { AbortedTransaction, Mark } from './contract.ts'
 import { slotOfNumber } from './slots.ts'
@@ -72,6 +73,7 @@ export class PartitionTransactions {
 
   /** A batch of the transaction was appended at `baseOffset`. */
   appended(producerId: number, transaction: number, baseOffset: number): void {
+    this.#assertCurrent(producerId, transaction)
     if (!this.#open.has(producerId))
       this.#open.set(producerId, { number: transaction, firstOffset: baseOffset })
   }
@@ -82,6 +84,7 @@ export class PartitionTransactions {
    */
   end({ producer, transaction, isCommitted }: Mark, lastOffset: number, countMax: number): void {
     const { id: producerId } = producer
+    this.#assertCurrent(producerId, transaction)
     const open = this.#open.get(producerId)
     this.#open.delete(producerId)
     if (open !== undefined && !isCommitted) {
@@ -95,6 +98,13 @@ export class PartitionTransactions {
       this.#ended.delete(oldest)
       this.#forget(number)
     }
+  }
+
+  /** Consumers tell transactions apart by producer and markers alone, so those of one producer must not overlap. */
+  #assertCurrent(producerId: number, transaction: number): void {
+    const open = this.#open.get(producerId)?.number ?? transaction
+    assert(open === transaction, 'a producer has one open transaction in a partition')
+    assert(transaction > (this.#ended.get(producerId) ?? -1), 'nothing of a transaction follows its marker')
   }
 
   /** The first offset of an open transaction, or `endOffset`. */

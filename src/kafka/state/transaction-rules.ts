@@ -1,4 +1,4 @@
-import { unreachable } from '../../base/util/index.ts'
+import { assert, unreachable } from '../../base/util/index.ts'
 import { errorCodes } from '../codec/index.ts'
 import type { CommittedOffset, PartitionName, ProducerEpoch, TransactionCommand } from './contract.ts'
 
@@ -106,6 +106,28 @@ export function changeTransaction(
     default:
       return unreachable(command, 'a command has a kind')
   }
+}
+
+/** The phases that can follow one in which the transaction is unfinished. */
+const nextPhases: Partial<Record<TransactionPhase, readonly TransactionPhase[]>> = {
+  open: ['open', 'committing', 'aborting'],
+  committing: ['committed'],
+  aborting: ['aborted'],
+}
+
+/** Checks rules 1 and 2 for a change that is about to be stored, and that the producer stays fenced. */
+export function assertStep(before: TransactionalProducer, next: TransactionalProducer): void {
+  if (next.producer.id === before.producer.id)
+    assert(next.producer.epoch >= before.producer.epoch, 'the epoch of a producer never falls')
+  const allowed = before.transaction && nextPhases[before.transaction.phase]
+  if (allowed === undefined) return
+  const { transaction } = next
+  assert(transaction !== undefined, 'an unfinished transaction is not forgotten')
+  assert(
+    transaction.number === before.transaction?.number,
+    'a transaction begins when the last one has ended',
+  )
+  assert(allowed.includes(transaction.phase), 'the outcome of a transaction is decided once')
 }
 
 export function isEnding(transaction: Transaction | undefined): boolean {

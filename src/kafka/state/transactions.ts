@@ -1,6 +1,7 @@
 import { errorCodes } from '../codec/index.ts'
 import type { PartitionName, TransactionCommand, TransactionResult } from './contract.ts'
 import {
+  assertStep,
   changeTransaction,
   isEnding,
   type Moment,
@@ -80,6 +81,7 @@ export class Transactions {
       const result = refusedTransaction(errorCodes.coordinatorLoadInProgress)
       return { result, committed: undefined, hasUsedId: false }
     }
+    if (before !== undefined && next !== undefined) assertStep(before, next)
     if (next !== undefined) this.put({ kind: 'transaction', transactionalId, ...next, ...stamp })
     const now = errorCode === errorCodes.none ? this.#rows.get(transactionalId) : undefined
     const result: TransactionResult = {
