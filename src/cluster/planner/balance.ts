@@ -1,6 +1,14 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { Balancing, GroupRole, Stance } from './contract.ts'
-import { type HeldGroup, type Holder, hasMajority, type Layout, mayShift, type Step } from './layout.ts'
+import {
+  type Amount,
+  type HeldGroup,
+  type Holder,
+  hasMajority,
+  type Layout,
+  mayShift,
+  type Step,
+} from './layout.ts'
 import { amountOf, hasChanged, Scale } from './scale.ts'
 import { lowest } from './spread.ts'
 
@@ -114,15 +122,22 @@ export class Balance {
 
   #coarseGroup(from: Holder): HeldGroup | undefined {
     const scale = this.#scale
-    if (!scale.isOverloaded(from)) return undefined
     const helps = (group: HeldGroup, to: Holder): boolean =>
-      scale.margin(from, to, amountOf(group, 0.5)) > margins.begin && mayShift(group, from, to)
-    const splittable = [...from.groups].filter((group) => this.#movable.has(group) && group.units > 1)
+      scale.margin(from, to, halfOf(group)) > margins.begin && mayShift(group, from, to)
+    // The excess may be in a group that cannot split. Splits of the small ones beside it would then never end.
+    const splittable = [...from.groups].filter(
+      (group) => this.#movable.has(group) && group.units > 1 && scale.relieves(from, halfOf(group)),
+    )
     return lowest(
       splittable.filter((group) => this.#nodes.some((to) => helps(group, to))),
       (group) => [-scale.size(amountOf(group))],
     )
   }
+}
+
+/** What a node gives away by a split and a move. It keeps its number of replicas. */
+function halfOf({ bytes, load }: HeldGroup): Amount {
+  return { bytes: bytes / 2, load: load / 2, count: 0 }
 }
 
 function isFree({ move, isSplitting, isHeld, holders, voters }: HeldGroup): boolean {

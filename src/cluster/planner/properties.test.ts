@@ -74,6 +74,24 @@ test('a cluster at rest moves nothing, although its measures have noise', () => 
   }
 })
 
+test('splits end although a group that cannot split keeps its nodes uneven', () => {
+  for (let seed = 0; seed < 4 * seeds; seed++) {
+    const random = new SeededRandom(seed)
+    const cluster = new PlannedCluster()
+    const nodeCount = random.between(4, 8)
+    for (let at = 0; at < nodeCount; at++) cluster.addNode(`n${at}`)
+    const measure = random.pick(['bytes', 'load'] as const)
+    const heavy = measure === 'bytes' ? random.pick([0.25, 100]) * mebibyte : 5_000
+    cluster.addGroup({
+      [measure]: heavy,
+      ...random.pick([{ role: 'redis' } as const, { isPinned: true }, {}]),
+    })
+    for (const share of [0, 0.001, 0.03]) cluster.addGroup({ [measure]: share * heavy, units: 1_024 })
+    cluster.settle()
+    assert.ok(cluster.groups.length <= 2 * nodeCount + 1, `seed ${seed}: ${cluster.groups.length} groups`)
+  }
+})
+
 test('among 100 nodes, a new one gets its share of 1,000 groups and nothing else moves', (t) => {
   if (isLeftOut(t)) return
   const cluster = clusterOf(new SeededRandom(1), { nodes: 99, groups: 1_000, zones: 3, spread: 4 })

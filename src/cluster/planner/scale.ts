@@ -14,7 +14,7 @@ const measures = [
   { name: 'load', weight: 2, unitMin: 200, band: 0.3, bandMin: 1_000, noise: 0.4 },
   { name: 'count', weight: 1, unitMin: 1, band: 0.25, bandMin: 0, noise: 0.1 },
 ] as const
-/** A split lasts for ever, so it needs a node that is this far outside the band. */
+/** A split lasts for ever, so it needs a node that is this far outside the band, and halves of at least this share of the mean. */
 const overload = 0.05
 
 /**
@@ -80,12 +80,16 @@ export class Scale {
     ]
   }
 
-  /** Whether it has too many bytes or too much load. Small amounts count too, unlike in `needsOf`. */
-  isOverloaded(node: Holder): boolean {
+  /**
+   * Whether the node has too many bytes or too much load, and `amount` has enough of that measure to be worth a split. Small
+   * clusters count too, unlike in `needsOf`.
+   */
+  relieves(node: Holder, amount: Amount): boolean {
     const level = node.levels[this.#role]
     return measures.some(
       ({ name, band }) =>
-        name !== 'count' && level[name] - this.#means[name] > (band + overload) * this.#units[name],
+        level[name] - this.#means[name] > (band + overload) * this.#units[name] &&
+        amount[name] > overload * this.#units[name],
     )
   }
 
@@ -111,6 +115,6 @@ export function hasChanged(
   )
 }
 
-export function amountOf({ bytes, load }: Pick<Amount, 'bytes' | 'load'>, share = 1): Amount {
-  return { bytes: share * bytes, load: share * load, count: share }
+export function amountOf({ bytes, load }: Pick<Amount, 'bytes' | 'load'>): Amount {
+  return { bytes, load, count: 1 }
 }

@@ -126,7 +126,11 @@ export class LazyReplica {
         isDraining: (id: NodeId) => this.#options.nodes.get(id)?.isDraining === true,
       }),
       isCutOff: redisSplitRule === 'keep-all' ? undefined : () => liveness.isCutOff,
-      hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && !isDataMember,
+      // An initial member that has never started has no name yet, and sends no data either.
+      hasOldMembers: () =>
+        !isDataMember &&
+        (group.status().clusterVersion < redisClusterVersion ||
+          group.members().some(({ name, isLearner }) => name === '' && !isLearner)),
       random: () => random.unit(),
       failed: (error) => {
         this.#logFailure(error)

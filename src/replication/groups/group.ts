@@ -540,6 +540,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     if (!this.isSettledLeader) return
     this.changes.promoteReadyLearner()
     this.changes.cancelAbandonedRemoval()
+    this.changes.raiseVersionOfStarted()
   }
 
   // ---- what changes the whole group -----------------------------------------------------------------------------

@@ -35,6 +35,7 @@ import {
   readyToPromote,
   withoutRemoval,
   withVersion,
+  withVersionOfStarted,
 } from './membership.ts'
 import { hasMajority, type NeededMajority, neededMajority, noMajorityError } from './needed-majority.ts'
 import type { AppliedWaiters } from './readers.ts'
@@ -248,14 +249,25 @@ export class MemberChanges {
   /** Called at each tick. Gives a member its votes back if its removal is no longer requested. */
   cancelAbandonedRemoval(): void {
     const { raft, applied } = this.#options
-    const { list, configuration } = applied
-    const marked = list.members.find(({ isBeingRemoved }) => isBeingRemoved === true)
-    if (marked === undefined || !this.#removal.isAbandoned(marked.id, raft.term)) return
-    const isNewest =
-      raft.configuration.outgoing.length === 0 &&
-      equalBytes(raft.configuration.context, configuration.context)
-    // A refusal, as during a transfer of the leadership, only delays it.
-    if (isNewest) raft.proposeConfiguration(configurationOf(withoutRemoval(list)))
+    const marked = applied.list.members.find(({ isBeingRemoved }) => isBeingRemoved === true)
+    if (marked !== undefined && this.#removal.isAbandoned(marked.id, raft.term))
+      this.#proposeAtTick(withoutRemoval(applied.list))
+  }
+
+  /** Called at each tick. Raises the version of a new cluster although some of its members have never started. */
+  raiseVersionOfStarted(): void {
+    const { list } = this.#options.applied
+    if (list.members.every(({ commandVersion }) => commandVersion > 0)) return
+    const raised = withVersionOfStarted(list, this.view)
+    if (raised !== list) this.#proposeAtTick(raised)
+  }
+
+  /** Proposes a change of the applied list, unless a newer one exists. A refusal, as during a transfer, only delays it. */
+  #proposeAtTick(list: MemberList): void {
+    const { raft, applied } = this.#options
+    const { outgoing, context } = raft.configuration
+    if (outgoing.length === 0 && equalBytes(context, applied.configuration.context))
+      raft.proposeConfiguration(configurationOf(list))
   }
 
   /** Adds an empty entry and waits until enough voters have stored it. Rejects if they do not. */

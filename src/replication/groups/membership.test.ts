@@ -26,6 +26,7 @@ import {
   type MembershipRequest,
   type MembershipView,
   readyToPromote,
+  withVersionOfStarted,
 } from './membership.ts'
 
 const member = (id: NodeId, isLearner = false) => ({
@@ -234,6 +235,24 @@ test('the cluster version does not rise before every member has published its ow
   assert.equal(upgraded.clusterVersion, 1)
   const id = memberIdOf(urls, 's')
   assert.equal(changeMemberList(upgraded, { ...report(id, 2), directoryId: 5n }, healthy).clusterVersion, 2)
+})
+
+test('a new cluster raises its version without a silent member that has never started', () => {
+  const unpublished = list.members.map((one) => ({ ...one, directoryId: 0n, commandVersion: 0 }))
+  const versionAfter = (silent: readonly NodeId[], ...reports: readonly MembershipRequest[]): number => {
+    let changed: MemberList = { ...list, members: unpublished }
+    for (const request of reports) changed = changeMemberList(changed, request, healthy)
+    const progress = new Map(healthy.progress)
+    for (const [id, peer] of progress) if (silent.includes(id)) progress.set(id, { ...peer, silentTicks: 11 })
+    const stored = decodeMemberList(encodeMemberList(changed))
+    return withVersionOfStarted(stored, { ...healthy, progress }).clusterVersion
+  }
+  assert.equal(versionAfter([3n], report(1n, 4), report(2n, 3)), 3)
+  assert.equal(versionAfter([], report(1n, 4), report(2n, 4)), 1, 'the third member responds')
+  assert.equal(versionAfter([2n, 3n], report(1n, 4)), 1, 'no majority has started')
+  assert.equal(versionAfter([3n], report(1n, 4), report(2n, 4), report(3n, 1)), 1, 'the silent member is old')
+  assert.equal(versionAfter([3n], report(1n, 4), report(2n, 4), report(2n, 1)), 1, 'one was rolled back')
+  assert.equal(versionAfter([3n], report(1n, 4), report(2n, 1), report(2n, 4)), 1, 'one was upgraded')
 })
 
 test('version 4 is reached only on request, and only if no member has published a lower one', () => {

@@ -75,6 +75,27 @@ function withRaisedVersion(list: MemberList): MemberList {
 }
 
 /**
+ * The list with the version that a new cluster reaches without its initial members that have never started, or the same object.
+ * Otherwise one such member would keep users, topics and consistent Redis from a majority that works.
+ *
+ * The absent members have no data, so one with an older build loses nothing when it refuses to start. A cluster that an older
+ * build has created keeps waiting: there such a member is likely, and the others may be rolled back.
+ */
+export function withVersionOfStarted(list: MemberList, view: MembershipView): MemberList {
+  if (list.clusterVersion >= automaticVersionMax || list.leaving.length > 0) return list
+  const isRecent = ({ hasBegunRecent, commandVersion }: MemberRecord): boolean =>
+    hasBegunRecent === true && commandVersion >= automaticVersionMax
+  // A member that responds is about to publish its version, which may be an older one.
+  const isAbsent = ({ id, commandVersion }: MemberRecord): boolean =>
+    commandVersion === 0 && (view.progress.get(id)?.silentTicks ?? 0) > view.silentTicksMax
+  const voters = list.members.filter(({ isLearner }) => !isLearner)
+  const hasMajority = 2 * voters.filter(isRecent).length > voters.length
+  return hasMajority && list.members.every((member) => isRecent(member) || isAbsent(member))
+    ? { ...list, clusterVersion: automaticVersionMax }
+    : list
+}
+
+/**
  * Returns the list with at least this cluster version. A member that was added and has not started yet is no obstacle: it has no
  * data, and an older build would refuse to start. Error: `cluster-version-too-low`.
  */
@@ -247,7 +268,12 @@ function publishMember(list: MemberList, request: PublishedFacts & { id: NodeId 
   }
   if (isPublished(member, request)) return list
   const { name, clientUrls, directoryId, commandVersion } = request
-  return withMember(list, { ...member, name, clientUrls: [...clientUrls], directoryId, commandVersion })
+  const published = { ...member, name, clientUrls: [...clientUrls], directoryId, commandVersion }
+  const beginsRecent =
+    member.directoryId === 0n &&
+    commandVersion >= automaticVersionMax &&
+    list.clusterVersion < automaticVersionMax
+  return withMember(list, beginsRecent ? { ...published, hasBegunRecent: true } : published)
 }
 
 function isPublished(member: MemberRecord, request: PublishedFacts): boolean {

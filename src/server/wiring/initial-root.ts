@@ -37,7 +37,7 @@ export async function awaitInitialRoot(
     } catch (error) {
       if (!isQuorateError(error) || error.code === 'stopped' || error.code === 'flag-invalid') throw error
       const isEarly = error.code === 'cluster-version-too-low'
-      cause = isEarly ? 'every member must have started once, with a release that has users' : error.message
+      cause = isEarly ? 'a member is not known to run a release that has users' : error.message
     }
     if (access.control.user(rootUser) !== undefined) break
     if (time.monotonicMs() >= logMs) {

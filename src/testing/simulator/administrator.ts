@@ -38,8 +38,6 @@ export class Administrator {
   #running: Promise<void> = Promise.resolve()
   /** Set when the load ends. The current round may last until then. */
   #deadline = Number.POSITIVE_INFINITY
-  /** The last answer to a change was that some member is not known to understand it. */
-  #isTooEarly = false
 
   constructor(cluster: SimulatedCluster, paths: ClientPaths) {
     this.#cluster = cluster
@@ -54,8 +52,6 @@ export class Administrator {
   async finish(deadline: number): Promise<void> {
     this.#deadline = deadline
     await this.#running
-    // A member that is gone may never have published its version. Then users wait for its removal.
-    if (this.#isTooEarly && this.#cluster.hasAbsentMember) return
     if (this.#isLate) this.#report(accessPromises.changes, 'the administrator got no response in time')
   }
 
@@ -146,8 +142,6 @@ export class Administrator {
         message,
         token: rootToken,
       })
-      if (result?.kind === 'answered') this.#isTooEarly = false
-      else if (result?.code === 'cluster-version-too-low') this.#isTooEarly = true
       if (result !== undefined && (result.kind === 'answered' || result.code === doneCode)) break
       isFinal &&= result?.kind !== 'unknown'
       await this.#cluster.scheduler.wait(retryAfterMs)

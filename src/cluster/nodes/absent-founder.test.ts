@@ -1,0 +1,37 @@
+// A new cluster of three members, of which one has never been heard of.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
+
+async function startTwoOfThree(): Promise<PlacedCluster> {
+  const cluster = new PlacedCluster(3)
+  await cluster.scheduler.complete(Promise.all([0, 1].map((at) => cluster.start(cluster.node(at)))))
+  return cluster
+}
+
+test('a new cluster serves topics and Redis without a member that has never started, which can still come', async () => {
+  const cluster = await startTwoOfThree()
+  await cluster.createTopic(2)
+  await cluster.write()
+  for (const node of cluster.nodes.slice(0, 2)) {
+    const replies = await cluster.run(node, 'DEL k', 'APPEND k v', 'SELECT 1', `RPUSH ${node.name} job`)
+    assert.deepEqual(
+      [replies[1], replies[3]].map((reply) => typeof reply),
+      ['number', 'number'],
+      JSON.stringify(replies),
+    )
+  }
+  await cluster.startAll()
+  await cluster.scheduler.run(3_000)
+  cluster.crash(cluster.node(0))
+  await cluster.checkRecords()
+  assert.equal((await cluster.run(cluster.node(2), 'SELECT 1', 'LLEN n1'))[1], 1)
+})
+
+test('a data node joins a new cluster without a member that has never started', async () => {
+  const cluster = await startTwoOfThree()
+  await cluster.scheduler.run(2_000)
+  await cluster.addDataNodes(['d1'])
+  await cluster.createTopic(2, 'd1')
+  await cluster.checkRecords()
+})
