@@ -14,7 +14,7 @@ const measures = [
   { name: 'load', weight: 2, unitMin: 200, band: 0.3, bandMin: 1_000, noise: 0.4 },
   { name: 'count', weight: 1, unitMin: 1, band: 0.25, bandMin: 0, noise: 0.1 },
 ] as const
-/** A split lasts for ever, so it needs a node that is this far outside the band, and halves of at least this share of the mean. */
+/** A split lasts for ever, so it needs a node that is this far outside the band, and halves of this share of the mean. */
 const overload = 0.05
 
 /**
