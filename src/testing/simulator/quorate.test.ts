@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test, { type TestContext } from 'node:test'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
-import { drawOptions, type SimulationOptions, withTopic } from './options.ts'
+import { drawOptions, drawPlacedOptions, type SimulationOptions, withTopic } from './options.ts'
 import { startQuorate } from './quorate-server.ts'
 import { describeRun, type SimulationResult, simulateTwice } from './simulation.ts'
 
@@ -37,8 +37,10 @@ for (const line of readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8')
   if (seed === undefined || change === undefined) continue
   test(`seed ${seed} keeps every promise; it once found: ${finding}`, async (t) => {
     if (isLeftOut(t)) return
-    const options = { ...drawOptions(Number(seed)), ...(JSON.parse(change) as Partial<SimulationOptions>) }
-    await passes(t, Number(seed), options)
+    const changed = JSON.parse(change) as Partial<SimulationOptions>
+    const { dataNodes } = changed
+    const drawn = dataNodes ? drawPlacedOptions(Number(seed), dataNodes) : drawOptions(Number(seed))
+    await passes(t, Number(seed), { ...drawn, ...changed })
   })
 }
 
