@@ -1,9 +1,10 @@
-import { concatBytes, emptyBytes, present, utf8Encode } from '../../base/util/index.ts'
+import { concatBytes, emptyBytes, equalBytes, present, utf8Encode } from '../../base/util/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import {
   type Compare,
   compareResult,
   compareTarget,
+  eventType,
   type KeyValue,
   plainRangeRequest,
   plainWatchRequest,
@@ -23,88 +24,194 @@ import type { InnerCalls } from './inner-calls.ts'
  * so a change wakes one client and not all.
  *
  * Clients of etcd use the same keys when they run this recipe themselves, so both can stand in one line.
+ *
+ * A client that retries with the same lease has several calls for one key, perhaps on several members. A call that is abandoned
+ * withdraws the key, and may do so at any later time. So each call _claims_ the key by writing it:
+ * 1. A call withdraws the key only if its own claim is the latest: it compares the mod revision.
+ * 2. A call reports ownership only under a claim that is the latest when the key is first in line, and that is never withdrawn.
+ * 3. A call that claims an existing key which is first in line never withdraws it, because an earlier call may have reported it.
  */
-export interface Contender {
+interface Contender {
   readonly name: Uint8Array
   readonly lease: bigint
   readonly key: Uint8Array
   /** Its place in the line. */
   readonly createRevision: number
-  /** False if it was in the line already. */
-  readonly isNew: boolean
-  readonly value: Uint8Array
+  /** The revision at which this call wrote the key. */
+  readonly claimRevision: number
+  /** No call can have reported ownership before this claim. */
+  readonly mayWithdraw: boolean
   /** Header of the response that showed or created it. */
   readonly header: ResponseHeader
 }
 
+interface Candidate {
+  readonly name: Uint8Array
+  /** 0: it gets a new one. */
+  readonly lease: bigint
+  /** Default: a new key is empty, and an existing one keeps its value. */
+  readonly value?: Uint8Array
+}
+
 /** Lifetime of the lease of a client that brings none, in seconds. As in etcd. */
 export const defaultTtl = 60
+/** Each attempt waits for a leader for some seconds. */
+const withdrawalAttemptsMax = 10
+const reportedClaimsMax = 4_096
 
-/** Puts a client into the line, unless it stands there already. Without a lease, it gets a new one. */
-export async function enterLine(
-  calls: InnerCalls,
-  name: Uint8Array,
-  { lease: wanted, value }: { readonly lease: bigint; readonly value: Uint8Array },
-): Promise<Contender> {
-  const lease = wanted === 0n ? await calls.grantLease(defaultTtl) : wanted
-  const key = concatBytes([name, utf8Encode(`/${lease.toString(16)}`)])
-  const response = await calls.transact({
-    compare: [isCreatedAt(key, 0)],
-    success: [putOf(key, value, lease)],
-    failure: [{ kind: 'requestRange', requestRange: { ...plainRangeRequest, key } }],
-  })
-  const header = headerOf(response)
-  if (response.succeeded) {
-    return { name, lease, key, createRevision: header.revision, isNew: true, value, header }
+/**
+ * The latest claims under which this member has reported ownership. Nobody withdraws them, so an owner that asks again needs no
+ * claim of its own. Its key then stays unchanged, as in etcd.
+ */
+export class ReportedClaims {
+  readonly #revisions = new Set<number>()
+
+  has(revision: number): boolean {
+    return this.#revisions.has(revision)
   }
-  const existing = present(firstPair(response), 'the key exists')
-  const { createRevision } = existing
-  return { name, lease, key, createRevision, isNew: false, value: existing.value, header }
+
+  add(revision: number): void {
+    this.#revisions.add(revision)
+    const [oldest = revision] = this.#revisions
+    if (this.#revisions.size > reportedClaimsMax) this.#revisions.delete(oldest)
+  }
 }
 
 /**
- * Resolves when the contender is the owner. Its key still existed at the revision of the returned header, so its lease had not
- * expired. If the client stops waiting, or an error ends the wait, the contender leaves the line.
+ * Resolves when the candidate is the owner. Its key still existed at the revision of `ownedAt`, so its lease had not expired. If
+ * the client stops waiting, or an error ends the wait, the contender leaves the line.
  *
- * Error: `lostText` when the key was deleted, for example because the lease expired.
+ * Errors: `lostText` when the key was deleted, for example because the lease expired; Unavailable when another call withdrew it.
  */
-export async function waitForTurn(
+export async function becomeOwner(
   calls: InnerCalls,
-  own: Contender,
+  reported: ReportedClaims,
+  candidate: Candidate,
   lostText: string,
-): Promise<ResponseHeader> {
-  // A contender that existed before may be the owner already. Then an earlier call of the client relies on it.
-  let isLeaving = own.isNew
-  // This member has applied the entry into the line, so its own state is new enough for the first read.
-  let isSerializable = true
+): Promise<{ readonly own: Contender; readonly ownedAt: ResponseHeader }> {
+  const own = await enterLine(calls, reported, candidate)
+  let turn: Turn | undefined
   try {
-    for (;;) {
-      const response = await calls.transact({
-        compare: [isCreatedAt(own.key, own.createRevision)],
-        success: [
-          { kind: 'requestRange', requestRange: { ...lastBefore(own), serializable: isSerializable } },
-        ],
-        failure: [],
-      })
-      if (!response.succeeded) {
-        isLeaving = false
-        throw plainError(lostText)
-      }
-      calls.throwIfCancelled()
-      // The wait itself only reads, but who may no longer take the lock must not get it.
-      calls.checkWrite(own.key)
-      const header = headerOf(response)
-      const previous = firstPair(response)
-      if (previous === undefined) return header
-      isLeaving = true
-      isSerializable = false
-      await untilDeleted(calls, [previous.key, own.key], header.revision + 1)
-    }
+    turn = await waitForTurn(calls, own)
   } catch (error) {
-    // If this fails too, the key stays until its lease expires.
-    if (isLeaving) await leaveLine(calls.forUndo(), own).catch(() => undefined)
+    if (own.mayWithdraw) await withdraw(calls.forUndo(), own)
     throw error
   }
+  if (turn === undefined) throw (await wasWithdrawn(calls, own)) ? withdrawnError() : plainError(lostText)
+  reported.add(turn.claimRevision)
+  return { own, ownedAt: turn.header }
+}
+
+/** Creates the key of the candidate, or claims it if it stands in the line already. */
+async function enterLine(
+  calls: InnerCalls,
+  reported: ReportedClaims,
+  { name, lease: wanted, value }: Candidate,
+): Promise<Contender> {
+  const lease = wanted === 0n ? await calls.grantLease(defaultTtl) : wanted
+  const key = concatBytes([name, utf8Encode(`/${lease.toString(16)}`)])
+  for (;;) {
+    const entry = await calls.transact({
+      compare: [isCreatedAt(key, 0)],
+      success: [putOf(key, value ?? emptyBytes, lease)],
+      failure: [{ kind: 'requestRange', requestRange: { ...plainRangeRequest, key } }],
+    })
+    const header = headerOf(entry)
+    const place = { name, lease, key, header }
+    if (entry.succeeded)
+      return { ...place, createRevision: header.revision, claimRevision: header.revision, mayWithdraw: true }
+
+    const existing = present(pairOf(entry, 0), 'the key exists')
+    const { createRevision, modRevision } = existing
+    const hasOtherValue = value !== undefined && !equalBytes(existing.value, value)
+    if (!hasOtherValue && reported.has(modRevision))
+      return { ...place, createRevision, claimRevision: modRevision, mayWithdraw: false }
+
+    // A call that was delayed until its client had asked again must not take the key from the later call.
+    calls.throwIfCancelled()
+    const claim = await calls.transact({
+      compare: [isCreatedAt(key, createRevision)],
+      success: [
+        { kind: 'requestRange', requestRange: lastBefore(name, createRevision) },
+        hasOtherValue ? putOf(key, value, lease) : claimOf(key),
+      ],
+      failure: [],
+    })
+    const mayWithdraw = pairOf(claim, 0) !== undefined
+    if (claim.succeeded)
+      return { ...place, createRevision, claimRevision: headerOf(claim).revision, mayWithdraw }
+    // An earlier call has withdrawn the key between the two transactions.
+  }
+}
+
+/** A moment at which a contender was first in line, with a claim that nobody withdraws. */
+interface Turn {
+  readonly header: ResponseHeader
+  readonly claimRevision: number
+}
+
+/** Resolves with undefined if the key was deleted. */
+async function waitForTurn(calls: InnerCalls, own: Contender): Promise<Turn | undefined> {
+  const { name, key, createRevision, claimRevision } = own
+  const compare = [isCreatedAt(key, createRevision)]
+  // This member has applied the claim, so its own state is new enough for the first read.
+  for (let serializable = true; ; serializable = false) {
+    const response = await calls.transact({
+      compare,
+      success: [
+        { kind: 'requestRange', requestRange: { ...lastBefore(name, createRevision), serializable } },
+        { kind: 'requestRange', requestRange: { ...plainRangeRequest, key, keysOnly: true, serializable } },
+      ],
+      failure: [],
+    })
+    if (!response.succeeded) return undefined
+    calls.throwIfCancelled()
+    // The wait itself only reads, but who may no longer take the lock must not get it.
+    calls.checkWrite(key)
+    const header = headerOf(response)
+    const previous = pairOf(response, 0)
+    if (previous !== undefined) {
+      await untilDeleted(calls, [previous.key, key], header.revision + 1)
+      continue
+    }
+    if (pairOf(response, 1)?.modRevision === claimRevision) return { header, claimRevision }
+
+    // Another call has the latest claim, and may be about to withdraw the key. A key that is first stays first.
+    const claim = await calls.transact({ compare, success: [claimOf(key)], failure: [] })
+    return claim.succeeded ? { header: headerOf(claim), claimRevision: headerOf(claim).revision } : undefined
+  }
+}
+
+/**
+ * Deletes the key unless another call has claimed it since. Resolves after the first attempt. If all attempts fail, the key stays
+ * until its lease ends.
+ */
+async function withdraw(calls: InnerCalls, own: Contender, attempt = 1): Promise<void> {
+  const isUnclaimed = {
+    ...isCreatedAt(own.key, 0),
+    target: compareTarget.mod,
+    modRevision: own.claimRevision,
+  }
+  try {
+    await calls.transact({ compare: [isUnclaimed], success: [deleteOf(own.key)], failure: [] })
+  } catch (error) {
+    const isUnavailable = error instanceof GrpcError && error.status === grpcStatus.unavailable
+    if (isUnavailable && attempt < withdrawalAttemptsMax) void withdraw(calls, own, attempt + 1)
+  }
+}
+
+/** Whether a deleted key may have been withdrawn: its lease lives, and another call had claimed it. */
+async function wasWithdrawn(calls: InnerCalls, { key, lease, claimRevision }: Contender): Promise<boolean> {
+  if (!calls.hasLease(lease)) return false
+  const watch = calls.watch([{ ...plainWatchRequest, key, startRevision: claimRevision + 1 }])
+  const history = await watch.next().finally(() => watch.close())
+  return history?.events[0]?.type !== eventType.delete
+}
+
+/** The call does not enter the line again by itself, because only its client knows whether it still wants to. */
+function withdrawnError(): GrpcError {
+  const text = 'quorate: another call with this lease has left the line; ask again'
+  return new GrpcError(grpcStatus.unavailable, text, new Map([['quorate-outcome', 'none']]))
 }
 
 /** Deletes the key of a contender if it is still the same one. */
@@ -112,10 +219,9 @@ export async function leaveLine(
   calls: InnerCalls,
   { key, createRevision }: Pick<Contender, 'key' | 'createRevision'>,
 ): Promise<ResponseHeader> {
-  const requestDeleteRange = { key, rangeEnd: emptyBytes, prevKv: false }
   const response = await calls.transact({
     compare: [isCreatedAt(key, createRevision)],
-    success: [{ kind: 'requestDeleteRange', requestDeleteRange }],
+    success: [deleteOf(key)],
     failure: [],
   })
   return headerOf(response)
@@ -152,8 +258,25 @@ export function putOf(key: Uint8Array, value: Uint8Array, lease: bigint): Reques
   return { kind: 'requestPut', requestPut }
 }
 
-/** The contender before `own`, without its value. */
-function lastBefore({ name, createRevision }: Contender): RangeRequest {
+/** A put that changes only the mod revision and the version. */
+function claimOf(key: Uint8Array): RequestOp {
+  const requestPut = {
+    key,
+    value: emptyBytes,
+    lease: 0n,
+    prevKv: false,
+    ignoreValue: true,
+    ignoreLease: true,
+  }
+  return { kind: 'requestPut', requestPut }
+}
+
+function deleteOf(key: Uint8Array): RequestOp {
+  return { kind: 'requestDeleteRange', requestDeleteRange: { key, rangeEnd: emptyBytes, prevKv: false } }
+}
+
+/** The contender before the one with this create revision, without its value. */
+function lastBefore(name: Uint8Array, createRevision: number): RangeRequest {
   return {
     ...lineOf(name),
     limit: 1,
@@ -173,9 +296,10 @@ export function headerOf({ header }: { readonly header: ResponseHeader | undefin
   return present(header, 'a response has a header')
 }
 
-/** The first pair of the range that a transaction has made. */
-function firstPair({ responses: [first] }: TxnResponse): KeyValue | undefined {
-  return first?.kind === 'responseRange' ? first.responseRange.kvs[0] : undefined
+/** The first pair of a range that a transaction has made. */
+function pairOf({ responses }: TxnResponse, index: number): KeyValue | undefined {
+  const response = responses[index]
+  return response?.kind === 'responseRange' ? response.responseRange.kvs[0] : undefined
 }
 
 /** Resolves when one of the keys may have been deleted. */

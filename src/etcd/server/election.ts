@@ -1,4 +1,3 @@
-import { equalBytes } from '../../base/util/index.ts'
 import type { GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeCampaignRequest,
@@ -16,8 +15,8 @@ import {
   watchFilter,
 } from '../codec/index.ts'
 import {
+  becomeOwner,
   defaultTtl,
-  enterLine,
   headerOf,
   isCreatedAt,
   leaveLine,
@@ -25,7 +24,7 @@ import {
   ownerOf,
   plainError,
   putOf,
-  waitForTurn,
+  ReportedClaims,
 } from './contenders.ts'
 import { InnerCalls, type InnerMethods, type InnerWatch, withInnerCalls } from './inner-calls.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
@@ -39,13 +38,14 @@ const notLeaderText = 'election: not leader'
  */
 export function electionService(methods: InnerMethods, monitor: LeaderMonitor): [string, GrpcMethod][] {
   const service = '/v3electionpb.Election'
+  const reported = new ReportedClaims()
   const open = serverStreaming((request, responses) => {
     const calls = new InnerCalls(methods, responses.call)
     responses.whenClosed(() => calls.cancel())
     return observe(calls, decodeLeaderRequest(request).name, responses)
   })
   return [
-    [`${service}/Campaign`, withInnerCalls(methods, campaign)],
+    [`${service}/Campaign`, withInnerCalls(methods, (calls, request) => campaign(calls, reported, request))],
     [`${service}/Proclaim`, withInnerCalls(methods, proclaim)],
     [`${service}/Leader`, withInnerCalls(methods, leader)],
     [`${service}/Observe`, { ...streaming(methods.node, readRules, monitor, open), isEndless: true }],
@@ -54,32 +54,28 @@ export function electionService(methods: InnerMethods, monitor: LeaderMonitor): 
 }
 
 /** As in etcd, the header is that of the response that put the client into the line, and not that of the election. */
-async function campaign(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {
-  const { name, lease, value } = decodeCampaignRequest(request)
-  const own = await enterLine(calls, name, { lease, value })
-  const key = { name, key: own.key, rev: own.createRevision, lease: own.lease }
-  if (!equalBytes(own.value, value)) await publish(calls, key, value)
-  await waitForTurn(calls, own, notLeaderText)
-  return encodeCampaignResponse({ header: own.header, leader: key })
-}
-
-async function proclaim(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {
-  const message = decodeProclaimRequest(request)
-  const own = givenLeader(message.leader)
-  const lease = own.lease === 0n ? await calls.grantLease(defaultTtl) : own.lease
-  return encodeHeaderResponse({ header: await publish(calls, { ...own, lease }, message.value) })
+async function campaign(
+  calls: InnerCalls,
+  reported: ReportedClaims,
+  request: Uint8Array,
+): Promise<Uint8Array> {
+  const { own } = await becomeOwner(calls, reported, decodeCampaignRequest(request), notLeaderText)
+  const { name, key, createRevision: rev, lease, header } = own
+  return encodeCampaignResponse({ header, leader: { name, key, rev, lease } })
 }
 
 /** Changes the value of a contender. */
-async function publish(calls: InnerCalls, own: LeaderKey, value: Uint8Array): Promise<ResponseHeader> {
-  const { key, rev, lease } = own
+async function proclaim(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {
+  const message = decodeProclaimRequest(request)
+  const { key, rev, lease: given } = givenLeader(message.leader)
+  const lease = given === 0n ? await calls.grantLease(defaultTtl) : given
   const response = await calls.transact({
     compare: [isCreatedAt(key, rev)],
-    success: [putOf(key, value, lease)],
+    success: [putOf(key, message.value, lease)],
     failure: [],
   })
   if (!response.succeeded) throw plainError(notLeaderText)
-  return headerOf(response)
+  return encodeHeaderResponse({ header: headerOf(response) })
 }
 
 async function leader(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {

@@ -35,7 +35,7 @@ import {
 import { StreamUser } from './access.ts'
 import { toGrpcError } from './error-map.ts'
 import { kvService } from './kv.ts'
-import { unary, writeRules } from './methods.ts'
+import { leaseId, unary, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 
 /** The parts of a call that identify its client. */
@@ -104,6 +104,12 @@ export class InnerCalls {
   /** Throws unless the client may write this key now. */
   checkWrite(key: Uint8Array): void {
     this.#methods.node.access?.control.checkInterval(this.#userName, 'write', { key, rangeEnd: emptyBytes })
+  }
+
+  /** Whether the lease exists in this member's state. */
+  hasLease(id: bigint): boolean {
+    const { core, time } = this.#methods.node
+    return core.leaseTimes(leaseId(id), time.monotonicMs()) !== undefined
   }
 
   /**

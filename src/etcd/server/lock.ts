@@ -6,7 +6,7 @@ import {
   encodeHeaderResponse,
   encodeLockResponse,
 } from '../codec/index.ts'
-import { enterLine, waitForTurn } from './contenders.ts'
+import { becomeOwner, ReportedClaims } from './contenders.ts'
 import { type InnerCalls, type InnerMethods, withInnerCalls } from './inner-calls.ts'
 
 /**
@@ -14,17 +14,17 @@ import { type InnerCalls, type InnerMethods, withInnerCalls } from './inner-call
  * the same lease succeeds at once.
  */
 export function lockService(methods: InnerMethods): [string, GrpcMethod][] {
+  const reported = new ReportedClaims()
   return [
-    ['/v3lockpb.Lock/Lock', withInnerCalls(methods, lock)],
+    ['/v3lockpb.Lock/Lock', withInnerCalls(methods, (calls, request) => lock(calls, reported, request))],
     ['/v3lockpb.Lock/Unlock', withInnerCalls(methods, unlock)],
   ]
 }
 
-async function lock(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {
-  const { name, lease } = decodeLockRequest(request)
-  const own = await enterLine(calls, name, { lease, value: emptyBytes })
-  const header = await waitForTurn(calls, own, 'mutex: session is expired')
-  return encodeLockResponse({ header, key: own.key })
+async function lock(calls: InnerCalls, reported: ReportedClaims, request: Uint8Array): Promise<Uint8Array> {
+  const candidate = decodeLockRequest(request)
+  const { own, ownedAt } = await becomeOwner(calls, reported, candidate, 'mutex: session is expired')
+  return encodeLockResponse({ header: ownedAt, key: own.key })
 }
 
 async function unlock(calls: InnerCalls, request: Uint8Array): Promise<Uint8Array> {
