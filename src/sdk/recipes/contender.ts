@@ -34,6 +34,8 @@ export interface ContendOptions {
   readonly signal: AbortSignal | undefined
   /** Its value is `sharedValue`. Others may have the same value, which then means nothing. */
   readonly isShared?: boolean
+  /** The prefix of the key that `proceed` gives the lease in place of its key in the line. */
+  readonly movesTo?: Uint8Array
 }
 
 /** Hooks for the owner of a line, which run before its wait ends. */
@@ -54,7 +56,7 @@ export async function becomeOwner(
   environment: CoordinationEnvironment,
   name: Key,
   value: Key,
-  { ttlSeconds, waitMs, signal, isShared = false }: ContendOptions,
+  { ttlSeconds, waitMs, signal, isShared = false, movesTo }: ContendOptions,
   proceed = async ({ own }: Turn): Promise<Contender> => own,
 ): Promise<Contender> {
   const prefix = linePrefix(name)
@@ -64,7 +66,7 @@ export async function becomeOwner(
     lease = await KeptLease.open(environment, ttlSeconds, wait.signal)
     wait.endWith(lease.signal)
     const waiting = (): void => wait.endAfter(waitMs, 'others had it')
-    const first = await enter(environment, lease, prefix, value, wait.signal)
+    const first = await enter(environment, lease, { prefix, value, movesTo }, wait.signal)
     if (!first.isFirst) await waitForTurn(environment, first, isShared, { signal: wait.signal, waiting })
     const own = await proceed({ own: first, signal: wait.signal, waiting })
     lease.guard(own.key, own.createRevision)
@@ -100,16 +102,23 @@ export function isInLine({ key, createRevision }: Pick<Contender, 'key' | 'creat
 async function enter(
   environment: CoordinationEnvironment,
   lease: KeptLease,
-  prefix: Uint8Array,
-  value: Key,
+  {
+    prefix,
+    value,
+    movesTo,
+  }: { readonly prefix: Uint8Array; readonly value: Key; readonly movesTo: Uint8Array | undefined },
   signal: AbortSignal,
 ): Promise<Contender & { readonly isFirst: boolean }> {
   const key = lease.keyIn(prefix)
   const findOwner = ownerOf(prefix)
+  const compare: CompareInput[] = [{ key, target: 'create' }]
+  // An attempt that timed out may be applied after the lease has moved on. Its key would block the line until the lease ends.
+  if (movesTo !== undefined)
+    compare.push({ key: movesTo, prefix: true, target: 'lease', result: 'notEqual', lease: lease.id })
   const result = await persist(environment, signal, () =>
     environment.store.transaction(
       {
-        compare: [{ key, target: 'create' }],
+        compare,
         success: [{ kind: 'put', key, value, lease: lease.id }, findOwner],
         failure: [{ kind: 'range', key }, findOwner],
       },

@@ -7,7 +7,7 @@ import {
   SimulatedStore,
 } from '../../../test/support/coordination/simulated-store.ts'
 import { isThorough } from '../../../test/support/slow.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { createCoordination } from './recipes.ts'
 
 test('items are taken in order, and each by one program', () =>
@@ -92,3 +92,19 @@ test('every item is finished once while programs are paused and cut off', async 
     assert.equal(count, 0, `seed ${seed}: keys are left`)
   }
 })
+
+test('an entry into the line that arrives after its retry blocks neither a queue nor a semaphore', (t) =>
+  run(async ({ queue, semaphore }, program) => {
+    const jobs = queue<string>('jobs')
+    await jobs.add('first')
+    await jobs.add('second')
+    const takers = [() => jobs.take({ waitMs: 1_000 }), () => semaphore('two', 2, { waitMs: 1_000 })]
+    for (const take of takers) {
+      const transaction = t.mock.method(program, 'transaction')
+      transaction.mock.mockImplementationOnce(() => Promise.reject(new QuorateError('outcome-unknown', '')))
+      await take()
+      transaction.mock.restore()
+      await program.transaction(transaction.mock.calls[0]?.arguments[0] ?? assert.fail())
+      await take()
+    }
+  }))

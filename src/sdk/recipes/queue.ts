@@ -78,7 +78,8 @@ export function openQueue<Item>(
           if (moved !== undefined) return moved
         }
       }
-      const own = await becomeOwner(environment, part('line'), '', { ttlSeconds, waitMs, signal }, claimNext)
+      const contend = { ttlSeconds, waitMs, signal, movesTo: keys.claims }
+      const own = await becomeOwner(environment, part('line'), '', contend, claimNext)
       try {
         const pair = taken === undefined ? undefined : await environment.store.get(taken)
         if (pair === undefined) throw goneError()

@@ -42,6 +42,6 @@ export async function semaphore(
   const line = concatBytes([prefix, utf8Encode('line')])
   return new Ownership(
     environment,
-    await becomeOwner(environment, line, '', { ttlSeconds, waitMs, signal }, takePermit),
+    await becomeOwner(environment, line, '', { ttlSeconds, waitMs, signal, movesTo: held }, takePermit),
   )
 }
