@@ -1,7 +1,8 @@
 import { sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { type ErrorCode, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import type { NodeRpc } from '../rpc/index.ts'
+import { type NodeRpc, requestOf, rpcKinds } from '../rpc/index.ts'
+import { encodeRequest } from './messages.ts'
 
 interface CoreCallsOptions {
   readonly time: Time
@@ -167,9 +168,27 @@ export class CoreCalls {
     return current
   }
 
+  /** The core nodes that are connected. */
+  reachable(): readonly NodeId[] {
+    return this.#members().filter((id) => this.#options.node.unreachableMs(id) === 0)
+  }
+
+  /** Whether one of these core nodes completes a linearizable read in time. */
+  isCurrent(ids: readonly NodeId[], timeoutMs: number): Promise<boolean> {
+    const request = requestOf(rpcKinds.feed, encodeRequest({ kind: 'confirm', timeoutMs }))
+    return Promise.any(ids.map((id) => this.at(id, request, timeoutMs))).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  #members(): readonly NodeId[] {
+    return this.#options.node.peers.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
+  }
+
   #known(): readonly NodeId[] {
     const { peers } = this.#options.node
-    const core = peers.outside.members.filter(({ isInCore }) => isInCore).map(({ id }) => id)
+    const core = this.#members()
     // Nodes outside the core among the reported peers refuse the request.
     return this.isLost ? [...core, ...peers.reportedPeers] : core
   }

@@ -1,10 +1,24 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { copyBytes, emptyBytes, noNode, QuorateError, stackOf } from '../../base/util/index.ts'
 import { type NodeRpc, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
-import { GrpcError, type GrpcMethod, type GrpcServices, grpcStatus } from '../../net/grpc/index.ts'
+import {
+  GrpcError,
+  type GrpcMethod,
+  type GrpcServices,
+  grpcStatus,
+  wholeResponse,
+} from '../../net/grpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { HostedCall } from './hosted-call.ts'
-import { decodeParcel, encodeParcel, type Opening, type Step, stepWaitMs } from './messages.ts'
+import {
+  decodeParcel,
+  encodeParcel,
+  noMethodText,
+  type Opening,
+  parcelBytesMax,
+  type Step,
+  stepWaitMs,
+} from './messages.ts'
 
 interface CallHostOptions {
   readonly services: GrpcServices
@@ -17,9 +31,13 @@ interface CallHostOptions {
 interface OpenCall {
   readonly call: HostedCall
   usedMs: number
+  /** Undefined once the call has begun. */
+  begin: (() => Promise<void>) | undefined
 }
 
 const callsMax = 65_536
+/** While so much waits to be fetched, further large responses are refused. */
+const heldBytesMax = 512 * 1024 * 1024
 /** A data node sends a step at least every `stepWaitMs`, so it has gone if there is none for this long. */
 const idleMsMax = 3 * stepWaitMs
 
@@ -45,13 +63,20 @@ export class CallHost {
     const { head: step, messages: views } = decodeParcel<Step>(request)
     // A service may keep a message, which must not keep a whole read in memory.
     const messages = views.map((message) => copyBytes(message))
-    if (step.kind === 'open' && this.#open(step, messages[0] ?? emptyBytes) === 'stream')
-      return encodeParcel({})
+    if (step.kind === 'open') {
+      const kind = this.#open(step, messages[0] ?? emptyBytes)
+      if (kind === 'stream' || step.isDeferred === true) return encodeParcel({})
+    }
     const open = this.#calls.get(step.id)
     if (open === undefined) throw new QuorateError('connection-lost', 'the voter has no such call')
     open.usedMs = this.#options.time.monotonicMs()
     if (step.kind === 'send') return encodeParcel(await open.call.write(messages, step.isLast))
-    if (step.kind === 'cancel') this.#forget(step.id)
+    if (step.kind === 'cancel') {
+      this.#forget(step.id)
+      return encodeParcel({})
+    }
+    void open.begin?.()
+    open.begin = undefined
     const { head, messages: responses } = await open.call.read()
     if (head.ending !== undefined) this.#forget(step.id)
     return encodeParcel(head, responses)
@@ -61,29 +86,36 @@ export class CallHost {
   #open(opening: Opening & { readonly id: string }, request: Uint8Array): GrpcMethod['kind'] {
     const { services, group, time } = this.#options
     const method = services.get(opening.path)
-    if (method === undefined)
-      throw new QuorateError('unimplemented', `the voter has no method ${opening.path}`)
+    if (method === undefined) throw new QuorateError('unimplemented', `${noMethodText} ${opening.path}`)
     if (this.#isStopped || group.isLearner || (opening.prefersLeader && group.leader === noNode))
       throw new QuorateError('no-leader', 'this member cannot serve the call')
     if (this.#calls.size >= callsMax)
       throw new QuorateError('overloaded', 'too many forwarded calls are open')
     const call = new HostedCall(opening, time)
-    this.#calls.set(opening.id, { call, usedMs: time.monotonicMs() })
+    const run = (): Promise<void> => this.#run(method, call, request)
+    const begin = method.kind === 'unary' ? run : undefined
+    this.#calls.set(opening.id, { call, usedMs: time.monotonicMs(), begin })
     this.#sweeper ??= time.startTimer(stepWaitMs, () => this.#sweep())
-    void this.#run(method, call, request)
+    if (method.kind === 'stream') void run()
     return method.kind
   }
 
   async #run(method: GrpcMethod, call: HostedCall, request: Uint8Array): Promise<void> {
     try {
       if (method.kind === 'stream') return method.handle(call)
-      call.send(await method.handle(request, call))
+      const response = wholeResponse(await method.handle(request, call))
+      if (response.length > parcelBytesMax && this.#heldBytes() >= heldBytesMax) throw tooMuchHeldError()
+      call.send(response)
       call.end()
     } catch (error) {
       if (error instanceof GrpcError) return call.fail(error)
       this.#options.logger.log('error', 'forwarded-call-failed', { path: call.path, cause: stackOf(error) })
       call.fail(new GrpcError(grpcStatus.internal, 'internal error'))
     }
+  }
+
+  #heldBytes(): number {
+    return this.#calls.values().reduce((bytes, { call }) => bytes + call.bufferedBytes, 0)
   }
 
   #forget(id: string): void {
@@ -96,4 +128,10 @@ export class CallHost {
     for (const [id, { usedMs }] of this.#calls) if (time.monotonicMs() - usedMs > idleMsMax) this.#forget(id)
     this.#sweeper = this.#calls.size === 0 ? undefined : time.startTimer(stepWaitMs, () => this.#sweep())
   }
+}
+
+/** The call has run, so the error must not say that a write had no effect. */
+function tooMuchHeldError(): GrpcError {
+  const text = 'quorate: too many large responses wait for data nodes'
+  return new GrpcError(grpcStatus.resourceExhausted, text, new Map([['quorate-outcome', 'unknown']]))
 }

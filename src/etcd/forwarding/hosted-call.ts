@@ -11,7 +11,14 @@ import {
   type UnaryResponse,
   wholeResponse,
 } from '../../net/grpc/index.ts'
-import { bufferBytesMax, type Opening, type Parcel, type StepResponse, stepWaitMs } from './messages.ts'
+import {
+  bufferBytesMax,
+  type Opening,
+  type Parcel,
+  parcelBytesMax,
+  type StepResponse,
+  stepWaitMs,
+} from './messages.ts'
 
 /** A forwarded call, as the services of a voter see it. */
 export class HostedCall implements GrpcStream, GrpcUnaryCall {
@@ -25,24 +32,26 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   isCancelled = false
   bufferedBytes = 0
   readonly #time: Time
+  readonly #parcelBytesMax: number
   readonly #trailers = new Map<string, string>()
   readonly #cancelCallbacks: (() => void)[] = []
   readonly #waiters = new Set<() => void>()
   #handlers: GrpcStreamHandlers | undefined
   /** `undefined` stands for the half-close. */
   readonly #requests: (Uint8Array | undefined)[] = []
-  #responses: Uint8Array[] = []
+  readonly #responses: Uint8Array[] = []
   #ending: StepResponse['ending']
   #isPaused = false
   #isDelivering = false
 
-  constructor({ path, metadata, peer, clientName, timeoutMs }: Opening, time: Time) {
+  constructor({ path, metadata, peer, clientName, timeoutMs, acceptsParts }: Opening, time: Time) {
     this.path = path
     this.metadata = new Map(metadata)
     this.peer = peer
     this.clientName = clientName
     this.timeoutMs = timeoutMs
     this.#time = time
+    this.#parcelBytesMax = acceptsParts === true ? parcelBytesMax : Number.POSITIVE_INFINITY
   }
 
   // ---- for the data node ------------------------------------------------------------------------------------------
@@ -61,12 +70,26 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   /** Resolves with the responses that wait, as soon as there are some, or after some seconds. */
   async read(): Promise<Parcel<StepResponse>> {
     await this.#until(() => this.#responses.length > 0)
-    const parcel = { head: { ending: this.#ending }, messages: this.#responses }
     const wasFull = this.bufferedBytes >= bufferBytesMax
-    this.#responses = []
-    this.bufferedBytes = 0
-    if (wasFull) this.#handlers?.onDrain()
+    const parcel = this.#takeParcel()
+    if (wasFull && this.bufferedBytes < bufferBytesMax) this.#handlers?.onDrain()
     return parcel
+  }
+
+  #takeParcel(): Parcel<StepResponse> {
+    const responses = this.#responses
+    let spaceBytes = this.#parcelBytesMax
+    for (const [index, response] of responses.entries()) {
+      if (response.length > spaceBytes) {
+        const messages = [...responses.splice(0, index), response.subarray(0, spaceBytes)]
+        responses[0] = response.subarray(spaceBytes)
+        this.bufferedBytes -= this.#parcelBytesMax + index
+        return { head: { restBytes: response.length - spaceBytes }, messages }
+      }
+      spaceBytes -= response.length
+    }
+    this.bufferedBytes = 0
+    return { head: { ending: this.#ending }, messages: responses.splice(0) }
   }
 
   cancel(): void {

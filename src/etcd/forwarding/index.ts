@@ -7,8 +7,11 @@
  * 1. A step is sent once. If one is lost, the call ends with Unavailable, as if the client had lost its own connection.
  * 2. A call goes to another voter only if it has not run, or only reads.
  * 3. A slow client slows the service down, and a slow service the client: each side has one step under way in each direction.
+ * 4. A call that waits for changes ends with Unavailable if its voter falls behind the others. It is never moved: only the client
+ *    knows what it has received and whether it still waits.
  *
- * Files in reading order: `messages`, `forwarder` (data node), `call-host` with `hosted-call` (voter).
+ * Files in reading order: `messages`, `forwarder` with `remote-call` and `voter-check` (data node), `call-host` with
+ * `hosted-call` (voter).
  */
 export { CallHost } from './call-host.ts'
 export { forwardedServices } from './forwarder.ts'

@@ -15,9 +15,16 @@ export interface Opening {
   readonly timeoutMs?: number | undefined
   /** The voter refuses the call without a leader, because another voter may have one. */
   readonly prefersLeader: boolean
+  /** The data node understands `restBytes`. */
+  readonly acceptsParts?: boolean
+  /**
+   * A unary call begins only with its first `read`. So an opening that has waited at a paused voter does nothing if the data node
+   * has given up meanwhile. Builds without this field begin at once.
+   */
+  readonly isDeferred?: boolean
 }
 
-/** The opening of a unary call has its request, and is also its first `read`. */
+/** The opening of a unary call has its request. Unless it is deferred, it is also the first `read`. */
 export type Step = { readonly id: string } & (
   | ({ readonly kind: 'open' } & Opening)
   | { readonly kind: 'send'; readonly isLast: boolean }
@@ -29,6 +36,8 @@ export interface StepResponse {
   readonly ending?:
     | { readonly status: GrpcStatus; readonly text: string; readonly trailers: Pairs }
     | undefined
+  /** The last message is incomplete: so many more of its bytes begin the next responses. */
+  readonly restBytes?: number | undefined
   /** After `send`: the service has not taken all messages yet. */
   readonly isPaused?: boolean
 }
@@ -38,10 +47,14 @@ export interface Parcel<Head> {
   readonly messages: readonly Uint8Array[]
 }
 
+/** Begins the text of the error `unimplemented` if it is final. A voter that is starting has that code too. */
+export const noMethodText = 'the voter has no method'
 /** A voter holds a step for at most this long. */
 export const stepWaitMs = 5_000
 /** Beyond this, the sender of a stream's messages waits. */
 export const bufferBytesMax: number = 256 * 1024
+/** The messages of one response to a `read`. An RPC of this size travels whole. */
+export const parcelBytesMax: number = 3 * 1024 * 1024
 
 export function encodeParcel(head: Step | StepResponse, messages: readonly Uint8Array[] = []): Uint8Array {
   const parts = [utf8Encode(JSON.stringify(head)), ...messages]

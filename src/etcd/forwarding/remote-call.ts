@@ -1,0 +1,186 @@
+import { type Entropy, randomU64, sleep, type Time } from '../../base/io/index.ts'
+import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { CoreCalls } from '../../cluster/feed/index.ts'
+import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import { type GrpcCall, grpcStatus } from '../../net/grpc/index.ts'
+import {
+  decodeParcel,
+  encodeParcel,
+  noMethodText,
+  type Parcel,
+  type Step,
+  type StepResponse,
+  stepWaitMs,
+} from './messages.ts'
+import type { VoterCheck } from './voter-check.ts'
+
+export interface RemoteCallOptions {
+  readonly core: Pick<CoreCalls, 'current' | 'at' | 'skip' | 'isCurrent' | 'reachable'>
+  readonly time: Time
+  readonly entropy: Entropy
+}
+
+/** All that the services read. */
+const metadataNames = [
+  ...['token', 'authorization', 'hasleader'],
+  ...['quorate-session', 'quorate-request', 'quorate-answered-below', 'quorate-min-revision'],
+]
+/** Methods whose clients wait for changes in the cluster. A download needs only its voter. */
+const waitingPaths = /\/(?:Watch|LeaseKeepAlive|Lock|Campaign|Observe)$/
+const stepTimeoutMs = stepWaitMs + 3_000
+/** A call without a deadline looks for a voter this long. */
+const searchMsMax = 7_000
+/** After this time, a voter without a leader is good enough: it serves serializable reads and watches. */
+const leaderSearchMs = 300
+const retryMs = 50
+
+/** One call at a voter. `cancel` must follow, however it ends. */
+export class RemoteCall {
+  /** Rejects with `outcome-unknown` when the voter of a waiting call has fallen behind. It never resolves. */
+  readonly abandoned: Promise<never>
+  readonly #abandon: (error: QuorateError) => void
+  readonly #call: GrpcCall
+  readonly #options: RemoteCallOptions
+  readonly #check: VoterCheck
+  readonly #isWaiting: boolean
+  /** Undefined unless the call may be open there. */
+  #at: { readonly voter: NodeId; readonly id: string } | undefined
+  #stopChecking: (() => void) | undefined
+  /** A response that arrives in parts. */
+  #partial: Uint8Array | undefined
+  #isCancelled = false
+
+  constructor(call: GrpcCall, options: RemoteCallOptions, check: VoterCheck) {
+    const { promise, reject } = Promise.withResolvers<never>()
+    this.abandoned = promise
+    this.#abandon = reject
+    this.#call = call
+    this.#options = options
+    this.#check = check
+    this.#isWaiting = waitingPaths.test(call.path)
+  }
+
+  get isOpen(): boolean {
+    return this.#at !== undefined
+  }
+
+  /**
+   * Tries the voters in turn. Errors if the call has not run: `no-leader`, `leader-wait-timeout`, `unimplemented`, `overloaded`,
+   * `cancelled`. Otherwise `outcome-unknown`.
+   */
+  async open(messages: readonly Uint8Array[], mayRunTwice: boolean): Promise<Parcel<StepResponse>> {
+    const { core, time } = this.#options
+    const startMs = time.monotonicMs()
+    while (!this.#isCancelled) {
+      let voter: NodeId | undefined
+      try {
+        voter = core.current()
+        return await this.#openAt(voter, messages, time.monotonicMs() - startMs)
+      } catch (error) {
+        if (!isQuorateError(error) || error.code === 'overloaded') throw error
+        if (voter !== undefined) core.skip(voter)
+        const hasNotRun = isQuorateError(error, 'no-leader', 'unimplemented')
+        if (!hasNotRun && !(mayRunTwice && isQuorateError(error, 'timeout', 'connection-lost')))
+          throw lostError(error.message)
+        if (hasNotRun) this.#at = undefined
+        this.#leaveVoter()
+        this.#throwIfSearchIsOver(time.monotonicMs() - startMs, error)
+      }
+      await sleep(time, retryMs)
+    }
+    throw new QuorateError('cancelled', '')
+  }
+
+  /** The messages of the result are whole. Error `outcome-unknown`. */
+  async step(
+    step: { readonly kind: 'read' } | { readonly kind: 'send'; readonly isLast: boolean },
+    messages: readonly Uint8Array[] = [],
+  ): Promise<Parcel<StepResponse>> {
+    try {
+      if (this.#at === undefined) throw new QuorateError('cancelled', 'the call has ended')
+      return await this.#send(this.#at.voter, { ...step, id: this.#at.id }, messages)
+    } catch (error) {
+      throw isQuorateError(error) ? lostError(error.message) : error
+    }
+  }
+
+  /** Ends the call at the voter, if it may still be open there. */
+  cancel(): void {
+    this.#isCancelled = true
+    this.#leaveVoter()
+  }
+
+  #openAt(voter: NodeId, messages: readonly Uint8Array[], elapsedMs: number): Promise<Parcel<StepResponse>> {
+    const { path, peer, clientName, timeoutMs } = this.#call
+    const id = formatId(randomU64(this.#options.entropy))
+    const metadata = metadataNames.flatMap((name) => {
+      const value = this.#call.metadata.get(name)
+      return value === undefined ? [] : [[name, value] as const]
+    })
+    this.#at = { voter, id }
+    if (this.#isWaiting)
+      this.#stopChecking = this.#check.add(voter, () => this.#abandon(lostError('it is behind the others')))
+    const opening: Step = {
+      kind: 'open',
+      id,
+      path,
+      peer,
+      clientName,
+      metadata,
+      timeoutMs: timeoutMs && Math.max(1, timeoutMs - elapsedMs),
+      prefersLeader: elapsedMs < leaderSearchMs,
+      acceptsParts: true,
+      isDeferred: this.#isWaiting,
+    }
+    return this.#send(voter, opening, messages)
+  }
+
+  #throwIfSearchIsOver(elapsedMs: number, cause: QuorateError): void {
+    const needsLeader = this.#call.metadata.get('hasleader') === 'true'
+    if (elapsedMs < (needsLeader ? leaderSearchMs : searchMsMax)) return
+    if (cause.message.startsWith(noMethodText)) throw cause
+    if (isQuorateError(cause, 'timeout', 'connection-lost')) throw lostError(cause.message)
+    // etcd tells a waiting client of a missing leader only if it has asked for that, and its clients then stop watching.
+    const code = this.#isWaiting && !needsLeader ? 'leader-wait-timeout' : 'no-leader'
+    throw new QuorateError(code, `this data node reaches no voter: ${cause.message}`)
+  }
+
+  /** If the message is lost, the voter ends the call after some seconds. */
+  #leaveVoter(): void {
+    const at = this.#at
+    this.#at = undefined
+    this.#stopChecking?.()
+    if (at !== undefined) this.#send(at.voter, { kind: 'cancel', id: at.id }, []).catch(() => undefined)
+  }
+
+  async #send(voter: NodeId, step: Step, messages: readonly Uint8Array[]): Promise<Parcel<StepResponse>> {
+    const { core } = this.#options
+    const request = requestOf(rpcKinds.etcdCall, encodeParcel(step, messages))
+    const parcel = decodeParcel<StepResponse>(await core.at(voter, request, stepTimeoutMs))
+    // The response to a cancellation may come when the call is open at another voter.
+    if (step.kind === 'cancel' || step.kind === 'send') return parcel
+    const { ending } = parcel.head
+    if (ending !== undefined) this.#at = undefined
+    // The client will ask again, and another voter may be in a better state.
+    if (ending?.status === grpcStatus.unavailable && !this.#isCancelled) core.skip(voter)
+    return { head: parcel.head, messages: this.#wholeMessages(parcel) }
+  }
+
+  /** Completes the first message with its earlier parts, and keeps the last one if it is incomplete. */
+  #wholeMessages({ head: { restBytes = 0 }, messages }: Parcel<StepResponse>): readonly Uint8Array[] {
+    if (this.#partial === undefined && restBytes === 0) return messages
+    const whole: Uint8Array[] = []
+    for (const [index, part] of messages.entries()) {
+      const missingBytes = index === messages.length - 1 ? restBytes : 0
+      const message = this.#partial ?? new Uint8Array(part.length + missingBytes)
+      message.set(part, message.length - missingBytes - part.length)
+      this.#partial = missingBytes === 0 ? undefined : message
+      if (missingBytes === 0) whole.push(message)
+    }
+    return whole
+  }
+}
+
+function lostError(cause: string): QuorateError {
+  return new QuorateError('outcome-unknown', `this data node lost the call to a voter: ${cause}`)
+}
