@@ -30,7 +30,6 @@ export function sleep(time: Time, delayMs: number): Promise<void> {
  * Resolves when the input that has arrived by now was processed, such as the end of a connection. One turn would not do: the
  * event loop may have chosen the sockets of its current turn long ago.
  */
-export async function readPendingInput(time: Time): Promise<void> {
-  await time.yieldTurn()
-  await time.yieldTurn()
+export function readPendingInput(time: Time): Promise<void> {
+  return time.yieldTurn().then(() => time.yieldTurn())
 }
