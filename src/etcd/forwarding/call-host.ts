@@ -115,7 +115,7 @@ export class CallHost {
   }
 
   #heldBytes(): number {
-    return this.#calls.values().reduce((bytes, { call }) => bytes + call.bufferedBytes, 0)
+    return [...this.#calls.values()].reduce((bytes, { call }) => bytes + call.bufferedBytes, 0)
   }
 
   #forget(id: string): void {

@@ -1,5 +1,5 @@
 import { type Entropy, randomU64, sleep, type Time } from '../../base/io/index.ts'
-import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { type ErrorCode, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
 import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
 import { type GrpcCall, grpcStatus } from '../../net/grpc/index.ts'
@@ -27,6 +27,8 @@ const metadataNames = [
 ]
 /** Methods whose clients wait for changes in the cluster. A download needs only its voter. */
 const waitingPaths = /\/(?:Watch|LeaseKeepAlive|Lock|Campaign|Observe)$/
+const notRunCodes: readonly ErrorCode[] = ['no-leader', 'unimplemented']
+const lostCodes: readonly ErrorCode[] = ['timeout', 'connection-lost']
 const stepTimeoutMs = stepWaitMs + 3_000
 /** A call without a deadline looks for a voter this long. */
 const searchMsMax = 7_000
@@ -79,9 +81,8 @@ export class RemoteCall {
       } catch (error) {
         if (!isQuorateError(error) || error.code === 'overloaded') throw error
         if (voter !== undefined) core.skip(voter)
-        const hasNotRun = isQuorateError(error, 'no-leader', 'unimplemented')
-        if (!hasNotRun && !(mayRunTwice && isQuorateError(error, 'timeout', 'connection-lost')))
-          throw lostError(error.message)
+        const hasNotRun = notRunCodes.includes(error.code)
+        if (!hasNotRun && !(mayRunTwice && lostCodes.includes(error.code))) throw lostError(error.message)
         if (hasNotRun) this.#at = undefined
         this.#leaveVoter()
         this.#throwIfSearchIsOver(time.monotonicMs() - startMs, error)
@@ -139,7 +140,7 @@ export class RemoteCall {
     const needsLeader = this.#call.metadata.get('hasleader') === 'true'
     if (elapsedMs < (needsLeader ? leaderSearchMs : searchMsMax)) return
     if (cause.message.startsWith(noMethodText)) throw cause
-    if (isQuorateError(cause, 'timeout', 'connection-lost')) throw lostError(cause.message)
+    if (lostCodes.includes(cause.code)) throw lostError(cause.message)
     // etcd tells a waiting client of a missing leader only if it has asked for that, and its clients then stop watching.
     const code = this.#isWaiting && !needsLeader ? 'leader-wait-timeout' : 'no-leader'
     throw new QuorateError(code, `this data node reaches no voter: ${cause.message}`)
