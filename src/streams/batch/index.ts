@@ -9,7 +9,8 @@
  * 2. Tasks write only to temporary topics. One transaction copies the output and adds the entry `published`, so readers of
  *    committed records see all of the output or nothing, and see it once.
  * 3. A step looks at the journal after it has fenced all other steps of its job. So a paused worker cannot repeat one.
- * 4. The name of all that is temporary has the random id of its run. Each worker that sees the end removes it.
+ * 4. The name of all that is temporary has the random id of its run. Each worker that sees the end removes it, by the
+ *    names that the journal has.
  *
  * The copy costs one more pass over the output, on one worker. The alternative is a new topic for each job, whose name is
  * published in a key; but every reader would have to know that rule, and Kafka has no keys.

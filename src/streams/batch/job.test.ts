@@ -338,3 +338,33 @@ test('a worker whose handler hangs in the last stage loses its partitions, and t
   assert.deepEqual(await site.scores(), scoresOf())
   await site.assertNothingLeft()
 })
+
+test('a job removes only the topics that its journal names, and adds no entry to a topic of the user', async (t) => {
+  if (isLeftOut(t)) return
+  const site = await Site.start(1)
+  const client = await site.complete(site.user.link.client())
+  const names = async (): Promise<string[]> =>
+    (await site.complete(client.topics())).map(({ name }) => name).filter((name) => name.startsWith('words.'))
+  const worker = site.startWorker({ job: 'all' }, 200)
+  await site.cluster.until(() => worker.progress?.phase === 'running', 'the job runs')
+  const prefix = (await names())[0]?.split('.', 2).join('.')
+  const mine = [`${prefix}.copy.staged`, `${prefix}.shuffle`]
+  for (const name of mine) await site.complete(site.user.topic(name).create({ partitions: 1 }))
+  worker.stopping.abort()
+  await assert.rejects(site.resultOf(worker), { code: 'cancelled' })
+  const changed = program('words')
+  changed.stream('lines').to('copies')
+  await site.complete(cancelJob(site.user.settings('all', 0, changed)))
+  assert.deepEqual(await names(), [...mine, 'words.batches'])
+
+  const bakery = program('bakery')
+  bakery.stream('lines').to('copies')
+  const batches = site.user.topic('bakery.batches')
+  await site.complete(batches.create({ partitions: 1 }))
+  await site.complete(batches.publish(12, { key: 'rolls' }))
+  await assert.rejects(
+    site.resultOf(site.startWorker({ job: 'all' }, 0, bakery)),
+    /need the topic bakery.batches, which is one of yours/,
+  )
+  assert.equal((await site.complete(wholeTopics(client, ['bakery.batches'])))[0]?.end, 1)
+})

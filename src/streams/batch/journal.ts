@@ -29,6 +29,8 @@ export interface Opened {
   readonly atMs: number
   /** Of the plan. */
   readonly signature: string
+  /** Each has a staged topic. Entries of earlier releases lack them. */
+  readonly outputs?: readonly string[] | undefined
   readonly request: Request
   /** Of all partitions of the source topics. */
   readonly ranges: readonly OffsetRange[]
@@ -61,8 +63,11 @@ export class Journal {
   readonly job: string
   /** All but the last one are cancelled. */
   readonly runs: Run[] = []
+  /** The topic begins with a record that is no entry, so it is the user's. */
+  isForeign = false
   readonly #reading: Reading
   #offset = 0
+  #isEmpty = true
 
   constructor(reading: Reading, program: string, job: string) {
     this.topic = `${program}.batches`
@@ -99,6 +104,8 @@ export class Journal {
   }
 
   #apply({ key, value, offset }: ReceivedRecord): void {
+    if (this.#isEmpty) this.isForeign = !/^\{"format":\d+,"kind":/.test((value && utf8Decode(value)) ?? '')
+    this.#isEmpty = false
     if (key === undefined || utf8Decode(key) !== this.job) return
     const entry = entryOf(value)
     if (entry === undefined) {

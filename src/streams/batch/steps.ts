@@ -7,8 +7,8 @@ import {
   Producer,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
-import type { Plan } from '../plan/index.ts'
-import { ensureTopic, onceKnown } from '../worker/index.ts'
+import { type Plan, stageTopicsOf } from '../plan/index.ts'
+import { ensureTopic, isSourceOrOutput, onceKnown } from '../worker/index.ts'
 import type { JobSettings } from './contract.ts'
 import { type Entry, hasEnded, Journal, type Opened, type Reading, type Run } from './journal.ts'
 import { findRanges, wholeTopics } from './ranges.ts'
@@ -56,7 +56,7 @@ export class Steps {
   /** The topic that stands for an output, or for a source of keys. Others stand for themselves. */
   topicOf(run: Run, topic: string): string {
     const isKeys = run.opened.request.keys.some((each) => each.topic === topic)
-    return isKeys || this.plan.outputs.includes(topic) ? `${this.nameOf(run)}.${topic}.staged` : topic
+    return isKeys || this.plan.outputs.includes(topic) ? this.#stagedTopicOf(run, topic) : topic
   }
 
   /** The run of the job that is not cancelled. */
@@ -76,6 +76,10 @@ export class Steps {
     const { journal, plan } = this
     let run = await this.find()
     for (; run === undefined; run = journal.current) {
+      if (journal.isForeign || isSourceOrOutput(plan, journal.topic))
+        throw invalid(
+          `the jobs of ${plan.name} need the topic ${journal.topic}, which is one of yours: give the program another name`,
+        )
       const entry = await this.#propose(request)
       await this.#createLasting(journal.topic, 1)
       const { client } = this.#reading
@@ -151,8 +155,9 @@ export class Steps {
     for (const run of this.journal.runs.filter(hasEnded)) {
       const name = this.nameOf(run)
       const removeTopics = async (): Promise<void> => {
+        const temporary = this.#temporaryTopicsOf(run)
         for (const topic of await client.topics())
-          if (topic.name.startsWith(`${name}.`)) await deleteTopic(client, topic.name).catch(unlessGone)
+          if (temporary.includes(topic.name)) await deleteTopic(client, topic.name).catch(unlessGone)
       }
       // Workers leave their groups when they see the end, and should not lose their topics before.
       for (const step of [
@@ -162,6 +167,21 @@ export class Steps {
       ])
         await step().catch((error: unknown) => warn(`something of ${name} is left: ${messageOf(error)}`))
     }
+  }
+
+  #stagedTopicOf(run: Run, topic: string): string {
+    return `${this.nameOf(run)}.${topic}.staged`
+  }
+
+  /** By the journal: the program may have changed since, and the user may have given a topic of theirs the same prefix. */
+  #temporaryTopicsOf(run: Run): string[] {
+    const { signature, request, outputs = [] } = run.opened
+    // A worker that resumes the run stages the outputs of its own program.
+    const staged = [...outputs, ...this.plan.outputs, ...request.keys.map(({ topic }) => topic)]
+    return [
+      ...stageTopicsOf(signature, this.nameOf(run)),
+      ...staged.map((topic) => this.#stagedTopicOf(run, topic)),
+    ]
   }
 
   async #propose(request: Request): Promise<Opened> {
@@ -176,7 +196,8 @@ export class Steps {
       revision ??= page.revision
     }
     const id = randomU32(link.entropy).toString(16).padStart(8, '0')
-    return { kind: 'opened', id, atMs, signature: this.plan.signature, request, revision, ...found }
+    const { signature, outputs } = this.plan
+    return { kind: 'opened', id, atMs, signature, outputs, request, revision, ...found }
   }
 
   /**

@@ -25,5 +25,5 @@ export type {
   TimerOptions,
   ValueCodec,
 } from './graph.ts'
-export { compile, type Plan, type ShuffleStage, type SourceStage, type Stage } from './plan.ts'
+export { compile, type Plan, type ShuffleStage, type SourceStage, type Stage, stageTopicsOf } from './plan.ts'
 export { firstEndOf, floorTo, type Windows } from './windows.ts'

@@ -96,6 +96,14 @@ export function compile(graph: Graph, name: string): Plan {
   return { name, stages, sinks, lateTopic, deadLetterTopic, outputs, signature }
 }
 
+/** The changelogs and shuffle topics of a plan with this signature and name. */
+export function stageTopicsOf(signature: string, name: string): string[] {
+  return signature.split('\n').flatMap((line) => {
+    const prefix = `${name}.${line.slice(0, line.indexOf(':'))}`
+    return line.includes(' of ') ? [`${prefix}.shuffle`, `${prefix}.changelog`] : [`${prefix}.changelog`]
+  })
+}
+
 /** A table takes every change, however old. */
 function canBeLate(node: KeyedNode): boolean {
   return node.operator.kind === 'window' || (node.isOrdered && !emitsChanges(node))

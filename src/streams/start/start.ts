@@ -42,11 +42,14 @@ export async function startWorker(
 
 /**
  * Deletes the state and the offsets of a program, so that its next worker begins at the start of the sources. Its
- * output stays. Error `invalid-argument` while it has workers.
+ * output stays, and so does every topic that is not its own. Error `invalid-argument` while it has workers.
  */
 export async function resetProgram(client: Pick<Messaging, 'topic'>, program: Program): Promise<void> {
   const link = linkOf(client, 'resetProgram: the first argument')
-  await link.calls.run(undefined, async () => removeProgram(await link.client(), planOf(program)))
+  const { decompress } = link.compression
+  await link.calls.run(undefined, async () =>
+    removeProgram({ client: await link.client(), decompress }, planOf(program)),
+  )
 }
 
 function nameOf(table: unknown): string {

@@ -1,4 +1,5 @@
-import { QuorateError, utf8Decode } from '../../base/util/index.ts'
+import { compareBytes, QuorateError, utf8Decode } from '../../base/util/index.ts'
+import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { Store } from '../task/index.ts'
 
 /** The key of the checkpoint in a changelog and in a store. The keys of tasks begin with a letter. */
@@ -48,6 +49,12 @@ export function readCheckpoint(text: string | undefined): Checkpoint | undefined
 export function checkpointIn(store: Store): Checkpoint | undefined {
   const bytes = store.get(checkpointKey)
   return bytes && readCheckpoint(utf8Decode(bytes))
+}
+
+/** Undefined: it is another record. */
+export function checkpointOfRecord({ key, value }: ReceivedRecord): Checkpoint | undefined {
+  if (key === undefined || value === undefined || compareBytes(key, checkpointKey) !== 0) return undefined
+  return readCheckpoint(utf8Decode(value))
 }
 
 /** The commits of a task count from 1. */

@@ -9,18 +9,21 @@
  * 3. A task begins only if its changelog has the commit that its offset names, and belongs to this program and this input.
  *    Whatever is missing is an error.
  * 4. Memory is bounded: fetched records, the queues of slow handlers, and output that waits for a transaction each have a limit.
+ * 5. Workers write to no topic of the user but their outputs, and a reset deletes none, whatever its name is.
  *
  * Rebalancing is eager, so all workers pause for about a heartbeat. They keep their stores, and restore only the tasks that they
  * gain, while the others run. There are no standby copies.
  *
- * Files in reading order: `contract`, `checkpoint`, `layout` (topics), `assignment`, `local-state` (restoring), `uncommitted`,
- * `runner` (one task), `committer`, `processing` (one generation), `worker`, `queries`, `status`, `reset`.
+ * Files in reading order: `contract`, `checkpoint`, `topics`, `scan`, `ownership`, `layout`, `assignment`, `local-state`
+ * (restoring), `uncommitted`, `runner` (one task), `committer`, `processing` (one generation), `worker`, `queries`, `status`,
+ * `reset`.
  *
  * Sources: KIP-98 (transactions), KIP-447 (fencing by the group's generation).
  */
 
 export type { Bounds, ProgramStatus, TaskStatus, WorkerSettings } from './contract.ts'
-export { ensureTopic, findTopics, onceKnown } from './layout.ts'
 export { isSame } from './local-state.ts'
+export { isSourceOrOutput } from './ownership.ts'
 export { removeProgram } from './reset.ts'
+export { ensureTopic, findTopics, onceKnown } from './topics.ts'
 export { isPassing, ProgramWorker } from './worker.ts'

@@ -1,16 +1,17 @@
-import { sleep } from '../../base/io/index.ts'
 import { crc32c, isQuorateError, present, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import {
   type ClusterTopic,
   committedOffsets,
-  createTopic,
   type KafkaClient,
   type TopicPartition,
   topicConfiguration,
 } from '../../kafka/client/index.ts'
 import type { Plan, Stage } from '../plan/index.ts'
-import { readCheckpoint, tombstoneMs } from './checkpoint.ts'
+import { readCheckpoint } from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
+import { isForeign, isSourceOrOutput, queryTopics, settingsOf } from './ownership.ts'
+import type { Reading } from './scan.ts'
+import { ensureTopic, findTopics, onceKnown } from './topics.ts'
 
 /** One partition of a stage. `topic` is the real name of its input. */
 export interface TaskPlace extends TopicPartition {
@@ -23,47 +24,20 @@ export interface Layout {
   readonly tasks: readonly TaskPlace[]
   /** The inputs and changelogs of all stages, and the topics for queries. */
   readonly topics: ReadonlyMap<string, ClusterTopic>
+  readonly hasQueryTopics: boolean
   /** Changes with the program and with the partition counts. */
   readonly fingerprint: string
 }
 
 type Settings = Pick<WorkerSettings, 'plan' | 'bounds' | 'partitions' | 'replicas'>
 
-/** Servers learn of a new topic one after the other. */
-const missing = { attempts: 10, waitMs: 200 } as const
-/** Only closed segments are deleted or compacted. */
-const shared = { 'segment.bytes': `${64 * 1024 * 1024}`, 'message.timestamp.type': 'CreateTime' }
-/** Workers delete what they have processed. */
-const shuffleSettings = {
-  ...shared,
-  'cleanup.policy': 'delete',
-  'retention.ms': '-1',
-  'retention.bytes': '-1',
-}
-const changelogSettings = { ...shared, 'cleanup.policy': 'compact', 'delete.retention.ms': `${tombstoneMs}` }
-const querySettings = {
-  'segment.bytes': `${16 * 1024 * 1024}`,
-  'segment.ms': '600000',
-  'retention.ms': '600000',
-}
-
-/** The topics that only the workers of this plan use. */
-export function internalTopics({ stages }: Plan): readonly string[] {
-  return stages.flatMap(({ kind, topic, changelog }) =>
-    kind === 'shuffle' ? [topic, changelog] : [changelog],
-  )
-}
-
-/** A program with tables has them, unless it runs as a batch job. They hold nothing that must last. */
-export function queryTopics({ name }: Plan): { readonly questions: string; readonly answers: string } {
-  return { questions: `${name}.questions`, answers: `${name}.answers` }
-}
-
 /**
  * Creates the internal topics and the outputs that are missing, and checks the others. Errors: `topic-not-found`,
- * `permission-denied`, `invalid-argument` if the program or a partition count has changed.
+ * `permission-denied`, `invalid-argument` if the program or a partition count has changed, or if the user has a topic with the
+ * name of an internal one.
  */
-export async function prepareTopics(client: KafkaClient, settings: Settings): Promise<Layout> {
+export async function prepareTopics(reading: Reading, settings: Settings): Promise<Layout> {
+  const { client } = reading
   const { plan, bounds, replicas } = settings
   const realName = (name: string): string => bounds?.topicOf(name) ?? name
   const inputOf = ({ kind, topic }: Stage): string => (kind === 'source' ? realName(topic) : topic)
@@ -76,26 +50,26 @@ export async function prepareTopics(client: KafkaClient, settings: Settings): Pr
   if (earlier?.program.startsWith(signature) === false)
     throw changedProgram(plan, 'its operators have changed')
 
-  const internal = async (
-    name: string,
-    partitions: number,
-    wanted: typeof shared & { 'cleanup.policy': string },
-  ) => {
-    const configuration = new Map(Object.entries(wanted))
+  const internal = async (name: string, partitions: number, kind: 'shuffle' | 'changelog') => {
+    if (isSourceOrOutput(plan, name)) throw takenName(plan, name, 'is also one of its sources or outputs')
+    const configuration = settingsOf(kind)
     if (earlier === undefined) await ensureTopic(client, { name, partitions, replicas, configuration })
-    const [topic] = await findTopics(client, [name]).catch((error: unknown) => {
+    const [found] = await findTopics(client, [name]).catch((error: unknown) => {
       throw isQuorateError(error, 'topic-not-found')
         ? changedProgram(plan, `its topic ${name} was deleted`)
         : error
     })
-    await checkPolicy(client, name, wanted['cleanup.policy'])
-    return present(topic, 'a topic was found')
+    const topic = present(found, 'a topic was found')
+    if (earlier === undefined && (await isForeign(reading, topic, kind)))
+      throw takenName(plan, name, 'has records that no worker has written')
+    await checkPolicy(client, name, configuration.get('cleanup.policy'))
+    return topic
   }
   const prepareStage = async (stage: Stage) => {
     const source = sources.find(({ name }) => name === inputOf(stage))
-    const input = source ?? (await internal(stage.topic, shuffleCount, shuffleSettings))
+    const input = source ?? (await internal(stage.topic, shuffleCount, 'shuffle'))
     const count = input.partitions.length
-    const changelog = await internal(stage.changelog, count, changelogSettings)
+    const changelog = await internal(stage.changelog, count, 'changelog')
     const wanted = source === undefined ? (settings.partitions ?? count) : count
     if (changelog.partitions.length !== wanted || count !== wanted) {
       const state = `its state is divided into ${changelog.partitions.length}`
@@ -112,20 +86,33 @@ export async function prepareTopics(client: KafkaClient, settings: Settings): Pr
     throw changedProgram(plan, 'its topics have other partition counts')
   const output = { partitions: undefined, replicas, configuration: new Map() }
   await Promise.all(plan.outputs.map((name) => ensureTopic(client, { ...output, name: realName(name) })))
-  const topics = stages.flatMap((stage) => stage.topics)
-  if (bounds === undefined && plan.stages.some(isTable)) {
-    const names = Object.values(queryTopics(plan))
-    const configuration = new Map(Object.entries(querySettings))
-    await Promise.all(
-      names.map((name) => ensureTopic(client, { name, partitions: shuffleCount, replicas, configuration })),
-    )
-    topics.push(...(await findTopics(client, names)))
-  }
+  const isQueried = bounds === undefined && plan.stages.some(isTable)
+  const forQueries = isQueried ? await prepareQueryTopics(reading, settings, shuffleCount) : []
+  const topics = [...stages.flatMap((stage) => stage.topics), ...forQueries]
   return {
     tasks: stages.flatMap(({ tasks }) => tasks),
     topics: new Map(topics.map((topic) => [topic.name, topic])),
+    hasQueryTopics: forQueries.length > 0,
     fingerprint,
   }
+}
+
+/** Returns both topics, or none if one is the user's. The program can run without them. */
+async function prepareQueryTopics(
+  reading: Reading,
+  { plan, replicas }: Settings,
+  partitions: number,
+): Promise<readonly ClusterTopic[]> {
+  const names = queryTopics(plan)
+  if (Object.values(names).some((name) => isSourceOrOutput(plan, name))) return []
+  const prepare = async (kind: 'questions' | 'answers'): Promise<ClusterTopic | undefined> => {
+    const name = names[kind]
+    await ensureTopic(reading.client, { name, partitions, replicas, configuration: settingsOf(kind) })
+    const topic = present((await findTopics(reading.client, [name]))[0], 'a topic was found')
+    return (await isForeign(reading, topic, kind)) ? undefined : topic
+  }
+  const [questions, answers] = await Promise.all([prepare('questions'), prepare('answers')])
+  return questions === undefined || answers === undefined ? [] : [questions, answers]
 }
 
 /** Errors: `topic-not-found`, `invalid-argument` if a topic was replaced or has grown. */
@@ -154,43 +141,16 @@ export function changedProgram({ name }: Plan, cause: string): QuorateError {
   return new QuorateError('invalid-argument', `program ${name} cannot continue: ${cause}; ${advice}`)
 }
 
-/** Needs no permission to create a topic that exists. */
-export async function ensureTopic(
-  client: KafkaClient,
-  topic: Parameters<typeof createTopic>[1],
-): Promise<void> {
-  await client.retry(async () => {
-    try {
-      await client.topics([topic.name]).catch((error: unknown) => {
-        if (isQuorateError(error, 'topic-not-found')) return createTopic(client, topic)
-        throw error
-      })
-    } catch (error) {
-      if (isQuorateError(error, 'outcome-unknown')) throw new QuorateError('timeout', error.message)
-      if (!isQuorateError(error, 'topic-exists')) throw error
-    }
-  })
+function takenName({ name }: Plan, topic: string, cause: string): QuorateError {
+  const text = `program ${name} needs the topic ${topic} for itself, but that ${cause}`
+  return new QuorateError('invalid-argument', `${text}; give the program or the operator another name`)
 }
 
-export function findTopics(client: KafkaClient, names: readonly string[]): Promise<readonly ClusterTopic[]> {
-  return onceKnown(client, () => client.topics(names))
-}
-
-async function checkPolicy(client: KafkaClient, topic: string, wanted: string): Promise<void> {
+async function checkPolicy(client: KafkaClient, topic: string, wanted: string | undefined): Promise<void> {
   const configuration = await onceKnown(client, () => topicConfiguration(client, topic))
   const policy = configuration.find(({ name }) => name === 'cleanup.policy')?.value
   if (policy !== wanted)
     throw new QuorateError('invalid-argument', `topic ${topic} needs cleanup.policy=${wanted}, not ${policy}`)
-}
-
-export async function onceKnown<Result>(client: KafkaClient, ask: () => Promise<Result>): Promise<Result> {
-  for (let left: number = missing.attempts; ; await sleep(client.time, missing.waitMs)) {
-    try {
-      return await ask()
-    } catch (error) {
-      if (--left === 0 || !isQuorateError(error, 'topic-not-found')) throw error
-    }
-  }
 }
 
 function hashOf(text: string): string {

@@ -15,8 +15,9 @@ import {
 import { compressionCodec, partitionOfKey } from '../../kafka/codec/index.ts'
 import { checkedKey, partitionOfRow, readRow } from '../task/index.ts'
 import { checkpointIn, commitOf, readCheckpoint } from './checkpoint.ts'
-import { isTable, queryTopics, type TaskPlace, topicIn } from './layout.ts'
+import { isTable, type TaskPlace, topicIn } from './layout.ts'
 import { isSame } from './local-state.ts'
+import { queryTopics } from './ownership.ts'
 import type { Processing, WorkerParts } from './processing.ts'
 
 /** A row as its task has stored it. */
@@ -40,6 +41,8 @@ const pendingMax = 10_000
 export class Queries {
   readonly #parts: WorkerParts
   readonly #topics: ReturnType<typeof queryTopics>
+  /** False: a topic of the user has one of their names. The worker then reads only the rows of its own tasks. */
+  readonly #hasTopics: boolean
   readonly #current: () => Processing | undefined
   readonly #client: KafkaClient
   readonly #publisher: Publisher
@@ -55,6 +58,7 @@ export class Queries {
   constructor(parts: WorkerParts, current: () => Processing | undefined) {
     this.#parts = parts
     this.#topics = queryTopics(parts.settings.plan)
+    this.#hasTopics = parts.layout.hasQueryTopics
     this.#current = current
     this.#client = parts.client.fork()
     this.#publisher = new Publisher({ time: this.#client.time, client: () => this.#client })
@@ -77,12 +81,16 @@ export class Queries {
     })
     if (answer !== undefined) return answer.text
     const what = `partition ${place.partition} of the table ${place.stage.name}`
-    const why = 'its task is moving to another worker or being restored, or the cluster is unavailable'
+    const { questions, answers } = this.#topics
+    const why = this.#hasTopics
+      ? 'its task is moving to another worker or being restored, or the cluster is unavailable'
+      : `this one does not run its task, and cannot ask others while ${questions} or ${answers} is a topic of yours`
     throw new QuorateError('timeout', `no worker has answered for ${what} within ${timeoutMs} ms: ${why}`)
   }
 
   /** Answers the questions for the tables among these tasks, until the returned function is called. */
   serve(places: readonly TaskPlace[]): () => void {
+    if (!this.#hasTopics) return () => undefined
     const partitions = new Set(
       places.filter(({ stage }) => isTable(stage)).map((place) => this.#questionPartition(place)),
     )
@@ -118,9 +126,11 @@ export class Queries {
       try {
         const answer = await this.#readHere(place, key)
         if (answer !== undefined) return this.#open.get(id)?.resolve(answer)
-        await this.#listen()
-        const head = JSON.stringify([id, this.#answerPartition(), place.stage.name, place.partition])
-        this.#publish(this.#topics.questions, this.#questionPartition(place), head, key, receipt)
+        if (this.#hasTopics) {
+          await this.#listen()
+          const head = JSON.stringify([id, this.#answerPartition(), place.stage.name, place.partition])
+          this.#publish(this.#topics.questions, this.#questionPartition(place), head, key, receipt)
+        }
       } catch (error) {
         if (!isPassing(error)) throw error
       }

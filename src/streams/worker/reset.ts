@@ -1,20 +1,88 @@
-import { deleteGroup, deleteTopic, describeGroup, type KafkaClient } from '../../kafka/client/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import {
+  type ClusterTopic,
+  committedOffsets,
+  deleteGroup,
+  deleteOffsets,
+  deleteTopic,
+  describeGroup,
+  type KafkaClient,
+} from '../../kafka/client/index.ts'
 import type { Plan } from '../plan/index.ts'
-import { internalTopics, queryTopics } from './layout.ts'
+import { readCheckpoint } from './checkpoint.ts'
+import {
+  internalTopics,
+  isSourceOrOutput,
+  type TopicKind,
+  wasCreatedByWorker,
+  writerOf,
+} from './ownership.ts'
+import type { Reading } from './scan.ts'
 
 /**
- * Deletes the group and the internal topics of a program, those of its earlier versions too. The group comes first, because the
- * coordinator refuses that while there are workers. Shuffle topics come before changelogs: if this is interrupted, those that are
- * left stop a worker.
+ * Deletes the offsets and the internal topics of a program, those of its earlier versions too, and nothing of its user. Error
+ * `invalid-argument` while it has workers.
  */
-export async function removeProgram(client: KafkaClient, plan: Plan): Promise<void> {
-  if ((await describeGroup(client, plan.name)) !== undefined) await deleteGroup(client, plan.name)
-  // The topics of batch jobs have one more part in their names.
-  const earlier = new RegExp(`^${plan.name}\\.(from-.+|[^.]+)\\.(shuffle|changelog)$`)
-  const own = new Set([...internalTopics(plan), ...Object.values(queryTopics(plan))])
-  const names = (await client.topics())
-    .map(({ name }) => name)
-    .filter((name) => own.has(name) || earlier.test(name))
+export async function removeProgram(reading: Reading, plan: Plan): Promise<void> {
+  const { client } = reading
+  const names = await findOwnTopics(reading, plan)
+  // The offsets come first, because that is refused while there are workers.
+  await removeOffsets(client, plan, names)
+  // Changelogs come last: if this is interrupted, those that are left stop a worker.
   const rank = (name: string): number => Number(name.endsWith('.changelog'))
   for (const name of names.sort((left, right) => rank(left) - rank(right))) await deleteTopic(client, name)
+}
+
+async function findOwnTopics(reading: Reading, plan: Plan): Promise<string[]> {
+  const { client } = reading
+  const current = internalTopics(plan)
+  const topics = (await client.topics()).filter(({ name }) => !isSourceOrOutput(plan, name))
+
+  const isOwnNow = async (topic: ClusterTopic, kind: TopicKind): Promise<boolean> => {
+    if (await wasCreatedByWorker(client, topic.name, kind)) return true
+    // An operator has created it for the workers, or has changed its settings. Or it is the user's.
+    const writer = await writerOf(reading, topic, kind)
+    if (writer !== 'nobody') return writer === 'workers'
+    // Workers delete the shuffle records that they have processed, but the changelog of the stage shows that they were there.
+    const stage = plan.stages.find((each) => each.topic === topic.name)
+    const changelog = topics.find(({ name }) => name === stage?.changelog)
+    return changelog !== undefined && (await writerOf(reading, changelog, 'changelog')) === 'workers'
+  }
+  // The program does not name such a topic, so one sign is not enough.
+  const wasOwnEarlier = async (topic: ClusterTopic): Promise<boolean> => {
+    const kind = stageTopicKind(plan, topic.name)
+    if (kind === undefined || !(await wasCreatedByWorker(client, topic.name, kind))) return false
+    return (await writerOf(reading, topic, kind)) !== 'others'
+  }
+
+  const names: string[] = []
+  for (const topic of topics) {
+    const kind = current.get(topic.name)
+    if (await (kind === undefined ? wasOwnEarlier(topic) : isOwnNow(topic, kind))) names.push(topic.name)
+  }
+  return names
+}
+
+/** Undefined: no version of the program gives this name to the topic of a stage. Batch jobs remove their own. */
+function stageTopicKind(plan: Plan, name: string): TopicKind | undefined {
+  const [, program, stage = '', kind] = /^([^.]+)\.(.+)\.(shuffle|changelog)$/.exec(name) ?? []
+  return program === plan.name && !/^batch-[0-9a-f]{8}\./.test(stage) ? (kind as TopicKind) : undefined
+}
+
+/** Consumers of other topics may have had the name of the program for their group. They keep their offsets. */
+async function removeOffsets(client: KafkaClient, plan: Plan, ownTopics: readonly string[]): Promise<void> {
+  const group = await describeGroup(client, plan.name)
+  if (group === undefined) return
+  if (group.members.length > 0)
+    throw new QuorateError('invalid-argument', `group ${plan.name} has members; stop them first`)
+  const isInput = (name: string): boolean =>
+    plan.stages.some(({ topic }) => topic === name) ||
+    ownTopics.includes(name) ||
+    ownTopics.includes(`${plan.name}.from-${name}.changelog`)
+  const offsets = await committedOffsets(client, plan.name)
+  const own = offsets.filter(
+    ({ topic, metadata }) => isInput(topic) || readCheckpoint(metadata) !== undefined,
+  )
+  if (own.length === offsets.length) await deleteGroup(client, plan.name)
+  else if (own.length > 0) await deleteOffsets(client, plan.name, own)
 }

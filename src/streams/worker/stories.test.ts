@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { checkOrders, type Order, orderProgram, windowMs } from '../../../test/support/kafka/order-program.ts'
 import { StreamHost, wallOf } from '../../../test/support/kafka/stream-programs.ts'
+import { counting, Story } from '../../../test/support/kafka/stream-story.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { isQuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
   committedOffsets,
@@ -14,93 +14,15 @@ import {
   deleteRecords,
   deleteTopic,
   findOffsets,
-  type KafkaClient,
   offsetAt,
   setPartitionCount,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
-import { type Program, type ProgramOptions, planOf, program } from '../program/index.ts'
-import { type ProgramStatus, removeProgram, type WorkerSettings } from './index.ts'
+import { planOf, program } from '../program/index.ts'
 
 const shuffle = { topic: 'count.counts.shuffle', partition: 0 }
 const changelog = { topic: 'count.counts.changelog', partition: 0 }
 const input = { topic: 'words', partition: 0 }
-
-/** A cluster with the topic `words`. */
-class Story {
-  readonly cluster: WiredBrokers
-  readonly user: StreamHost
-
-  static async begin(partitions: number, nodes = 1): Promise<Story> {
-    const story = new Story(await WiredBrokers.start(nodes))
-    await story.do(story.user.topic('words').create({ partitions }))
-    return story
-  }
-
-  constructor(cluster: WiredBrokers) {
-    this.cluster = cluster
-    this.user = new StreamHost(cluster)
-  }
-
-  do<Result>(work: Promise<Result>): Promise<Result> {
-    return this.cluster.scheduler.complete(work)
-  }
-
-  admin<Result>(work: (client: KafkaClient) => Promise<Result>): Promise<Result> {
-    return this.do(this.user.link.client().then(work))
-  }
-
-  publish(text: string, partition = 0): Promise<unknown> {
-    return this.do(
-      this.user.topic<string>('words').publishAll(text.split(' ').map((value) => ({ value, partition }))),
-    )
-  }
-
-  start(given: Program = counting(), settings?: Partial<WorkerSettings>, before?: StreamHost): StreamHost {
-    const host = new StreamHost(this.cluster)
-    host.directory = before?.directory ?? host.directory
-    return host.start(given, settings)
-  }
-
-  async status(host: StreamHost): Promise<ProgramStatus> {
-    await this.cluster.until(() => (host.worker ?? host.failure) !== undefined, 'the worker starts')
-    assert.ifError(host.failure)
-    return await this.do(host.worker?.status() ?? assert.fail())
-  }
-
-  async catchUp(host: StreamHost): Promise<void> {
-    await this.cluster.eventually(async () => (await this.status(host)).lag === 0, 'there is no lag')
-  }
-
-  /** Runs a worker until it has processed everything. */
-  async runOnce(given?: Program, before?: StreamHost): Promise<StreamHost> {
-    const host = this.start(given, {}, before)
-    await this.catchUp(host)
-    await this.do(host.worker?.stop() ?? assert.fail())
-    return host
-  }
-
-  async counts(): Promise<Record<string, number>> {
-    return Object.fromEntries((await this.user.read<number>('counts')).map(({ key, value }) => [key, value]))
-  }
-
-  async fails(host: StreamHost, code: string, message: RegExp): Promise<void> {
-    await this.cluster.until(() => host.failure !== undefined, 'the worker fails', 20_000)
-    assert.ok(isQuorateError(host.failure), String(host.failure))
-    assert.match(`${host.failure.code}: ${host.failure.message}`, new RegExp(`^${code}: .*${message.source}`))
-  }
-}
-
-function counting(seen: (word: string) => unknown = () => true, options?: ProgramOptions): Program {
-  const count = program('count', options)
-  count
-    .stream<string>('words')
-    .filter(seen)
-    .groupBy((word) => word)
-    .count({ name: 'counts' })
-    .to('counts')
-  return count
-}
 
 function story(
   name: string,
@@ -335,7 +257,7 @@ story('a changelog that has lost records is an error, and a reset begins again',
     s.user.topic(changelog.topic).create({ partitions: 1, settings: { 'cleanup.policy': 'compact' } }),
   )
   await s.fails(s.start(), 'data-damaged', /has lost records/)
-  await s.admin((client) => removeProgram(client, planOf(counting())))
+  await s.reset()
   await s.publish('a')
   await s.runOnce()
   assert.deepEqual(await s.counts(), { a: 2, b: 1 })
@@ -357,10 +279,7 @@ story(
     await s.fails(s.start(counting(), { partitions: 2 }), 'invalid-argument', /is to have 2 partitions/)
     const running = s.start()
     await s.catchUp(running)
-    await assert.rejects(
-      s.admin((client) => removeProgram(client, planOf(changed))),
-      /has members/,
-    )
+    await assert.rejects(s.reset(changed), /has members/)
     await s.admin((client) => setPartitionCount(client, 'words', 2))
     await s.fails(running, 'invalid-argument', /words has grown from 1 to 2 partitions/)
     await s.fails(

@@ -62,7 +62,10 @@ export class ProgramWorker {
   static async start(settings: WorkerSettings): Promise<ProgramWorker> {
     try {
       const client = await settings.link.client()
-      const layout = await prepareTopics(client, settings)
+      const layout = await prepareTopics(
+        { client, decompress: settings.link.compression.decompress },
+        settings,
+      )
       settings.link.calls.assertOpen()
       return new ProgramWorker(settings, client, layout)
     } catch (error) {

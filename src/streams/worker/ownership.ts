@@ -1,0 +1,109 @@
+// Tells the internal topics of a program from those of its user. A name proves nothing, because anybody can choose it. Two signs
+// do: the settings that a worker gives a topic in the request that creates it, and the records that workers have written.
+import { utf8Decode } from '../../base/util/index.ts'
+import { type ClusterTopic, type KafkaClient, topicConfiguration } from '../../kafka/client/index.ts'
+import type { Plan } from '../plan/index.ts'
+import { checkpointOfRecord, tombstoneMs } from './checkpoint.ts'
+import { firstRecords, lastRecords, type Reading, type ScannedRecord } from './scan.ts'
+import { onceKnown } from './topics.ts'
+
+/** It is also the last part of the topic's name. */
+export type TopicKind = 'shuffle' | 'changelog' | 'questions' | 'answers'
+
+interface Signs {
+  /** They are part of the format: topics that exist are known by them. */
+  readonly settings: Readonly<Record<string, string>>
+  /** Whether workers can have written this as the first record of a partition. */
+  canBeFirst(record: ScannedRecord): boolean
+  /** Default: as for the first. */
+  canBeLast?(record: ScannedRecord): boolean
+}
+
+/** Only closed segments are deleted or compacted. */
+const stageSettings = { 'segment.bytes': `${64 * 1024 * 1024}`, 'message.timestamp.type': 'CreateTime' }
+const querySettings = {
+  'segment.bytes': `${16 * 1024 * 1024}`,
+  'segment.ms': '600000',
+  'retention.ms': '600000',
+}
+
+const signsOf: Readonly<Record<TopicKind, Signs>> = {
+  shuffle: {
+    // Workers delete what they have processed.
+    settings: { ...stageSettings, 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' },
+    canBeFirst: ({ isTransactional, value }) => isTransactional && /^\d+\t\d+[\t\n]/.test(textOf(value)),
+  },
+  changelog: {
+    settings: { ...stageSettings, 'cleanup.policy': 'compact', 'delete.retention.ms': `${tombstoneMs}` },
+    canBeFirst: ({ isTransactional }) => isTransactional,
+    canBeLast: (record) => checkpointOfRecord(record) !== undefined,
+  },
+  questions: {
+    settings: querySettings,
+    canBeFirst: ({ key }) => /^\["[0-9a-z]{8,13}-\d+",\d+,".+",\d+\]$/.test(textOf(key)),
+  },
+  answers: {
+    settings: querySettings,
+    canBeFirst: ({ key }) => /^[0-9a-z]{8,13}-\d+$/.test(textOf(key)),
+  },
+}
+
+/** The topics that only the workers of this plan use, whether it needs them or not. */
+export function internalTopics(plan: Plan): ReadonlyMap<string, TopicKind> {
+  const { questions, answers } = queryTopics(plan)
+  const topics = new Map<string, TopicKind>().set(questions, 'questions').set(answers, 'answers')
+  for (const { kind, topic, changelog } of plan.stages) {
+    if (kind === 'shuffle') topics.set(topic, 'shuffle')
+    topics.set(changelog, 'changelog')
+  }
+  return topics
+}
+
+/** A program with tables has them, unless it runs as a batch job. They hold nothing that must last. */
+export function queryTopics({ name }: Plan): { readonly questions: string; readonly answers: string } {
+  return { questions: `${name}.questions`, answers: `${name}.answers` }
+}
+
+export function isSourceOrOutput({ stages, outputs }: Plan, name: string): boolean {
+  return outputs.includes(name) || stages.some(({ kind, topic }) => kind === 'source' && topic === name)
+}
+
+export function settingsOf(kind: TopicKind): ReadonlyMap<string, string> {
+  return new Map(Object.entries(signsOf[kind].settings))
+}
+
+/** False also if an operator has changed one of the workers' settings since. */
+export async function wasCreatedByWorker(
+  client: KafkaClient,
+  name: string,
+  kind: TopicKind,
+): Promise<boolean> {
+  const configuration = await onceKnown(client, () => topicConfiguration(client, name))
+  return [...settingsOf(kind)].every(([setting, value]) =>
+    configuration.some((each) => each.isOwn && each.name === setting && each.value === value),
+  )
+}
+
+/** Who has written a topic, by the first and the last committed record of each partition. */
+export async function writerOf(
+  reading: Reading,
+  topic: ClusterTopic,
+  kind: TopicKind,
+): Promise<'nobody' | 'workers' | 'others'> {
+  const { canBeFirst, canBeLast = canBeFirst } = signsOf[kind]
+  const firsts = await firstRecords(reading, topic)
+  if (firsts.length === 0) return 'nobody'
+  return firsts.every(canBeFirst) && (await lastRecords(reading, topic)).every(canBeLast)
+    ? 'workers'
+    : 'others'
+}
+
+/** Whether workers must not use a topic that has the name of an internal one. An empty one may have been created for them. */
+export async function isForeign(reading: Reading, topic: ClusterTopic, kind: TopicKind): Promise<boolean> {
+  if (await wasCreatedByWorker(reading.client, topic.name, kind)) return false
+  return (await writerOf(reading, topic, kind)) === 'others'
+}
+
+function textOf(bytes: Uint8Array | undefined): string {
+  return (bytes && utf8Decode(bytes)) ?? ''
+}
