@@ -25,11 +25,3 @@ export function sleep(time: Time, delayMs: number): Promise<void> {
     time.startTimer(delayMs, resolve)
   })
 }
-
-/**
- * Resolves when the input that has arrived by now was processed, such as the end of a connection. One turn would not do: the
- * event loop may have chosen the sockets of its current turn long ago.
- */
-export function readPendingInput(time: Time): Promise<void> {
-  return time.yieldTurn().then(() => time.yieldTurn())
-}

@@ -30,6 +30,12 @@ export function mayBlock({ batches: [first] }: Call): boolean {
   return kind === 'blocking' || kind === 'wait'
 }
 
+export function mayWrite({ batches }: Call): boolean {
+  return batches.some(({ requests }) =>
+    requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait'),
+  )
+}
+
 /** Whether the shard has given slots away that the caller takes for its own. */
 export function hasMissedSplit({ slotEnd }: Call, { slots }: Pick<RedisMachine, 'slots'>): boolean {
   return slotEnd > slots.end

@@ -10,11 +10,13 @@ import {
   type Later,
   type Replies,
   type Request,
+  readPendingInput,
   type ServerState,
   StandIn,
   watchBroken,
+  withTimeLeft,
 } from '../../redis/server/index.ts'
-import { type Call, mayBlock, type Outcome, waitMsMax } from './call.ts'
+import { type Call, mayBlock, mayWrite, type Outcome, waitMsMax } from './call.ts'
 import { diskFull, type FollowerReads } from './follower-reads.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { Leadership } from './leadership.ts'
@@ -142,15 +144,18 @@ export class ClientStore implements ConsistentStore {
     return ready
   }
 
-  #attempt(call: Call, mayBeStale: boolean): Attempt {
+  #attempt(whole: Call, mayBeStale: boolean): Attempt {
     const routes = this.#routes
+    const call = mayBlock(whole)
+      ? { ...whole, batches: [alone(withTimeLeft(requestOf(whole), routes.time.monotonicMs()))] }
+      : whole
     const leadership = routes.leadership()
     if (leadership !== undefined) return this.#executeHere(leadership, call)
     const reads = mayBeStale || routes.isStalled ? routes.followerReads() : undefined
     if (reads?.canRun(call, routes.isStalled) === true) {
       const read = reads.run(call, this.#standInOn(reads.server))
       const orAtLeader = (outcome: readonly Reply[] | 'retry'): Attempt =>
-        outcome === 'retry' ? this.#attempt(call, false) : outcome
+        outcome === 'retry' ? this.#attempt(whole, false) : outcome
       return read instanceof Promise ? read.then(orAtLeader) : orAtLeader(read)
     }
     if (routes.isStalled) {
@@ -215,12 +220,14 @@ export class ClientStore implements ConsistentStore {
         : time.monotonicMs() >= endMs
           ? noLeader
           : await routes.whenChanged(since)
-      if (mayBlock(call) && this.#client.hasLeft) return [timeoutReplyOf(call)]
+      if (mayBlock(call)) {
+        // This node may have stalled, and not yet have read that the connection is closed.
+        await readPendingInput(time)
+        if (this.#client.hasLeft) return [timeoutReplyOf(call)]
+      }
       if (refusal !== undefined) return forAll(refusal)
       // The permission may have ended while the request was blocked.
-      const denial = mayBlock(call)
-        ? this.#client.login.refusalOf(call.batches[0]?.requests[0] as Request)
-        : undefined
+      const denial = mayBlock(call) ? this.#client.login.refusalOf(requestOf(call)) : undefined
       if (denial !== undefined) return [denial]
       if (hasSplit()) return []
       since = routes.changeCount
@@ -229,12 +236,11 @@ export class ClientStore implements ConsistentStore {
   }
 }
 
-function timeoutReplyOf({ batches: [first] }: Call): Reply {
-  return first?.requests[0]?.command.kind === 'wait' ? 0 : { noList: true }
+/** A call that may block has only one. */
+function requestOf({ batches }: Call): Request {
+  return batches[0]?.requests[0] as Request
 }
 
-function mayWrite({ batches }: Call): boolean {
-  return batches.some(({ requests }) =>
-    requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait'),
-  )
+function timeoutReplyOf(call: Call): Reply {
+  return requestOf(call).command.kind === 'wait' ? 0 : { noList: true }
 }

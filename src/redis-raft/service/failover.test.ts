@@ -1,65 +1,11 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { lineOf, Story } from '../../../test/support/consistent-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
 import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
-import { type Reply, writeReply } from '../../redis/codec/index.ts'
 import { plainAuthenticator } from '../../testing/simulator/authenticator.ts'
-
-/** Sends commands as one pipeline. The result is their replies in one line. */
-type Send = (...commands: readonly string[]) => Promise<string>
-
-/** Three nodes whose database 0 is consistent. */
-class Story {
-  readonly cluster = new WiredCluster(3, ['--redis-mode=consistent'])
-
-  static async begin(): Promise<Story> {
-    const story = new Story()
-    await story.cluster.startAll()
-    for (const node of story.cluster.nodes) assert.equal(await story.run(node, 'exists x'), ':0')
-    return story
-  }
-
-  /** The leader first. */
-  get roles(): readonly [StoryNode, StoryNode, StoryNode] {
-    const leads = ({ wired }: StoryNode): number =>
-      Number(wired?.redis?.consistent.routes.leadership() !== undefined)
-    return this.cluster.nodes.slice(0, 3).toSorted((one, other) => leads(other) - leads(one)) as never
-  }
-
-  async clientAt(node: StoryNode): Promise<Send> {
-    const connection = await this.end(this.cluster.connect(node))
-    return async (...commands) =>
-      lineOf(await Promise.all(commands.map((command) => connection.call(command.split(' '), 100_000))))
-  }
-
-  async run(node: StoryNode, ...commands: readonly string[]): Promise<string> {
-    return lineOf(await this.cluster.run(node, ...commands))
-  }
-
-  end<Result>(promise: Promise<Result>): Promise<Result> {
-    return this.cluster.scheduler.complete(promise, 100_000)
-  }
-
-  pass(ms: number): Promise<void> {
-    return this.end(this.cluster.scheduler.wait(ms))
-  }
-
-  /** With `deaf`, the node can still send. */
-  isolate(node: StoryNode, how: 'both' | 'deaf' = 'both'): void {
-    const others = this.cluster.nodes.filter((other) => other !== node).map(({ name }) => name)
-    this.cluster.network.partition(others, [node.name], how === 'both' ? 'both' : 'one-way')
-  }
-}
-
-function lineOf(replies: readonly Reply[]): string {
-  const text = replies.map((reply) => writeReply(reply, 2)).join('')
-  return text
-    .replace(/\$\d+\r\n/g, '')
-    .trimEnd()
-    .replaceAll('\r\n', ' ')
-}
 
 test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
   const story = await Story.begin()
@@ -121,8 +67,12 @@ test('a job that the old leader has popped reaches its worker through the log', 
   const [worker, producer] = [await story.clientAt(follower), await story.clientAt(leader)]
   const job = worker('brpop jobs 0')
   await story.pass(100)
-  story.isolate(leader, 'deaf')
+  // The leader hears the response to its roll call, but not that its entry is stored.
+  for (const { machine } of [follower, other]) machine.disk.hang()
   producer('lpush jobs first').catch(() => undefined)
+  await story.pass(50)
+  story.isolate(leader, 'deaf')
+  for (const { machine } of [follower, other]) machine.disk.resume()
   await story.pass(100)
   story.cluster.crash(leader)
   assert.equal(await story.end(job), '*2 jobs first')

@@ -37,7 +37,7 @@ interface Attempt {
 /** An RPC gets `pending` after this time, so the origin can tell a blocked call from a lost one. */
 export const pollMs = 1_000
 /** Without a poll for so long, the origin counts as gone, and its blocked client pops nothing. */
-const leaseMs = 2_000
+export const leaseMs = 2_000
 
 /** The leader's end of forwarding, for one term. */
 export class ForwardedCalls {

@@ -2,10 +2,11 @@ import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
+import { readPendingInput } from '../../redis/server/index.ts'
 import type { CallResult } from '../log/index.ts'
 import { type Call, type Outcome, waitMsMax } from './call.ts'
 import { pollMs } from './forwarded-calls.ts'
-import { type Message, readResponse, type Status, type Target, writeMessage } from './messages.ts'
+import { type Message, readResponse, type Status, type Target, writeMessage, writeRoll } from './messages.ts'
 
 export interface ForwarderOptions {
   readonly self: NodeId
@@ -27,6 +28,8 @@ interface Attempt extends Target {
   isTraced: boolean
   /** The log has named it, without its replies. */
   hasRun: boolean
+  /** Only for a call that may block. */
+  readonly gone: AbortSignal | undefined
   readonly resolve: (outcome: Outcome<readonly Reply[]>) => void
 }
 
@@ -64,13 +67,21 @@ export class Forwarder {
   send(call: Call, target: Target, gone?: AbortSignal): Promise<Outcome<readonly Reply[]>> {
     const { promise, resolve, reject } = Promise.withResolvers<Outcome<readonly Reply[]>>()
     const { leader, term } = target
-    const attempt = { leader, term, sequence: ++this.count, isTraced: true, hasRun: false, resolve }
+    const attempt = { leader, term, sequence: ++this.count, isTraced: true, hasRun: false, gone, resolve }
     this.#attempts.set(attempt.sequence, attempt)
-    this.#exchange(attempt, call, gone).catch(reject)
+    this.#exchange(attempt, call).catch(reject)
     if (gone === undefined) return promise
     const cancel = (): void => void this.#ask(target, this.#message('cancel', term, attempt.sequence))
     gone.addEventListener('abort', cancel)
     return promise.finally(() => gone.removeEventListener('abort', cancel))
+  }
+
+  /** The response to a roll call of the leader for that run. An attempt that this node has given up is not in it either. */
+  async roll(run: number): Promise<Uint8Array> {
+    // After a stall, the roll call may be read before the connections that have closed meanwhile.
+    await readPendingInput(this.#options.time)
+    const attempts = run === this.#options.run ? [...this.#attempts.values()] : []
+    return writeRoll(attempts.filter(({ gone }) => gone?.aborted === false).map(({ sequence }) => sequence))
   }
 
   /** Frees the watches of a client. If the message is lost, they go with the term. */
@@ -102,9 +113,9 @@ export class Forwarder {
     for (const attempt of this.#attempts.values()) this.#end(attempt, 'unknown')
   }
 
-  async #exchange(attempt: Attempt, call: Call, gone: AbortSignal | undefined): Promise<void> {
+  async #exchange(attempt: Attempt, call: Call): Promise<void> {
     const { time } = this.#options
-    const { term, sequence } = attempt
+    const { term, sequence, gone } = attempt
     const isOpen = (): boolean => this.#attempts.has(sequence)
     let response = await this.#ask(attempt, this.#message('call', term, sequence, call))
     let endMs = time.monotonicMs() + waitMsMax

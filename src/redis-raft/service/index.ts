@@ -9,13 +9,17 @@
  * 2. An attempt is sent once, and runs only in the term that it names.
  * 3. A call is retried only if its last attempt can have no effect. The log decides that: it names each forwarded call in the
  *    commit unit of its effects, with its replies.
- * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, and aborts the transactions.
+ * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, with the rest of their
+ *    timeouts, and aborts the transactions.
  * 5. A follower read shows a prefix of the committed log.
  * 6. A node hears each result and notice of the log once and in order, with or without a replica, or is told of the gap.
+ * 7. A blocked client of another node takes an element only if that node has vouched for it since the element's call arrived.
+ *    A node that does not respond loses that turn for its clients, and delays the others once.
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
- * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `follower-reads`, `group-entry`, `read-image`, `freeze`. For nodes
- * without a replica: `log-events`, `log-tail`, `recent-events`, `image-transfer`.
+ * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `roll-calls` with `waking`, `follower-reads`, `group-entry`,
+ * `read-image`, `freeze`. For nodes without a replica:
+ * `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'

@@ -1,5 +1,5 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
-import { emptyBytes, finish, isQuorateError, type Steps, stepsOf } from '../../base/util/index.ts'
+import { emptyBytes, finish, isQuorateError, present, type Steps, stepsOf } from '../../base/util/index.ts'
 import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import {
@@ -12,10 +12,12 @@ import {
 } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type CallResult, LeaderClock, type RedisMachine, type Speculation } from '../log/index.ts'
-import { type Call, hasMissedSplit, type Outcome, waitMsMax, whileValid } from './call.ts'
+import { type Call, hasMissedSplit, mayWrite, type Outcome, waitMsMax, whileValid } from './call.ts'
 import { encodeReplies } from './messages.ts'
 import type { Replica } from './replica.ts'
+import { type RollCall, RollCalls, type RollCallsOptions } from './roll-calls.ts'
 import { type Fate, UnitWriter } from './unit-writer.ts'
+import { mayWake } from './waking.ts'
 
 export interface LeadershipOptions {
   readonly group: Group<void>
@@ -27,13 +29,23 @@ export interface LeadershipOptions {
   readonly partBytesMax: number
   /** See `lagBehind`. */
   readonly lagMs: number
+  readonly askForRoll: RollCallsOptions['ask']
 }
 
 /** Names a forwarded call in the log. */
 export type CallId = Omit<CallResult, 'replies'>
 
-/** Turns the replies of a call into its result, in the task of its effects. */
-type Conclude<Result> = (replies: readonly Reply[], hasEffects: boolean) => Result | Steps<Result>
+/** A call at the leader. */
+interface Execution<Result> {
+  readonly call: Call
+  readonly standIn: StandIn
+  /** Only a forwarded call has one. */
+  readonly id?: CallId
+  /** One that has begun after the call arrived. */
+  readonly rollCall?: RollCall
+  /** Turns the replies into the result, in the task of their effects. */
+  conclude(replies: readonly Reply[], hasEffects: boolean): Result | Steps<Result>
+}
 
 /** The rest of a pipeline waits for the next call after this time, so that other clients get their turn. */
 const callMsMax = 20
@@ -57,6 +69,7 @@ export class Leadership implements Speculation {
   readonly #options: LeadershipOptions
   readonly #writer: UnitWriter
   readonly #clock: LeaderClock
+  readonly #rollCalls: RollCalls
   /** Each ends a blocked call. */
   readonly #blocked = new Set<() => void>()
   #isSweeping = false
@@ -70,6 +83,9 @@ export class Leadership implements Speculation {
     const betweenCommands = (work: () => void): unknown => this.server.turns.run(work)
     const writer = new UnitWriter({ ...options, dataset: replica.dataset, nowMs, betweenCommands })
     this.#writer = writer
+    const servePostponed = (rollCall: RollCall): void =>
+      void this.#inTask(this.#rollCalls.during(rollCall, this.#servePostponed()))
+    this.#rollCalls = new RollCalls({ time, ask: options.askForRoll, servePostponed })
     this.server = options.server.stateOn({
       databaseOf: replica.databases(),
       watch: () => replica.dataset.watch(nowMs),
@@ -94,7 +110,7 @@ export class Leadership implements Speculation {
 
   /** Runs a call of a client of this node. */
   execute(call: Call, standIn: StandIn): Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>> {
-    return this.#execute(call, standIn, (replies) => replies)
+    return this.#execute({ call, standIn, conclude: (replies) => replies })
   }
 
   /** Runs quick requests of a client of this node: see `ConsistentStore.executeQuick`. */
@@ -124,9 +140,12 @@ export class Leadership implements Speculation {
    * replies of many calls can share one string.
    */
   async executeForwarded(call: Call, standIn: StandIn, id: CallId): Promise<Outcome<Uint8Array>> {
-    const outcome = await this.#execute(call, standIn, (replies, hasEffects) =>
-      this.#encode(replies, call, hasEffects ? id : undefined),
-    )
+    const outcome = await this.#execute({
+      call,
+      standIn,
+      id,
+      conclude: (replies, hasEffects) => this.#encode(replies, call, hasEffects ? id : undefined),
+    })
     if (typeof outcome === 'string' || outcome instanceof Uint8Array) return outcome
     return await this.server.turns.run(() => encodeReplies(outcome, call))
   }
@@ -195,16 +214,15 @@ export class Leadership implements Speculation {
     this.#writer.rollBack(isLost ? 'lost' : 'unknown')
   }
 
-  #execute<Result>(
-    call: Call,
-    standIn: StandIn,
-    conclude: Conclude<Result>,
-  ): Outcome<Result> | Promise<Outcome<Result>> {
+  #execute<Result>(execution: Execution<Result>): Outcome<Result> | Promise<Outcome<Result>> {
+    const { call, rollCall } = execution
     // A count of subscribers would be too low while the other nodes are still registering theirs.
     const counted = this.server.publisher.shared?.whenCounted()
     if (counted !== undefined && mayCountSubscribers(call))
-      return counted.then(() => (this.isCurrent ? this.#execute(call, standIn, conclude) : 'retry'))
-    return this.#inTask(this.#run(call, standIn, conclude)) as Outcome<Result> | Promise<Outcome<Result>>
+      return counted.then(() => (this.isCurrent ? this.#execute(execution) : 'retry'))
+    const steps = this.#run(execution)
+    const outcome = this.#inTask(rollCall === undefined ? steps : this.#rollCalls.during(rollCall, steps))
+    return outcome as Outcome<Result> | Promise<Outcome<Result>>
   }
 
   /** A rollback may take the data from under a paused command. Its effects are in no log then. */
@@ -212,22 +230,23 @@ export class Leadership implements Speculation {
     return this.server.turns.run(() => whileValid(steps, () => this.isCurrent))
   }
 
-  *#run<Result>(
-    call: Call,
-    standIn: StandIn,
-    conclude: Conclude<Result>,
-  ): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
+  *#run<Result>(execution: Execution<Result>): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
+    const { call, standIn, conclude } = execution
     if (hasMissedSplit(call, this.#options.machine)) return 'retry'
     // Only in the task is it known what the calls before this one have written.
     if (this.#writer.isBehind)
       return Promise.resolve(this.#whenSafe(true, false)).then((outcome) =>
-        outcome === true ? this.#execute(call, standIn, conclude) : 'retry',
+        outcome === true ? this.#execute(execution) : 'retry',
+      )
+    if (this.#needsRollCall(execution))
+      return new Promise((resolve) =>
+        this.#rollCalls.hold((rollCall) => resolve(this.#execute({ ...execution, rollCall }))),
       )
     const before = this.#writer.openBytes
     const replies = yield* this.#repliesOf(call, standIn)
     if (!isReady(replies)) {
       this.#writer.flush()
-      return this.#whenUnblocked(standIn, replies, conclude)
+      return this.#whenUnblocked(execution, replies)
     }
     // A script that has run so long may have cost this node its leadership. A retry would do the same to the next leader.
     if (replies.length === 1 && replies[0] === this.server.scripts.lastAbort) {
@@ -236,6 +255,27 @@ export class Leadership implements Speculation {
     }
     const hasEffects = this.#writer.openBytes > before
     return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
+  }
+
+  /**
+   * A client of this node that wakes another one needs none: their connections are read in the order of their input. That does
+   * not hold for the connection of another node, which has input all the time.
+   */
+  #needsRollCall({ call, id, rollCall }: Execution<unknown>): boolean {
+    const { blocking } = this.server
+    if (rollCall !== undefined) return false
+    if (this.#rollCalls.isOwed) return mayWrite(call)
+    const mayMissClose = id === undefined ? this.#rollCalls.hasWaiters : blocking.keyCount > 0
+    return mayMissClose && mayWake(call, (number, key) => blocking.awaits(number, key))
+  }
+
+  *#servePostponed(): Steps<void> {
+    const { blocking } = this.server
+    blocking.resume()
+    if (!blocking.isDue) return
+    this.#setTime()
+    yield* blocking.serve()
+    this.#writer.flush()
   }
 
   *#repliesOf(call: Call, standIn: StandIn): Steps<Replies> {
@@ -258,12 +298,14 @@ export class Leadership implements Speculation {
 
   /** The result of a pop must be in the commit unit of its effect, so it cannot wait for the promise. */
   #whenUnblocked<Result>(
-    standIn: StandIn,
+    { call, standIn, id, conclude }: Execution<Result>,
     replies: Promise<readonly Reply[]>,
-    conclude: Conclude<Result>,
   ): Promise<Outcome<Result>> {
+    // XREAD and WAIT take nothing, so they do no harm if their client has gone.
+    const strikeOff = id !== undefined && mayWrite(call) ? this.#enrol(standIn, id) : undefined
     const { promise, resolve } = Promise.withResolvers<Outcome<Result>>()
     const end = (outcome: () => Outcome<Result> | Promise<Outcome<Result>>): void => {
+      strikeOff?.()
       if (this.#blocked.delete(abandon)) resolve(outcome())
     }
     const reply = (ready: readonly Reply[], hasEffects: boolean): void =>
@@ -280,6 +322,13 @@ export class Leadership implements Speculation {
       client.hasLeft || client.link.isCutOff?.() ? end(() => 'retry') : reply(ready, false),
     )
     return promise
+  }
+
+  #enrol(standIn: StandIn, id: CallId): () => void {
+    const { client } = standIn
+    const node = present(client.link.node, 'a stand-in knows the node of its client')
+    standIn.presence = () => this.#rollCalls.presenceOf(id.run)
+    return this.#rollCalls.enrol({ ...id, node, sendAway: () => client.leave() })
   }
 
   #whenSafe<Result>(result: Result, hasEffects: boolean): Outcome<Result> | Promise<Outcome<Result>> {

@@ -1,7 +1,7 @@
 /**
  * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u32 group | u64 node | u53 run | u53
- * term | u53 number | call? | tail?`. The number is the sequence of an attempt, the id of a client for `unwatch`, or that of an
- * image.
+ * term | u53 number | call? | tail?`. The number is the sequence of an attempt, the id of a client for `unwatch`, that of an
+ * image, or the run that a `rollCall` asks. Only that one goes from the leader to a node.
  *
  * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
@@ -9,7 +9,8 @@
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
- * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own.
+ * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
+ * is a `list of varint sequence`: the blocked attempts whose clients are still connected.
  */
 import { ByteReader, ByteWriter, type NodeId, QuorateError, type Steps } from '../../base/util/index.ts'
 import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
@@ -28,7 +29,18 @@ import { isError, Request, replyBytesMax } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'
 import type { TailRequest } from './recent-events.ts'
 
-const types = ['call', 'poll', 'cancel', 'unwatch', 'open', 'tail', 'catchUp', 'image', 'moreImage'] as const
+const types = [
+  'call',
+  'poll',
+  'cancel',
+  'unwatch',
+  'open',
+  'tail',
+  'catchUp',
+  'image',
+  'moreImage',
+  'rollCall',
+] as const
 
 export interface Message {
   readonly type: (typeof types)[number]
@@ -176,6 +188,18 @@ export function* encodeReplies(
     }
   }
   return writer.view()
+}
+
+export function writeRoll(sequences: readonly number[]): Uint8Array {
+  const writer = new ByteWriter(64)
+  writeList(writer, sequences, (sequence) => writer.varint(sequence))
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`. */
+export function readRoll(bytes: Uint8Array): ReadonlySet<number> {
+  const reader = new ByteReader(bytes)
+  return new Set(readList(reader, () => reader.varint()))
 }
 
 export function writeStatus(status: Status): Uint8Array {

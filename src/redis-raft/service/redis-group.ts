@@ -13,17 +13,18 @@ import { type LogListener, lagBehind, RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 import type { Routes } from './client-store.ts'
 import { FollowerReads } from './follower-reads.ts'
-import { ForwardedCalls } from './forwarded-calls.ts'
+import { ForwardedCalls, leaseMs } from './forwarded-calls.ts'
 import { Forwarder } from './forwarder.ts'
 import { freeze, freezeImage } from './freeze.ts'
 import { type Image, ImageTransfers, receiveImage } from './image-transfer.ts'
 import { Leadership } from './leadership.ts'
 import { LogEvents } from './log-events.ts'
 import { LogTail } from './log-tail.ts'
-import { type Message, type Target, writeMessage, writeStatus } from './messages.ts'
+import { type Message, readRoll, type Target, writeMessage, writeStatus } from './messages.ts'
 import { readImage } from './read-image.ts'
 import { writeTailResponse } from './recent-events.ts'
 import { Replica } from './replica.ts'
+import type { Roll, RollCallsOptions } from './roll-calls.ts'
 
 export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' | 'directory'> {
   readonly number: number
@@ -232,6 +233,7 @@ export class RedisGroup implements Routes {
   handle(message: Message): Uint8Array | Promise<Uint8Array> {
     const { type, run, term, number } = message
     if (type === 'tail' || type === 'catchUp') return this.#respondToTail(message)
+    if (type === 'rollCall') return this.forwarder.roll(number)
     if (type === 'image' || type === 'moreImage') {
       if (!this.#events.isLocal) throw noReplicaError()
       return this.#images.next(`${run} ${number}`, type === 'image' ? () => this.image() : undefined)
@@ -412,7 +414,8 @@ export class RedisGroup implements Routes {
     const { node, time, partBytesMax = partBytesDefault } = this.#options
     const { group, machine } = running
     const lagMs = group.isOnlyVoter ? 0 : (this.#lagMs ?? lagBehind(time.wallMs(), machine.timeMs))
-    const leadership = new Leadership({ ...this.#options, ...running, partBytesMax, lagMs })
+    const askForRoll: RollCallsOptions['ask'] = (id, run) => this.#askForRoll(id, run, group.term)
+    const leadership = new Leadership({ ...this.#options, ...running, partBytesMax, lagMs, askForRoll })
     const isReachable = (id: NodeId): boolean => node.unreachableMs(id) === 0
     this.#leading?.calls.end()
     this.#leading = {
@@ -421,6 +424,25 @@ export class RedisGroup implements Routes {
     }
     machine.speculation = leadership
     return leadership
+  }
+
+  async #askForRoll(node: NodeId, run: number, term: number): Promise<Roll> {
+    const { number: group, rpc } = this.#options
+    const request = writeMessage({
+      type: 'rollCall',
+      group,
+      node: this.self,
+      run: this.#run,
+      term,
+      number: run,
+    })
+    try {
+      return readRoll(await rpc.call(node, request, { timeoutMs: leaseMs }))
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      // An earlier release knows no roll calls. Its refusal shows that it runs, and follows the cancellations that it has sent.
+      return { has: () => error.code === 'format-unsupported' }
+    }
   }
 
   /** An only voter cannot hand over when its disk is full. It drops its uncommitted effects, so that reads need not wait. */

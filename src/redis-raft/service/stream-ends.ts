@@ -11,7 +11,8 @@ const lastEntry = ['+', '-', 'COUNT', '1']
  * and the reader would miss the entries that reach that leader before its retry does.
  */
 export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolean): ConsistentStore {
-  const read = async (args: string[], form?: 'structured'): Promise<readonly Reply[]> => {
+  const read = async (request: Request, form?: 'structured'): Promise<readonly Reply[]> => {
+    const args = [...request.args]
     const parsed = readStreamsRequest(args)
     const streams = 'error' in parsed ? [] : parsed.streams
     const idsAt = args.length - streams.length
@@ -28,7 +29,9 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
         args[at] = `${entry?.[0] ?? 0}`
       }
     }
-    return store.execute([alone(new Request(args))], form)
+    const resolved = new Request(args)
+    resolved.waitsSinceMs = request.waitsSinceMs
+    return store.execute([alone(resolved)], form)
   }
   return {
     executeQuick: (requests, later) => store.executeQuick?.(requests, later),
@@ -36,7 +39,7 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
       const { requests, isTransaction } = batches[0] as Batch
       const request = isTransaction ? undefined : requests[0]
       const waits = request?.command.name === 'XREAD' && request.blockMs !== undefined
-      return waits && mayFailOver() ? read([...request.args], form) : store.execute(batches, form)
+      return waits && mayFailOver() ? read(request, form) : store.execute(batches, form)
     },
     unwatch: () => store.unwatch(),
   }

@@ -6,7 +6,7 @@ import { holdsTooMuch } from './errors.ts'
 import type { Login } from './login.ts'
 import { Request } from './request.ts'
 import { type Database, isError, type Replies } from './store.ts'
-import { type WaitingClient, WaitingClients } from './waiting-clients.ts'
+import { type Presence, type WaitingClient, WaitingClients } from './waiting-clients.ts'
 
 /** The parts of a `Call` that blocking needs. */
 interface BlockingCall {
@@ -17,7 +17,12 @@ interface BlockingCall {
     readonly gone: AbortSignal
     readonly login: Login
     readonly databaseNumber: number
-    readonly link: { readonly id: number; isCutOff?(): boolean; served?(reply: Reply): void }
+    readonly link: {
+      readonly id: number
+      isCutOff?(): boolean
+      presence?(): Presence
+      served?(reply: Reply): void
+    }
   }
 }
 
@@ -67,7 +72,9 @@ export class Blocking {
 
   /** The number of keys on which clients are blocked. A key counts once for each client. */
   get keyCount(): number {
-    return [...this.#clients.values()].reduce((sum, { keyCount }) => sum + keyCount, 0)
+    let sum = 0
+    for (const { keyCount } of this.#clients.values()) sum += keyCount
+    return sum
   }
 
   /** Whether a client is blocked on the key. */
@@ -82,6 +89,14 @@ export class Blocking {
     if (key === undefined) clients?.changedAll()
     else clients?.changed(key)
     if (clients?.isDue === true) this.#changed.add(databaseNumber)
+  }
+
+  /** Makes `serve` look again at the keys at which a client was not `here`. */
+  resume(): void {
+    for (const [number, clients] of this.#clients) {
+      clients.resume()
+      if (clients.isDue) this.#changed.add(number)
+    }
   }
 
   /** Whether `serve` has work. */
@@ -134,6 +149,7 @@ export class Blocking {
     }
     const client: WaitingClient = {
       ...operation,
+      presence: () => link.presence?.() ?? 'here',
       *serve(key) {
         if (link.isCutOff?.() === true) {
           leave()

@@ -19,6 +19,7 @@ import type { Sharding } from './sharding.ts'
 import type { ConsistentBackend, ConsistentStore, Database, Peers, SideSession, SlotKeys } from './store.ts'
 import type { Tracking } from './tracking.ts'
 import type { Turns } from './turns.ts'
+import type { Presence } from './waiting-clients.ts'
 
 /** The consistent databases and the code of their function libraries, at one moment. */
 export interface Frozen {
@@ -97,6 +98,8 @@ export interface Link {
   readonly node?: NodeId
   /** That node is out of reach, so an element that it pops would be lost. */
   isCutOff?(): boolean
+  /** Asked before a blocked client takes something. */
+  presence?(): Presence
   /** A blocked client has got an element. It is called in the task that has popped it. */
   served?(reply: Reply): void
 }

@@ -26,7 +26,7 @@
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
  * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`. The web console: `visit`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
- * `channels`, `blocking-commands` with `blocking-pops`, `blocking` and `waiting-clients`.
+ * `channels`, `blocking-commands` with `blocking-pops`, `blocking`, `waiting-clients`, `time-left` and `pending-input`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
  * MIGRATE: `migrate-request`, `migration`, `migrate-target`.
  * Pushes: `publisher`, `tracking` with `tracking-commands`.
@@ -43,6 +43,7 @@ export { holdsTooMuch } from './errors.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export type { TargetRule } from './migrate-target.ts'
+export { readPendingInput } from './pending-input.ts'
 export { Pipeline } from './pipeline.ts'
 export { noticeKinds, type SharedChannels } from './publisher.ts'
 export { commonSlot, Request } from './request.ts'
@@ -66,4 +67,6 @@ export {
   type Work,
   watchBroken,
 } from './store.ts'
+export { withTimeLeft } from './time-left.ts'
 export type { Visit } from './visit.ts'
+export type { Presence } from './waiting-clients.ts'

@@ -17,6 +17,8 @@ export class Request {
   readonly command: CommandInfo
   /** The server itself reads, so a missing key is no miss. */
   isProbe = false
+  /** See `withTimeLeft`. */
+  waitsSinceMs: number | undefined
   #keys: readonly string[] | undefined | null = null
   #slot: ReturnType<typeof commonSlot> | undefined
 

@@ -1,12 +1,13 @@
 import { finish, isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
-import { Client, type ServerState } from './client.ts'
+import { Client, type Link, type ServerState } from './client.ts'
 import { Executor } from './executor.ts'
 import type { Login } from './login.ts'
 import { beginning, record, rejected } from './observation.ts'
 import type { Request } from './request.ts'
 import { type Batch, isReady, ok, type Replies, type Work, watchBroken } from './store.ts'
+import type { Presence } from './waiting-clients.ts'
 
 /** A pipeline, with the state of the connection that its commands depend on. */
 export interface PipelineCall {
@@ -37,18 +38,30 @@ const quickPerStep = 16
 /** A quick request adds less memory than this to that of its arguments. */
 const quickGrowthBytesMax = 2_048
 const nothing = (): void => undefined
+const alwaysHere = (): Presence => 'here'
 
 /** Runs the pipelines of one client on the consistent databases, on the node that executes them. */
 export class StandIn {
   readonly client: Client
   /** Called in the task in which the blocked request of `run` gets an element. */
   onServed: (reply: Reply) => void = nothing
+  /** Asked before that. */
+  presence: () => Presence = alwaysHere
   readonly #executor: Executor
   #watchCount = 0
 
   constructor(server: ServerState, { node, id, remote, login, isCutOff }: Caller) {
-    const served = (reply: Reply): void => this.onServed(reply)
-    const link = { node, id, remote, isCutOff, served, push: nothing, close: nothing, measure: () => true }
+    const link: Link = {
+      node,
+      id,
+      remote,
+      isCutOff,
+      presence: () => this.presence(),
+      served: (reply) => this.onServed(reply),
+      push: nothing,
+      close: nothing,
+      measure: () => true,
+    }
     this.client = new Client(server, link, login)
     this.#executor = new Executor(this.client)
   }

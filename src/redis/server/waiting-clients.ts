@@ -1,5 +1,11 @@
 import { type Steps, StringMap, StringSet, stepsOf } from '../../base/util/index.ts'
 
+/**
+ * Whether a client of another node is still connected. `away`: its node does not respond, so the clients behind it go first.
+ * `unknown`: its node will be asked, and the clients behind it wait for that.
+ */
+export type Presence = 'here' | 'away' | 'unknown'
+
 /** A client that is blocked until one of its keys has an element. */
 export interface WaitingClient {
   readonly keys: readonly string[]
@@ -7,6 +13,8 @@ export interface WaitingClient {
   readonly type: string
   /** Consumer group. If one of its blocked clients finds nothing, skip the others. */
   readonly group?: string
+  /** Default: `here`. Otherwise the client keeps its place, and `resume` must follow. */
+  presence?(): Presence
   /** Takes from the key, which has that type. Returns whether it got an element, which unblocks it. */
   serve(key: string): boolean | Steps<boolean>
   /** Unblocks the client because a key was deleted. Without it, the client stays blocked. */
@@ -23,6 +31,8 @@ export class WaitingClients {
   readonly #byKey = new StringMap<Set<WaitingClient>>()
   /** Changed keys with blocked clients, in the order of their changes. */
   readonly #changed = new StringSet()
+  /** Keys that a client could have taken from, had it been `here`. */
+  readonly #postponed = new StringSet()
   #keyCount = 0
 
   /** The number of keys on which clients are blocked. A key counts once for each client. */
@@ -49,7 +59,9 @@ export class WaitingClients {
       const clients = this.#byKey.get(key)
       if (clients?.delete(client) !== true) continue
       this.#keyCount--
-      if (clients.size === 0) this.#byKey.delete(key)
+      if (clients.size > 0) continue
+      this.#byKey.delete(key)
+      this.#postponed.delete(key)
     }
   }
 
@@ -69,6 +81,14 @@ export class WaitingClients {
     for (const key of this.#byKey.keys()) this.#changed.add(key)
   }
 
+  /** Makes `serve` look again at the keys at which a client was not `here`. */
+  resume(): void {
+    for (const key of this.#postponed) {
+      this.#postponed.delete(key)
+      this.#changed.add(key)
+    }
+  }
+
   /** Serves the clients of the changed keys. `typeOf` returns undefined if there is no such key. */
   *serve(typeOf: (key: string) => string | undefined): Steps<void> {
     // BLMOVE can change another key, which joins the end of the queue.
@@ -83,7 +103,13 @@ export class WaitingClients {
           for (const each of clients) each.lose?.()
           break
         }
-        if (type !== client.type) client.lose?.()
+        const presence = type === client.type ? (client.presence?.() ?? 'here') : 'here'
+        if (presence === 'unknown') {
+          this.#postponed.add(key)
+          break
+        }
+        if (presence === 'away') this.#postponed.add(key)
+        else if (type !== client.type) client.lose?.()
         else if (yield* stepsOf(client.serve(key))) this.remove(client)
         else if (client.group !== undefined) idleGroups.add(client.group)
         yield

@@ -153,6 +153,19 @@ test('a worker that waits on an empty queue counts as its use, and gets the next
   assert.equal(await call('GET', 'stock'), '0', 'the watch has outlived the flip')
 })
 
+test('the conversion does not start the timeout of a blocked client anew', async () => {
+  const cluster = new WiredCluster(1)
+  await cluster.startAll()
+  const { scheduler } = cluster
+  const worker = await scheduler.complete(cluster.connect(cluster.node(0)))
+  const startMs = scheduler.now
+  const job = worker.call(['BRPOP', 'jobs', '10'], 100_000)
+  await scheduler.run(2_000)
+  await cluster.addDataNodes(['d1'])
+  assert.equal(await scheduler.complete(job), null)
+  assert.ok(isConverted(cluster) && scheduler.now - startMs < 10_300)
+})
+
 test('a single node stays always writable when it grows without queues, or by the choice of its operator', async () => {
   for (const [flags, command] of [
     [[], 'SET session cart'],

@@ -1,14 +1,17 @@
 import type { Time } from '../../base/io/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
+  alone,
   type Batch,
   type Client,
   isReady,
   Pipeline,
   type Replies,
+  type Request,
   type Store,
   type Work,
   watchBroken,
+  withTimeLeft,
 } from '../../redis/server/index.ts'
 import { frozenReply } from '../../redis-leaderless/service/index.ts'
 import { type FlushOthers, hasFlushAll, thenFlush } from './flush-all.ts'
@@ -38,7 +41,7 @@ export class FencedStore implements Store {
 
   execute(batch: Batch): Replies {
     if (this.#options.keeper.fence !== 'none' && this.#isHeld(batch)) return this.#hold(batch)
-    const replies = this.#next.execute(batch)
+    const replies = this.#next.execute(mayBlock(batch) ? this.#withTimeLeft(batch) : batch)
     if (hasFlushAll(batch)) return thenFlush(batch, replies, this.#options.flushOthers)
     return isReady(replies) || !mayBlock(batch) ? replies : this.#whileBlocked(batch, replies)
   }
@@ -59,6 +62,10 @@ export class FencedStore implements Store {
 
   get heldBytes(): number {
     return this.#next.heldBytes
+  }
+
+  #withTimeLeft({ requests: [request] }: Batch): Batch {
+    return alone(withTimeLeft(request as Request, this.#options.time.monotonicMs()))
   }
 
   #isHeld({ requests }: Batch): boolean {

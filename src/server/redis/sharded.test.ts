@@ -377,3 +377,37 @@ test('maxmemory limits all shards on a node, and eviction takes keys from each',
   )) as number[]
   assert.ok(Number(old) < 20 && Number(fresh) > 90 && Number(fresh) < 130, `${old} and ${fresh} keys`)
 })
+
+test('a split does not start the timeout of a blocked client anew', async () => {
+  const cluster = await ShardCluster.started(3)
+  const { scheduler } = cluster
+  const [worker, parent] = [await clientAt(cluster, cluster.leaderOf('a')), cluster.shardOf('a').group]
+  const startMs = scheduler.now
+  const popped = worker.send('BLPOP', '{a}jobs', '5')
+  await scheduler.run(2_000)
+  await cluster.splitOff('a')
+  assert.equal(await scheduler.complete(popped), null)
+  assert.notEqual(cluster.shardOf('a').group, parent)
+  assert.ok(scheduler.now - startMs < 5_300)
+})
+
+test('a worker that has left a stalled former leader of its shard takes no job', async () => {
+  const cluster = await ShardCluster.started(3)
+  const { scheduler } = cluster
+  const [former, { group }] = [cluster.leaderOf('a'), cluster.shardOf('a')]
+  const worker = await scheduler.complete(cluster.connect(former))
+  worker.call(['BLPOP', '{a}jobs', '0'], 10 * replyMsMax).catch(() => undefined)
+  await scheduler.run(100)
+  // It misses an election, and the worker's call follows the leader before the planner brings that back.
+  former.machine.pause()
+  const leads = (node: StoryNode): boolean =>
+    node !== former && cluster.shardsOf(node).map.leaderOf(group) === cluster.idOf(node)
+  await cluster.until(() => cluster.nodes.some(leads), 'another node leads')
+  former.machine.resume()
+  const next = cluster.nodes.find(leads) as StoryNode
+  const blocking = () => next.wired?.redis?.consistent.groups.get(group)?.leadership()?.server.blocking
+  await cluster.until(() => blocking()?.keyCount === 1, 'the worker waits there')
+  former.machine.pause()
+  worker.close('the worker ends')
+  assert.equal(await cluster.at(next, 'RPUSH {a}jobs job', 'LLEN {a}jobs'), ':1 :1')
+})

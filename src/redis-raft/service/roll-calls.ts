@@ -1,0 +1,153 @@
+// A blocked client lives at two nodes: its connection at one, its place in the line at the leader. The leader cannot see the
+// connection close. So before it runs a call that may wake such a client, it asks the other nodes whose clients are still there.
+// The call and the pops that it causes then run in one task, as on one Redis.
+import type { Time } from '../../base/io/index.ts'
+import { assert, type NodeId, type Steps } from '../../base/util/index.ts'
+import { type Presence, readPendingInput } from '../../redis/server/index.ts'
+
+export interface RollCallsOptions {
+  readonly time: Time
+  /** Asks the process of a node. Without a response, the roll is empty. */
+  ask(node: NodeId, run: number): Promise<Roll>
+  /** Serves the keys at which a client was not `here`. It must take its turn at once. */
+  servePostponed(rollCall: RollCall): void
+}
+
+/** The sequences of the attempts whose clients still wait. */
+export type Roll = Pick<ReadonlySet<number>, 'has'>
+
+/** A forwarded attempt that is blocked, and would take something. */
+export interface Waiter {
+  readonly node: NodeId
+  readonly run: number
+  readonly sequence: number
+  /** Ends the attempt without an effect. If its client is there after all, its node tries again. */
+  sendAway(): void
+}
+
+/** A roll call that has ended. It holds only for the calls that had arrived when it began. */
+export interface RollCall {
+  /** The runs that have not responded in time. */
+  readonly absent: ReadonlySet<number>
+}
+
+/** The process of another node, while it has waiters. */
+interface Origin {
+  readonly node: NodeId
+  readonly waiters: Set<Waiter>
+}
+
+/** How long a node that stalls can hold up the clients of others. It does so once. */
+const patienceMs = 300
+
+/** The roll calls of one term. One is under way at a time, and the calls that arrive meanwhile share the next. */
+export class RollCalls {
+  /** A key has elements whose clients wait for a roll call. No other client may take them, or add to them, before that. */
+  isOwed = false
+  readonly #options: RollCallsOptions
+  /** By run. */
+  readonly #origins = new Map<number, Origin>()
+  /** The runs that have been asked, and have not responded yet. */
+  readonly #asked = new Set<number>()
+  #held: ((rollCall: RollCall) => void)[] = []
+  #isCalling = false
+  #isWanted = false
+  /** That of the running task. */
+  #current: RollCall | undefined
+
+  constructor(options: RollCallsOptions) {
+    this.#options = options
+  }
+
+  get hasWaiters(): boolean {
+    return this.#origins.size > 0
+  }
+
+  /** Returns the function that takes the waiter off the roll. */
+  enrol(waiter: Waiter): () => void {
+    const { node, run } = waiter
+    const origin = this.#origins.get(run) ?? { node, waiters: new Set() }
+    this.#origins.set(run, origin)
+    origin.waiters.add(waiter)
+    return () => {
+      if (origin.waiters.delete(waiter) && origin.waiters.size === 0) this.#origins.delete(run)
+    }
+  }
+
+  /** Calls back after a roll call that begins now or later, in the order of these requests. */
+  hold(release: (rollCall: RollCall) => void): void {
+    this.#held.push(release)
+    this.#want()
+  }
+
+  /** Runs the steps of a task with the result of a roll call. */
+  *during<Result>(rollCall: RollCall, steps: Steps<Result>): Steps<Result> {
+    this.#current = rollCall
+    try {
+      return yield* steps
+    } finally {
+      this.#current = undefined
+    }
+  }
+
+  /** For a waiter of that run which could be served now. `unknown` causes a roll call. */
+  presenceOf(run: number): Presence {
+    if (this.#current !== undefined) return this.#current.absent.has(run) ? 'away' : 'here'
+    this.isOwed = true
+    this.#want()
+    return 'unknown'
+  }
+
+  #want(): void {
+    this.#isWanted = true
+    if (!this.#isCalling) void this.#callWhileWanted()
+  }
+
+  async #callWhileWanted(): Promise<void> {
+    this.#isCalling = true
+    while (this.#isWanted) {
+      this.#isWanted = false
+      const [held, wasOwed] = [this.#held.splice(0), this.isOwed]
+      const rollCall = await this.#call()
+      // Elements have arrived since it began, and the held calls could hand them to a client that had gone by then. This cannot
+      // repeat: from now on, all calls that could add more are held.
+      if (this.isOwed && !wasOwed) {
+        assert(this.#isWanted, 'a roll call that is owed follows')
+        this.#held = held.concat(this.#held)
+        continue
+      }
+      this.isOwed = false
+      this.#options.servePostponed(rollCall)
+      for (const release of held) release(rollCall)
+    }
+    this.#isCalling = false
+  }
+
+  async #call(): Promise<RollCall> {
+    const { time } = this.#options
+    const absent = new Set([...this.#origins.keys(), ...this.#asked])
+    const responses: Promise<unknown>[] = []
+    let isOver = false
+    for (const [run, origin] of this.#origins) {
+      if (this.#asked.has(run)) continue
+      // The clients of a late node may have been passed over, and nothing else would look at their keys again.
+      responses.push(this.#ask(run, origin).then(() => (isOver ? this.#want() : absent.delete(run))))
+    }
+    const { promise: timeout, resolve } = Promise.withResolvers<void>()
+    const timer = time.startTimer(patienceMs, resolve)
+    await Promise.race([Promise.all(responses), timeout])
+    timer.cancel()
+    // This is the roll call for the clients of this node. And if this node has stalled, the responses are there by now.
+    await readPendingInput(time)
+    isOver = true
+    return { absent }
+  }
+
+  async #ask(run: number, { node, waiters }: Origin): Promise<void> {
+    const before = [...waiters]
+    this.#asked.add(run)
+    const present = await this.#options.ask(node, run)
+    this.#asked.delete(run)
+    for (const waiter of before) if (waiters.has(waiter) && !present.has(waiter.sequence)) waiter.sendAway()
+  }
+}

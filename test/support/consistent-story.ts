@@ -1,0 +1,58 @@
+// Three nodes with consistent Redis databases, for tests that tell one story in virtual time.
+import assert from 'node:assert/strict'
+import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
+import { type StoryNode, WiredCluster } from './wired-cluster.ts'
+
+/** Sends commands as one pipeline. The result is their replies in one line. */
+export type Send = (...commands: readonly string[]) => Promise<string>
+
+/** Three nodes whose database 0 is consistent. */
+export class Story {
+  readonly cluster: WiredCluster = new WiredCluster(3, ['--redis-mode=consistent'])
+
+  static async begin(): Promise<Story> {
+    const story = new Story()
+    await story.cluster.startAll()
+    for (const node of story.cluster.nodes) assert.equal(await story.run(node, 'exists x'), ':0')
+    return story
+  }
+
+  /** The leader first. */
+  get roles(): readonly [StoryNode, StoryNode, StoryNode] {
+    const leads = ({ wired }: StoryNode): number =>
+      Number(wired?.redis?.consistent.routes.leadership() !== undefined)
+    return this.cluster.nodes.slice(0, 3).toSorted((one, other) => leads(other) - leads(one)) as never
+  }
+
+  async clientAt(node: StoryNode): Promise<Send> {
+    const connection = await this.end(this.cluster.connect(node))
+    return async (...commands) =>
+      lineOf(await Promise.all(commands.map((command) => connection.call(command.split(' '), 100_000))))
+  }
+
+  async run(node: StoryNode, ...commands: readonly string[]): Promise<string> {
+    return lineOf(await this.cluster.run(node, ...commands))
+  }
+
+  end<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.cluster.scheduler.complete(promise, 100_000)
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.end(this.cluster.scheduler.wait(ms))
+  }
+
+  /** With `deaf`, the node can still send. */
+  isolate(node: StoryNode, how: 'both' | 'deaf' = 'both'): void {
+    const others = this.cluster.nodes.filter((other) => other !== node).map(({ name }) => name)
+    this.cluster.network.partition(others, [node.name], how === 'both' ? 'both' : 'one-way')
+  }
+}
+
+export function lineOf(replies: readonly Reply[]): string {
+  const text = replies.map((reply) => writeReply(reply, 2)).join('')
+  return text
+    .replace(/\$\d+\r\n/g, '')
+    .trimEnd()
+    .replaceAll('\r\n', ' ')
+}
