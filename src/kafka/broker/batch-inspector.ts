@@ -9,7 +9,7 @@ import {
   readBatchHeader,
   withRecords,
 } from '../codec/index.ts'
-import type { RecordCompression } from '../compression/index.ts'
+import { ExpansionQueue, type RecordCompression } from '../compression/index.ts'
 import { PartitionGate } from '../segments/index.ts'
 import { storedBatchBytesMax } from './append-commands.ts'
 import type { FoundRecord } from './contract.ts'
@@ -41,14 +41,18 @@ export interface SearchedPartition {
 export class BatchInspector {
   readonly #compression: RecordCompression
   readonly #time: Pick<Time, 'yieldTurn'>
-  readonly #ordinary = new PartitionGate(2)
-  readonly #large = new PartitionGate(1)
+  readonly #expansions: ExpansionQueue
   /** Each search holds a batch. */
   readonly #searches = new PartitionGate(2)
 
   constructor(compression: RecordCompression, time: Pick<Time, 'yieldTurn'>) {
     this.#compression = compression
     this.#time = time
+    const { expand, expandedBytesMax } = compression
+    this.#expansions = new ExpansionQueue(expand, [
+      { bytesMax: Math.min(ordinaryBytesMax, expandedBytesMax), countMax: 2 },
+      { bytesMax: expandedBytesMax, countMax: 1 },
+    ])
   }
 
   /** For a batch that `checkProducedBatch` has accepted. */
@@ -124,16 +128,8 @@ export class BatchInspector {
   async #scan<T>(batch: Uint8Array, { codec }: BatchHeader, scan: Scan<T>): Promise<T> {
     const bytes = batch.subarray(batchHeaderBytes)
     if (codec === compressionCodec.none) return await scan(bytes, true)
-    const attempt = async (bytesMax: number): Promise<{ readonly result: T } | undefined> => {
-      const expanded = await this.#compression.expand(codec, bytes, bytesMax)
-      return expanded && { result: await scan(expanded.records, expanded.isPortable) }
-    }
-    const { expandedBytesMax } = this.#compression
-    const done =
-      (await this.#ordinary.run(() => attempt(Math.min(ordinaryBytesMax, expandedBytesMax)))) ??
-      (await this.#large.run(() => attempt(expandedBytesMax)))
-    if (done !== undefined) return done.result
-    throw new QuorateError('request-too-large', `the records expand to more than ${expandedBytesMax} bytes`)
+    const { records, isPortable, release } = await this.#expansions.borrow(codec, bytes)
+    return await scan(records, isPortable).finally(release)
   }
 
   async #finish<T>(work: Generator<void, T, void>): Promise<T> {

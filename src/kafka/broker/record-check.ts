@@ -2,12 +2,14 @@
  * The validation of the records in a produced batch. A consumer cannot get past a batch that it cannot read, so each record is
  * parsed before the batch is stored.
  *
- * Source: LogValidator of Kafka 4. Kafka renumbers compressed records with wrong offsets; they are refused here.
+ * Source: LogValidator of Kafka 4. Kafka renumbers compressed records with wrong offsets, and has no limit on the headers of a
+ * record; both are refused here.
  */
 import { isQuorateError } from '../../base/util/index.ts'
 import {
   type BatchHeader,
   errorCodes,
+  headersProblem,
   type ProduceResponseRecordError,
   RecordCursor,
 } from '../codec/index.ts'
@@ -62,6 +64,7 @@ class RecordCheck {
   /** The index of the current record. */
   #index = -1
   #headersLeft = 0
+  #headerNameBytes = 0
 
   constructor(header: BatchHeader, records: Uint8Array, rules: RecordRules) {
     this.#cursor = new RecordCursor(header, records)
@@ -73,22 +76,29 @@ class RecordCheck {
     const cursor = this.#cursor
     try {
       for (let step = 0; step < stepsPerSlice; step++) {
-        if (this.#headersLeft > 0) cursor.skipHeader(--this.#headersLeft === 0)
+        if (this.#headersLeft > 0) this.#headerNameBytes += cursor.skipHeader(--this.#headersLeft === 0)
         else {
           this.#index++
           if (!cursor.next()) return true
           this.#headersLeft = cursor.openHeaders()
+          this.#headerNameBytes = 0
           this.#checkRecord()
         }
+        const problem = headersProblem(this.#headersLeft, this.#headerNameBytes)
+        if (problem !== undefined) return this.#refuseBatch(problem)
       }
       return false
     } catch (error) {
       if (!isQuorateError(error, 'frame-malformed')) throw error
-      // As in Kafka, the error concerns the whole batch: clients fail on the index of a record that they have not sent.
-      const text = `record ${this.#index} cannot be read: ${error.message}`
-      this.refused = { errorCode: errorCodes.invalidRecord, text, recordErrors: [] }
-      return true
+      return this.#refuseBatch(`cannot be read: ${error.message}`)
     }
+  }
+
+  /** As in Kafka, the error concerns the whole batch: clients fail on the index of a record that they have not sent. */
+  #refuseBatch(problem: string): true {
+    const text = `record ${this.#index} ${problem}`
+    this.refused = { errorCode: errorCodes.invalidRecord, text, recordErrors: [] }
+    return true
   }
 
   #checkRecord(): void {

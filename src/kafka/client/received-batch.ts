@@ -1,7 +1,25 @@
-import { type KafkaRecord, RecordDecoder, readBatchHeader } from '../codec/index.ts'
+import type { Time } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import {
+  batchHeaderBytes,
+  compressionCodec,
+  type KafkaRecord,
+  RecordDecoder,
+  readBatchHeader,
+} from '../codec/index.ts'
+import type { BorrowedRecords } from '../compression/index.ts'
 import type { TopicPartition } from './client.ts'
 
 export interface ReceivedRecord extends KafkaRecord, TopicPartition {}
+
+/**
+ * Decompresses the records of a batch. `codec` is a value of `compressionCodec` of `kafka/codec`. Borrowed records are released
+ * when the reader leaves their batch, so its caller copies what it keeps.
+ */
+export type Decompress = (
+  codec: number,
+  bytes: Uint8Array,
+) => Uint8Array | Promise<Uint8Array | BorrowedRecords>
 
 /** The records of a batch from an offset on. Decoded, a tiny record takes forty times its size, so that happens on demand. */
 export class ReceivedBatch implements TopicPartition {
@@ -10,10 +28,14 @@ export class ReceivedBatch implements TopicPartition {
   /** Without compression. */
   readonly bytes: number
   readonly isTransactional: boolean
+  /** Where the batch goes on after the last `take`, if that stopped at the end of a slice. */
+  cutOffset: number | undefined
   readonly #decoder: RecordDecoder
   readonly #first: number
+  /** For the record after those that were taken. */
+  #refusal: unknown
 
-  /** Errors, also of the methods: `frame-malformed`. */
+  /** Errors, also of the methods: `frame-malformed`; `request-too-large` for a record with too many headers. */
   constructor(
     from: TopicPartition & { readonly offset: number },
     batch: Uint8Array,
@@ -27,7 +49,13 @@ export class ReceivedBatch implements TopicPartition {
     this.#first = from.offset
   }
 
+  /** Passes over the records before the offset, of which there can be millions. Without it, `next` decodes and drops them. */
+  async skipEarlier(time: Pick<Time, 'yieldBulkTurn'>): Promise<void> {
+    while (!this.#decoder.skipBefore(this.#first)) await time.yieldBulkTurn()
+  }
+
   next(): ReceivedRecord | undefined {
+    if (this.#refusal !== undefined) throw this.#refusal
     const { topic, partition } = this
     for (let record = this.#decoder.next(); record !== undefined; record = this.#decoder.next()) {
       const { offset, timestamp, key, value, headers } = record
@@ -36,14 +64,36 @@ export class ReceivedBatch implements TopicPartition {
     return undefined
   }
 
-  /** The next records. Undefined if there is none. */
+  /** The next records, at most a slice. Undefined if there is none. */
   take(countMax: number = Number.POSITIVE_INFINITY): readonly ReceivedRecord[] | undefined {
     const records: ReceivedRecord[] = []
-    while (records.length < countMax) {
-      const record = this.next()
-      if (record === undefined) break
-      records.push(record)
+    let isCut = false
+    try {
+      while (records.length < countMax && !isCut) {
+        const record = this.next()
+        if (record === undefined) break
+        records.push(record)
+        isCut = this.#decoder.endsSlice()
+      }
+    } catch (error) {
+      // A malformed batch casts doubt on all of its records. A record that is only too large casts none on those before it.
+      if (records.length === 0 || !isQuorateError(error, 'request-too-large')) throw error
+      this.#refusal = error
+      isCut = true
     }
-    return records.length > 0 ? records : undefined
+    const last = records.at(-1)
+    this.cutOffset = isCut && last !== undefined ? last.offset + 1 : undefined
+    return last && records
   }
+}
+
+/** `records` is undefined for a batch that is not compressed. Errors: those of `decompress`. */
+export async function expand(
+  batch: Uint8Array,
+  decompress: Decompress,
+): Promise<{ readonly records: Uint8Array | undefined; release?(): void }> {
+  const { codec } = readBatchHeader(batch)
+  if (codec === compressionCodec.none) return { records: undefined }
+  const expanded = await decompress(codec, batch.subarray(batchHeaderBytes))
+  return 'release' in expanded ? expanded : { records: expanded }
 }

@@ -1,23 +1,21 @@
 import { sleep } from '../../base/io/index.ts'
 import { concatBytes, QuorateError } from '../../base/util/index.ts'
 import {
+  baseOffsetOf,
   batchFormat,
   batchFormatOf,
-  batchHeaderBytes,
-  compressionCodec,
   errorCodes,
   type FetchRequest,
   type FetchResponsePartition,
   isChecksumRight,
   lastOffsetOf,
-  readBatchHeader,
   splitBatches,
   zeroUuid,
 } from '../codec/index.ts'
 import { AbortedTransactions } from './aborted-transactions.ts'
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
-import { ReceivedBatch, type ReceivedRecord } from './received-batch.ts'
+import { type Decompress, expand, ReceivedBatch, type ReceivedRecord } from './received-batch.ts'
 import { refusalOf } from './refusals.ts'
 import { byTopic } from './topics.ts'
 
@@ -26,11 +24,8 @@ export interface Position extends TopicPartition {
   readonly offset: number
 }
 
-/** Decompresses the records of a batch. `codec` is a value of `compressionCodec` of `kafka/codec`. */
-export type Decompress = (codec: number, bytes: Uint8Array) => Uint8Array
-
 export interface ReadOptions {
-  readonly decompress: (...args: Parameters<Decompress>) => Uint8Array | Promise<Uint8Array>
+  readonly decompress: Decompress
   /** How much of a partition the reader asks for at once. A larger batch comes as a whole. Default: 1 MiB. */
   readonly partitionBytesMax?: number
   /** A server responds after this time, even if there are no new records. Below the timeout of the client. Default: 500. */
@@ -52,7 +47,7 @@ const waitMsDefault = 500
 const partitionBytesDefault = 1024 * 1024
 const responseBytesMax = 8 * 1024 * 1024
 const backoffMs = 100
-/** Other work runs after this many bytes of records. */
+/** Other work runs before this many bytes of records are decoded. */
 const turnBytesMax = 256 * 1024
 
 /** The fields that all Fetch requests share. Level 1: no records of transactions that are open or aborted. */
@@ -71,7 +66,7 @@ export const fetchRequest: Omit<FetchRequest, 'maxWaitMs' | 'topics'> = {
 
 /** What a reader meets. After `out-of-range` and `unreadable` it stays at the position, until the caller seeks or stops. */
 export type ReadEvent<Records = readonly ReceivedRecord[]> =
-  /** The records of one batch. */
+  /** The records of one batch, or of one slice of a large batch. */
   | { readonly kind: 'records'; readonly records: Records }
   /** The response of a server has ended. They come at least once in `waitMs`, unless all servers are gone. */
   | { readonly kind: 'fetched' }
@@ -81,7 +76,10 @@ export type ReadEvent<Records = readonly ReceivedRecord[]> =
       readonly position: Position
       /** The offset after the batch. */
       readonly nextOffset: number
-      /** `data-damaged` or `format-unsupported`; `frame-malformed` or `unimplemented` if its producer wrote it that way. */
+      /**
+       * `data-damaged` or `format-unsupported`; `frame-malformed`, `request-too-large` or `unimplemented` if its producer
+       * wrote it that way.
+       */
       readonly error: QuorateError
     }
 
@@ -122,6 +120,8 @@ export class RecordReader {
   /** A new one for each response: a promise that stays open keeps some memory for every `Promise.race` with it. */
   #woken = Promise.withResolvers<undefined>()
   #isStopped = false
+  /** Since the last pause, without compression. */
+  #turnBytes = 0
   /** How often each server was asked. */
   readonly #requests = new Map<number, number>()
 
@@ -157,7 +157,7 @@ export class RecordReader {
     this.#woken.resolve(undefined)
   }
 
-  /** The records of one batch at a time, and an empty array for `fetched`. Errors: `offset-out-of-range`, those of `events`. */
+  /** One batch or slice at a time, and an empty array for `fetched`. Errors: `offset-out-of-range`, those of `events`. */
   async *read(): AsyncGenerator<readonly ReceivedRecord[], void, undefined> {
     for await (const event of this.events()) {
       if (event.kind === 'records') yield event.records
@@ -302,7 +302,7 @@ export class RecordReader {
     return place.offset === offset && !place.isPaused && !this.#isStopped
   }
 
-  /** Steps through the batches of a part, and moves the place with each of them. */
+  /** Steps through the batches of a part, and moves the place with each batch or slice. */
   async *#take<Records>(
     { place, offset: first, result, batches }: Part,
     decode: Decode<Records>,
@@ -316,38 +316,46 @@ export class RecordReader {
       yield { kind: 'out-of-range', position: { topic, partition, offset }, error }
     }
     const aborted = new AbortedTransactions(result.abortedTransactions ?? [])
-    let bytes = 0
     for (const batch of batches) {
       if (!this.#isAt(place, offset)) return
       const nextOffset = lastOffsetOf(batch) + 1
-      let records: Records | undefined
+      let release: (() => void) | undefined
       try {
         checkBatch(batch, place)
-        if (!aborted.hides(batch)) records = decode(await this.#open(batch, place))
+        let received: ReceivedBatch | undefined
+        if (!aborted.hides(batch)) {
+          const expanded = await expand(batch, this.#options.decompress)
+          release = expanded.release
+          received = new ReceivedBatch({ topic, partition, offset }, batch, expanded.records)
+          if (baseOffsetOf(batch) < offset) await received.skipEarlier(this.#client.time)
+        }
+        this.#turnBytes += received?.bytes ?? batch.length
+        let cutOffset: number | undefined
+        do {
+          // The pause comes before the work, so that many readers with large batches take turns.
+          if (this.#turnBytes >= turnBytesMax) await this.#pause()
+          // The caller may have moved, paused or stopped during any wait.
+          if (!this.#isAt(place, offset)) return
+          const records = received && decode(received)
+          cutOffset = received?.cutOffset
+          if (cutOffset !== undefined) this.#turnBytes = turnBytesMax
+          offset = Math.max(offset, Math.min(cutOffset ?? nextOffset, nextOffset))
+          place.offset = offset
+          if (records !== undefined) yield { kind: 'records', records }
+        } while (cutOffset !== undefined)
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error
         yield { kind: 'unreadable', position: { topic, partition, offset }, nextOffset, error }
         return
+      } finally {
+        release?.()
       }
-      if (!this.#isAt(place, offset)) return
-      offset = Math.max(offset, nextOffset)
-      place.offset = offset
-      if (records !== undefined) yield { kind: 'records', records }
-      bytes += batch.length
-      if (bytes < turnBytesMax) continue
-      bytes = 0
-      await this.#client.time.yieldTurn()
     }
   }
 
-  /** The first batch may begin before the place. */
-  async #open(batch: Uint8Array, { topic, partition, offset }: Place): Promise<ReceivedBatch> {
-    const { codec } = readBatchHeader(batch)
-    const isPlain = codec === compressionCodec.none
-    const decompressed = isPlain
-      ? undefined
-      : await this.#options.decompress(codec, batch.subarray(batchHeaderBytes))
-    return new ReceivedBatch({ topic, partition, offset }, batch, decompressed)
+  #pause(): Promise<void> {
+    this.#turnBytes = 0
+    return this.#client.time.yieldBulkTurn()
   }
 }
 

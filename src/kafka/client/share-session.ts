@@ -1,18 +1,15 @@
 import { concatBytes, QuorateError } from '../../base/util/index.ts'
 import {
   type AcknowledgementBatch,
-  batchHeaderBytes,
-  compressionCodec,
   errorCodes,
   readBatchHeader,
-  readRecords,
   type ShareFetchRequestTopic,
   type ShareFetchResponsePartition,
   splitBatches,
 } from '../codec/index.ts'
 import { calls } from './calls.ts'
 import type { ClusterTopic, KafkaClient } from './client.ts'
-import type { ReceivedRecord } from './received-batch.ts'
+import { expand, ReceivedBatch, type ReceivedRecord } from './received-batch.ts'
 import type { ReadOptions } from './record-reader.ts'
 import { refusalOf } from './refusals.ts'
 
@@ -50,6 +47,8 @@ const types = { gap: 0, accept: 1, release: 2, renew: 4 } as const
 /** Never more records than wanted. Older servers send whole batches. */
 const recordLimit = 1
 const bytesDefault = 8 * 1024 * 1024
+/** The records of a response are in memory together. Those beyond this many headers go back to the group. */
+const responseHeadersMax = 1_000_000
 /** For servers that do not tell how long a lock lasts. */
 const lockMsDefault = 30_000
 const lastEpoch = -1
@@ -219,22 +218,33 @@ export class ShareSession {
     const counts = new Map<number, number>()
     for (const { firstOffset, lastOffset, deliveryCount } of acquiredRecords)
       for (let offset = firstOffset; offset <= lastOffset; offset++) counts.set(offset, deliveryCount)
+    const first = acquiredRecords.reduce((min, each) => Math.min(min, each.firstOffset), Number.MAX_VALUE)
+    const last = acquiredRecords.reduce((max, each) => Math.max(max, each.lastOffset), -1)
+    const topic = this.topic.name
+    let headerCount = delivered.reduce((sum, { headers }) => sum + headers.length, 0)
     for (const batch of splitBatches(concatBytes(result.records ?? []))) {
-      const { codec, isControl } = readBatchHeader(batch)
-      if (isControl) continue
-      const isPlain = codec === compressionCodec.none
-      const plain = isPlain
-        ? undefined
-        : await this.#options.decompress(codec, batch.subarray(batchHeaderBytes))
-      for (const record of readRecords(batch, plain)) {
-        const deliveryCount = counts.get(record.offset)
-        if (deliveryCount === undefined) continue
-        counts.delete(record.offset)
-        delivered.push({ topic: this.topic.name, partition, ...record, deliveryCount })
+      if (readBatchHeader(batch).isControl || headerCount >= responseHeadersMax) continue
+      const { records: plain, release } = await expand(batch, this.#options.decompress)
+      try {
+        const received = new ReceivedBatch({ topic, partition, offset: first }, batch, plain)
+        await received.skipEarlier(this.#client.time)
+        for (let offset = -1; offset < last && headerCount < responseHeadersMax; ) {
+          const record = received.next()
+          if (record === undefined) break
+          offset = record.offset
+          const deliveryCount = counts.get(offset)
+          if (deliveryCount === undefined) continue
+          counts.delete(offset)
+          delivered.push({ ...record, deliveryCount })
+          headerCount += record.headers.length
+        }
+      } finally {
+        release?.()
       }
     }
-    // The remaining offsets have no record.
-    for (const offset of counts.keys()) void this.acknowledge({ partition, offset }, 'gap')
+    // The remaining offsets have no record, if all batches were read.
+    const type = headerCount < responseHeadersMax ? 'gap' : 'release'
+    for (const offset of counts.keys()) void this.acknowledge({ partition, offset }, type)
   }
 }
 

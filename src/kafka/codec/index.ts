@@ -22,9 +22,10 @@
  * 3. Unknown tagged fields and bytes after a message are ignored, as in Kafka.
  * 4. Every int64 is a number: offsets, ids and times are far below 2^53. A larger value loses precision.
  * 5. Byte fields are read as views of the input. Record batches are written by reference: do not change them until sent.
+ * 6. No record beyond `record-limits` becomes an object.
  *
  * Files in reading order: messages.txt (the table of all messages), one generated file for each of its sections, reader,
- * writer, header, record-batch, record-cursor, partitioner, error-codes, acl-numbers.
+ * writer, header, record-batch, record-limits, record-cursor, partitioner, error-codes, acl-numbers.
  * tools/generate-kafka-codec.ts generates. With `--compare JAR` it checks the table against Kafka's own definitions in a jar of
  * org.apache.kafka:kafka-clients.
  *
@@ -112,6 +113,7 @@ export {
   batchSize,
   checkProducedBatch,
   compressionCodec,
+  copyRecord,
   emptyBatch,
   isChecksumRight,
   type KafkaRecord,
@@ -135,6 +137,7 @@ export {
   writeMarker,
 } from './record-batch.ts'
 export { RecordCursor } from './record-cursor.ts'
+export { headersMax, headersProblem } from './record-limits.ts'
 export { type RecordParts, RecordsWriter } from './records-writer.ts'
 export type { AlterUserScramCredentialsRequestUpsertion } from './scram.ts'
 export type { ShareFetchRequestTopic, ShareFetchResponsePartition } from './share-fetch.ts'

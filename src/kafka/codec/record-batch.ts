@@ -8,9 +8,10 @@
  * Record: varint size | i8 0 | varint timestamp delta | varint offset delta | key | value | varint count | headers.
  *         Keys and values have a varint size, which is -1 for null. These varints are signed (zigzag).
  */
-import { ByteReader, crc32c, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { ByteReader, copyBytes, crc32c, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import { errorCodes } from './error-codes.ts'
 import { int16At, int32At, int64At, putInt16, putInt32, putInt64 } from './numbers.ts'
+import { headersProblem, recordSlice } from './record-limits.ts'
 import { RecordsWriter } from './records-writer.ts'
 
 const at = {
@@ -232,11 +233,17 @@ export interface KafkaRecord {
   readonly headers: readonly RecordHeader[]
 }
 
-/** Decodes the records of one batch, one at a time. Keys and values are views. Errors: `frame-malformed`. */
+/**
+ * Decodes the records of one batch, one at a time. Keys and values are views. A batch can have millions of records, so a caller
+ * pauses where `endsSlice` says. Errors: `frame-malformed`; `request-too-large` for a record beyond `record-limits`.
+ */
 export class RecordDecoder {
   readonly #header: BatchHeader
+  readonly #bytes: Uint8Array
   readonly #reader: ByteReader
   #left: number
+  #sliceObjects = 0
+  #sliceStart: number
 
   /** For a compressed batch, pass the decompressed records. */
   constructor(batch: Uint8Array, decompressed?: Uint8Array) {
@@ -244,7 +251,9 @@ export class RecordDecoder {
     this.#header = readBatchHeader(batch)
     if (this.#header.codec !== compressionCodec.none && decompressed === undefined)
       throw malformed('its records are compressed')
-    this.#reader = decompressed ? new ByteReader(decompressed) : new ByteReader(batch, at.records)
+    this.#bytes = decompressed ?? batch
+    this.#reader = new ByteReader(this.#bytes, decompressed ? 0 : at.records)
+    this.#sliceStart = this.#reader.position
     this.#left = this.#header.recordCount
     if (this.#left < 0 || this.#left > this.#reader.remaining)
       throw malformed(`${this.#left} records in ${this.#reader.remaining} bytes`)
@@ -253,17 +262,59 @@ export class RecordDecoder {
   next(): KafkaRecord | undefined {
     if (this.#left === 0) return void this.#reader.finish('a record batch')
     this.#left--
-    return readRecord(this.#reader, this.#header)
+    const record = readRecord(this.#reader, this.#header)
+    this.#sliceObjects += 1 + record.headers.length
+    return record
+  }
+
+  /** Whether the records since the last true result fill a slice, and more follow. */
+  endsSlice(): boolean {
+    const { position } = this.#reader
+    const isFull =
+      this.#sliceObjects >= recordSlice.objects || position - this.#sliceStart >= recordSlice.bytes
+    if (!isFull || this.#left === 0) return false
+    this.#sliceObjects = 0
+    this.#sliceStart = position
+    return true
+  }
+
+  /** Passes over a slice of the records before `offset`, and decodes none of them. False: more may follow, so call it again. */
+  skipBefore(offset: number): boolean {
+    const reader = this.#reader
+    for (let count = 0; this.#left > 0; count++, this.#left--) {
+      if (count === recordSlice.skippedRecords) return false
+      const ahead = new ByteReader(this.#bytes, reader.position)
+      const size = signedVarint(ahead)
+      const end = ahead.position + size
+      ahead.u8()
+      timestampDelta(ahead)
+      if (this.#header.baseOffset + signedVarint(ahead) >= offset) break
+      if (ahead.position > end) throw malformed('the size of a record is wrong')
+      reader.skip(end - reader.position)
+    }
+    this.#sliceStart = reader.position
+    return true
   }
 }
 
-/** All that a `RecordDecoder` returns. */
+/** All that a `RecordDecoder` returns, without a pause. Only for batches whose size this program has chosen. */
 export function readRecords(batch: Uint8Array, decompressed?: Uint8Array): KafkaRecord[] {
   const batchDecoder = new RecordDecoder(batch, decompressed)
   const records: KafkaRecord[] = []
   for (let record = batchDecoder.next(); record !== undefined; record = batchDecoder.next())
     records.push(record)
   return records
+}
+
+/** A record that shares no memory with its batch. A view of a few bytes keeps a whole response or expanded batch alive. */
+export function copyRecord<Record extends KafkaRecord>(record: Record): Record {
+  const { key, value, headers } = record
+  return {
+    ...record,
+    key: key && copyBytes(key),
+    value: value && copyBytes(value),
+    headers: headers.map((header) => ({ key: header.key, value: header.value && copyBytes(header.value) })),
+  }
 }
 
 function readRecord(reader: ByteReader, header: BatchHeader): KafkaRecord {
@@ -274,14 +325,26 @@ function readRecord(reader: ByteReader, header: BatchHeader): KafkaRecord {
   const offset = header.baseOffset + signedVarint(reader)
   const key = nullableBytes(reader)
   const value = nullableBytes(reader)
-  const headers: RecordHeader[] = []
-  for (let left = signedVarint(reader); left > 0; left--) {
-    const name = nullableBytes(reader)
-    if (name === undefined) throw malformed('a header has no key')
-    headers.push({ key: decoder.decode(name), value: nullableBytes(reader) })
-  }
+  const headers = readHeaders(reader, offset)
   if (reader.position !== end) throw malformed('the size of a record is wrong')
   return { offset, timestamp: header.isLogAppendTime ? header.maxTimestamp : timestamp, key, value, headers }
+}
+
+function readHeaders(reader: ByteReader, offset: number): RecordHeader[] {
+  const headers: RecordHeader[] = []
+  const count = signedVarint(reader)
+  if (2 * count > reader.remaining) throw malformed(`${count} headers in ${reader.remaining} bytes`)
+  let nameBytes = 0
+  while (headers.length < count) {
+    const name = nullableBytes(reader)
+    if (name === undefined) throw malformed('a header has no key')
+    nameBytes += name.length
+    const problem = headersProblem(count, nameBytes)
+    if (problem !== undefined)
+      throw new QuorateError('request-too-large', `the record at offset ${offset} ${problem}`)
+    headers.push({ key: decoder.decode(name), value: nullableBytes(reader) })
+  }
+  return headers
 }
 
 function signedVarint(reader: ByteReader): number {

@@ -66,7 +66,8 @@ export class RecordCursor {
     return count
   }
 
-  skipHeader(isLast: boolean): void {
+  /** Returns the size of its name. */
+  skipHeader(isLast: boolean): number {
     const keyBytes = this.#varint()
     if (keyBytes < 0) throw malformed('a header has no key')
     this.#position += keyBytes
@@ -74,6 +75,7 @@ export class RecordCursor {
     if (valueBytes < -1) throw malformed('a length is negative')
     this.#position += Math.max(valueBytes, 0)
     this.#checkPosition(isLast)
+    return keyBytes
   }
 
   #checkPosition(isAtEnd: boolean): void {

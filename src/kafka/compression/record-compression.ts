@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { compressionCodec } from '../codec/index.ts'
+import { type BorrowedRecords, ExpansionQueue, type SizeClass } from './expansion-queue.ts'
 import { compressLz4, decompressLz4 } from './lz4.ts'
 import { type Expanded, type Expansion, malformed } from './lz77.ts'
 import { compressSnappy, decompressSnappy } from './snappy.ts'
@@ -8,6 +9,12 @@ import { compressSnappy, decompressSnappy } from './snappy.ts'
 const expandedBytesMax = 128 * 1024 * 1024
 /** LZ4 and Snappy compress on the event loop, and this much takes a few milliseconds. */
 const directBytesMax = 1024 * 1024
+/** For all readers of a process together. Each of them is allowed a page of 1 MiB anyway. */
+const readerSizeClasses: readonly SizeClass[] = [
+  { bytesMax: 1024 * 1024, countMax: Number.POSITIVE_INFINITY },
+  { bytesMax: 16 * 1024 * 1024, countMax: 2 },
+  { bytesMax: expandedBytesMax, countMax: 1 },
+]
 
 /** `codec` is a value of `compressionCodec`. Errors: `frame-malformed`; `unimplemented` for an unknown codec. */
 export interface RecordCompression {
@@ -16,6 +23,11 @@ export interface RecordCompression {
   expand(codec: number, bytes: Uint8Array, bytesMax: number): Promise<Expanded | undefined>
   /** Records above `bytesMax`, by default `expandedBytesMax`, are `frame-malformed`. */
   decompress(codec: number, bytes: Uint8Array, bytesMax?: number): Promise<Uint8Array>
+  /**
+   * Like `decompress`, for the readers inside a node, of which there can be hundreds. They wait for each other, so none may keep
+   * its records while it waits for a client. Records above `expandedBytesMax` are `request-too-large`.
+   */
+  borrow(codec: number, bytes: Uint8Array): Promise<BorrowedRecords>
   /** Falls back to gzip, which every consumer knows. */
   compress(
     codec: number,
@@ -55,9 +67,11 @@ export function createRecordCompression(platform: Platform): RecordCompression {
       throw malformed(error instanceof Error ? error.message : String(error))
     }
   }
+  const readers = new ExpansionQueue(expand, readerSizeClasses)
   return {
     expandedBytesMax,
     expand,
+    borrow: (codec, bytes) => readers.borrow(codec, bytes),
     async decompress(codec, bytes, bytesMax = expandedBytesMax) {
       const expanded = await expand(codec, bytes, bytesMax)
       if (expanded === undefined) throw malformed(`they have more than ${bytesMax} bytes`)
@@ -78,6 +92,7 @@ export const noCompression: RecordCompression = {
   expandedBytesMax: 0,
   expand: refuse,
   decompress: refuse,
+  borrow: refuse,
   compress: refuse,
 }
 

@@ -11,7 +11,6 @@
  * Kafka also keeps the last batch of each producer, because it finds its sequence numbers there. Here they are in the state of
  * the partition group.
  */
-import { concatBytes } from '../../base/util/index.ts'
 import { type BatchHeader, RecordCursor, readMarker } from '../codec/index.ts'
 import type { AbortedTransaction } from '../state/index.ts'
 import type { NewestOffsets } from './newest-offsets.ts'
@@ -74,7 +73,15 @@ export function* selectRecords(
   header: BatchHeader,
   records: Uint8Array,
 ): Generator<void, SelectedRecords, void> {
-  const kept: Uint8Array[] = []
+  // One buffer, because a view for each run of records would take more memory than the records, and there can be millions.
+  let kept: Uint8Array | undefined
+  let keptBytes = 0
+  const keep = (from: number, to: number): Uint8Array => {
+    kept ??= new Uint8Array(records.length)
+    kept.set(records.subarray(from, to), keptBytes)
+    keptBytes += to - from
+    return kept
+  }
   /** The records from here on stay, up to the present one. */
   let first = 0
   let count = 0
@@ -86,7 +93,7 @@ export function* selectRecords(
     const isTombstone = valueBytes < 0
     const isOld = keyBytes < 0 || (isTombstone && offset < tombstonesEnd)
     if (isOld || newest.get(records, keyStart, keyBytes) > offset) {
-      if (start > first) kept.push(records.subarray(first, start))
+      if (start > first) keep(first, start)
       first = end
       continue
     }
@@ -94,6 +101,6 @@ export function* selectRecords(
     if (isTombstone) tombstones++
   }
   if (recordCount === header.recordCount) return { recordCount, tombstones, bytes: undefined }
-  kept.push(records.subarray(first))
-  return { recordCount, tombstones, bytes: concatBytes(kept) }
+  const bytes = keep(first, records.length)
+  return { recordCount, tombstones, bytes: bytes.subarray(0, keptBytes) }
 }

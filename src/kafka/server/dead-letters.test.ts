@@ -7,21 +7,28 @@ import { latin1FromBytes, QuorateError, utf8Encode } from '../../base/util/index
 import { type NewRecord, readRecords, writeBatch } from '../codec/index.ts'
 import { ShareHost } from './share-host.ts'
 
-/** The only record of a partition was rejected by a consumer. */
-async function rejected(record: NewRecord) {
+/** All records of a partition were rejected by a consumer. */
+async function rejected(...records: NewRecord[]) {
   const broker = new MemoryBroker({ id: 1, host: 'localhost', port: 9092 })
   const time = new ManualTime()
   const topic = await broker.createTopic({ name: 'jobs', partitions: 1, configuration: {} })
-  await broker.append([{ topic, partition: 0, batch: writeBatch([record], { timestamp: 1 }) }])
+  await broker.append([{ topic, partition: 0, batch: writeBatch(records, { timestamp: 1 }) }])
   await broker.configureGroup('work', () => ({
     'errors.deadletterqueue.topic.name': 'failed',
     'share.auto.offset.reset': 'earliest',
   }))
   const host = new ShareHost({ broker, time, logger: silentLogger })
   const share = await host.open({ topic, partition: 0, group: 'work' })
-  const batches = [{ first: 0, end: 1, isHidden: false }]
-  share.share.acquire({ member: 'a', from: 0, batches, countMax: 1, isExact: true }, 0)
-  assert.equal(share.share.acknowledge('a', [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [3] }], 0), 0)
+  const batches = [{ first: 0, end: records.length, isHidden: false }]
+  share.share.acquire({ member: 'a', from: 0, batches, countMax: records.length, isExact: true }, 0)
+  assert.equal(
+    share.share.acknowledge(
+      'a',
+      [{ firstOffset: 0, lastOffset: records.length - 1, acknowledgeTypes: [3] }],
+      0,
+    ),
+    0,
+  )
   return { broker, time, host, share }
 }
 
@@ -65,6 +72,28 @@ test('a dead letter names its place and the reason, also after a failure', async
       '__dlq.errors.delivery.count=1',
       '__dlq.errors.message=Offset rejected by client.',
     ],
+  )
+})
+
+test('a record with too many headers has a letter without content, and its neighbours keep theirs', async () => {
+  const withHeaders = (value: string, count: number): NewRecord => ({
+    value: utf8Encode(value),
+    headers: Array(count).fill({ key: '', value: undefined }),
+  })
+  const { broker, time, host, share } = await rejected(
+    withHeaders('first', 0),
+    withHeaders('unreadable', 200_001),
+    withHeaders('no room for more', 199_999),
+    withHeaders('last', 0),
+  )
+  share.changed()
+  await passUntil(time, () => share.share.startOffset === 4)
+  host.stop()
+  const failed = broker.topic('failed') ?? assert.fail('the topic is created')
+  const letters = (await broker.read(failed, 0, 0, 1e6)).flatMap((batch) => readRecords(batch))
+  assert.deepEqual(
+    letters.map(({ value }) => value && latin1FromBytes(value)),
+    ['first', undefined, undefined, 'last'],
   )
 })
 

@@ -1,17 +1,20 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { AclOperation } from '../../cluster/auth/index.ts'
-import { type Broker, partitionName, type Topic } from '../broker/index.ts'
+import { type Broker, partitionName, storedBatchBytesMax, type Topic } from '../broker/index.ts'
 import {
   batchHeaderBytes,
   compressionCodec,
+  copyRecord,
   errorCodes,
+  headersMax,
   type KafkaRecord,
   type NewRecord,
+  RecordDecoder,
   readBatchHeader,
-  readRecords,
   writeBatch,
 } from '../codec/index.ts'
+import type { BorrowedRecords, RecordCompression } from '../compression/index.ts'
 import type { DeadRecords } from '../share-groups/index.ts'
 import type { KafkaAccess } from './access.ts'
 import { ownerProblem } from './delegation.ts'
@@ -24,13 +27,17 @@ export interface DeadLetterOptions {
   readonly logger: Logger
   readonly access?: KafkaAccess | undefined
   /** Without it, dead letters of compressed records have no content. */
-  decompress?(codec: number, bytes: Uint8Array): Promise<Uint8Array>
+  readonly borrow?: RecordCompression['borrow']
 }
 
 const timeoutMs = 10_000
 const retryMs = 1_000
-/** Bytes that are read for one batch of dead letters. */
+/** Bytes that are read for one batch of dead letters. It also ends before the record that would bring it above this size. */
 const readBytesMax = 1024 * 1024
+/** The letter of a larger record has no content, because no batch could hold it with the headers that `letterOf` adds. */
+const contentMax = { bytes: storedBatchBytesMax - 64 * 1024, headers: headersMax - 6 }
+/** The lengths in front of a header take at most this much. */
+const headerBytes = 8
 /** The messages are those of Kafka 4.4. */
 const causes: Readonly<Record<DeadRecords['cause'], string>> = {
   rejected: 'Offset rejected by client.',
@@ -115,31 +122,49 @@ export class DeadLetters {
     const { broker } = this.#options
     const { startOffset } = broker.partition(topic, partition)
     const records: KafkaRecord[] = []
+    let bytes = 0
     let position = Math.max(first, startOffset)
     if (position >= end) return { records, end }
-    for (const batch of await broker.read(topic, partition, position, readBytesMax)) {
-      const { lastOffset, baseOffset } = readBatchHeader(batch)
-      if (baseOffset >= end) return { records, end }
-      position = lastOffset + 1
-      records.push(...(await this.#contentOf(batch)))
+    try {
+      for (const batch of await broker.read(topic, partition, position, readBytesMax)) {
+        const { lastOffset, baseOffset } = readBatchHeader(batch)
+        if (baseOffset >= end) return { records, end }
+        for await (const record of this.#recordsOf(batch, position, end)) {
+          const size = sizeOf(record)
+          if (bytes > 0 && bytes + size > readBytesMax) return { records, end: record.offset }
+          bytes += size
+          position = record.offset + 1
+          if (size <= contentMax.bytes && record.headers.length <= contentMax.headers)
+            records.push(copyRecord(record))
+        }
+        position = lastOffset + 1
+      }
+    } catch (error) {
+      if (!isQuorateError(error, 'request-too-large')) throw error
+      // Only this record is left without content. The next read begins after it.
+      position++
     }
     return { records, end: Math.min(position, end) }
   }
 
-  /** Nothing if the producer sent something that no consumer can read. That may be why the record is dead. */
-  async #contentOf(batch: Uint8Array): Promise<readonly KafkaRecord[]> {
+  /**
+   * The records in [first, end), as views. It stops where the producer sent something that no consumer can read. That may be why
+   * the record is dead. Error: `request-too-large`.
+   */
+  async *#recordsOf(batch: Uint8Array, first: number, end: number): AsyncGenerator<KafkaRecord> {
     const { codec } = readBatchHeader(batch)
-    const { decompress } = this.#options
-    const isPlain = codec === compressionCodec.none
-    if (!isPlain && decompress === undefined) return []
+    const { borrow, time } = this.#options
+    let borrowed: BorrowedRecords | undefined
     try {
-      return readRecords(
-        batch,
-        isPlain ? undefined : await decompress?.(codec, batch.subarray(batchHeaderBytes)),
-      )
+      if (codec !== compressionCodec.none) borrowed = await borrow?.(codec, batch.subarray(batchHeaderBytes))
+      const decoder = new RecordDecoder(batch, borrowed?.records)
+      while (!decoder.skipBefore(first)) await time.yieldBulkTurn()
+      for (let record = decoder.next(); record !== undefined && record.offset < end; record = decoder.next())
+        yield record
     } catch (error) {
-      if (isQuorateError(error, 'frame-malformed', 'unimplemented')) return []
-      throw error
+      if (!isQuorateError(error, 'frame-malformed', 'unimplemented')) throw error
+    } finally {
+      borrowed?.release()
     }
   }
 
@@ -155,6 +180,11 @@ export class DeadLetters {
       return created
     }
   }
+}
+
+function sizeOf({ key, value, headers }: KafkaRecord): number {
+  const own = (key?.length ?? 0) + (value?.length ?? 0)
+  return headers.reduce((sum, each) => sum + headerBytes + each.key.length + (each.value?.length ?? 0), own)
 }
 
 /** Kafka's headers say where the record is, and why nobody gets it any more. */

@@ -65,6 +65,19 @@ test('a batch is refused unless every record can be read', async () => {
   assert.equal(readRecords(farApart).length, 1, 'a timestamp may have 64 bits')
 })
 
+test('a batch is refused if one of its records has too many headers', async () => {
+  const calls = new DirectCalls()
+  await calls.createTopic('orders')
+  const withHeaders = (count: number): NewRecord => ({
+    headers: Array(count).fill({ key: '', value: undefined }),
+  })
+  const refused = await calls.produce('orders', batchOf({}, withHeaders(200_001)))
+  assert.equal(refused.errorCode, errorCodes.invalidRecord)
+  assert.match(refused.errorMessage ?? '', /record 1 has 200001 headers, and at most 200000 are allowed/)
+  const accepted = await calls.produce('orders', batchOf(withHeaders(200_000), withHeaders(200_000)))
+  assert.equal(accepted.baseOffset, 0)
+})
+
 test('the response names the records without a key, also in a compressed batch', async () => {
   const calls = new DirectCalls()
   await calls.createTopic('table', { 'cleanup.policy': 'compact' })

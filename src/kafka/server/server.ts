@@ -20,6 +20,7 @@ import {
   readRequestHeader,
   writeResponseHeader,
 } from '../codec/index.ts'
+import type { RecordCompression } from '../compression/index.ts'
 import { currentPermissions, isUnauthenticated, type KafkaAccess } from './access.ts'
 import { BacklogGate } from './backlog-gate.ts'
 import { type BrokerSettings, defaultBrokerSettings } from './broker-settings.ts'
@@ -48,8 +49,8 @@ export interface KafkaServerOptions {
   readonly budget?: NodeBudget | undefined
   /** Default: those of Kafka. */
   readonly settings?: BrokerSettings | undefined
-  /** Needed to copy dead letters of share groups whose records are compressed. `codec` is a value of `compressionCodec`. */
-  decompress?(codec: number, bytes: Uint8Array): Promise<Uint8Array>
+  /** Needed to copy dead letters of share groups whose records are compressed. */
+  readonly borrow?: RecordCompression['borrow']
   /** Undefined: there are no users. */
   readonly access?: KafkaAccess | undefined
 }

@@ -5,6 +5,7 @@ import { utf8Encode } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../client/index.ts'
 import { eventFromRecord, type Webhook } from '../webhook-rules/index.ts'
 import { Lane } from './lane.ts'
+import type { EventParts } from './pending-event.ts'
 
 const hourMs = 3_600_000
 const webhook: Webhook = {
@@ -82,4 +83,36 @@ test('a lane that rests forgets its queue, and skips what it has settled when it
   await respond(3, 200)
   await respond(4, 200)
   assert.deepEqual([sent, lane.position], [[0, 2, 3, 0, 3, 1, 4], 5])
+})
+
+test('a lane keeps no view of a batch, and counts headers and pending events against its memory', () => {
+  const bodies: (Uint8Array | undefined)[] = []
+  const laneWith = (...contents: readonly Partial<ReceivedRecord>[]): Lane => {
+    const parts: EventParts = {
+      webhook,
+      time: createNodeTime(),
+      random: () => 0,
+      eventOf: (record) => eventFromRecord(record, record, 'id'),
+      send: ({ record }) => new Promise(() => bodies.push(record.value)),
+      giveUp: () => Promise.resolve(),
+      disable: () => Promise.resolve(),
+      changed: () => undefined,
+    }
+    const lane = new Lane(parts, {
+      partition: 0,
+      offset: 0,
+      end: 100,
+      progress: { attempts: 0, problem: '' },
+    })
+    lane.isReading = true
+    lane.add(records('a'.repeat(contents.length), 0).map((record, i) => ({ ...record, ...contents[i] })))
+    return lane
+  }
+  assert.equal(laneWith({ value: new Uint8Array(1_000).subarray(0, 3) }, {}).wantsRecords, true)
+  assert.equal(bodies[0]?.buffer.byteLength, 3)
+  assert.equal(
+    laneWith({}, { headers: Array(2_000).fill({ key: '', value: undefined }) }).wantsRecords,
+    false,
+  )
+  assert.equal(laneWith({ value: new Uint8Array(17 * 1024 * 1024) }).wantsRecords, false)
 })

@@ -1,12 +1,17 @@
 import { latin1FromBytes } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../client/index.ts'
+import { copyRecord } from '../codec/index.ts'
 import type { Progress } from '../webhook-rules/index.ts'
 import { type EventParts, PendingEvent } from './pending-event.ts'
 
 /** Above it, the lane wants no more records until half of them have begun. */
 const queuedBytesMax = 256 * 1024
-/** The memory of a record besides its value. */
-const recordOverheadBytes = 200
+/** Above it, the lane wants no more records until some events are settled. */
+const pendingBytesMax = 16 * 1024 * 1024
+/** The memory of a record or a header besides its bytes. */
+const overheadBytes = 200
+/** Keys that begin with the same bytes, this many, count as one. That only keeps more events in their order. */
+const comparedKeyBytesMax = 1_024
 /** This many events can be settled before an earlier one that fails. After a crash, these are sent again. */
 const aheadMax = 1_000
 
@@ -18,6 +23,7 @@ interface Queued {
 
 interface Begun {
   readonly key: string | undefined
+  readonly bytes: number
   readonly event: PendingEvent
   readonly settled: Promise<void>
 }
@@ -38,6 +44,7 @@ export class Lane {
   #queuedBytes = 0
   /** Events that have begun and are not settled, by offset. */
   readonly #pending = new Map<number, Begun>()
+  #pendingBytes = 0
   /** Offsets of settled events after `position`. */
   readonly #ahead = new Set<number>()
   /** The next offset to read: after everything in the queue. */
@@ -93,7 +100,7 @@ export class Lane {
 
   get wantsRecords(): boolean {
     if (this.#isStopped || this.#blocked !== undefined || this.#next >= this.#end) return false
-    if (this.#isResting || this.#ahead.size > aheadMax) return false
+    if (this.#isResting || this.#ahead.size > aheadMax || this.#pendingBytes > pendingBytesMax) return false
     return this.#queuedBytes <= (this.isReading ? queuedBytesMax : queuedBytesMax / 2)
   }
 
@@ -103,6 +110,7 @@ export class Lane {
     return pending.length >= this.#parts.webhook.requests && pending.every(({ event }) => event.isResting)
   }
 
+  /** The lane keeps copies: the records are views of a whole response or of a borrowed batch. */
   add(records: readonly ReceivedRecord[]): void {
     if (!this.wantsRecords) this.isReading = false
     if (!this.isReading) return
@@ -112,7 +120,10 @@ export class Lane {
       this.#next = offset + 1
       // These were read before.
       if (this.#pending.has(offset) || this.#ahead.has(offset)) continue
-      this.#queue.push({ record, key: key && latin1FromBytes(key) })
+      this.#queue.push({
+        record: copyRecord(record),
+        key: key && latin1FromBytes(key.subarray(0, comparedKeyBytesMax)),
+      })
       this.#queuedBytes += sizeOf(record)
     }
     this.#begin()
@@ -153,12 +164,14 @@ export class Lane {
       }
       if (key !== undefined) busy.add(key)
       this.#queue.splice(i, 1)
-      this.#queuedBytes -= sizeOf(record)
+      const bytes = sizeOf(record)
+      this.#queuedBytes -= bytes
+      this.#pendingBytes += bytes
       const parts = { ...this.#parts, changed: () => this.#eventChanged() }
       const event = new PendingEvent(parts, record, this.#inherited ?? noProgress)
       this.#inherited = undefined
       const settled = event.settle().then((isSettled) => this.#ended(record.offset, isSettled))
-      this.#pending.set(record.offset, { key, event, settled })
+      this.#pending.set(record.offset, { key, bytes, event, settled })
     }
   }
 
@@ -176,6 +189,7 @@ export class Lane {
   /** An event that is not settled keeps its place, so that nobody commits an offset after it. */
   #ended(offset: number, isSettled: boolean): void {
     if (!isSettled) return
+    this.#pendingBytes -= this.#pending.get(offset)?.bytes ?? 0
     this.#pending.delete(offset)
     this.#ahead.add(offset)
     const { position } = this
@@ -185,6 +199,7 @@ export class Lane {
   }
 }
 
-function sizeOf({ value }: ReceivedRecord): number {
-  return recordOverheadBytes + (value?.length ?? 0)
+function sizeOf({ key, value, headers }: ReceivedRecord): number {
+  const own = overheadBytes + (key?.length ?? 0) + (value?.length ?? 0)
+  return headers.reduce((sum, each) => sum + overheadBytes + each.key.length + (each.value?.length ?? 0), own)
 }

@@ -31,7 +31,7 @@ export interface EventParts {
 /** An event from its first attempt on this node until it is settled: delivered, or in the dead letters. */
 export class PendingEvent {
   readonly #parts: EventParts
-  #record: ReceivedRecord
+  readonly #record: ReceivedRecord
   progress: Progress
   /** It needs nothing but time for the next seconds, or for hours. */
   isResting = false
@@ -83,8 +83,6 @@ export class PendingEvent {
   async #wait(delayMs: number): Promise<void> {
     if (this.#isStopped) return
     this.isResting = delayMs > waitMsMax
-    // The record is a view of a whole response, which would stay in memory.
-    if (this.isResting) this.#record = copyOf(this.#record)
     this.#parts.changed()
     await new Promise<void>((resolve) => {
       const timer = this.#parts.time.startTimer(delayMs, resolve)
@@ -94,14 +92,5 @@ export class PendingEvent {
       }
     })
     this.isResting = false
-  }
-}
-
-function copyOf(record: ReceivedRecord): ReceivedRecord {
-  return {
-    ...record,
-    key: record.key?.slice(),
-    value: record.value?.slice(),
-    headers: record.headers.map(({ key, value }) => ({ key, value: value?.slice() })),
   }
 }

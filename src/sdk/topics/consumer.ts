@@ -31,6 +31,8 @@ interface BatchLimits {
 /** The values of a larger batch survive collections of young garbage, which costs a fifth more CPU time. */
 const batchDefaults: BatchLimits = { maxRecords: 1_000, maxBytes: 256 * 1024 }
 const oneRecord: BatchLimits = { ...batchDefaults, maxRecords: 1 }
+/** The limits of a batch do not count headers, so a record with more of them ends its batch. */
+const ordinaryHeadersMax = 1_000
 /** A loop that awaits no I/O would keep heartbeats and an embedded node from running, so it is interrupted after this time. */
 const turnMs = 10
 /** While it waits for a schema, the consumer looks this often whether it must stop or give up its partitions. */
@@ -322,6 +324,7 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
       this.#pass(received)
       if ('reason' in record) break
       bytes += received.value?.length ?? 0
+      if (received.headers.length > ordinaryHeadersMax) return maxBytes
       if (bytes >= maxBytes) break
     }
     return bytes

@@ -28,7 +28,7 @@ export function topicsForConsole(
 ): TopicSource {
   const { time } = wired.platform
   return {
-    decompress: recordCompression.decompress,
+    decompress: recordCompression.borrow,
     registry: (token, host) => async (request) => {
       const { control, authenticator } = wired.access
       return await schemas.call(request, {

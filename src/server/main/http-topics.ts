@@ -22,5 +22,5 @@ export function topicsOverHttp(
       login: () => memberLogin(access),
       findBrokers: async () => route().brokers,
     })
-  return new TopicRoutes({ connect, access, decompress: recordCompression.decompress, budget, time })
+  return new TopicRoutes({ connect, access, decompress: recordCompression.borrow, budget, time })
 }

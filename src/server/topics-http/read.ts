@@ -12,30 +12,34 @@ import {
   RecordReader,
 } from '../../kafka/client/index.ts'
 import { cursorOf, type Offsets, offsetsOf } from './cursor.ts'
-import { recordJson } from './record-json.ts'
+import { jsonSizeOf, recordJson } from './record-json.ts'
 import type { ReadRequest } from './requests.ts'
 
 /** A response ends with the record that exceeds it. */
 export const pageBytes: number = 1024 * 1024
 /** Only a compressed batch can hold a larger one. */
 const recordBytesMax = 16 * 1024 * 1024
+/** The JSON of a smaller record has about a page at most, whatever its bytes are. */
+const largeRecordBytesMin = 128 * 1024
 /** Aborted transactions and many partitions take time, but fill no page. */
 const catchUpMsMax = 1_000
 const fetchWaitMs = 2_000
 
-export interface ReadClients {
+export interface ReadMeans {
   /** Of all reads. It gets only requests that a broker answers at once. */
   readonly shared: KafkaClient
   /** Of this read, for its wait. Closing it ends the read. */
   readonly own: KafkaClient
+  /** Called before the JSON of a large record is created. Error `overloaded`: the node has no memory for it. */
+  reserve(bytes: number): void
 }
 
 /**
- * The JSON of a response, in pieces. Errors: `topic-not-found`, `offset-out-of-range`, `invalid-argument`, and those of a leader
- * that does not respond.
+ * The JSON of a response, in pieces. Errors: `topic-not-found`, `offset-out-of-range`, `invalid-argument`, `request-too-large`,
+ * `overloaded`, and those of a leader that does not respond.
  */
 export async function readRecords(
-  { shared, own }: ReadClients,
+  { shared, own, reserve }: ReadMeans,
   request: ReadRequest,
   decompress: ReadOptions['decompress'],
 ): Promise<readonly string[]> {
@@ -44,7 +48,7 @@ export async function readRecords(
   const topic = present((await shared.topics([request.topic]))[0], 'a missing topic is an error')
   const positions = await startOf(shared, topic, request)
   const ends = await findOffsets(shared, positions, offsetAt.end, true)
-  const page = new Page(request, positions)
+  const page = new Page(request, positions, reserve)
   const interrupted = (error: QuorateError): void => {
     if (shared.isClosed || own.isClosed) throw error
   }
@@ -100,10 +104,12 @@ class Page {
   /** A record that was fetched had no room. */
   isCut = false
   readonly #request: ReadRequest
+  readonly #reserve: ReadMeans['reserve']
   #bytes = 0
 
-  constructor(request: ReadRequest, positions: readonly Position[]) {
+  constructor(request: ReadRequest, positions: readonly Position[], reserve: ReadMeans['reserve']) {
     this.#request = request
+    this.#reserve = reserve
     this.offsets = new Map(positions.map(({ partition, offset }) => [partition, offset]))
   }
 
@@ -143,10 +149,12 @@ class Page {
 
   #add(record: ReceivedRecord): void {
     const { partition, offset } = record
-    if (costOf(record) > recordBytesMax) {
+    const bytes = costOf(record)
+    if (bytes > recordBytesMax) {
       const text = `the record at offset ${offset} of partition ${partition} has more than ${recordBytesMax} bytes`
       throw new QuorateError('request-too-large', `${text}; read it with a Kafka client`)
     }
+    if (bytes >= largeRecordBytesMin) this.#reserve(jsonSizeOf(record, this.#request.format))
     const json = recordJson(record, this.#request.format)
     this.records.push(json)
     this.#bytes += json.length

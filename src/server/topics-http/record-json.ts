@@ -1,7 +1,8 @@
-import { utf8Decode } from '../../base/util/index.ts'
+import { emptyBytes, utf8Decode } from '../../base/util/index.ts'
 import type { OutgoingRecord, ReceivedRecord } from '../../kafka/client/index.ts'
 import type { RecordHeader } from '../../kafka/codec/index.ts'
 import type { Fields } from './fields.ts'
+import { isJsonText } from './json-syntax.ts'
 
 /** A value comes in the first form that fits it, from the one that the reader asks for on. */
 export const formats = ['json', 'text', 'base64'] as const
@@ -12,6 +13,11 @@ export const recordFields: readonly string[] = [
   ...['key', 'keyBase64', ...valueFields],
   ...['headers', 'partition', 'timestamp'],
 ]
+
+const base64Growth = 4 / 3
+/** A control character becomes `\u0000`. */
+const escapeGrowth = 5
+const headerSyntaxSize = '{"key":"","value":null},'.length
 
 /** Throws a JsonError. */
 export function recordOf(fields: Fields): OutgoingRecord {
@@ -61,11 +67,29 @@ export function recordJson(record: ReceivedRecord, format: Format): string {
   return `{${fields.join()}}`
 }
 
+/** About the length of `recordJson`, without creating it. */
+export function jsonSizeOf({ key, value, headers }: ReceivedRecord, format: Format): number {
+  const own =
+    textSizeOf(key) + (format === 'base64' ? base64Growth * (value?.length ?? 0) : textSizeOf(value))
+  return headers.reduce(
+    (sum, each) => sum + headerSyntaxSize + (1 + escapeGrowth) * each.key.length + textSizeOf(each.value),
+    own,
+  )
+}
+
+function textSizeOf(bytes: Uint8Array = emptyBytes): number {
+  let size = base64Growth * bytes.length
+  for (let i = 0; i < bytes.length; i++) if ((bytes[i] as number) < 0x20) size += escapeGrowth
+  return size
+}
+
 function valueField(bytes: Uint8Array | undefined, format: Format): string {
   if (bytes === undefined) return '"value":null'
   const text = format === 'base64' ? undefined : utf8Decode(bytes)
   if (text === undefined) return base64Field('value', bytes)
-  return format === 'json' && isJson(text) ? `"value":${text}` : `"valueText":${JSON.stringify(text)}`
+  // The text `null` would look like a tombstone.
+  const isJson = format === 'json' && isJsonText(bytes) && text.trim() !== 'null'
+  return isJson ? `"value":${text}` : `"valueText":${JSON.stringify(text)}`
 }
 
 function bytesField(name: string, bytes: Uint8Array | undefined): string {
@@ -76,13 +100,4 @@ function bytesField(name: string, bytes: Uint8Array | undefined): string {
 
 function base64Field(name: string, { buffer, byteOffset, length }: Uint8Array): string {
   return `"${name}Base64":"${Buffer.from(buffer, byteOffset, length).toString('base64')}"`
-}
-
-/** The text `null` would look like a tombstone. */
-function isJson(text: string): boolean {
-  try {
-    return JSON.parse(text) !== null
-  } catch {
-    return false
-  }
 }

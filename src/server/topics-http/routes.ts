@@ -20,6 +20,8 @@ export interface TopicRoutesOptions {
 const deliveryMs = { default: 15_000, max: 60_000 } as const
 /** Each may hold a page, and has connections of its own while it waits. Fewer on a small node. */
 const readsMax = 256
+/** The JSON of large records in all responses that are not sent yet. On the smallest node, any value still fits as base64. */
+const largeRecordsBytes = { min: 32 * 1024 * 1024, max: 512 * 1024 * 1024 } as const
 
 /** All other errors are `unavailable`. */
 const statuses: Partial<Record<ErrorCode, GrpcStatus>> = {
@@ -41,6 +43,7 @@ export class TopicRoutes {
   readonly #senders: Senders
   readonly #readers = new Set<KafkaClient>()
   #shared: { readonly client: KafkaClient; readonly hasLogin: boolean } | undefined
+  #largeRecordsBytes = 0
   #isStopped = false
 
   constructor(options: TopicRoutesOptions) {
@@ -74,15 +77,41 @@ export class TopicRoutes {
     const own = shared.fork()
     this.#readers.add(own)
     call.onClose(() => own.close())
+    const reserve = this.#reserveFor(call)
     try {
       const waitMs = Math.min(request.waitMs, call.timeoutMs ?? Number.POSITIVE_INFINITY)
-      const pieces = await readRecords({ shared, own }, { ...request, waitMs }, decompress)
+      const pieces = await readRecords({ shared, own, reserve }, { ...request, waitMs }, decompress)
       // The permission may have ended during the wait.
       this.#check(call, 'read', request.topic)
       return { status: grpcStatus.ok, pieces }
     } finally {
       this.#readers.delete(own)
       own.close()
+    }
+  }
+
+  /** What a call has reserved is free again when its response is sent, or its client has gone. */
+  #reserveFor(call: JsonCall): (bytes: number) => void {
+    let reservedBytes = 0
+    let isClosed = false
+    call.onClose(() => {
+      isClosed = true
+      this.#largeRecordsBytes -= reservedBytes
+    })
+    return (bytes) => {
+      if (isClosed) throw new QuorateError('stopped', 'the client has gone')
+      const bytesMax = Math.max(
+        this.#options.budget.bufferBytesMax(largeRecordsBytes.max),
+        largeRecordsBytes.min,
+      )
+      if (bytes > bytesMax) {
+        const text = `the next record takes more than ${bytesMax} bytes as JSON`
+        throw new QuorateError('request-too-large', `${text}; read it as base64, or with a Kafka client`)
+      }
+      if (this.#largeRecordsBytes + bytes > bytesMax)
+        throw new QuorateError('overloaded', 'this node is sending too many large records already')
+      this.#largeRecordsBytes += bytes
+      reservedBytes += bytes
     }
   }
 

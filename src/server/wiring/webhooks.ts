@@ -31,7 +31,7 @@ export function serveWebhooks(
     endpoints,
     allowedNetworks: config.webhookNetworks,
     hmac: platform.webhooks.hmac,
-    decompress: platform.compression.decompress,
+    decompress: platform.compression.borrow,
   })
   const stopListening = broker.onConfigured(() => webhooks.update())
   return {

@@ -1,0 +1,72 @@
+import { QuorateError } from '../../base/util/index.ts'
+import type { Expanded } from './lz77.ts'
+
+/** Expanded records that occupy a place in their queue. Views of them must not outlive `release`. */
+export interface BorrowedRecords extends Expanded {
+  /** Call it exactly once. */
+  release(): void
+}
+
+/** Undefined: the records have more than `bytesMax` bytes. */
+export type Expand = (codec: number, bytes: Uint8Array, bytesMax: number) => Promise<Expanded | undefined>
+
+/** At most `countMax` batches of up to `bytesMax` expanded bytes are in memory at a time. */
+export interface SizeClass {
+  readonly bytesMax: number
+  readonly countMax: number
+}
+
+/**
+ * Bounds the memory of expanded batches. The size of a batch is known only afterwards, so it tries the size classes from the
+ * smallest on. Each has its own line, so large batches do not delay small ones. A borrower must not ask for a second batch while
+ * it has one: both might need the same place.
+ */
+export class ExpansionQueue {
+  readonly #expand: Expand
+  readonly #lines: readonly Line[]
+
+  constructor(expand: Expand, sizeClasses: readonly SizeClass[]) {
+    this.#expand = expand
+    this.#lines = sizeClasses.map((sizeClass) => new Line(sizeClass))
+  }
+
+  /** Errors: `request-too-large` beyond the last size class, and those of the codec. */
+  async borrow(codec: number, bytes: Uint8Array): Promise<BorrowedRecords> {
+    for (const line of this.#lines) {
+      await line.enter()
+      let expanded: Expanded | undefined
+      try {
+        expanded = await this.#expand(codec, bytes, line.bytesMax)
+      } finally {
+        if (expanded === undefined) line.leave()
+      }
+      if (expanded !== undefined)
+        return { records: expanded.records, isPortable: expanded.isPortable, release: () => line.leave() }
+    }
+    const bytesMax = this.#lines.at(-1)?.bytesMax
+    throw new QuorateError('request-too-large', `the records expand to more than ${bytesMax} bytes`)
+  }
+}
+
+/** Borrowers wait in the order of their calls. Their own limits, such as that of connections, bound their number. */
+class Line {
+  readonly bytesMax: number
+  readonly #waiting: (() => void)[] = []
+  #freeCount: number
+
+  constructor({ bytesMax, countMax }: SizeClass) {
+    this.bytesMax = bytesMax
+    this.#freeCount = countMax
+  }
+
+  async enter(): Promise<void> {
+    if (this.#freeCount > 0) this.#freeCount--
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+  }
+
+  leave(): void {
+    const next = this.#waiting.shift()
+    if (next === undefined) this.#freeCount++
+    else next()
+  }
+}
