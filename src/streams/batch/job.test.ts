@@ -368,3 +368,33 @@ test('a job removes only the topics that its journal names, and adds no entry to
   )
   assert.equal((await site.complete(wholeTopics(client, ['bakery.batches'])))[0]?.end, 1)
 })
+
+test('a job is not resumed with operators that have changed places, unless they have names', async (t) => {
+  if (isLeftOut(t)) return
+  const site = await Site.start(1)
+  const counts = (order: readonly ('short' | 'long')[], isNamed: boolean, pauseMs = 0): Program => {
+    const words = program('words')
+    const lines = words.stream<string>('lines').filter(() => site.user.sleep(pauseMs).then(() => true))
+    const streams = {
+      short: () => lines.filter((line) => line.length < 10).groupBy(() => 'short'),
+      long: () => lines.filter((line) => line.length >= 10).groupBy(() => 'long'),
+    }
+    const names = { short: 'count-1', long: 'count-2' }
+    for (const size of order)
+      streams[size]()
+        .count(isNamed ? { name: names[size] } : {})
+        .to('scores')
+    return words
+  }
+  const first = site.startWorker({ job: 'all' }, 0, counts(['short', 'long'], false, 200))
+  await site.cluster.until(() => (first.progress?.offsetsRead ?? 0) > 20, 'lines are read')
+  first.stopping.abort()
+  await assert.rejects(site.resultOf(first), { code: 'cancelled' })
+  await assert.rejects(
+    site.resultOf(site.startWorker({ job: 'all' }, 0, counts(['long', 'short'], false))),
+    /cannot be resumed: count-1 and count-2 seem to have changed places/,
+  )
+  await site.resultOf(site.startWorker({ job: 'all' }, 0, counts(['long', 'short'], true)))
+  const short = [...Array(lineCount).keys()].filter((n) => lineOf(n).length < 10).length
+  assert.deepEqual(await site.scores(), [`long=${lineCount - short}`, `short=${short}`])
+})

@@ -185,7 +185,7 @@ class Participant {
       keeps: timeFilter(steps.plan, run.opened.request),
     }
     const name = steps.nameOf(run)
-    const plan = this.#settings.planOf(name)
+    const plan = steps.planOf(run)
     const stores = await this.#settings.openStores(name)
     const worker = await ProgramWorker.start({ ...this.#settings, plan, bounds, stores })
     worker.done.catch((error: unknown) => {

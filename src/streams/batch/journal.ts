@@ -8,6 +8,7 @@ import {
   RecordReader,
 } from '../../kafka/client/index.ts'
 import type { NewRecord } from '../../kafka/codec/index.ts'
+import type { Outline } from '../plan/index.ts'
 import { onceKnown } from '../worker/index.ts'
 import type { OffsetRange } from './contract.ts'
 import type { Request } from './request.ts'
@@ -29,7 +30,8 @@ export interface Opened {
   readonly atMs: number
   /** Of the plan. */
   readonly signature: string
-  /** Each has a staged topic. Entries of earlier releases lack them. */
+  /** Entries of earlier releases lack these two. */
+  readonly outline?: Outline | undefined
   readonly outputs?: readonly string[] | undefined
   readonly request: Request
   /** Of all partitions of the source topics. */

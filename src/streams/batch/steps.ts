@@ -7,7 +7,7 @@ import {
   Producer,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
-import { type Plan, stageTopicsOf } from '../plan/index.ts'
+import { hasSameStages, inOrderOf, outlineOf, type Plan, stageTopicsOf, swapBetween } from '../plan/index.ts'
 import { ensureTopic, isSourceOrOutput, onceKnown } from '../worker/index.ts'
 import type { JobSettings } from './contract.ts'
 import { type Entry, hasEnded, Journal, type Opened, type Reading, type Run } from './journal.ts'
@@ -47,6 +47,11 @@ export class Steps {
   /** The prefix of all that is temporary. It is also the name of the workers' group. */
   nameOf({ opened }: Run): string {
     return `${this.plan.name}.batch-${opened.id}`
+  }
+
+  /** What the workers of a run execute. */
+  planOf(run: Run): Plan {
+    return this.#inOrderOf(run, this.#settings.planOf(this.nameOf(run)))
   }
 
   turnGroupOf(run: Run): string {
@@ -92,8 +97,11 @@ export class Steps {
     const advice = hasEnded(run) ? 'give this one another name' : 'cancel it, or give this one another name'
     if (JSON.stringify(run.opened.request) !== JSON.stringify(request))
       throw invalid(`${what} is over ${describeRequest(run.opened.request)}: ${advice}`)
-    if (run.opened.signature !== plan.signature)
+    if (run.opened.signature !== this.#inOrderOf(run, plan).signature)
       throw invalid(`${what} began with other operators: ${advice}`)
+    const swap = run.opened.outline && swapBetween(run.opened.outline, outlineOf(plan))
+    if (swap !== undefined && !hasEnded(run))
+      throw invalid(`${what} cannot be resumed: ${swap}; or ${advice}`)
     return run
   }
 
@@ -169,6 +177,10 @@ export class Steps {
     }
   }
 
+  #inOrderOf({ opened: { outline } }: Run, plan: Plan): Plan {
+    return outline !== undefined && hasSameStages(outline, outlineOf(plan)) ? inOrderOf(outline, plan) : plan
+  }
+
   #stagedTopicOf(run: Run, topic: string): string {
     return `${this.nameOf(run)}.${topic}.staged`
   }
@@ -197,7 +209,17 @@ export class Steps {
     }
     const id = randomU32(link.entropy).toString(16).padStart(8, '0')
     const { signature, outputs } = this.plan
-    return { kind: 'opened', id, atMs, signature, outputs, request, revision, ...found }
+    return {
+      kind: 'opened',
+      id,
+      atMs,
+      signature,
+      outline: outlineOf(this.plan),
+      outputs,
+      request,
+      revision,
+      ...found,
+    }
   }
 
   /**

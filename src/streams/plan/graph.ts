@@ -61,6 +61,9 @@ export interface Encoding {
 /** It may return a promise. */
 export type Handler = (value: unknown, record: RecordInfo) => unknown
 
+/** A function of a graph. If the library has made it, `wrapped` has the functions of the program that it calls. */
+export type Wrapper = ((...values: never[]) => unknown) & { readonly wrapped?: readonly Wrapper[] }
+
 /** All steps get each record. */
 export type Outlet = Step[]
 
@@ -68,7 +71,13 @@ export type Outlet = Step[]
 export type Step =
   | { readonly kind: 'map' | 'filter' | 'flatMap' | 'key'; readonly handler: Handler; readonly next: Outlet }
   | { readonly kind: 'merge'; readonly next: Outlet }
-  | { readonly kind: 'branch'; readonly test: Handler; readonly next: Outlet; readonly rest: Outlet }
+  | {
+      readonly kind: 'branch'
+      readonly name: string
+      readonly test: Handler
+      readonly next: Outlet
+      readonly rest: Outlet
+    }
   | (Encoding & { readonly kind: 'sink'; readonly topic: string })
   /** `port` tells the two inputs of a join apart. */
   | { readonly kind: 'send'; readonly to: KeyedNode; readonly port: 0 | 1 }
@@ -100,6 +109,8 @@ export type Operator =
 
 export interface KeyedNode {
   readonly name: string
+  /** Otherwise the name has a number, which depends on the operator's place in the program. */
+  readonly isNamed: boolean
   readonly operator: Operator
   /**
    * It takes its records in the order of their times, when the watermark has passed them. A table does so if a stream looks it

@@ -5,7 +5,7 @@
  * even if its input seems to be partitioned by the right key: nobody can tell which partitioner wrote a topic, and a wrong guess
  * would give wrong joins and counts silently. So joined topics need nothing in common, and any task can run on any worker.
  *
- * Files in reading order: `graph`, `plan`, `windows`.
+ * Files in reading order: `graph`, `plan`, `windows`, `outline`, `traits`.
  */
 export type {
   Awaitable,
@@ -24,6 +24,17 @@ export type {
   Step,
   TimerOptions,
   ValueCodec,
+  Wrapper,
 } from './graph.ts'
+export {
+  doubtAbout,
+  hasSameOrder,
+  hasSameStages,
+  inOrderOf,
+  needsOutline,
+  type Outline,
+  outlineOf,
+  swapBetween,
+} from './outline.ts'
 export { compile, type Plan, type ShuffleStage, type SourceStage, type Stage, stageTopicsOf } from './plan.ts'
 export { firstEndOf, floorTo, type Windows } from './windows.ts'

@@ -129,7 +129,7 @@ function gridOf({ operator, isOrdered }: KeyedNode, receivers: readonly ShuffleS
 }
 
 /** All steps that a record can reach without a shuffle. */
-function stepsOf(outlet: Outlet): Step[] {
+export function stepsOf(outlet: Outlet): Step[] {
   const found = new Set(outlet)
   for (const step of found) {
     if ('next' in step) for (const next of step.next) found.add(next)

@@ -41,7 +41,10 @@ export interface SinkOptions<Value> extends FormatOptions<Value> {
 }
 
 export interface NameOptions {
-  /** Names the operator in its topics, in errors and in queries. Default: its kind and a number, such as `count-1`. */
+  /**
+   * Names the operator in its topics, in errors and in queries, and keeps its state with it wherever it stands in the program.
+   * Default: its kind and a number, such as `count-1`.
+   */
   readonly name?: string | undefined
 }
 

@@ -1,6 +1,6 @@
 import { describe, integer, invalid, optional, type Reader, readFields } from '../../sdk/arguments/index.ts'
 import { readFormat, readSchema } from '../../sdk/topics/index.ts'
-import type { Encoding, Fold, Handler, SourceNode, ValueCodec, Windows } from '../plan/index.ts'
+import type { Encoding, Fold, Handler, SourceNode, ValueCodec, Windows, Wrapper } from '../plan/index.ts'
 import { plus, plusAmount, rounded, type Sum } from './sums.ts'
 
 /** A hundred years. */
@@ -12,6 +12,14 @@ export type Callable = (...values: unknown[]) => unknown
 export function callable(given: unknown, name: string): Callable {
   if (typeof given === 'function') return given as Callable
   throw invalid(`${name} must be a function, not ${describe(given)}`)
+}
+
+/** Notes which functions of the program `wrapper` calls: their text tells operators apart. */
+export function wrapping<Made extends Wrapper = Handler>(
+  wrapped: readonly Wrapper[],
+  wrapper: NoInfer<Made>,
+): Made {
+  return Object.assign(wrapper, { wrapped })
 }
 
 /** It has no dot, which separates the parts of an internal topic's name. */
@@ -134,13 +142,17 @@ export function folds<Result>(build: (fold: Fold, name: string | undefined) => R
       build({ name: 'count', ...numeric, add: (total) => (total as number) + 1 }, readName('count', options)),
     sum(given, options) {
       const amountOf: Handler = callable(given, 'the amount of sum')
-      const add: Fold['add'] = (total, value, record) => plusAmount(total as Sum, amountOf(value, record))
+      const add = wrapping<Fold['add']>([amountOf], (total, value, record) =>
+        plusAmount(total as Sum, amountOf(value, record)),
+      )
       return build({ name: 'sum', ...numeric, add, result: rounded }, readName('sum', options))
     },
     // It is not combined, because its function need not be associative.
     reduce(given, options) {
       const combine = callable(given, 'the function of reduce')
-      const add: Fold['add'] = (total, value) => (total === undefined ? value : combine(total, value))
+      const add = wrapping<Fold['add']>([combine], (total, value) =>
+        total === undefined ? value : combine(total, value),
+      )
       return build(
         { name: 'reduce', initial: () => undefined, add, merge: undefined },
         readName('reduce', options),

@@ -24,6 +24,7 @@ import {
   readName,
   readSource,
   readWindows,
+  wrapping,
 } from './options.ts'
 import { foldOfShares, retractor, type Share } from './retractions.ts'
 import { plusAmount } from './sums.ts'
@@ -118,6 +119,7 @@ class Builder {
     if (name === undefined) this.#counts.set(word, (this.#counts.get(word) ?? 0) + 1)
     const node = {
       name: name ?? `${word}-${this.#counts.get(word)}`,
+      isNamed: name !== undefined,
       operator,
       isOrdered,
       next: [],
@@ -173,7 +175,13 @@ function streamOf(builder: Builder, outlet: Outlet): object {
         throw invalid('branch needs an object with a test for each name other than "rest"')
       let rest = outlet
       const branches = Object.entries(tests).map(([name, test]) => {
-        const step = { kind: 'branch' as const, test: callable(test, `branch: ${name}`), next: [], rest: [] }
+        const step = {
+          kind: 'branch' as const,
+          name,
+          test: callable(test, `branch: ${name}`),
+          next: [],
+          rest: [],
+        }
         builder.add(rest, step)
         rest = step.rest
         return [name, streamOf(builder, step.next)]
@@ -265,20 +273,28 @@ function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[])
   const mapped = (from: Outlet, all: readonly KeyedNode[], change: Handler): object =>
     tableOf(
       builder,
-      builder.step(from, 'map', (value, record) => (value === undefined ? value : change(value, record))),
+      builder.step(
+        from,
+        'map',
+        wrapping([change], (value, record) => (value === undefined ? value : change(value, record))),
+      ),
       all,
     )
   const api = {
     map(given: unknown) {
       const change = callable(given, 'the argument of map')
-      return mapped(outlet, tables, (value, { key }) => change(value, key))
+      return mapped(
+        outlet,
+        tables,
+        wrapping([change], (value, { key }) => change(value, key)),
+      )
     },
     filter(given: unknown) {
       const handler = callable(given, 'the argument of filter')
       const test: Handler = (value, { key }) => value !== undefined && handler(value, key)
       const next: Outlet = []
       const rest: Outlet = [{ kind: 'map', handler: () => undefined, next }]
-      builder.add(outlet, { kind: 'branch', test, next, rest })
+      builder.add(outlet, { kind: 'branch', name: 'filter', test: wrapping([handler], test), next, rest })
       return tableOf(builder, next, tables)
     },
     ...joins((join, given, joined, name) => {
@@ -295,7 +311,7 @@ function tableOf(builder: Builder, outlet: Outlet, tables: readonly KeyedNode[])
             ? value
             : [await groupOf(value, key), 1, await plusAmount(0, amountOf(value, key))]
         const rows = builder.keyed({ kind: 'process', processor: retractor }, name && `${name}-rows`, [
-          builder.step(outlet, 'map', shareOf),
+          builder.step(outlet, 'map', wrapping([groupOf, amountOf], shareOf)),
         ])
         const node = builder.keyed({ kind: 'aggregate', fold: foldOfShares(word) }, name, [
           builder.step(rows.next, 'key', (share) => (share as Share)[0]),
@@ -329,5 +345,5 @@ function joins(
 
 function joinedBy(given: unknown): Handler {
   const join = callable(given, 'the second argument of a join')
-  return (pair, { key }) => join((pair as unknown[])[0], (pair as unknown[])[1], key)
+  return wrapping([join], (pair, { key }) => join((pair as unknown[])[0], (pair as unknown[])[1], key))
 }

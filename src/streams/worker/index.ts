@@ -10,13 +10,14 @@
  *    Whatever is missing is an error.
  * 4. Memory is bounded: fetched records, the queues of slow handlers, and output that waits for a transaction each have a limit.
  * 5. Workers write to no topic of the user but their outputs, and a reset deletes none, whatever its name is.
+ * 6. A worker joins the group only if its plan fits the recorded outline, and it runs the stages in the order of that.
  *
  * Rebalancing is eager, so all workers pause for about a heartbeat. They keep their stores, and restore only the tasks that they
  * gain, while the others run. There are no standby copies.
  *
- * Files in reading order: `contract`, `checkpoint`, `topics`, `scan`, `ownership`, `layout`, `assignment`, `local-state`
- * (restoring), `uncommitted`, `runner` (one task), `committer`, `processing` (one generation), `worker`, `queries`, `status`,
- * `reset`.
+ * Files in reading order: `contract`, `checkpoint`, `topics`, `scan`, `ownership`, `layout`, `outlines`, `assignment`,
+ * `local-state` (restoring), `uncommitted`, `runner` (one task), `committer`, `processing` (one generation), `worker`,
+ * `queries`, `status`, `reset`.
  *
  * Sources: KIP-98 (transactions), KIP-447 (fencing by the group's generation).
  */

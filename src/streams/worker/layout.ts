@@ -7,11 +7,11 @@ import {
   topicConfiguration,
 } from '../../kafka/client/index.ts'
 import type { Plan, Stage } from '../plan/index.ts'
-import { readCheckpoint } from './checkpoint.ts'
+import { type Checkpoint, checkpointOfRecord, readCheckpoint } from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
 import { isForeign, isSourceOrOutput, queryTopics, settingsOf } from './ownership.ts'
-import type { Reading } from './scan.ts'
-import { ensureTopic, findTopics, onceKnown } from './topics.ts'
+import { lastRecords, type Reading } from './scan.ts'
+import { ensureTopic, findTopics, onceKnown, topicIfAny } from './topics.ts'
 
 /** One partition of a stage. `topic` is the real name of its input. */
 export interface TaskPlace extends TopicPartition {
@@ -43,9 +43,11 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
   const inputOf = ({ kind, topic }: Stage): string => (kind === 'source' ? realName(topic) : topic)
   const sources = await findTopics(client, plan.stages.filter(({ kind }) => kind === 'source').map(inputOf))
   const shuffleCount = settings.partitions ?? Math.max(...sources.map(({ partitions }) => partitions.length))
-  const [earlier] = (await committedOffsets(client, plan.name)).flatMap(
+  const [inGroup] = (await committedOffsets(client, plan.name)).flatMap(
     ({ metadata }) => readCheckpoint(metadata) ?? [],
   )
+  // Offsets expire. A changed program must still be refused before one of its tasks commits, and a deleted topic not be created.
+  const earlier = inGroup ?? (await checkpointInChangelogs(reading, plan))
   const signature = hashOf(plan.signature)
   if (earlier?.program.startsWith(signature) === false)
     throw changedProgram(plan, 'its operators have changed')
@@ -95,6 +97,18 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
     hasQueryTopics: forQueries.length > 0,
     fingerprint,
   }
+}
+
+async function checkpointInChangelogs(reading: Reading, plan: Plan): Promise<Checkpoint | undefined> {
+  for (const { changelog } of plan.stages) {
+    const topic = await topicIfAny(reading.client, changelog)
+    const [checkpoint] =
+      topic === undefined
+        ? []
+        : (await lastRecords(reading, topic)).flatMap((record) => checkpointOfRecord(record) ?? [])
+    if (checkpoint !== undefined) return checkpoint
+  }
+  return undefined
 }
 
 /** Returns both topics, or none if one is the user's. The program can run without them. */

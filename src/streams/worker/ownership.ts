@@ -8,7 +8,7 @@ import { firstRecords, lastRecords, type Reading, type ScannedRecord } from './s
 import { onceKnown } from './topics.ts'
 
 /** It is also the last part of the topic's name. */
-export type TopicKind = 'shuffle' | 'changelog' | 'questions' | 'answers'
+export type TopicKind = 'shuffle' | 'changelog' | 'outlines' | 'questions' | 'answers'
 
 interface Signs {
   /** They are part of the format: topics that exist are known by them. */
@@ -38,6 +38,15 @@ const signsOf: Readonly<Record<TopicKind, Signs>> = {
     canBeFirst: ({ isTransactional }) => isTransactional,
     canBeLast: (record) => checkpointOfRecord(record) !== undefined,
   },
+  outlines: {
+    settings: {
+      'segment.bytes': `${4 * 1024 * 1024}`,
+      'cleanup.policy': 'delete',
+      'retention.ms': '-1',
+      'retention.bytes': '-1',
+    },
+    canBeFirst: ({ value }) => textOf(value).startsWith('{"quorateOutline":'),
+  },
   questions: {
     settings: querySettings,
     canBeFirst: ({ key }) => /^\["[0-9a-z]{8,13}-\d+",\d+,".+",\d+\]$/.test(textOf(key)),
@@ -51,12 +60,20 @@ const signsOf: Readonly<Record<TopicKind, Signs>> = {
 /** The topics that only the workers of this plan use, whether it needs them or not. */
 export function internalTopics(plan: Plan): ReadonlyMap<string, TopicKind> {
   const { questions, answers } = queryTopics(plan)
-  const topics = new Map<string, TopicKind>().set(questions, 'questions').set(answers, 'answers')
+  const topics = new Map<string, TopicKind>([
+    [outlineTopic(plan), 'outlines'],
+    [questions, 'questions'],
+    [answers, 'answers'],
+  ])
   for (const { kind, topic, changelog } of plan.stages) {
     if (kind === 'shuffle') topics.set(topic, 'shuffle')
     topics.set(changelog, 'changelog')
   }
   return topics
+}
+
+export function outlineTopic({ name }: Plan): string {
+  return `${name}.outlines`
 }
 
 /** A program with tables has them, unless it runs as a batch job. They hold nothing that must last. */

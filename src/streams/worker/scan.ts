@@ -1,4 +1,4 @@
-// Reads a few records of a topic, to learn what it holds. Each call waits for the open transactions that hide those records.
+// Reads records of a topic, to learn what it holds. Each call waits for the open transactions that hide those records.
 import { QuorateError } from '../../base/util/index.ts'
 import {
   type ClusterTopic,
@@ -53,6 +53,17 @@ export async function lastRecords(reading: Reading, topic: ClusterTopic): Promis
       .filter(({ partition, offset, end }) => offset < end && !records.has(partition))
   }
   return [...records.values()]
+}
+
+export async function allRecords(
+  reading: Reading,
+  topic: ClusterTopic,
+  visit: (record: ScannedRecord) => void,
+): Promise<void> {
+  await scan(reading, await spansOf(reading.client, topic), (record) => {
+    visit(record)
+    return 'more'
+  })
 }
 
 async function spansOf(client: KafkaClient, { name, partitions }: ClusterTopic): Promise<Span[]> {

@@ -14,8 +14,9 @@ import {
 } from '../../kafka/client/index.ts'
 import { assignTasks, type Holdings } from './assignment.ts'
 import type { ProgramStatus, WorkerSettings } from './contract.ts'
-import { changedProgram, checkTopics, isTable, type Layout, prepareTopics, type TaskPlace } from './layout.ts'
+import { changedProgram, checkTopics, isTable, type Layout, type TaskPlace } from './layout.ts'
 import { isSame, LocalState } from './local-state.ts'
+import { prepareProgram } from './outlines.ts'
 import { handlerTimeoutMsDefault, Processing, Stall, type WorkerParts } from './processing.ts'
 import { Queries } from './queries.ts'
 import { programStatus } from './status.ts'
@@ -58,16 +59,17 @@ export class ProgramWorker {
   /** Those who wait in `#unlessEnding`. */
   readonly #waiting = new Set<(result: undefined) => void>()
 
-  /** Resolves when the topics are ready. Errors: those of `prepareTopics`. The stores are then closed. */
+  /** Resolves when the topics are ready. Errors: those of `prepareProgram`. The stores are then closed. */
   static async start(settings: WorkerSettings): Promise<ProgramWorker> {
     try {
-      const client = await settings.link.client()
-      const layout = await prepareTopics(
-        { client, decompress: settings.link.compression.decompress },
+      const { link } = settings
+      const client = await link.client()
+      const { plan, layout } = await prepareProgram(
+        { client, decompress: link.compression.decompress },
         settings,
       )
-      settings.link.calls.assertOpen()
-      return new ProgramWorker(settings, client, layout)
+      link.calls.assertOpen()
+      return new ProgramWorker({ ...settings, plan }, client, layout)
     } catch (error) {
       await settings.stores.close()
       throw error

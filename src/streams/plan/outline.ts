@@ -1,0 +1,159 @@
+// Keeps each state with its operator when the text of a program changes.
+//
+// State belongs to the name of its stage, and an operator without a name is numbered by its place in the text. The signature
+// shows most changes of that place, but not if two operators of one kind and over the same sources are exchanged, or the sides
+// of a join. An outline records what the signature lacks. It is stored with the state, and each later plan is compared with it.
+import { present } from '../../base/util/index.ts'
+import type { Plan, ShuffleStage, Stage } from './plan.ts'
+import { inputTraits, outputTraits, sideTraits, signsOfSwap, type Traits } from './traits.ts'
+
+/** For one list of traits, and for all of an outline, which must fit into a record. */
+const traitsMax = { list: 200, outline: 40_000 } as const
+const swapText = 'seem to have changed places, so one would get the state of the other'
+
+/** The stages of a plan in their order, as JSON. */
+export type Outline = readonly StageOutline[]
+
+interface StageOutline {
+  readonly name: string
+  /** Its line of the signature. */
+  readonly line: string
+  /** In the order in which its state lists them. */
+  readonly receivers: readonly string[]
+  /** Only if other operators have its kind and its sources. */
+  readonly likeness?: Likeness | undefined
+  /** Only of a join whose two sides come from the same stages. */
+  readonly sides?: readonly [Traits, Traits] | undefined
+}
+
+interface Likeness {
+  /** The same for all operators that can be taken for each other. */
+  readonly family: number
+  readonly isNamed: boolean
+  readonly input: Traits
+  readonly output: Traits
+}
+
+type Sibling = StageOutline & { readonly likeness: Likeness }
+
+export function outlineOf({ stages, signature }: Plan): Outline {
+  const lines = signature.split('\n')
+  const families = familiesOf(stages, lines)
+  const countMax = Math.min(traitsMax.list, Math.floor(traitsMax.outline / (4 * stages.length)))
+  return stages.map((stage, i) => {
+    const line = present(lines[i], 'the signature has a line for each stage')
+    const outline = { name: stage.name, line, receivers: stage.receivers.map(({ name }) => name) }
+    if (stage.kind === 'source') return outline
+    const family = families.findIndex((members) => members.includes(stage))
+    const likeness = (): Likeness => ({
+      family,
+      isNamed: stage.node.isNamed,
+      input: inputTraits(stage, countMax),
+      output: outputTraits(stage.node, countMax),
+    })
+    return {
+      ...outline,
+      likeness: family < 0 ? undefined : likeness(),
+      sides: hasEqualSides(line)
+        ? [sideTraits(stage, 0, countMax), sideTraits(stage, 1, countMax)]
+        : undefined,
+    }
+  })
+}
+
+/** False if nothing in the plan can change places, so its signature says all. */
+export function needsOutline(outline: Outline): boolean {
+  return outline.length > 2 || outline.some(({ sides }) => sides !== undefined)
+}
+
+/** Whether both have the same stages with the same inputs, in any order. */
+export function hasSameStages(left: Outline, right: Outline): boolean {
+  const lines = new Set(left.map(({ line }) => line))
+  return left.length === right.length && right.every(({ line }) => lines.has(line))
+}
+
+export function hasSameOrder(left: Outline, right: Outline): boolean {
+  const orderOf = (outline: Outline): string =>
+    JSON.stringify(outline.map(({ name, receivers }) => [name, receivers]))
+  return orderOf(left) === orderOf(right)
+}
+
+/** State and shuffle records know senders and receivers by their position. `recorded` must have the same stages. */
+export function inOrderOf(recorded: Outline, plan: Plan): Plan {
+  const copies = new Map<string, Stage & { senders: Stage[]; receivers: ShuffleStage[] }>(
+    plan.stages.map((stage) => [stage.name, { ...stage, senders: [], receivers: [] }]),
+  )
+  const copyOf = (name: string) => present(copies.get(name), 'the outline has the stages of the plan')
+  for (const { name, receivers } of recorded) {
+    for (const receiver of receivers.map(copyOf)) {
+      copyOf(name).receivers.push(receiver as ShuffleStage)
+      receiver.senders.push(copyOf(name))
+    }
+  }
+  const signature = recorded.map(({ line }) => line).join('\n')
+  return { ...plan, stages: recorded.map(({ name }) => copyOf(name)), signature }
+}
+
+/** Says which state would go to the wrong operator, and what to do. Undefined: none. Both must have the same stages. */
+export function swapBetween(recorded: Outline, outline: Outline): string | undefined {
+  const past = ({ name }: StageOutline): StageOutline | undefined =>
+    recorded.find((each) => each.name === name)
+  for (const [left, right] of unnamedPairs(outline)) {
+    const [leftPast, rightPast] = [past(left)?.likeness, past(right)?.likeness]
+    if (leftPast === undefined || rightPast === undefined) continue
+    const signs = (part: 'input' | 'output'): number =>
+      signsOfSwap([leftPast[part], rightPast[part]], [left.likeness[part], right.likeness[part]])
+    // The input decides what a state means. The output counts only where the input tells nothing.
+    if ((signs('input') || signs('output')) > 0) {
+      const advice = `restore their order, or give each the name of its state, as in { name: '${right.name}' }`
+      return `${left.name} and ${right.name} ${swapText}; ${advice}`
+    }
+  }
+  for (const stage of outline) {
+    const before = past(stage)?.sides
+    if (before !== undefined && stage.sides !== undefined && signsOfSwap(before, stage.sides) > 0)
+      return `the two sides of ${stage.name} ${swapText}; restore their order`
+  }
+  return undefined
+}
+
+/** Warns of operators whose swap nothing would show: their handlers differ at most in the variables that they capture. */
+export function doubtAbout(outline: Outline): string | undefined {
+  const looksOf = ({ name, line, likeness: { input, output } }: Sibling): string =>
+    JSON.stringify([line.slice(name.length), input, output])
+  for (const [left, right] of unnamedPairs(outline)) {
+    if (looksOf(left) !== looksOf(right)) continue
+    const risk = 'if they change places, each gets the state of the other'
+    return `${left.name} and ${right.name} look the same: ${risk}; name them, as in { name: '${left.name}' }`
+  }
+  return undefined
+}
+
+/** A name is the user's word on which state an operator has. */
+function* unnamedPairs(outline: Outline): Generator<readonly [Sibling, Sibling]> {
+  const unnamed = outline.filter((stage): stage is Sibling => stage.likeness?.isNamed === false)
+  for (const [i, left] of unnamed.entries())
+    for (const right of unnamed.slice(i + 1))
+      if (left.likeness.family === right.likeness.family) yield [left, right]
+}
+
+/** The groups of operators that have the same kind and, however far back, the same sources. */
+function familiesOf(stages: readonly Stage[], lines: readonly string[]): Stage[][] {
+  const sources = new Map<Stage, string[]>()
+  const families = new Map<string, Stage[]>()
+  for (const [i, stage] of stages.entries()) {
+    const names =
+      stage.kind === 'source' ? [stage.name] : stage.senders.flatMap((each) => sources.get(each) ?? [])
+    sources.set(stage, [...new Set(names)].sort())
+    const [kind] = lines[i]?.slice(stage.name.length).split(' of ') ?? []
+    const key = `${kind} of ${sources.get(stage)}`
+    families.set(key, [...(families.get(key) ?? []), stage])
+  }
+  return [...families.values()].filter((members) => members.length > 1)
+}
+
+function hasEqualSides(line: string): boolean {
+  const sendersTo = (port: number): string[] =>
+    line.split(' ').flatMap((word) => (word.endsWith(`>${port}`) ? word.slice(0, -2) : []))
+  return sendersTo(0).join() === sendersTo(1).join()
+}
