@@ -1,17 +1,22 @@
 import type { DecodeOptions, EncodeOptions, Schema, SchemaSource } from '../values/index.ts'
-import { inImport, invalid, otherType } from '../values/index.ts'
+import { inImport, invalid, otherType, show, Walk } from '../values/index.ts'
 import { AvroDecoder } from './decode.ts'
+import { defaultOf, fitsAsDefault } from './defaults.ts'
 import { encodeAvro } from './encode.ts'
 import { parseAvro } from './parse.ts'
 import { printAvro } from './print.ts'
 import { whyAvroCannotRead } from './resolution.ts'
 import type { AvroType, NamedType } from './types.ts'
 
+/** Java did not check namespaces for long, so connectors have put the names of hosts and topics there. */
+const newName = /^[\p{L}\p{N}_.-]*$/u
+
 export class AvroSchema implements Schema {
   readonly type = 'AVRO'
   readonly canonical: string
   readonly #root: AvroType
   readonly #imported: readonly string[]
+  readonly #defined: readonly NamedType[]
 
   constructor({ text, imports = [] }: SchemaSource) {
     const named = new Map<string, NamedType>()
@@ -20,15 +25,32 @@ export class AvroSchema implements Schema {
       inImport(name, () => parseAvro(importText, named))
     this.#imported = [...named.keys()]
     this.#root = parseAvro(text, named)
-    this.canonical = printAvro(this.#root, this.#imported, false)
+    this.#defined = [...named.values()].slice(this.#imported.length)
+    this.canonical = printAvro(this.#root, this.#imported, 'nothing')
   }
 
   normalized(): string {
-    return printAvro(this.#root, this.#imported, true)
+    return printAvro(this.#root, this.#imported, 'attributes')
+  }
+
+  identity(): string {
+    return printAvro(this.#root, [], 'all')
+  }
+
+  whyNotAsNew(): string | undefined {
+    const walk = new Walk()
+    for (const type of this.#defined) {
+      if (!newName.test(type.name))
+        return `the namespace of ${show(type.name)} may have only letters, digits, "_" and "-"`
+      for (const field of type.kind === 'record' ? type.fields.values() : [])
+        if (field.default !== undefined && !fitsAsDefault(walk, field.type, defaultOf(field)))
+          return `${type.name}.${field.name}: the default ${show(field.default)} does not fit the type`
+    }
+    return undefined
   }
 
   formatted(format: string | undefined): string {
-    return format === 'resolved' ? printAvro(this.#root, [], false) : this.canonical
+    return format === 'resolved' ? printAvro(this.#root, [], 'nothing') : this.canonical
   }
 
   whyCannotRead(writer: Schema): string[] {

@@ -14,6 +14,7 @@ import {
   writeZigzag,
 } from '../values/index.ts'
 import { decimalBytes } from './decimal.ts'
+import { defaultOf, fitsAsDefault } from './defaults.ts'
 import { type AvroType, type Field, nameOf, type RecordType, shapeOf, type UnionType } from './types.ts'
 
 const unitsPerMs = new Map([
@@ -34,7 +35,7 @@ export function encodeAvro(type: AvroType, value: unknown, isJson: boolean): Uin
 /** The encoded default of a field. Error: `invalid-argument`. */
 export function defaultBytes(walk: Walk, field: Field): Uint8Array {
   const encoder = new Encoder(walk)
-  encoder.write(field.type, field.default, 'default')
+  encoder.write(field.type, defaultOf(field), 'default')
   return encoder.out.view()
 }
 
@@ -141,7 +142,8 @@ class Encoder {
     for (const field of type.fields.values()) {
       this.#walk.enter(field.name)
       const given = fieldOf(value, field.name)
-      if (given === undefined && field.default !== undefined) this.write(field.type, field.default, 'default')
+      if (given === undefined && field.default !== undefined)
+        this.write(field.type, defaultOf(field), 'default')
       else this.write(field.type, given, form)
       this.#walk.leave()
     }
@@ -152,8 +154,9 @@ class Encoder {
     let index: number | undefined
     if (value === null || value === undefined) index = union.indexes.get('null')
     else if (form === 'default') {
-      this.#walk.spend(union.branches.length / 16)
-      index = union.branches.findIndex((branch) => shapeOf(branch) === shapeOfValue(value))
+      index = union.branches.findIndex((branch) => fitsAsDefault(this.#walk, branch, value))
+      // An invalid default may still have a meaning, such as a record that leaves out a field that can be null.
+      if (index < 0) index = union.branches.findIndex((branch) => shapeOf(branch) === shapeOfValue(value))
     } else if (union.shapes !== undefined) {
       // A decimal may be given as a number, and NaN in JSON as a string.
       const shape = shapeOfValue(value)

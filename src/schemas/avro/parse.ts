@@ -1,10 +1,9 @@
-import { isPlainObject, parseJson, show, Walk } from '../values/index.ts'
+import { isPlainObject, parseJson, printJson, show, Walk } from '../values/index.ts'
 import type { Attributes, AvroType, Decimal, Field, NamedType, RecordType, UnionType } from './types.ts'
 import { lastName, nameOf, namespaceOf, primitives, shapeOf } from './types.ts'
 
 const simpleName = /^[\p{L}_][\p{L}\p{N}_]*$/u
-/** Java did not check namespaces for long, so connectors have put the names of hosts and topics there. */
-const namespaceText = /^[\p{L}\p{N}_.-]*$/u
+const nameLengthMax = 1000
 /** With more digits it stays bytes, because converting them takes quadratic time. */
 const precisionMax = 1000
 
@@ -18,6 +17,8 @@ export function parseAvro(text: string, named: Map<string, NamedType>): AvroType
 class Parser {
   readonly #walk: Walk = new Walk()
   readonly #named: Map<string, NamedType>
+  /** The names that this text defines. The others come from references. */
+  readonly #ownNames = new Set<string>()
 
   constructor(named: Map<string, NamedType>) {
     this.#named = named
@@ -59,19 +60,21 @@ class Parser {
     return { kind: 'union', branches, indexes, shapes: isDistinct ? shapes : undefined, attributes: {} }
   }
 
-  #record({ fields, ...rest }: Json, namespace: string, isError: boolean): RecordType {
-    const record = this.#define<RecordType>({
+  #record({ fields, ...rest }: Json, namespace: string, isError: boolean): NamedType {
+    const record: RecordType = {
       kind: 'record',
       ...this.#naming(rest, namespace),
       isError,
       fields: new Map(),
-    })
+    }
+    // Its fields may name it.
+    this.#declare(record)
     for (const json of this.#list(fields, 'fields')) {
       const field = this.#field(json, namespaceOf(record.name))
       if (record.fields.has(field.name)) this.#walk.fail(`${record.name} has the field ${field.name} twice`)
       record.fields.set(field.name, field)
     }
-    return record
+    return this.#settled(record)
   }
 
   #field(json: unknown, namespace: string): Field {
@@ -110,17 +113,29 @@ class Parser {
     if (typeof given !== 'string') return this.#walk.expected('a name', given)
     const name = fullName(given, typeof namespace === 'string' ? namespace : outer)
     this.#name(lastName(name))
-    if (!namespaceText.test(name) || name.length > 1000)
-      this.#walk.expected('a name with its namespace', name)
+    if (name.length > nameLengthMax) this.#walk.expected('a name with its namespace', name)
     const fullAliases = this.#aliases(aliases).map((alias) => fullName(alias, namespaceOf(name)))
     return { name, aliases: fullAliases, doc, attributes }
   }
 
-  #define<Type extends NamedType>(type: Type): Type {
-    if (this.#named.has(type.name) || primitives.some((primitive) => primitive === type.name))
+  #define(type: NamedType): NamedType {
+    this.#declare(type)
+    return this.#settled(type)
+  }
+
+  #declare(type: NamedType): void {
+    if (this.#ownNames.has(type.name) || primitives.some((primitive) => primitive === type.name))
       this.#walk.fail(`the type ${type.name} is defined twice`)
-    this.#named.set(type.name, type)
-    return type
+    this.#ownNames.add(type.name)
+    if (!this.#named.has(type.name)) this.#named.set(type.name, type)
+  }
+
+  /** A text may repeat a definition of a reference. Confluent's texts do so for the types that are nested in one. */
+  #settled(type: NamedType): NamedType {
+    const first = this.#named.get(type.name) ?? type
+    if (first !== type && definitionOf(first) !== definitionOf(type))
+      this.#walk.fail(`the type ${type.name} is defined twice, in different ways`)
+    return first
   }
 
   #name(json: unknown): string {
@@ -147,6 +162,18 @@ class Parser {
   #missing(name: string): never {
     this.#walk.fail(`"${name}" is missing`)
   }
+}
+
+/** The same for two definitions that differ only in their documentation. The named types in them count by name. */
+function definitionOf(type: NamedType): string {
+  const use = (inner: AvroType): unknown => {
+    if ('name' in inner) return inner.name
+    if (inner.kind === 'union') return inner.branches.map(use)
+    return { kind: inner.kind, attributes: inner.attributes, items: 'items' in inner && use(inner.items) }
+  }
+  const fields = type.kind === 'record' ? [...type.fields.values()] : []
+  const outlines = fields.map((field) => ({ ...field, doc: undefined, type: use(field.type) }))
+  return printJson({ ...type, doc: undefined, indexes: undefined, fields: outlines }, { isSorted: true })
 }
 
 function fullName(name: string, namespace: string): string {

@@ -1,8 +1,12 @@
 import { printJson, schemaLimits, Walk } from '../values/index.ts'
-import { type AvroType, type Field, lastName, namespaceOf } from './types.ts'
+import { type AvroType, type Field, lastName, namespaceOf, primitives } from './types.ts'
+
+/** What is sorted: `attributes` are aliases and the attributes that Avro does not define, and `all` adds every object. */
+type Sorting = 'nothing' | 'attributes' | 'all'
 
 /** The JSON of a type, with its attributes in the order of Java's library. Types in `imported` appear only by name. */
-export function printAvro(root: AvroType, imported: Iterable<string>, isSorted: boolean): string {
+export function printAvro(root: AvroType, imported: Iterable<string>, sorting: Sorting): string {
+  const isSorted = sorting !== 'nothing'
   const known = new Set(imported)
   const walk = new Walk()
   const aliasesOf = (aliases: readonly string[]): string[] | undefined => {
@@ -36,7 +40,10 @@ export function printAvro(root: AvroType, imported: Iterable<string>, isSorted: 
     }
     if (!('name' in type))
       return Object.keys(attributes).length === 0 ? type.kind : { type: type.kind, ...attributes }
-    if (known.has(type.name)) return relative(type.name, outer, known.has(`${outer}.${type.name}`) ? '.' : '')
+    if (known.has(type.name)) {
+      if (primitives.some((primitive) => primitive === lastName(type.name))) return type.name
+      return relative(type.name, outer, known.has(`${outer}.${type.name}`) ? '.' : '')
+    }
     known.add(type.name)
     const namespace = namespaceOf(type.name)
     return {
@@ -53,7 +60,10 @@ export function printAvro(root: AvroType, imported: Iterable<string>, isSorted: 
       aliases: aliasesOf(type.aliases.map((alias) => relative(alias, namespace, '.'))),
     }
   }
-  return printJson(typeJson(root, ''), { lengthMax: 4 * schemaLimits.textBytesMax })
+  return printJson(typeJson(root, ''), {
+    isSorted: sorting === 'all',
+    lengthMax: 4 * schemaLimits.textBytesMax,
+  })
 }
 
 function relative(name: string, namespace: string, withoutNamespace: string): string {

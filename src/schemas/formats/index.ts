@@ -3,4 +3,5 @@
  *
  * Invariants: parsing, comparing and decoding never turn a schema into code, take bounded work, and fetch nothing.
  */
-export { explained, parseSchema } from './parse-schema.ts'
+export { guidOf } from './guid.ts'
+export { explained, isWellFormed, parseSchema } from './parse-schema.ts'

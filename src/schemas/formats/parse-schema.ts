@@ -1,4 +1,5 @@
-import { invalid, type Schema, type SchemaSource, schemaLimits } from '../values/index.ts'
+import { systemCodeOf } from '../../base/util/index.ts'
+import { invalid, parseJson, type Schema, type SchemaSource, schemaLimits } from '../values/index.ts'
 import { loadLanguage } from './languages.ts'
 
 const languages = {
@@ -25,6 +26,21 @@ export function parseSchema(source: SchemaSource): Schema {
     return parse(source)
   } catch (error) {
     throw explained(`invalid ${name} schema`, error)
+  }
+}
+
+/**
+ * Whether Confluent's registry may hold a text that `parseSchema` refuses. It checks only the grammar of the Protobuf and the
+ * JSON Schema that it imports, and it knows more of both languages.
+ */
+export function isWellFormed({ type, text }: SchemaSource): boolean {
+  try {
+    if (type === 'PROTOBUF') loadLanguage('protobuf').checkOutline(text)
+    else parseJson(text)
+    return type !== 'AVRO'
+  } catch (error) {
+    if (systemCodeOf(error) !== 'invalid-argument') throw error
+    return false
   }
 }
 

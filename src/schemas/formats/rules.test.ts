@@ -142,6 +142,61 @@ test('Avro: the canonical text tells a type without a namespace from its namesak
   assert.deepEqual(roundTrip(avro(parseJson(schema.canonical)), value), value)
 })
 
+test('Avro: the canonical text tells a type from the primitive of its name', () => {
+  const types = [{ type: 'fixed', name: 'string', size: 1 }, 'shop.string']
+  const schema = avro(record('shop.All', ...types.map((type, i) => ({ name: `f${i}`, type }))))
+  const value = { f0: Uint8Array.of(1), f1: Uint8Array.of(2) }
+  assert.deepEqual(roundTrip(avro(parseJson(schema.canonical)), value), value)
+})
+
+test('Avro: a schema may repeat a definition of a reference, but not change it', () => {
+  const item = (type: string): object =>
+    record('Item', { name: 'n', type }, { name: 'next', type: ['null', 'Item'] })
+  const imports = ['A', 'B'].map((name) => ({
+    name,
+    text: printJson(record(name, { name: 'i', type: item('int') })),
+  }))
+  const value = { total: { n: 1, next: { n: 2, next: null } } }
+  assert.deepEqual(roundTrip(avro(order({ ...item('int'), doc: 'again' }), imports), value), value)
+  assert.throws(() => avro(order(item('long')), imports), /Item is defined twice/)
+  assert.throws(
+    () => avro([record('A', { name: 'i', type: item('int') }), item('int')]),
+    /Item is defined twice/,
+  )
+})
+
+test('Avro: a default is valid where Java takes it, and a reader gets it', () => {
+  const inner = record('Inner', { name: 'a', type: 'int' }, { name: 'b', type: 'int', default: 2 })
+  const valid: [type: unknown, json: unknown, read: unknown][] = [
+    ['long', 2n ** 63n - 1n, 2n ** 63n - 1n],
+    ['double', 'NaN', Number.NaN],
+    ['float', '1.5', 1.5],
+    [['null', 'string'], 'a', 'a'],
+    [['int', 'double'], 1.5, { double: 1.5 }],
+    [inner, { a: 1, more: 3 }, { a: 1, b: 2 }],
+    [[inner, { type: 'map', values: 'string' }], { k: 'v' }, { map: { k: 'v' } }],
+  ]
+  for (const [type, json, total] of valid) {
+    const reader = avro(order(type, { default: json }))
+    assert.equal(reader.whyNotAsNew(), undefined)
+    assert.deepEqual(avro(record('Order')).decoder({ reader })(new Uint8Array()), { total })
+  }
+  for (const [type, json] of [
+    ['string', null],
+    ['int', 2 ** 31],
+    ['long', '1'],
+    ['boolean', 'true'],
+    ['double', 'much'],
+    [['null', 'int'], 'null'],
+    [{ type: 'array', items: 'int' }, [1.5]],
+    [{ type: 'map', values: 'int' }, []],
+    [inner, { b: 1 }],
+  ]) {
+    const nested = { type: 'array', items: order(type, { default: json }) }
+    assert.match(String(avro(nested).whyNotAsNew()), /^Order\.total: the default/, printJson(type))
+  }
+})
+
 test('a field may be a getter of a class', () => {
   class Order {
     readonly #total = 5
@@ -163,6 +218,40 @@ test('Protobuf: only an enum of proto3 takes a number that it does not name', ()
   assert.deepEqual(roundTrip(proto3(body), { e: 7 }), { e: 7 })
   assert.deepEqual(roundTrip(proto(body), { e: 0 }), { e: 'X' })
   assert.throws(() => roundTrip(proto(body), { e: 7 }), /e: expected a value of E, not 7/)
+})
+
+test('Protobuf: an enum need not begin with 0, and an absent field has its first value', () => {
+  const schema = proto3('enum E { OPEN = 1; NONE = 0; } message A { E e = 1; }')
+  for (const e of ['OPEN', 'NONE']) assert.deepEqual(roundTrip(schema, { e }), { e })
+  assert.deepEqual(roundTrip(schema, {}), { e: 'OPEN' })
+})
+
+test('Protobuf: every file that Confluent has built in can be imported', () => {
+  const files = {
+    'google/protobuf':
+      'any:Any api:Api descriptor:FileDescriptorSet duration:Duration empty:Empty field_mask:FieldMask ' +
+      'source_context:SourceContext struct:Struct timestamp:Timestamp type:Type wrappers:BytesValue',
+    'google/type':
+      'calendar_period:CalendarPeriod color:Color date:Date datetime:DateTime dayofweek:DayOfWeek decimal:Decimal ' +
+      'expr:Expr fraction:Fraction interval:Interval latlng:LatLng money:Money month:Month ' +
+      'phone_number:PhoneNumber postal_address:PostalAddress quaternion:Quaternion timeofday:TimeOfDay',
+    confluent: 'meta:Meta',
+    'confluent/type': 'decimal:Decimal variant:Variant',
+  }
+  const all = Object.entries(files).flatMap(([folder, list]) =>
+    list.split(' ').map((pair) => {
+      const [file, type] = pair.split(':')
+      return { line: `import "${folder}/${file}.proto";`, type: `${folder.replace('/', '.')}.${type}` }
+    }),
+  )
+  for (const used of [...all.map((one) => [one]), all]) {
+    const fields = used.map(({ type }, i) => `${type} f${i} = ${i + 1};`)
+    const schema = proto3(`${used.map(({ line }) => line).join('')} message A { ${fields.join('')} }`)
+    assert.equal(proto(schema.formatted('serialized')).normalized(), schema.normalized())
+  }
+  const api = proto3('import "google/protobuf/api.proto"; message A { google.protobuf.Method m = 1; }')
+  const options = [{ name: 'o', value: { type_url: 't', value: Uint8Array.of(1) } }]
+  assert.partialDeepStrictEqual(roundTrip(api, { m: { request_type_url: 'r', options } }), { m: { options } })
 })
 
 test('Protobuf: which changes a reader can read', () => {

@@ -10,7 +10,7 @@ export type Draft = 4 | 7 | 2019 | 2020
 const checkers = new Map<Draft, Pick<Ajv, 'validateSchema' | 'errors'>>()
 
 export function draftOf(json: unknown): Draft {
-  const url = isPlainObject(json) ? String(json.$schema) : ''
+  const url = isPlainObject(json) && typeof json.$schema === 'string' ? json.$schema : ''
   return url.includes('/2020-12/')
     ? 2020
     : url.includes('/2019-09/')

@@ -36,6 +36,14 @@ export class JsonSchema implements Schema {
     return printJson(parseJson(this.canonical), { isSorted: true })
   }
 
+  identity(): string {
+    return this.canonical
+  }
+
+  whyNotAsNew(): undefined {
+    return undefined
+  }
+
   formatted(): string {
     return this.canonical
   }

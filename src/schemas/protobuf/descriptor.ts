@@ -17,7 +17,8 @@ interface Part {
 const valuesMax = 2_000_000
 
 export function descriptorType(types: Types, name: string): MessageType {
-  types.import(descriptorPath)
+  // The schema may be descriptor.proto itself, or have it as a reference of another name.
+  if (types.find('google.protobuf.FileDescriptorProto') === undefined) types.import(descriptorPath)
   return types.message(`.google.protobuf.${name}`)
 }
 

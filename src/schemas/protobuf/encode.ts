@@ -119,7 +119,11 @@ function keyOf(text: string): unknown {
 }
 
 export function isZero(type: ValueType, value: unknown): boolean {
-  if (type.kind === 'enum') return value === 0 || type.numbers.get(value as string) === 0
+  if (type.kind === 'enum') {
+    // An absent field means the first value, so 0 must be written if that is another.
+    const number = typeof value === 'string' ? type.numbers.get(value) : value
+    return number === 0 && type.numbers.values().next().value === 0
+  }
   if (type.kind === 'string') return value === ''
   if (type.kind === 'bytes') return value instanceof Uint8Array && value.length === 0
   return type.kind === 'bool' ? value === false : Object.is(value, 0) || value === 0n

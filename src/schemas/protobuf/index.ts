@@ -8,4 +8,5 @@
  * Files in reading order: `file`, `prepare`, `parse`, `print`, `types`, `compare`, `encode`, `decode`, `protobuf-schema`.
  * Other forms of a file: `descriptor`, `normalize`, `options`, `literals`. `well-known` has the imports that need no reference.
  */
+export { checkOutline } from './prepare.ts'
 export { ProtobufSchema } from './protobuf-schema.ts'

@@ -40,7 +40,10 @@ export function parseProto(source: string): ProtoFile {
 /** The declarations of a file that protobufjs ships as JSON, where it has changed the names of fields to camel case. */
 export function readShipped(json: protobuf.INamespace, syntax: ProtoFile['syntax']): Scope {
   const snakeCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
-  const namespace = protobuf.Root.fromJSON(json).lookup('.google.protobuf') as protobuf.Namespace
+  // `Root.fromJSON` would resolve the names, and some belong to other files.
+  const namespace = new protobuf.Root()
+    .addJSON(json.nested ?? {})
+    .lookup('.google.protobuf') as protobuf.Namespace
   return new Reader({ syntax, masked: [], extendees: new Map() }, snakeCase).scope(namespace)
 }
 

@@ -9,6 +9,8 @@ import { quote, unquote, unquoteText } from './literals.ts'
 
 /** Space and comments, or a token: a string, a word or number, or a sign. */
 const tokens = /(\s+|\/\/.*|\/\*[\s\S]*?\*\/)|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|[\w.+-]+|\/\*|[\s\S]/gy
+const firstTokens = /^(;|syntax|edition|package|import|option|message|enum|service|extend)$/
+const openers: Readonly<Record<string, string>> = { '}': '{', ']': '[', ')': '(' }
 const wordLengthMax = 500
 const depthMax = 32
 /** protobufjs looks at all fields of a message for each one that it adds. This allows one message of 2,000. */
@@ -97,6 +99,25 @@ export function prepare(source: string): Prepared {
   if (syntax !== 'proto2' && syntax !== 'proto3') throw invalid(`the syntax ${show(syntax)} is unknown`)
   if (!/^([a-z_]\w*(\.[a-z_]\w*){0,31})?$/i.test(name)) throw invalid(`${show(name)} is no name of a package`)
   return { syntax, package: name, imports, options, masked, extendees, text: `syntax = "${syntax}";${text}` }
+}
+
+/** Checks only that a text is a series of whole declarations, whatever they say. Error: `invalid-argument`. */
+export function checkOutline(source: string): void {
+  const input: Tokens = new Tokens(source)
+  const open: string[] = []
+  let last = ';'
+  while (input.peek() !== undefined) {
+    const token = input.next()
+    const isFirst = open.length === 0 && (last === ';' || last === '}')
+    const isMisplaced =
+      (isFirst && !firstTokens.test(token)) ||
+      (last === '=' && /^[=;,}\]]$/.test(token)) ||
+      (/^[}\])]$/.test(token) && open.pop() !== openers[token])
+    if (isMisplaced) input.fail(`${show(token)} is not expected`)
+    if (/^[{[(]$/.test(token)) open.push(token)
+    last = token
+  }
+  if (open.length > 0 || (last !== ';' && last !== '}')) input.fail('the file ends too early')
 }
 
 class Tokens {

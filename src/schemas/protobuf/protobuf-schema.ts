@@ -48,6 +48,14 @@ export class ProtobufSchema implements Schema {
     return printProto(normalize(this.#file, this.#types))
   }
 
+  identity(): string {
+    return this.normalized()
+  }
+
+  whyNotAsNew(): undefined {
+    return undefined
+  }
+
   formatted(format: string | undefined): string {
     return format === 'serialized' ? base64Of(encodeDescriptor(this.#file, this.#types)) : this.canonical
   }

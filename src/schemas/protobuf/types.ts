@@ -196,8 +196,8 @@ function isEntry([key, value, more]: readonly Field[]): boolean {
 
 function enumType({ name: local, values }: Enum, scope: string, { syntax }: ProtoFile): EnumType {
   const name = within(scope, local)
-  if (values.length === 0 || (syntax === 'proto3' && values[0]?.number !== 0))
-    throw invalid(`the enum ${name} needs a first value${syntax === 'proto3' ? ' that is 0' : ''}`)
+  // protoc demands that the first value of proto3 is 0. Confluent does not.
+  if (values.length === 0) throw invalid(`the enum ${name} needs a value`)
   if (values.some(({ number }) => (number | 0) !== number))
     throw invalid(`a value of ${name} exceeds 32 bits`)
   const numbers = new Map(values.map((value) => [value.name, value.number]))

@@ -1,7 +1,15 @@
 export type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON'
 
+/** A schema imports this version of a subject under `name`. */
+export interface SchemaReference {
+  /** The full name of an Avro type, the path in a Protobuf import, or the URL in a `$ref`. */
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
 export interface SchemaImport {
-  /** Of the reference: a full name in Avro, a file in Protobuf, a URL in JSON Schema. */
+  /** Of the reference. */
   readonly name: string
   readonly text: string
 }
@@ -21,6 +29,10 @@ export interface Schema {
   readonly canonical: string
   /** Also the same for texts that differ in an order or a spelling without meaning. */
   normalized(): string
+  /** The same for texts that a lookup in a subject takes for one schema. It is never stored. */
+  identity(): string
+  /** A mistake that a schema may keep once it is stored, and that a new one may not have. */
+  whyNotAsNew(): string | undefined
   /** Protobuf has the format "serialized", and Avro "resolved". Any other gives the canonical text. */
   formatted(format: string | undefined): string
   /** Why this schema cannot read all that `writer` allows. Empty only if it certainly can. */

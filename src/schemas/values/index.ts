@@ -11,6 +11,7 @@ export {
   type EncodeOptions,
   type Schema,
   type SchemaImport,
+  type SchemaReference,
   type SchemaSource,
   type SchemaType,
   schemaLimits,
