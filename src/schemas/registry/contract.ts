@@ -1,4 +1,4 @@
-import type { SchemaSource } from '../values/index.ts'
+import type { SchemaReference, SchemaSource } from '../values/index.ts'
 
 export interface RegistryRequest {
   readonly method: string
@@ -56,32 +56,35 @@ export interface Surroundings {
   ask(key: string, question: () => Question): Answer
 }
 
-/** A schema imports this version under `name`. */
-export interface Reference {
-  readonly name: string
-  readonly subject: string
-  readonly version: number
+export interface Identification {
+  /** They count in the GUIDs. */
+  readonly references: readonly SchemaReference[]
+  readonly normalizes: boolean
+  /** Set in the mode IMPORT. */
+  readonly importing?: { readonly hasGuid: boolean } | undefined
 }
 
 export type Question =
-  /** For the `text` to store, and its `guid`. */
-  | {
-      readonly kind: 'identify'
-      readonly source: SchemaSource
-      readonly references: readonly Reference[]
-      readonly normalizes: boolean
-    }
+  /** For the canonical `text` and its `guid`, the `literalGuid`, a `problemAsNew`, and in an import for `keepsText`. */
+  | ({ readonly kind: 'identify'; readonly source: SchemaSource } & Identification)
   /** For the `text` in another format. */
   | { readonly kind: 'format'; readonly source: SchemaSource; readonly format: string }
-  /** For the `guid` that it would have with its references inlined. */
-  | { readonly kind: 'inline'; readonly source: SchemaSource }
+  /** For the `index` of the first of the others that has the same identity, or -1. */
+  | { readonly kind: 'find'; readonly source: SchemaSource; readonly among: readonly SchemaSource[] }
   /** For the `reasons` why the reader cannot read what the writer writes. */
   | { readonly kind: 'compare'; readonly reader: SchemaSource; readonly writer: SchemaSource }
 
 export interface Answer {
-  /** Why a schema is invalid. Then there is nothing else. */
-  readonly problem?: string
+  /** Why the schema cannot be read. Then there is no `text` and no `guid`. */
+  readonly problem?: string | undefined
+  /** Why it may be imported or stay, but not be registered. */
+  readonly problemAsNew?: string | undefined
   readonly text?: string
   readonly guid?: string
+  /** Of the text as it is written. */
+  readonly literalGuid?: string
+  /** An import stores the text as it is written, even with a `problem`. */
+  readonly keepsText?: boolean
+  readonly index?: number
   readonly reasons?: readonly string[]
 }

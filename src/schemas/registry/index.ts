@@ -4,6 +4,7 @@
  *
  * Terms
  * - A *schema* is a text with its type and references. It has an *id*, which records carry, and a *GUID*, which is its hash.
+ *   An import keeps the text and the GUID of the other registry, also of a schema that the parsers here cannot read.
  * - A *subject* is a name for a list of *versions*, and each version is a schema. Many subjects can share a schema.
  * - A *soft delete* hides a version, and its id still resolves. A *permanent delete* must follow a soft one.
  * - A *question* is work on the text of a schema. The rules never parse one, because that can take long.
@@ -13,11 +14,13 @@
  *    checked: no id is given twice, and no version escapes the compatibility check.
  * 2. The registry never gives out an id again, also after a permanent delete or an import.
  * 3. A version stays as long as a schema refers to it.
- * 4. A request reads only the entries of its subject and its schemas. Only lists, and the start of an import, read more.
+ * 4. An id never changes its meaning, and a schema keeps every GUID that it has had. Only an import may change its layout.
+ * 5. A request reads only the entries of its subject and its schemas. Only lists, and the start of an import, read more.
  *
  * Subjects have no access rules of their own. They follow those of their topic, so that whoever may produce may also register.
  *
- * Files in reading order: contract, routes, request, store, evolution, subjects, schemas, settings, permissions, refusal.
+ * Files in reading order: contract, routes, request, store, evolution, identity, import, subjects, schemas, settings,
+ * permissions, refusal.
  * Format: docs/internals/formats/catalog.md.
  *
  * Source: Confluent Schema Registry 8.5, rest/resources and storage/KafkaSchemaRegistry.java. Not implemented: contexts,
@@ -28,7 +31,6 @@ export type {
   Caller,
   Outcome,
   Question,
-  Reference,
   RegistryReply,
   RegistryRequest,
 } from './contract.ts'

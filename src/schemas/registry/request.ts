@@ -1,7 +1,7 @@
 // Reads the parts of a request. Every function throws a `Refusal` that names the mistake.
 import { messageOf, utf8Encode } from '../../base/util/index.ts'
-import type { SchemaType } from '../values/index.ts'
-import type { Reference, RegistryRequest, Surroundings } from './contract.ts'
+import type { SchemaReference, SchemaType } from '../values/index.ts'
+import type { RegistryRequest, Surroundings } from './contract.ts'
 import { errorCodes, Refusal, unsupported } from './refusal.ts'
 import type { Store } from './store.ts'
 
@@ -16,9 +16,11 @@ export interface Call extends Pick<Surroundings, 'caller' | 'ask'> {
 export interface GivenSchema {
   readonly type: SchemaType
   readonly text: string
-  readonly references: readonly Reference[]
+  readonly references: readonly SchemaReference[]
   readonly id: number | undefined
   readonly version: number | undefined
+  /** It counts only in an import. */
+  readonly guid: string | undefined
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -136,13 +138,20 @@ export function readSchema(call: Call): GivenSchema {
   if (isObject(text)) throw invalidSchema('the field schema must be a string with the JSON text in it')
   if (typeof text !== 'string' || text.trim() === '') throw invalidSchema('the field schema is empty')
   if (/\p{Cs}/u.test(text)) throw invalidSchema('the text has an unpaired surrogate')
-  const type = schemaTypes.find((known) => known === String(schemaType || 'AVRO').toUpperCase())
+  const typeName = schemaType || 'AVRO'
+  const type = schemaTypes.find((known) => typeof typeName === 'string' && known === typeName.toUpperCase())
   if (type === undefined)
     throw invalidSchema(`the type ${shown(schemaType)} is none of ${schemaTypes.join(', ')}`)
   const references = fields.references ?? []
   if (!Array.isArray(references)) throw invalidSchema('the field references must be a list')
   const [id, version] = [optionalNumber(fields, 'id', 0), optionalNumber(fields, 'version', 1)]
-  return { type, text, references: references.map(readReference), id, version }
+  return { type, text, references: references.map(readReference), id, version, guid: readGuid(fields.guid) }
+}
+
+/** Undefined for anything else. */
+export function readGuid(given: unknown): string | undefined {
+  const isGuid = typeof given === 'string' && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(given)
+  return isGuid ? given.toLowerCase() : undefined
 }
 
 /** Clients write "none" as a number below the least one. */
@@ -152,7 +161,7 @@ function optionalNumber(fields: Fields, name: string, least: number): number | u
   throw invalidSchema(`the ${name} must be a whole number from ${least} to ${numberMax}`)
 }
 
-function readReference(given: unknown): Reference {
+function readReference(given: unknown): SchemaReference {
   const { name, subject, version: givenVersion } = isObject(given) ? given : ({} as Fields)
   const version = numberOf(givenVersion)
   if (typeof name === 'string' && typeof subject === 'string' && isWhole(version, latest))

@@ -1,10 +1,9 @@
 // Stored schemas: their imports, their form in replies, and the routes /schemas.
 import { present } from '../../base/util/index.ts'
 import { type SchemaSource, schemaLimits } from '../values/index.ts'
-import type { Answer, Question } from './contract.ts'
 import { denial, may } from './permissions.ts'
 import { errorCodes, Refusal } from './refusal.ts'
-import { type Call, invalidSchema, isSet, pageOf, shown, withoutContext } from './request.ts'
+import { type Call, invalidSchema, isSet, pageOf, readGuid, shown, withoutContext } from './request.ts'
 import type { Schema, Store, Version } from './store.ts'
 
 /** The usual length of a list of schemas, as in Confluent's registry. */
@@ -14,6 +13,8 @@ const listedMax = 1_000
 export interface Resolved {
   /** Differs if the schema or one of its imports does. */
   readonly key: string
+  /** Of all the texts. */
+  readonly size: number
   source(): SchemaSource
 }
 
@@ -34,22 +35,16 @@ export function resolve(store: Store, schema: Schema): Resolved {
     }
   }
   visit(schema)
+  const importedSize = imported.reduce((sum, { size }) => sum + size, 0)
   // The parser has the exact limit. This one bounds the question.
-  if (imported.reduce((sum, { size }) => sum + size, 0) > 2 * textBytesMax)
-    throw invalidSchema(`it imports more than ${textBytesMax} bytes`)
+  if (importedSize > 2 * textBytesMax) throw invalidSchema(`it imports more than ${textBytesMax} bytes`)
   const source = (): SchemaSource => ({
     type: schema.type,
     text: schema.text(),
     imports: imported.map(({ name, text }) => ({ name, text: text() })),
   })
-  return { key: [schema.type, schema.guid, ...imported.map(({ guid }) => guid)].join(), source }
-}
-
-/** Refuses if a schema is invalid. */
-export function answerTo(call: Call, key: string, question: () => Question): Answer {
-  const answer = call.ask(key, question)
-  if (answer.problem !== undefined) throw new Refusal(errorCodes.invalidSchema, answer.problem)
-  return answer
+  const names = [schema, ...imported].map(({ id = '', guid }) => `${id}/${guid}`)
+  return { key: [schema.type, ...names].join(), size: schema.size + importedSize, source }
 }
 
 /** The fields that all replies with a schema have. Its text is in the format that the query asks for. */
@@ -57,7 +52,8 @@ export function describe(call: Call, schema: Schema): { readonly schema: string 
   const format = call.query.get('format')?.trim() ?? ''
   if (format === '') return fieldsOf(schema, schema.text())
   const { key, source } = resolve(call.store, schema)
-  const { text } = answerTo(call, `format ${key}`, () => ({ kind: 'format', source: source(), format }))
+  const { text, problem } = call.ask(`format ${key}`, () => ({ kind: 'format', source: source(), format }))
+  if (problem !== undefined) throw new Refusal(errorCodes.invalidSchema, problem)
   return fieldsOf(schema, present(text, 'the answer has the text'))
 }
 
@@ -91,7 +87,8 @@ export function getSchema(call: Call, idText: string): { readonly schema: string
 }
 
 export function getSchemaByGuid(call: Call, guid: string): object {
-  const ids = /^[0-9a-f-]{36}$/i.test(guid) ? call.store.idsWith(guid.toLowerCase()) : []
+  const wanted = readGuid(guid)
+  const ids = wanted === undefined ? [] : call.store.idsWith(wanted)
   const id = ids.find((each) => isReadable(call, each)) ?? ids[0]
   if (id === undefined) throw notFound(guid)
   return describe(call, call.store.schema(readableId(call, String(id))))

@@ -15,7 +15,7 @@ const levels = [
 ]
 const modes = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT']
 /** Settings that cannot change here. A client may still name their values. */
-const fixed: Readonly<Record<string, unknown>> = { validateNewSchemas: true, compatibilityPolicy: 'STRICT' }
+const fixed: Readonly<Record<string, unknown>> = { compatibilityPolicy: 'STRICT' }
 
 /** The settings that apply to a subject. */
 export function settingsFor(
@@ -26,6 +26,7 @@ export function settingsFor(
   return {
     compatibility: own.compatibility ?? common.compatibility ?? 'BACKWARD',
     normalize: own.normalize ?? common.normalize,
+    validateNewSchemas: own.validateNewSchemas ?? common.validateNewSchemas,
     mode: common.mode === 'READONLY_OVERRIDE' ? common.mode : (own.mode ?? common.mode ?? 'READWRITE'),
   }
 }
@@ -36,24 +37,28 @@ export function requireWritable(store: Store, subject: string | undefined): void
 }
 
 export function getConfig(call: Call, subject: string | undefined): object {
-  const { compatibility, normalize } = shownSettings(call, subject)
-  if (compatibility !== undefined || normalize !== undefined)
-    return { normalize, compatibilityLevel: compatibility }
+  const config = configOf(shownSettings(call, subject))
+  if (config !== undefined) return config
   throw new Refusal(errorCodes.configNotSet, `${titleOf(subject)} has no compatibility level of its own`)
 }
 
 export function setConfig(call: Call, subject: string | undefined): object {
   const { store, caller } = call
   requirePermission(caller, 'alter-configs', subject)
-  const { compatibility: level, compatibilityLevel, normalize = null, ...others } = readFields(call)
+  const {
+    compatibility: level,
+    compatibilityLevel,
+    normalize,
+    validateNewSchemas,
+    ...others
+  } = readFields(call)
   const foreign = Object.keys(others).find((name) => !isEmpty(others[name]) && others[name] !== fixed[name])
   if (foreign !== undefined) throw unsupported(`the setting ${shown(foreign)}`)
-  if (normalize !== null && typeof normalize !== 'boolean')
-    throw new Refusal(errorCodes.malformed, `normalize must be true or false, not ${shown(normalize)}`)
   const given = level ?? compatibilityLevel ?? null
   const own = store.settings(subject)
   const config = {
-    normalize: normalize ?? own.normalize,
+    normalize: readSwitch('normalize', normalize) ?? own.normalize,
+    validateNewSchemas: readSwitch('validateNewSchemas', validateNewSchemas) ?? own.validateNewSchemas,
     compatibility: given === null ? own.compatibility : oneOf(levels, given, 'invalidLevel'),
   }
   requireWritable(store, subject)
@@ -63,11 +68,15 @@ export function setConfig(call: Call, subject: string | undefined): object {
 
 export function deleteConfig({ store, caller }: Call, subject: string | undefined): object {
   requirePermission(caller, 'alter-configs', subject)
-  const { compatibility, normalize } = ownSettings(store, subject)
-  if (compatibility === undefined && normalize === undefined) throw notSet(subject)
+  const config = configOf(ownSettings(store, subject))
+  if (config === undefined) throw notSet(subject)
   requireWritable(store, subject)
-  store.changeSettings(subject, { compatibility: undefined, normalize: undefined })
-  return { normalize, compatibilityLevel: compatibility }
+  store.changeSettings(subject, {
+    compatibility: undefined,
+    normalize: undefined,
+    validateNewSchemas: undefined,
+  })
+  return config
 }
 
 export function getMode(call: Call, subject: string | undefined): object {
@@ -99,6 +108,17 @@ export function deleteMode(call: Call, subject: string | undefined): object {
   if (mode === undefined) throw notSet(subject)
   store.changeSettings(subject, { mode: undefined })
   return { mode }
+}
+
+/** In the form of a reply. Undefined if nothing is set. */
+function configOf({ normalize, validateNewSchemas, compatibility }: Settings): object | undefined {
+  const config = { normalize, validateNewSchemas, compatibilityLevel: compatibility }
+  return Object.values(config).some((value) => value !== undefined) ? config : undefined
+}
+
+function readSwitch(name: string, given: unknown): boolean | undefined {
+  if (given === undefined || given === null || typeof given === 'boolean') return given ?? undefined
+  throw new Refusal(errorCodes.malformed, `${name} must be true or false, not ${shown(given)}`)
 }
 
 function shownSettings(call: Call, subject: string | undefined): Settings {

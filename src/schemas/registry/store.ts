@@ -1,7 +1,7 @@
 import { concatBytes, present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { headName, storedBytesMax, type Usage } from '../registry-usage/index.ts'
-import type { SchemaType } from '../values/index.ts'
-import type { Entries, Entry, Outcome, Reference } from './contract.ts'
+import type { SchemaReference, SchemaType } from '../values/index.ts'
+import type { Entries, Entry, Outcome } from './contract.ts'
 import { errorCodes, Refusal } from './refusal.ts'
 
 /** The limits of the catalog, for an entry and for one command. */
@@ -15,6 +15,7 @@ const lineFeed = 0x0a
 export interface Settings {
   readonly compatibility?: string | undefined
   readonly normalize?: boolean | undefined
+  readonly validateNewSchemas?: boolean | undefined
   readonly mode?: string | undefined
 }
 
@@ -34,10 +35,14 @@ interface Head extends Settings, Usage {
 }
 
 export interface Schema {
+  /** Only once it is stored. */
+  readonly id?: number
   readonly type: SchemaType
-  readonly references: readonly Reference[]
+  readonly references: readonly SchemaReference[]
   readonly guid: string
-  /** About that of the text. */
+  /** After an import: the hashes of its canonical text and of its other spellings, unless they all equal `guid`. */
+  readonly otherGuids?: readonly string[]
+  /** The bytes of the text. Before it is stored, that is an estimate. */
   readonly size: number
   /** Decodes it. */
   text(): string
@@ -83,13 +88,17 @@ export class Store {
   schema(id: number): Schema {
     const entry = present(this.#catalog.get(schemaName(id)), 'each version has its schema')
     const { value } = entry
-    const text = (): string => textOf(value.subarray(value.indexOf(lineFeed) + 1))
-    return { ...firstLineOf<Omit<Schema, 'size' | 'text'>>(entry), size: value.length, text }
+    const start = value.indexOf(lineFeed) + 1
+    const text = (): string => textOf(value.subarray(start))
+    return { ...firstLineOf<Omit<Schema, 'size' | 'text'>>(entry), id, size: value.length - start, text }
   }
 
   /** An import can give one schema several ids. */
   idsWith(guid: string): number[] {
-    return this.#idsAfter(guidPrefix(guid))
+    // A node of a release that knows no `otherGuids` leaves their entries behind when it deletes a schema.
+    return this.#idsAfter(guidPrefix(guid)).filter(
+      (id) => this.has(id) && guidsOf(this.schema(id)).includes(guid),
+    )
   }
 
   subjectsWith(id: number): string[] {
@@ -106,14 +115,17 @@ export class Store {
     return this.#idsAfter(referrerPrefix({ subject, version }))
   }
 
-  addSchema(id: number, { type, references, guid, text }: Schema): void {
+  /** It may replace another spelling of the same schema. */
+  setSchema(id: number, schema: Schema): void {
+    const { type, references, guid, otherGuids, text } = schema
     const value = concatBytes([
-      encode({ type, references, guid }),
+      encode({ type, references, guid, otherGuids }),
       Uint8Array.of(lineFeed),
       utf8Encode(text()),
     ])
     this.#changes.set(schemaName(id), value)
-    for (const name of indexNames(id, { references, guid })) this.#changes.set(name, new Uint8Array())
+    for (const name of indexNames(id, schema)) this.#changes.set(name, new Uint8Array())
+    if (this.has(id)) return
     const { lastId, schemaCount } = this.#head
     this.#head = { ...this.#head, lastId: Math.max(lastId, id), schemaCount: schemaCount + 1 }
   }
@@ -196,6 +208,10 @@ export class Store {
   }
 }
 
+export function guidsOf({ guid, otherGuids = [] }: Schema): string[] {
+  return [guid, ...otherGuids]
+}
+
 const emptyHead: Head = { lastId: 0, schemaCount: 0, bytes: 0 }
 
 function headOf(catalog: Entries): Head {
@@ -216,12 +232,14 @@ function usePrefix(id: number): string {
 }
 
 /** No subject has a tab. */
-function referrerPrefix({ subject, version }: Omit<Reference, 'name'>): string {
+function referrerPrefix({ subject, version }: Omit<SchemaReference, 'name'>): string {
   return `schemas/referrer/${version}/${subject}\t`
 }
 
-function indexNames(id: number, { guid, references }: Pick<Schema, 'guid' | 'references'>): string[] {
-  return [guidPrefix(guid), ...references.map(referrerPrefix)].map((prefix) => prefix + id)
+function indexNames(id: number, schema: Schema): string[] {
+  return [...guidsOf(schema).map(guidPrefix), ...schema.references.map(referrerPrefix)].map(
+    (prefix) => prefix + id,
+  )
 }
 
 function firstLineOf<Value>(entry: Entry): Value {

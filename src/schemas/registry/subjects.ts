@@ -1,10 +1,13 @@
 // Reads and deletes of subjects and their versions.
 import { may, requirePermission } from './permissions.ts'
 import { errorCodes, Refusal } from './refusal.ts'
-import { type Call, isSet, latest, pageOf } from './request.ts'
+import { type Call, isSet, latest, numberMax, pageOf } from './request.ts'
 import { describeVersion, visibleSubjects } from './schemas.ts'
 import { requireWritable } from './settings.ts'
 import type { Store, Version } from './store.ts'
+
+/** They are in one entry. */
+const versionsMax = 10_000
 
 export function liveVersions(store: Store, subject: string): Version[] {
   return store.versions(subject).filter(({ isDeleted }) => !isDeleted)
@@ -26,6 +29,25 @@ export function requireVersion(versions: readonly Version[], wanted: number): Ve
   const found = findVersion(versions, wanted)
   if (found !== undefined) return found
   throw new Refusal(errorCodes.versionNotFound, `Version ${wanted} not found.`)
+}
+
+export function addVersion(
+  store: Store,
+  subject: string,
+  added: Version,
+  isReplaced: (version: Version) => boolean,
+): void {
+  const refuse = (text: string): Refusal => new Refusal(errorCodes.notPermitted, text)
+  const kept = store.versions(subject).filter((each) => !isReplaced(each))
+  if (kept.some(({ version }) => version === added.version))
+    throw refuse(`Subject '${subject}' has a version ${added.version}: delete it permanently first`)
+  if (kept.length >= versionsMax)
+    throw refuse(`Subject '${subject}' has ${versionsMax} versions: delete some permanently`)
+  if (Math.max(added.id, added.version) > numberMax) throw refuse(`Ids and versions end at ${numberMax}`)
+  store.setVersions(
+    subject,
+    [...kept, added].sort((left, right) => left.version - right.version),
+  )
 }
 
 export function listSubjects(call: Call): object {

@@ -1,38 +1,69 @@
-import { createHash } from 'node:crypto'
 import { messageOf, systemCodeOf } from '../../base/util/index.ts'
-import { parseSchema } from '../../schemas/formats/index.ts'
-import type { Answer, Question, Reference } from '../../schemas/registry/index.ts'
+import { guidOf, isWellFormed, parseSchema } from '../../schemas/formats/index.ts'
+import type { Answer, Question } from '../../schemas/registry/index.ts'
+import type { SchemaSource } from '../../schemas/values/index.ts'
+
+type Asked<Kind> = Extract<Question, { readonly kind: Kind }>
 
 export function answer(question: Question): Answer {
-  try {
-    switch (question.kind) {
-      case 'identify': {
-        const schema = parseSchema(question.source)
-        const text = question.normalizes ? schema.normalized() : schema.canonical
-        return { text, guid: guidOf(text, question.references) }
-      }
-      case 'format':
-        return { text: parseSchema(question.source).formatted(question.format) }
-      case 'inline':
-        return { guid: guidOf(parseSchema(question.source).formatted('resolved'), []) }
-      case 'compare':
-        return { reasons: parseSchema(question.reader).whyCannotRead(parseSchema(question.writer)) }
+  switch (question.kind) {
+    case 'identify':
+      return identify(question)
+    case 'format':
+      return attempt(() => ({ text: parseSchema(question.source).formatted(question.format) }))
+    case 'find':
+      return find(question)
+    case 'compare':
+      return compare(question)
+  }
+}
+
+function identify({ source, references, normalizes, importing }: Asked<'identify'>): Answer {
+  const parsed = attempt(() => {
+    const schema = parseSchema(source)
+    const text = normalizes ? schema.normalized() : schema.canonical
+    return {
+      text,
+      guid: guidOf(text, references),
+      problemAsNew: attempt(() => ({ problem: schema.whyNotAsNew() })).problem,
     }
+  })
+  const literalGuid = guidOf(source.text, references)
+  if (importing === undefined) return { ...parsed, literalGuid }
+  const keepsText = parsed.problem === undefined ? isStoredText(source, importing) : isWellFormed(source)
+  return { ...parsed, literalGuid, keepsText }
+}
+
+/** Whether the text comes from another registry, so that records have its hash. A GUID or Confluent's layout says so. */
+function isStoredText({ type, text }: SchemaSource, { hasGuid }: { readonly hasGuid: boolean }): boolean {
+  // A descriptor in base64 is a form for transport.
+  if (type === 'PROTOBUF') return /[;{]/.test(text) && (hasGuid || text.endsWith('\n'))
+  return hasGuid || !/\s/.test(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, ''))
+}
+
+/** A schema that cannot be read is like no other. */
+function find({ source, among }: Asked<'find'>): Answer {
+  const identityOf = (one: SchemaSource): string | undefined =>
+    attempt(() => ({ text: parseSchema(one).identity() })).text
+  const wanted = identityOf(source)
+  return { index: wanted === undefined ? -1 : among.findIndex((one) => identityOf(one) === wanted) }
+}
+
+/** An imported schema may be unreadable. That is no fault of the schema that is compared with it. */
+function compare({ reader, writer }: Asked<'compare'>): Answer {
+  const { problem, reasons } = attempt(() => ({
+    reasons: parseSchema(reader).whyCannotRead(parseSchema(writer)),
+  }))
+  return { reasons: reasons ?? [`cannot decide whether the schemas are compatible: ${problem}`] }
+}
+
+function attempt(work: () => Answer): Answer {
+  try {
+    return work()
   } catch (error) {
     // Each language has its own class `QuorateError`. A RangeError is an overflow of the stack or of a string.
     if (systemCodeOf(error) === 'invalid-argument' || error instanceof RangeError)
       return { problem: messageOf(error) }
     throw error
   }
-}
-
-/** The same as in Confluent's registry, because a record may carry it in a header. */
-function guidOf(text: string, references: readonly Reference[]): string {
-  const hash = createHash('md5').update(text)
-  for (const { name, subject, version } of references) {
-    const number = Buffer.alloc(4)
-    number.writeInt32BE(version)
-    hash.update(name).update(subject).update(number)
-  }
-  return hash.digest('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
