@@ -24,7 +24,7 @@ Usage:
   quorate log                show the entries of the replicated log; see quorate log --help
   quorate backup             save everything in a directory, and restore it; see quorate backup --help
   quorate snapshot           save and restore keys in the format of etcd; see quorate snapshot --help
-  quorate import             copy the data of a running etcd or Redis, or of their files; see quorate import --help
+  quorate import             copy the data of etcd, Redis or a schema registry; see quorate import --help
   quorate certificates       create the files for --tls-dir; see quorate certificates --help
   quorate completion         let your shell complete commands and flags; see quorate completion --help
   quorate --help             this text

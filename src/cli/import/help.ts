@@ -1,12 +1,16 @@
 import { connectionHelp } from '../shared/connection-help.ts'
 
-export const importHelp: string = `Copies the data of etcd, Redis or Valkey into a running cluster of Quorate.
+export const importHelp: string = `Copies the data of etcd, Redis, Valkey or a schema registry into a running cluster of Quorate.
 
 Usage:
   quorate import --from URL [--endpoints URL]      from a running etcd: all keys, and then every change
   quorate import --from PATH [--endpoints URL]     from a snapshot, or from the data directory of an etcd that is stopped
   quorate import --from redis://HOST:PORT          from a running Redis or Valkey, as its replica; rediss:// is for TLS
   quorate import --from FILE.rdb                   from an RDB file
+  quorate import --schemas --from URL              from a schema registry with Confluent's API
+
+From a schema registry, all versions are copied with their ids and GUIDs, and the settings. The target takes no new schemas until
+all is verified. After a failure it stays so, and the import can be run again.
 
 From Redis, all databases and functions are copied to the Redis port, and no users. The data passes through a temporary file.
 
@@ -25,6 +29,10 @@ A running etcd does not export password hashes. Its users need new ones, and the
         Go on after an interruption. The target gets exactly the keys of the source, and all others are deleted
   --merge
         For Redis data: the target keeps its keys, unless the source has the same name
+  --schemas
+        The source is a schema registry
+  --schema-registry URL
+        For schemas: the target, instead of the registry of the endpoints
   --restore-ttls
         Instead of --from, after an import from a running Redis was killed: give the keys their own TTLs back
   --skip-hash-check

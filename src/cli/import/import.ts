@@ -1,4 +1,4 @@
-/** `quorate import`: copies keys, leases, users and roles into a running cluster of Quorate. */
+/** `quorate import`: copies keys, leases, users and roles, or other data, into a running cluster of Quorate. */
 import { existsSync } from 'node:fs'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
@@ -9,6 +9,7 @@ import { onStop, Progress } from '../shared/output.ts'
 import { copyAccess } from './access-copy.ts'
 import { BackupSource } from './backup-source.ts'
 import { KeyCopy } from './key-copy.ts'
+import { runSchemaImport } from './schema-import.ts'
 import { type ImportSource, RunningSource } from './source.ts'
 
 const text = { type: 'string' } as const
@@ -17,6 +18,8 @@ const flags: Flags = {
   from: text,
   continue: isSet,
   merge: isSet,
+  schemas: isSet,
+  'schema-registry': text,
   'restore-ttls': isSet,
   'skip-hash-check': isSet,
   'from-ca-file': text,
@@ -28,6 +31,9 @@ const flags: Flags = {
 
 export async function runImport(values: readonly string[]): Promise<void> {
   const args = new ClientArguments(values, flags, connectionFlags, withoutEtcdctl)
+  if (args.has('schemas')) return runSchemaImport(args)
+  if (args.text('schema-registry') !== undefined)
+    throw new QuorateError('flag-invalid', '--schema-registry is only for --schemas')
   if (isRedisImport(args)) return runRedisImport(args)
   if (args.has('merge')) throw new QuorateError('flag-invalid', '--merge is only for Redis data')
   const from = args.text('from')

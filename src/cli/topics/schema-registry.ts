@@ -1,16 +1,10 @@
 import type { Time } from '../../base/io/index.ts'
 import { messageOf, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
-import {
-  callOverHttp,
-  RecordViewer,
-  RegistryClient,
-  readRegistryUrls,
-  registryOfMembers,
-} from '../../schemas/client/index.ts'
+import { RecordViewer, RegistryClient } from '../../schemas/client/index.ts'
 import { decodeJson } from '../../schemas/values/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { endpointOf, endpointsOf, loginOf } from '../shared/member-flags.ts'
+import { clusterRegistry } from '../shared/registry-flags.ts'
 
 /** Turns keys and values in Confluent's wire format into JSON. Undefined without the flags for it. */
 export function recordDecoder(
@@ -54,20 +48,6 @@ export async function valueEncoder(
   }
 }
 
-/** The password of `--user` goes only to the endpoints. Another registry has its own in its URL. */
 function openRegistry(args: ClientArguments, time: Time): RegistryClient {
-  const url = args.text('schema-registry')
-  if (url === undefined && args.servers !== undefined && args.servers.kind !== 'endpoints')
-    throw new QuorateError('flag-invalid', 'with brokers in place of endpoints, give --schema-registry')
-  const named = url === undefined ? undefined : readRegistryUrls(url, '--schema-registry')
-  const addresses =
-    named?.addresses ?? registryOfMembers(endpointsOf(args).map((text) => endpointOf(args, text)))
-  const tls = () => ({ ...args.tlsFiles(), allowPartialTrustChain: true })
-  const call = callOverHttp({ addresses, login: named === undefined ? loginOf(args, '') : named.login, tls })
-  // The sockets of the client do not keep the command alive.
-  const awaited: typeof call = (request) => {
-    const timer = time.startTimer(2 ** 31 - 1, () => undefined)
-    return call(request).finally(() => timer.cancel())
-  }
-  return new RegistryClient({ call: awaited, time, timeoutMs: args.timeoutMs })
+  return new RegistryClient({ call: clusterRegistry(args, time), time, timeoutMs: args.timeoutMs })
 }

@@ -1,21 +1,14 @@
-import type { SchemaType } from '../values/index.ts'
+import type { SchemaReference, SchemaType } from '../values/index.ts'
 
 /** One request of Confluent's REST API. It throws a retriable error if there is no answer. */
 export type RegistryCall = (request: {
-  readonly method: 'GET' | 'POST'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly path: string
   readonly body?: string
 }) => Promise<{ readonly status: number; readonly body: string }>
 
 /** A number, or a GUID, which only a header can have. */
 export type SchemaId = number | string
-
-export interface SchemaReference {
-  /** The full name of an Avro type, the path in a Protobuf import, or the URL in a `$ref`. */
-  readonly name: string
-  readonly subject: string
-  readonly version: number
-}
 
 /** A schema as the registry has it. */
 export interface Definition {

@@ -7,6 +7,7 @@
  * Files in reading order: `contract`, `wire`, `registry-client` (codecs and the cache), `requests` (retries), `http`,
  * `addresses`, `viewer` (records as JSON).
  */
+export type { SchemaReference } from '../values/index.ts'
 export { readRegistryUrls, registryOfMembers } from './addresses.ts'
 export type {
   CodecSettings,
@@ -14,9 +15,9 @@ export type {
   RegistryCall,
   SchemaCodec,
   SchemaId,
-  SchemaReference,
 } from './contract.ts'
 export { callOverHttp, type RemoteRegistry } from './http.ts'
 export { RegistryClient, testSchemas } from './registry-client.ts'
+export { definitionOf, RegistryRequests } from './requests.ts'
 export { RecordViewer, type Viewed } from './viewer.ts'
 export { schemaIdOf } from './wire.ts'

@@ -4,10 +4,11 @@ import {
   invalid,
   isPlainObject,
   type SchemaImport,
+  type SchemaReference,
   type SchemaSource,
   schemaLimits,
 } from '../values/index.ts'
-import type { Definition, RegistryCall, SchemaId, SchemaReference } from './contract.ts'
+import type { Definition, RegistryCall, SchemaId } from './contract.ts'
 
 const pauseMsMin = 50
 const pauseMsMax = 1000
@@ -23,6 +24,7 @@ export interface RegistryOptions {
   isClosed?(): boolean
 }
 
+type Request = Parameters<RegistryCall>[0]
 type Json = Readonly<Record<string, unknown>>
 
 /**
@@ -78,16 +80,34 @@ export class RegistryRequests {
     return { type, text, imports }
   }
 
-  async #request(what: string, request: Parameters<RegistryCall>[0], expectedCode?: number): Promise<Json> {
+  /** Any request that can be repeated. Returns the JSON of the reply, or undefined for the status 404. */
+  send(what: string, request: Request): Promise<unknown> {
+    return this.#retried(what, request, (status, json) => {
+      if (status === 404) return undefined
+      if (status === 200 && json !== undefined) return json
+      throw refusalOf(what, status, json)
+    })
+  }
+
+  #request(what: string, request: Request, expectedCode?: number): Promise<Json> {
+    return this.#retried(what, request, (status, json) => {
+      if (isPlainObject(json) && (status === 200 || (expectedCode && json.error_code === expectedCode)))
+        return json
+      throw refusalOf(what, status, json)
+    })
+  }
+
+  async #retried<Result>(
+    what: string,
+    request: Request,
+    read: (status: number, json: unknown) => Result,
+  ): Promise<Result> {
     const { call, time, timeoutMs, isClosed } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
     for (let pauseMs = pauseMsMin; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
       try {
         const { status, body } = await call(request)
-        const reply = objectOf(body)
-        if (reply !== undefined && (status === 200 || (expectedCode && reply.error_code === expectedCode)))
-          return reply
-        throw refusalOf(what, status, reply)
+        return read(status, jsonOf(body))
       } catch (error) {
         if (!isQuorateError(error) || !error.retriable || isClosed?.() === true) throw error
         if (time.monotonicMs() + pauseMs > endMs)
@@ -105,7 +125,8 @@ export function isTemporary(status: number): boolean {
   return status >= 500 || status === 408 || status === 429
 }
 
-function refusalOf(what: string, status: number, reply: Json | undefined): QuorateError {
+function refusalOf(what: string, status: number, json: unknown): QuorateError {
+  const reply = isPlainObject(json) ? json : undefined
   const reason = typeof reply?.message === 'string' ? reply.message.slice(0, 4000) : `HTTP status ${status}`
   if (isTemporary(status)) return new QuorateError('overloaded', reason)
   // Only the API's own codes speak of a schema. Any other 404 comes from a wrong address.
@@ -124,10 +145,9 @@ function pathOf(subject: string): string {
   return `/subjects/${encodeURIComponent(subject)}`
 }
 
-function objectOf(body: string): Json | undefined {
+function jsonOf(body: string): unknown {
   try {
-    const json: unknown = JSON.parse(body)
-    return isPlainObject(json) ? json : undefined
+    return JSON.parse(body)
   } catch {
     return undefined
   }
@@ -138,8 +158,22 @@ function idOf({ id }: Json): number {
   throw noRegistry('its reply has no id')
 }
 
-function definitionOf({ schemaType: type = 'AVRO', schema: text, references }: Json): Definition {
+/** Of a reply. Error: `unimplemented`. */
+export function definitionOf({ schemaType, schema: text, references }: Json): Definition {
+  const type = schemaType ?? 'AVRO'
   const isKnown = type === 'AVRO' || type === 'PROTOBUF' || type === 'JSON'
   if (!isKnown || typeof text !== 'string') throw noRegistry('its reply has no schema of a known type')
-  return { type, text, references: Array.isArray(references) ? references : [] }
+  return { type, text, references: Array.isArray(references) ? references.map(referenceOf) : [] }
+}
+
+function referenceOf(json: unknown): SchemaReference {
+  const { name, subject, version } = isPlainObject(json) ? json : ({} as Json)
+  if (
+    typeof name === 'string' &&
+    typeof subject === 'string' &&
+    typeof version === 'number' &&
+    (version | 0) === version
+  )
+    return { name, subject, version }
+  throw noRegistry('its reply has an invalid reference')
 }
