@@ -51,6 +51,8 @@ export const codes = {
   'auth-management-invalid': { retry: false, deterministic: true },
   /** Users, roles or permissions have changed since the request was checked. */
   'access-changed': { retry: true, deterministic: true },
+  /** A change of users or permissions is stored, and some members may still act without it. */
+  'access-unconfirmed': { retry: false, deterministic: false },
   /** Concurrent writers kept changing the keys that a transaction had read. */
   conflict: { retry: true, deterministic: false },
   // Membership.

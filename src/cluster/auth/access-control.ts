@@ -61,6 +61,11 @@ export class AccessControl {
     return this.#current().revision
   }
 
+  /** Rises with each change of users or permissions, and is the same on all nodes that have it. Enabling keeps the revision. */
+  get changeCount(): number {
+    return Math.min(2 * this.revision + Number(this.isEnabled), Number.MAX_SAFE_INTEGER)
+  }
+
   /** Undefined before there are users. */
   get tokenKey(): Uint8Array | undefined {
     return this.#current().tokenKey

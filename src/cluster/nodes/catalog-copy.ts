@@ -202,10 +202,10 @@ export class CatalogFollower {
       ...gone.map(({ name }) => ({ name, value: undefined, expected: undefined })),
       ...changed.map(([name, value]) => ({ name, value, expected: undefined })),
     ]
-    // The log position goes last: after a crash before it, this copy counts as incomplete.
-    changes.sort(
-      (one, other) => Number(one.name === membersEntryName) - Number(other.name === membersEntryName),
-    )
+    // The entry `access` says which users this node has, so it follows them. The log position goes last: after a crash before
+    // it, this copy counts as incomplete.
+    const lastNames = [accessName, membersEntryName]
+    changes.sort((one, other) => lastNames.indexOf(one.name) - lastNames.indexOf(other.name))
     for (let i = 0; i < changes.length; i += changesMax) {
       await catalog.commit(changes.slice(i, i + changesMax), {
         timeoutMs: changeTimeoutMs,

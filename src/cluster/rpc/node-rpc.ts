@@ -24,6 +24,7 @@ export const rpcKinds = {
   describeNode: 25,
   etcdCall: 26,
   catalogOffer: 27,
+  accessCount: 29,
   replicaReport: 30,
   controller: 31,
   checkup: 32,

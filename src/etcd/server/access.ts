@@ -30,6 +30,14 @@ function userOf({ authenticator }: NodeAccess, { metadata, clientName }: Client)
   return clientName
 }
 
+/**
+ * For a check that follows no read barrier: resolves when this member has every acknowledged change of permissions. Undefined: it
+ * has them now. Errors: those of `AccessLease.renewed`.
+ */
+export function awaitPermissions({ access }: EtcdNode): Promise<void> | undefined {
+  return access?.lease?.isHeld() === false ? access.lease.renewed() : undefined
+}
+
 /** Runs `check` with the user of a call, if access control is on. For what is neither a read nor a write of keys. */
 export function checkUser(
   { access }: EtcdNode,

@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { effectOf } from '../../cluster/access-lease/index.ts'
 import {
   type AccessRequest,
   type Credentials,
@@ -141,10 +142,13 @@ function accessOf({ access }: EtcdNode): NodeAccess {
   return access
 }
 
-/** Changes the catalog. If users or permissions change at the same time, the request is checked again and retried. */
+/**
+ * Resolves when the change holds at every node. If users or permissions change at the same time, the request is checked again and
+ * retried.
+ */
 async function changeAccess(
   node: EtcdNode,
-  { control }: NodeAccess,
+  { control, lease }: NodeAccess,
   call: GrpcCall,
   request: AccessRequest,
 ): Promise<void> {
@@ -159,6 +163,7 @@ async function changeAccess(
       return { changes, accessVersion: control.version, value: isComplete }
     })
   }
+  await lease?.announce(effectOf(request))
 }
 
 /**

@@ -75,6 +75,7 @@ const grpcForms = {
   ),
   'auth-management-invalid': notApplied('invalidArgument', 'etcdserver: invalid auth management'),
   'access-changed': notApplied('invalidArgument', 'etcdserver: revision of auth store is old'),
+  'access-unconfirmed': maybeApplied('failedPrecondition'),
 
   // Clients run their transactions themselves, so no server sends it.
   conflict: notApplied('aborted'),

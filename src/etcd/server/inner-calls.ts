@@ -32,7 +32,7 @@ import {
   type WatchCreateRequest,
   type WatchResponse,
 } from '../codec/index.ts'
-import { StreamUser } from './access.ts'
+import { awaitPermissions, StreamUser } from './access.ts'
 import { toGrpcError } from './error-map.ts'
 import { kvService } from './kv.ts'
 import { leaseId, unary, writeRules } from './methods.ts'
@@ -158,6 +158,8 @@ export class InnerCalls {
   async #call(path: string, request: Uint8Array): Promise<Uint8Array> {
     const method = (this.#isUndo ? this.#methods.unchecked : this.#methods.checked).get(path)
     assert(method?.kind === 'unary', () => `${path} is a unary method`)
+    const catchingUp = this.#isUndo ? undefined : awaitPermissions(this.#methods.node)
+    if (catchingUp !== undefined) await catchingUp
     return wholeResponse(await method.handle(request, this.#callTo(path)))
   }
 

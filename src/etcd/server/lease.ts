@@ -12,7 +12,7 @@ import {
   encodeLeaseTimeToLiveResponse,
 } from '../codec/index.ts'
 import { leaseTtlSecondsMax } from '../mvcc/index.ts'
-import { checkUser, leaseKeysOf, StreamUser } from './access.ts'
+import { awaitPermissions, checkUser, leaseKeysOf, StreamUser } from './access.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
 import { askAboutLeases, leasesPerRpcMax } from './lease-rpc.ts'
 import {
@@ -203,6 +203,8 @@ class KeepAliveConnection implements GrpcStreamHandlers {
       this.#isPaused = false
       this.#stream.resumeReading()
     }
+    const catchingUp = awaitPermissions(node)
+    if (catchingUp !== undefined) await catchingUp
     this.#checkAccess(ids)
     // Taken before the renewal, because the header must not have a newer revision than the renewal saw.
     const header = headerAt(node, node.core.revision)

@@ -1,5 +1,6 @@
 import type { Entropy, Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
+import type { AccessLease } from '../../cluster/access-lease/index.ts'
 import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { CallOptions, Group, LoggedEntry } from '../../replication/groups/index.ts'
@@ -118,6 +119,8 @@ export type MembersView = Omit<MembersViewResponse, 'header'>
 export interface NodeAccess {
   readonly control: AccessControl
   readonly authenticator: Authenticator
+  /** Default: this node is the only one. */
+  readonly lease?: AccessLease | undefined
 }
 
 export interface EtcdOptions {

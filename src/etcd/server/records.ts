@@ -3,7 +3,7 @@ import { AclDirectory } from '../../cluster/auth/index.ts'
 import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import { decodeTransactRequest, encodeTransactResponse } from '../codec/index.ts'
 import { currentAccessVersion } from '../mvcc/index.ts'
-import { checkUser, checkWrite } from './access.ts'
+import { awaitPermissions, checkUser, checkWrite } from './access.ts'
 import { checkedTransaction, transactionResponse } from './kv.ts'
 import { headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
@@ -33,6 +33,7 @@ async function transact(
     checkTopics(node, acls, call, new Set(records.map(({ topic }) => topic)))
     return currentAccessVersion(node.core.catalog)
   }
+  await awaitPermissions(node)
   accessVersion()
   if (node.transact === undefined) throw new QuorateError('unimplemented', 'this member has no topics')
   if (sessionOf(call.metadata) !== undefined)

@@ -11,6 +11,7 @@ import {
   watchFilter,
 } from '../codec/index.ts'
 import type { WatchCreate, WatchEvent, WatchOutput, WatchStream } from '../mvcc/index.ts'
+import { awaitPermissions } from './access.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
 import { headerAt, readRules, streaming } from './methods.ts'
 import type { EtcdNode } from './node.ts'
@@ -60,6 +61,8 @@ class WatchConnection implements GrpcStreamHandlers {
   #settledCreations = 0
   /** Creations that this service refuses, each with the number of earlier ones. The responses keep the order of the requests. */
   readonly #rejections: { readonly after: number; readonly reason: string }[] = []
+  /** Set while a creation waits for the latest permissions: the requests that have arrived since. */
+  #deferred: Uint8Array[] | undefined
 
   constructor(node: EtcdNode, stream: GrpcStream, fail: (error: unknown) => void) {
     this.#node = node
@@ -70,6 +73,10 @@ class WatchConnection implements GrpcStreamHandlers {
   }
 
   onMessage(message: Uint8Array): void {
+    if (this.#deferred !== undefined) {
+      this.#deferred.push(message)
+      return
+    }
     const request = decodeWatchRequest(message)
     if (request.kind === 'createRequest') this.#create(request.createRequest)
     else if (request.kind === 'cancelRequest') this.#watch.cancel(request.cancelRequest.watchId)
@@ -83,7 +90,7 @@ class WatchConnection implements GrpcStreamHandlers {
   onDrain(): void {
     if (!this.#isBlocked) return
     this.#isBlocked = false
-    this.#stream.resumeReading()
+    if (this.#deferred === undefined) this.#stream.resumeReading()
     this.#schedule()
   }
 
@@ -93,7 +100,7 @@ class WatchConnection implements GrpcStreamHandlers {
     this.#watch.close()
   }
 
-  #create(request: WatchCreateRequest): void {
+  #create(request: WatchCreateRequest, isFinal = false): void {
     const { options, core } = this.#node
     const { watchers, watchedKeyBytes } = core.counts
     const isFull =
@@ -105,13 +112,30 @@ class WatchConnection implements GrpcStreamHandlers {
       ? 'etcdserver: too many requests'
       : (refusalOfId(request.watchId) ?? this.#access?.refusalOf(create))
     if (refusal !== undefined) {
-      this.#reject(refusal)
+      // This member may lag behind the grant of the permission.
+      const catchingUp = isFinal || isFull ? undefined : awaitPermissions(this.#node)
+      if (catchingUp === undefined) this.#reject(refusal)
+      else this.#createAfter(catchingUp, request).catch(this.#fail)
       return
     }
     this.#watchers++
     this.#creations++
     this.#watch.create(create)
     if (request.progressNotify) this.#progressTimer ??= this.#startProgressTimer()
+  }
+
+  /** Later requests wait too, because the responses keep their order. Without a majority, what this member knows decides. */
+  async #createAfter(catchingUp: Promise<void>, request: WatchCreateRequest): Promise<void> {
+    const deferred: Uint8Array[] = []
+    this.#deferred = deferred
+    this.#stream.pauseReading()
+    await Promise.allSettled([catchingUp])
+    this.#deferred = undefined
+    if (this.#isClosed) return
+    this.#create(request, true)
+    this.#schedule()
+    for (const message of deferred) this.onMessage(message)
+    if (this.#deferred === undefined && !this.#isBlocked) this.#stream.resumeReading()
   }
 
   #reject(reason: string): void {

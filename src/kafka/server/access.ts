@@ -1,3 +1,4 @@
+import type { AccessLease } from '../../cluster/access-lease/index.ts'
 import {
   type AclClient,
   type AclRules,
@@ -20,11 +21,16 @@ export interface KafkaAccess {
   readonly catalog: CatalogReads
   /** The rules now, ready to be used. */
   rules(): AclRules
+  /** Default: this node is the only one. */
+  readonly lease?: AccessLease | undefined
   /**
-   * Changes users or rules. `plan` is called again if another writer has changed them meanwhile. Errors: those of
-   * `Catalog.update` and of `plan`.
+   * Changes users or rules, and resolves when that holds at every node. `plan` is called again if another writer has changed them
+   * meanwhile. Errors: those of `Catalog.update`, of `plan` and of `AccessLease.announce`.
    */
-  change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>
+  change(
+    plan: (catalog: CatalogReads) => readonly CatalogChange[],
+    effect?: 'allows' | 'forbids',
+  ): Promise<void>
 }
 
 interface KafkaUser {

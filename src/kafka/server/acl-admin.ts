@@ -93,7 +93,8 @@ export const createAcls: Handler<CreateAclsRequest, CreateAclsResponse> = {
   async handle(call, { creations }) {
     const results = await mapInTurns(call.time, creations, aclFrom)
     const added = results.filter((result): result is Acl => !('errorCode' in result))
-    const failure = await change(call, (acls) => [...acls, ...added])
+    const effect = added.some(({ permission }) => permission === 'deny') ? 'forbids' : 'allows'
+    const failure = await change(call, effect, (acls) => [...acls, ...added])
     return createResponse(results.map((result) => ('errorCode' in result ? result : failure)))
   },
   fail: ({ creations }, failure) => createResponse(creations.map(() => failure)),
@@ -122,7 +123,11 @@ function aclFrom(creation: CreateAclsRequestCreation): Acl | Failure {
   return { resource, name, pattern, principal, host, operation, permission }
 }
 
-async function change(call: Call, replace: (acls: readonly Acl[]) => readonly Acl[]): Promise<Failure> {
+async function change(
+  call: Call,
+  effect: 'allows' | 'forbids',
+  replace: (acls: readonly Acl[]) => readonly Acl[],
+): Promise<Failure> {
   const { access } = call
   if (access === undefined) return noUsers
   let refused: Failure | undefined
@@ -133,7 +138,7 @@ async function change(call: Call, replace: (acls: readonly Acl[]) => readonly Ac
       if (refused !== undefined) return []
       const before = readAcls(catalog)
       return aclChanges(before, replace(before))
-    })
+    }, effect)
     return refused ?? none
   } catch (error) {
     return failureOf(error, true)
@@ -146,7 +151,7 @@ export const deleteAcls: Handler<DeleteAclsRequest, DeleteAclsResponse> = {
   async handle(call, { filters }) {
     const parsed = await mapInTurns(call.time, filters, filterFrom)
     let deleted: readonly (readonly Acl[])[] = []
-    const failure = await change(call, (acls) => {
+    const failure = await change(call, 'forbids', (acls) => {
       if (parsed.length * acls.length > comparisonsMax)
         throw new QuorateError(
           'invalid-argument',

@@ -77,6 +77,7 @@ const mappings = {
   'auth-failed': notDone('saslAuthenticationFailed'),
   // The request can be retried: users or permissions changed while it ran.
   'access-changed': notDone('requestTimedOut'),
+  'access-unconfirmed': maybeDone('requestTimedOut'),
 
   'user-name-empty': unexpected,
   'user-exists': unexpected,

@@ -1,5 +1,6 @@
 import { isQuorateError, present } from '../../base/util/index.ts'
 import { type Api, apis, type KafkaReader, type KafkaWriter } from '../codec/index.ts'
+import { currentPermissions } from './access.ts'
 import type { Call } from './call.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
 import { coordinatorFailure } from './group-host.ts'
@@ -21,6 +22,10 @@ type Read<Request> = (reader: KafkaReader, version: number) => Request
 type Write<Response> = (writer: KafkaWriter, response: Response, version: number) => void
 type ToFailure = (error: unknown) => Failure
 
+/** These change nothing, so they follow a change of permissions when their node has applied it. */
+const readingApis =
+  /^(ApiVersions|FindCoordinator|Metadata|OffsetForLeaderEpoch|(Offset)?Fetch|List.*|Sasl.*|.*Describe.*)$/
+
 const bug = refusal('unknownServerError', 'an error in the server, which is in its log')
 
 export function api<Request, Response extends object>(
@@ -30,9 +35,13 @@ export function api<Request, Response extends object>(
   write: Write<Response>,
   toFailure: ToFailure = (error) => failureOf(error, true),
 ): ServedApi {
+  const described = present(apis.get(key), 'the codec knows all served APIs')
+  const needsLease = !readingApis.test(described.name)
   return {
-    ...present(apis.get(key), 'the codec knows all served APIs'),
+    ...described,
     async serve(call, reader) {
+      // Before any pause: the lease must hold at the moment at which the call got its permissions.
+      const lacksLease = needsLease && call.access?.lease?.isHeld() === false
       let request = reader.readSlice(read, call.version)
       while (request === undefined) {
         await call.time.yieldBulkTurn()
@@ -40,7 +49,7 @@ export function api<Request, Response extends object>(
       }
       let response: Response | undefined
       try {
-        response = await handler.handle(call, request)
+        response = await handler.handle(lacksLease ? await withLease(call) : call, request)
       } catch (error) {
         if (!isQuorateError(error)) call.reportBug(error)
         const failure = isQuorateError(error) ? toFailure(error) : bug
@@ -51,6 +60,14 @@ export function api<Request, Response extends object>(
       return { response, write: (writer) => write(writer, known, call.version) }
     },
   }
+}
+
+/** The call with the permissions that its client has once this node holds the access lease. Errors: those of `renewed`. */
+async function withLease(call: Call): Promise<Call> {
+  await call.access?.lease?.renewed()
+  const problem = call.session.problem(call.access)
+  if (problem !== undefined) call.endConnection(`it sent a request, but ${problem}`)
+  return { ...call, permissions: currentPermissions(call) }
 }
 
 /** Requests to the coordinator of consumer groups and transactions. */

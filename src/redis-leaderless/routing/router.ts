@@ -197,7 +197,10 @@ export class Router implements Store {
       const leftMs = endMs - time.monotonicMs()
       if (!isEmpty || leftMs <= 0) return reply
       await sleep(time, Math.min(pollMs, leftMs))
-      if (this.#executor.client.gone.aborted) return reply
+      const { login, gone } = this.#executor.client
+      // The permission may have been revoked while the client was blocked.
+      const refusal = login.hasLease() ? undefined : await login.awaitLease()
+      if (refusal !== undefined || gone.aborted) return refusal ?? reply
     }
   }
 

@@ -82,7 +82,7 @@ async function commit(
 function failure(error: unknown): readonly Reply[] {
   if (!isQuorateError(error)) throw error
   const { message } = error
-  if (isQuorateError(error, 'invalid-argument', 'request-too-large', 'overloaded'))
+  if (isQuorateError(error, 'invalid-argument', 'request-too-large', 'overloaded', 'access-unconfirmed'))
     return [{ error: `ERR ${message}` }]
   return [{ error: `ERR A change of users needs a majority, and may or may not take effect: ${message}` }]
 }

@@ -7,6 +7,7 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
+import type { AccessLease } from '../../cluster/access-lease/index.ts'
 import {
   type AccessControl,
   type AccessKind,
@@ -25,16 +26,23 @@ import type { Request } from './request.ts'
 export interface RedisAccess {
   readonly control: Pick<
     AccessControl,
-    'isEnabled' | 'revision' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
+    'isEnabled' | 'changeCount' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
   >
   readonly authenticator: Pick<Authenticator, 'verifyPassword'>
+  /** Default: this node is the only one. */
+  readonly lease?: AccessLease | undefined
+  /** The program that embeds this node. No change of users concerns it, so it needs no lease. */
+  readonly programUser?: string
   /** Undefined on a data member, which has only a copy of the users. */
   readonly writer?: AccessWriter | undefined
 }
 
 interface AccessWriter {
   readonly authenticator: Pick<Authenticator, 'hashPassword'>
-  /** Changes users and roles at once. `plan` runs again after a concurrent change. Errors: those of `Catalog.update`. */
+  /**
+   * Changes users and roles at once, and resolves when that holds at every node. `plan` runs again after a concurrent change.
+   * Errors: those of `Catalog.update` and of `AccessLease.announce`.
+   */
   change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>
 }
 
@@ -83,10 +91,28 @@ export class Login {
     return isSamePassword(control?.user(name)?.credentials, credentials) ? name : undefined
   }
 
-  /** Rises with each change of users or permissions, and is the same on all nodes that have it. Enabling keeps the revision. */
+  /** See `AccessControl.changeCount`. */
   get accessCount(): number {
-    const control = this.access?.control
-    return control === undefined ? 0 : 2 * control.revision + Number(control.isEnabled)
+    return this.access?.control.changeCount ?? 0
+  }
+
+  /** Whether the permissions at this node may decide about the requests that have arrived. */
+  hasLease(): boolean {
+    const { access } = this
+    if (access?.lease === undefined) return true
+    const isProgram = access.programUser !== undefined && access.programUser === this.#certificateName
+    return isProgram || access.lease.isHeld()
+  }
+
+  /** Resolves when they may, or with the error for the client. */
+  async awaitLease(): Promise<Refusal | undefined> {
+    try {
+      await this.access?.lease?.renewed()
+      return undefined
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return { error: `CLUSTERDOWN Nothing was changed: ${error.message}` }
+    }
   }
 
   /** The name as Redis shows it. */

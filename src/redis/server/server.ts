@@ -23,6 +23,7 @@ import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
+import { DelayedWakeUp } from './lease-checks.ts'
 import { Login, type RedisAccess } from './login.ts'
 import type { TargetRule } from './migrate-target.ts'
 import { Publisher, type SharedChannels } from './publisher.ts'
@@ -231,8 +232,7 @@ export class RedisServer {
     storage.followStalls(() => {
       for (const client of this.#listener.clients()) client.giveUpWaiting()
     })
-    storage.followKeys((key) => {
-      this.tracking.changed(key, false)
+    const wake = (key: string | undefined): void => {
       const wasDue = blocking.isDue
       blocking.changed(0, key)
       // Replication changes keys too, and no executor serves the blocked clients then.
@@ -240,6 +240,11 @@ export class RedisServer {
         void Promise.resolve().then(() =>
           blocking.isDue ? this.#turns.run(() => blocking.serve()) : undefined,
         )
+    }
+    const wakeUp = new DelayedWakeUp(this.#options.access?.lease, this.#options.time, () => wake(undefined))
+    storage.followKeys((key) => {
+      this.tracking.changed(key, false)
+      if (blocking.awaits(0, key) && !wakeUp.delays()) wake(key)
     })
     this.#data = { server, storage, storeFor }
   }

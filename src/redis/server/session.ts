@@ -4,6 +4,7 @@ import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
+import { needsLease } from './lease-checks.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
 import { Migration } from './migration.ts'
 import { observed, rejected } from './observation.ts'
@@ -42,7 +43,10 @@ export class Session {
   readonly #store: Store
   #direct: Store | undefined
   #directTask = -1
+  /** The last task in which this node held the access lease. The requests of a task arrived before it began. */
+  #leasedTask = -1
   #isGathering = false
+  #hasEnded = false
   /** The modes of the databases in which keys are watched. */
   readonly #watches = { consistent: false, alwaysWritable: false }
   #transaction: Transaction | undefined
@@ -69,6 +73,32 @@ export class Session {
     const { client } = this
     if (!ignoresPause && this.#isPaused(request))
       return waitForPause(client, this.#runWith(request), (mayRun) => this.run(request, mayRun))
+    return this.#lacksLease(request) ? this.#runAfterLease(request) : this.#runLeased(request)
+  }
+
+  #lacksLease(request: Request): boolean {
+    const { client } = this
+    const { taskCount } = client.server.turns
+    if (this.#leasedTask === taskCount) return false
+    if (!client.login.hasLease()) return this.#runWith(request).some((one) => needsLease(client, one))
+    this.#leasedTask = taskCount
+    return false
+  }
+
+  async #runAfterLease(request: Request): Promise<readonly Reply[]> {
+    const { login, server } = this.client
+    const refusal = await login.awaitLease()
+    return await server.turns.run(() => {
+      // The watches have ended with the session, so its transaction must not run.
+      if (this.#hasEnded) return noReplies
+      if (refusal === undefined) return this.#runLeased(request)
+      if (request.command.name === 'EXEC') this.#discard()
+      return this.#refuse(request, refusal)
+    })
+  }
+
+  #runLeased(request: Request): Replies {
+    const { client } = this
     const limit = client.isConsistent ? undefined : this.#evictionBefore(request)
     if (limit === undefined) return this.#check(request)
     const { turns } = client.server
@@ -116,7 +146,7 @@ export class Session {
   gather(request: Request): boolean {
     if (!this.client.isConsistent || !this.#canTravel(request)) return false
     if (this.client.status.mutedCount > 0 || this.#isPaused(request)) return false
-    if (this.client.login.refusalOf(request) !== undefined) return false
+    if (this.#lacksLease(request) || this.client.login.refusalOf(request) !== undefined) return false
     if (request.isQuick && request.hasRightArity && this.#isPlain) {
       this.pipeline.addQuick(request)
       return true
@@ -158,6 +188,7 @@ export class Session {
   /** The connection has closed. A transaction that has begun runs to its end, with the permissions of its user. */
   end(): void {
     const { subscriptions, server } = this.client
+    this.#hasEnded = true
     this.client.leave()
     this.#migration?.cancel()
     stopMonitor(this.client)

@@ -10,17 +10,17 @@ const connectionCountMax = 64
 const waitingCountMax = 100_000
 
 /** `access` with one more user, who may do everything: the program that embeds this node. */
-export function withProgramUser({ control, authenticator, writer }: RedisAccess): RedisAccess {
+export function withProgramUser({ control, ...others }: RedisAccess): RedisAccess {
   const program = { credentials: {}, roles: [] }
   return {
-    authenticator,
-    writer,
+    ...others,
+    programUser,
     control: {
       get isEnabled() {
         return control.isEnabled
       },
-      get revision() {
-        return control.revision
+      get changeCount() {
+        return control.changeCount
       },
       user: (name) => (name === programUser ? program : control.user(name)),
       userNames: () => control.userNames(),

@@ -83,7 +83,7 @@ const changeTimeoutMs = 30_000
 
 /** The users and rules of the cluster, as clients of Kafka need them. */
 export function kafkaAccess(
-  { control, authenticator }: NodeAccess,
+  { control, authenticator, lease }: NodeAccess,
   catalog: Catalog,
   { authentication }: NodeConfig,
   { entropy }: NodePlatform,
@@ -92,10 +92,11 @@ export function kafkaAccess(
   return {
     users: control,
     authenticator,
+    lease,
     catalog,
     scramIterations: authentication.iterations,
     rules: () => acls.at(control.version),
-    async change(planOthers) {
+    async change(planOthers, effect = 'forbids') {
       const tokenKey = new Uint8Array(tokenKeyBytes)
       entropy.fill(tokenKey)
       await catalog.update(changeTimeoutMs, () => {
@@ -106,6 +107,7 @@ export function kafkaAccess(
             : planAccessChange(catalog, { kind: 'others', changes: others }, tokenKey).changes
         return { changes, accessVersion: control.version, value: undefined }
       })
+      await lease?.announce(effect)
     },
   }
 }

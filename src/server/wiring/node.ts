@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { NodeAccessLease } from '../../cluster/access-lease/index.ts'
 import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
@@ -134,7 +135,7 @@ export class WiredNode implements GroupZero {
     const common = { ...config, ...platform, node, group, core, catalog }
     this.catalog = catalog
     this.cluster.nodes.beforeGrowth = () => this.beforeGrowth()
-    this.access = accessOf(catalog, platform)
+    this.access = accessOf(this)
     const controller = parts.add(openPlacementControl(config, platform, this))
     this.controller = controller
     // A node may hold partitions even if it serves no Kafka clients.
@@ -253,7 +254,15 @@ function startingError(): QuorateError {
   return new QuorateError('no-leader', 'this member is still starting')
 }
 
-function accessOf(catalog: Catalog, platform: NodePlatform): NodeAccess {
+function accessOf({
+  catalog,
+  platform,
+  node,
+  cluster,
+  isDataMember,
+  isDataNode,
+  parts,
+}: WiredNode): NodeAccess {
   const control = new AccessControl(catalog)
   const authenticator = platform.createAuthenticator({
     users: control,
@@ -263,5 +272,18 @@ function accessOf(catalog: Catalog, platform: NodePlatform): NodeAccess {
       if (changes.length > 0) await catalog.commit(changes, { timeoutMs: verifiersTimeoutMs, accessVersion })
     },
   })
-  return { control, authenticator }
+  const lease = new NodeAccessLease({
+    self: node.group.nodeId,
+    isPolling: isDataMember && !isDataNode,
+    users: control,
+    catalog,
+    nodes: cluster.nodes,
+    rpc: cluster.rpc,
+    time: platform.time,
+    logger: platform.logger,
+    // A node outside the core stores its copy before it shows it.
+    isDurable: () => isDataMember || node.marks.durableAppliedIndex >= control.version,
+    isConnected: (id) => node.unreachableMs(id) === 0,
+  })
+  return { control, authenticator, lease: parts.add(lease) }
 }

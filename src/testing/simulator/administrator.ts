@@ -72,7 +72,8 @@ export class Administrator {
         encodeAuthUserGrantRoleRequest({ user: user.name, role: user.name }),
       )
     }
-    await this.#change('AuthEnable', emptyBytes)
+    // While a member is away, the change is stored and not acknowledged. The log of group 0 enforces it for keys all the same.
+    await this.#change('AuthEnable', emptyBytes, 'own-words')
     this.#cluster.mark('access control on')
     for (let round = 1; round === 1 || this.#deadline === Number.POSITIVE_INFINITY; round++) {
       await this.#round(`guarded ${round}`, round % 2 === 0 ? 'Range' : 'DeleteRange')

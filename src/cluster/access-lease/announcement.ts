@@ -1,0 +1,139 @@
+import { sleep } from '../../base/io/index.ts'
+import { formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { AccessRequest } from '../auth/index.ts'
+import {
+  askCount,
+  isWitness,
+  type LeaseOptions,
+  type ListedNode,
+  leaseMs,
+  witnessesNeeded,
+} from './exchange.ts'
+
+/** What a change can do to the requests of clients. `forbids` is right for any change while access control is on. */
+export type AccessEffect = 'enables' | 'disables' | 'allows' | 'forbids'
+
+/** The clock of the holder may be slower. */
+const leaseEndMs = 1.15 * leaseMs
+/** The error leaves before `etcdctl` gives up. */
+const confirmMsMax = 4_500
+const retryMs = 100
+/** A node that is starting lacks the handler for a moment. One that lacks it so often runs an older build. */
+const unimplementedMax = 5
+const namesMax = 10
+
+/** It depends on the request alone: the repetition of an unacknowledged change alters nothing, and must wait all the same. */
+export function effectOf(request: AccessRequest): AccessEffect {
+  switch (request.kind) {
+    case 'enable':
+    case 'createRoot':
+      return 'enables'
+    case 'disable':
+      return 'disables'
+    case 'addUser':
+    case 'addRole':
+    case 'grantRole':
+      return 'allows'
+    case 'grantPermission':
+      // It replaces the permission for the same range.
+      return request.permission?.type === 'readwrite' ? 'allows' : 'forbids'
+    default:
+      return 'forbids'
+  }
+}
+
+/** See `AccessLease.announce`. */
+export async function announce(options: LeaseOptions, effect: AccessEffect): Promise<void> {
+  if (!options.users.isEnabled && effect !== 'disables') return
+  // A node that joins later begins with a catalog that has the change.
+  const all = options.nodes.all()
+  const others = all.filter(({ id }) => id !== options.self)
+  if (others.length === 0) return
+  // A node that restarts has no lease. But it must still know that it needs one, and so must this node.
+  const mustBeDurable = effect === 'enables'
+  const confirmations = new Confirmations(options, mustBeDurable ? all : others, mustBeDurable)
+  try {
+    await awaitEnough(options, confirmations, effect)
+  } finally {
+    confirmations.end()
+  }
+}
+
+async function awaitEnough(
+  options: LeaseOptions,
+  confirmations: Confirmations,
+  effect: AccessEffect,
+): Promise<void> {
+  if (effect === 'allows' || effect === 'disables') {
+    // Clients will use the new permission at any node that they can reach.
+    await confirmations.until((node) => options.isConnected(node.id), 0, leaseEndMs)
+  } else if (effect === 'enables') {
+    // A node that believes access control to be off asks for no lease.
+    const silent = await confirmations.until(() => true, 0, confirmMsMax)
+    if (silent.length > 0) throw unconfirmed(options, silent)
+  } else {
+    const silent = await confirmations.until(isWitness, witnessesNeeded - 1, confirmMsMax)
+    if (silent.length >= witnessesNeeded) throw unconfirmed(options, silent)
+    // Only from here on, nobody grants a lease to a node without the change. So the wait for the last one must not begin earlier.
+    await confirmations.until(() => true, 0, leaseEndMs)
+  }
+}
+
+/** Asks nodes until they have the changes that this node has now. */
+class Confirmations {
+  readonly #options: LeaseOptions
+  readonly #silent: Set<ListedNode>
+  #onAnswer: (() => void) | undefined
+  #isOver = false
+
+  constructor(options: LeaseOptions, nodes: readonly ListedNode[], mustBeDurable: boolean) {
+    this.#options = options
+    this.#silent = new Set(nodes)
+    for (const node of nodes) void this.#ask(node, options.users.changeCount, mustBeDurable)
+  }
+
+  /** Resolves with the silent nodes that count, as soon as there are at most `silentMax` of them, or after `limitMs`. */
+  until(counts: (node: ListedNode) => boolean, silentMax: number, limitMs: number): Promise<ListedNode[]> {
+    const silent = (): ListedNode[] => [...this.#silent].filter(counts)
+    return new Promise((resolve) => {
+      const timer = this.#options.time.startTimer(limitMs, () => resolve(silent()))
+      this.#onAnswer = () => {
+        if (silent().length > silentMax) return
+        timer.cancel()
+        resolve(silent())
+      }
+      this.#onAnswer()
+    })
+  }
+
+  end(): void {
+    this.#isOver = true
+  }
+
+  async #ask(node: ListedNode, wanted: number, mustBeDurable: boolean): Promise<void> {
+    let unimplementedCount = 0
+    const hasFailedForGood = (error: unknown): boolean => {
+      if (!isQuorateError(error)) throw error
+      return error.code === 'unimplemented' && ++unimplementedCount === unimplementedMax
+    }
+    while (!this.#isOver) {
+      const isDone = await askCount(this.#options, node.id, wanted, mustBeDurable).then(
+        (count) => count >= wanted,
+        hasFailedForGood,
+      )
+      if (isDone) this.#silent.delete(node)
+      this.#onAnswer?.()
+      if (isDone || this.#isOver) return
+      await sleep(this.#options.time, retryMs)
+    }
+  }
+}
+
+function unconfirmed({ logger }: LeaseOptions, silent: readonly ListedNode[]): QuorateError {
+  const names = silent.slice(0, namesMax).map(({ id, name }) => name || formatId(id))
+  const cause =
+    `the change is stored, but these members have not confirmed it and may still serve what it forbids: ${names.join(', ')}. ` +
+    'It holds there as soon as they are back in touch, or are removed'
+  logger.log('warn', 'access-change-unconfirmed', { cause })
+  return new QuorateError('access-unconfirmed', cause)
+}

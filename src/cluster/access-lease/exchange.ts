@@ -1,0 +1,86 @@
+import { type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/util/index.ts'
+import type { AccessControl } from '../auth/index.ts'
+import type { Catalog } from '../catalog/index.ts'
+import type { NodeTable } from '../nodes/index.ts'
+import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
+
+/**
+ * One node asks another for its change count.
+ *
+ * request  := u53 wanted count: a node that has less catches up first | u8 1: the count must be durable, else 0
+ * response := u53 count
+ */
+
+export interface LeaseOptions {
+  readonly self: NodeId
+  /** This node has joined without roles, so it polls for its catalog, and has no read barrier. */
+  readonly isPolling: boolean
+  readonly users: Pick<AccessControl, 'isEnabled' | 'changeCount'>
+  readonly catalog: Pick<Catalog, 'confirm'>
+  readonly nodes: Pick<NodeTable, 'all'>
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
+  readonly time: Time
+  readonly logger: Logger
+  /** Whether this node would have its present users after a loss of power, without the help of others. */
+  isDurable(): boolean
+  /** False while this node knows that it has no connection to the other one. */
+  isConnected(id: NodeId): boolean
+}
+
+export type ListedNode = ReturnType<NodeTable['all']>[number]
+
+/** A change waits this long for a node that is down. It fits into the five seconds that `etcdctl` waits by default. */
+export const leaseMs = 3_000
+/** So many witnesses grant a lease. */
+export const witnessesNeeded = 2
+/** No node has this count, so the asked one catches up in any case. */
+export const latestCount: number = Number.MAX_SAFE_INTEGER
+/** Limit of a read barrier, and of a question. */
+export const askMsMax = 10_000
+const pollMs = 20
+
+export function isWitness({ role }: ListedNode): boolean {
+  return role === 'data'
+}
+
+/** Errors: those of an RPC and of a read barrier; `unimplemented` from an older build, or from a node that is starting. */
+export async function askCount(
+  { rpc }: LeaseOptions,
+  id: NodeId,
+  wanted: number,
+  mustBeDurable = false,
+): Promise<number> {
+  const writer = new ByteWriter()
+  writer.u53(wanted)
+  writer.u8(Number(mustBeDurable))
+  const response = await rpc.call(id, requestOf(rpcKinds.accessCount, writer.view()), { timeoutMs: askMsMax })
+  return new ByteReader(response).u53()
+}
+
+export function serveCount(options: LeaseOptions): void {
+  const { rpc, users, catalog, isPolling, time } = options
+  rpc.handle(rpcKinds.accessCount, async (request) => {
+    const reader = new ByteReader(request.subarray(rpcHeaderBytes))
+    const [wanted, mustBeDurable] = [reader.u53(), reader.u8() === 1]
+    if (users.changeCount < wanted) await (isPolling ? awaitPoll(options, wanted) : catalog.confirm(askMsMax))
+    if (mustBeDurable) await until(time, () => options.isDurable())
+    const writer = new ByteWriter()
+    writer.u53(users.changeCount)
+    return writer.view()
+  })
+}
+
+/** On a data member: resolves when its polls have brought this count. Error: `timeout`. */
+export function awaitPoll({ users, time }: LeaseOptions, wanted: number): Promise<void> {
+  return until(time, () => users.changeCount >= wanted)
+}
+
+async function until(time: Time, holds: () => boolean): Promise<void> {
+  const endMs = time.monotonicMs() + leaseMs
+  while (!holds()) {
+    if (time.monotonicMs() >= endMs)
+      throw new QuorateError('timeout', 'this node has not stored the users yet')
+    await sleep(time, pollMs)
+  }
+}

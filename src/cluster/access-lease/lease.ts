@@ -1,0 +1,220 @@
+import { type Logger, type Timer, withoutRepeats } from '../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type AccessEffect, announce } from './announcement.ts'
+import {
+  askCount,
+  askMsMax,
+  awaitPoll,
+  isWitness,
+  type LeaseOptions,
+  latestCount,
+  leaseMs,
+  serveCount,
+  witnessesNeeded,
+} from './exchange.ts'
+
+/** What the protocols need, so that no request succeeds that an acknowledged change forbids. */
+export interface AccessLease {
+  /** Whether the permissions at this node may decide about a request that has arrived. Always true without access control. */
+  isHeld(): boolean
+  /**
+   * Resolves when this node has every change that was acknowledged before the call. Errors: `no-leader` after ten seconds, and
+   * from then on at once until the node is back in touch; `stopped`.
+   */
+  renewed(): Promise<void>
+  /**
+   * Resolves when the change that this node has just committed may be acknowledged. Error `access-unconfirmed`: it is committed,
+   * and some nodes may still act without it.
+   */
+  announce(effect: AccessEffect): Promise<void>
+}
+
+/** A lease of this age is renewed when it is used. A busy node never waits for one, and an idle node sends nothing. */
+const renewAfterMs = 1_000
+/** Another round begins after this time, while the earlier ones go on: a slow core must still be able to grant. */
+const roundMs = 250
+/** Rounds are counted instead of time, so that a pause of the process refuses nobody. */
+const roundsMax = askMsMax / roundMs
+const witnessesAskedMax = 4
+
+/** The clocks at the start of a round. The monotonic one may stand still while a machine is suspended. */
+interface Moment {
+  readonly monotonicMs: number
+  readonly wallMs: number
+}
+
+/** The requests that wait for the round with this number, or for a later one. */
+interface Waiting extends PromiseWithResolvers<void> {
+  readonly round: number
+}
+
+export class NodeAccessLease implements AccessLease {
+  readonly #options: LeaseOptions
+  readonly #logger: Logger
+  #askedAt: Moment = { monotonicMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY }
+  /** The numbers of the last round that has begun, and of the latest one that has succeeded. */
+  #begun = 0
+  #granted = 0
+  /** Runs while a renewal is under way. */
+  #timer: Timer | undefined
+  /** Oldest first. */
+  #waiting: Waiting[] = []
+  #isStopped = false
+
+  constructor(options: LeaseOptions) {
+    this.#options = options
+    this.#logger = withoutRepeats(options.logger, options.time)
+    serveCount(options)
+  }
+
+  isHeld(): boolean {
+    if (!this.#options.users.isEnabled) return true
+    const ageMs = this.#ageMs
+    if (ageMs >= renewAfterMs && this.#timer === undefined) this.#beginRound()
+    return ageMs < leaseMs
+  }
+
+  renewed(): Promise<void> {
+    if (this.isHeld()) return Promise.resolve()
+    if (this.#isStopped) return Promise.reject(stoppedError())
+    if (this.#isLost) return Promise.reject(lostError())
+    // A round that has begun already may miss a change that was acknowledged since.
+    const round = this.#begun + 1
+    let waiting = this.#waiting.at(-1)
+    if (waiting?.round !== round) {
+      waiting = { ...Promise.withResolvers<void>(), round }
+      this.#waiting.push(waiting)
+    }
+    return waiting.promise
+  }
+
+  announce(effect: AccessEffect): Promise<void> {
+    return announce(this.#options, effect)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    this.#refuseAll(stoppedError())
+  }
+
+  get #ageMs(): number {
+    const { time } = this.#options
+    return Math.max(time.monotonicMs() - this.#askedAt.monotonicMs, time.wallMs() - this.#askedAt.wallMs)
+  }
+
+  get #isLost(): boolean {
+    return this.#begun - this.#granted > roundsMax
+  }
+
+  #beginRound(): void {
+    if (this.#isStopped) return
+    const { time } = this.#options
+    const askedAt = { monotonicMs: time.monotonicMs(), wallMs: time.wallMs() }
+    const round = ++this.#begun
+    this.#timer = time.startTimer(roundMs, () => this.#roundIsLate())
+    const grantIf = async (asking: Promise<boolean>): Promise<void> => {
+      if (await asking.catch(falseIfExpected)) this.#grant(round, askedAt)
+    }
+    void grantIf(this.#askCore())
+    // The witnesses are spared while the core responds in time.
+    if (round > this.#granted + 1) void grantIf(this.#askWitnesses(round))
+  }
+
+  #roundIsLate(): void {
+    this.#timer = undefined
+    if (!this.#options.users.isEnabled) {
+      this.#granted = this.#begun
+      this.#release(Number.POSITIVE_INFINITY)
+      return
+    }
+    this.#beginRound()
+    if (!this.#isLost) return
+    const error = lostError()
+    this.#logger.log('warn', 'permissions-not-confirmed', { cause: error.message })
+    this.#refuseAll(error)
+  }
+
+  #grant(round: number, askedAt: Moment): void {
+    if (round <= this.#granted || this.#isStopped) return
+    this.#granted = round
+    this.#askedAt = askedAt
+    // A round that took longer than the lease lasts still serves the requests that came before it.
+    this.#release(this.#ageMs < leaseMs ? Number.POSITIVE_INFINITY : round)
+    if (this.#waiting.length > 0) return
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #release(round: number): void {
+    while ((this.#waiting[0]?.round ?? Number.NaN) <= round) this.#waiting.shift()?.resolve()
+  }
+
+  #refuseAll(error: QuorateError): void {
+    for (const { reject } of this.#waiting.splice(0)) reject(error)
+  }
+
+  /** Resolves with true when this node has every change that was committed before the call. */
+  async #askCore(): Promise<boolean> {
+    const options = this.#options
+    if (!options.isPolling) {
+      await options.catalog.confirm(askMsMax)
+      return true
+    }
+    const voters = options.nodes.all().filter(({ role }) => role === 'voter')
+    let olderCount = 0
+    const answers = voters.map(({ id }) =>
+      askCount(options, id, latestCount).then(
+        (count) => awaitPoll(options, count),
+        (error: unknown) => {
+          // A core that mostly runs an older build grants no leases, and waits for none.
+          if (isQuorateError(error, 'unimplemented') && ++olderCount > voters.length / 2) return
+          throw error
+        },
+      ),
+    )
+    return await isReachedBy(
+      1,
+      answers.map((answer) => answer.then(() => true)),
+    )
+  }
+
+  /** Resolves with true if enough witnesses, of which this node may be one, know no later change than this node. */
+  #askWitnesses(round: number): Promise<boolean> {
+    const options = this.#options
+    const { self, users, nodes } = options
+    const witnesses = nodes.all().filter(isWitness)
+    const others = witnesses.filter(({ id }) => id !== self && options.isConnected(id))
+    const first = (round * witnessesAskedMax) % Math.max(others.length, 1)
+    const asked = [...others.slice(first), ...others.slice(0, first)].slice(0, witnessesAskedMax)
+    const answers = asked.map(async ({ id }) => (await askCount(options, id, 0)) <= users.changeCount)
+    return isReachedBy(witnessesNeeded - Number(witnesses.some(({ id }) => id === self)), answers)
+  }
+}
+
+/** Resolves with true as soon as `needed` answers are true, and else with false after the last one. */
+function isReachedBy(needed: number, answers: readonly Promise<boolean>[]): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    let count = 0
+    const counted = answers.map(async (answer) => {
+      if ((await answer.catch(falseIfExpected)) && ++count === needed) resolve(true)
+    })
+    Promise.all(counted).then(() => resolve(false), reject)
+  })
+}
+
+function falseIfExpected(error: unknown): false {
+  if (!isQuorateError(error)) throw error
+  return false
+}
+
+function lostError(): QuorateError {
+  return new QuorateError(
+    'no-leader',
+    'this node cannot confirm that its permissions are current, because it reaches no majority of the voters',
+  )
+}
+
+function stoppedError(): QuorateError {
+  return new QuorateError('stopped', 'this node has stopped')
+}

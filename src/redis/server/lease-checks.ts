@@ -1,0 +1,61 @@
+// Which requests need the access lease of this node, and how blocked clients wait for it.
+
+import { sleep, type Time } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
+import type { AccessLease } from '../../cluster/access-lease/index.ts'
+import type { Client } from './client.ts'
+import { isPausedWrite } from './client-pause.ts'
+import type { Request } from './request.ts'
+
+/** Other administrative commands only read this node, and must work without a majority to rescue its data. */
+const administration = /^(config\|set|script\|flush|client\|(kill|pause|unpause|unblock))$/
+const retryMs = 250
+
+/** Writes, administration and linearizable reads need it. Reads that may be stale may also have stale permissions. */
+export function needsLease(client: Client, request: Request): boolean {
+  const { kind } = request.command
+  const usesData = kind === 'data' || kind === 'blocking' || kind === 'script'
+  if (usesData && client.isConsistent && !client.isReadOnly) return true
+  const { subcommand } = request
+  return isPausedWrite(client, request) || (subcommand !== undefined && administration.test(subcommand.name))
+}
+
+/**
+ * Delays the wake-up of the blocked clients of an always-writable database until this node holds the lease. Replication can bring
+ * an element before the catalog brings the revocation that preceded it.
+ */
+export class DelayedWakeUp {
+  readonly #lease: AccessLease | undefined
+  readonly #time: Time
+  readonly #wakeAll: () => void
+  #isWaiting = false
+
+  constructor(lease: AccessLease | undefined, time: Time, wakeAll: () => void) {
+    this.#lease = lease
+    this.#time = time
+    this.#wakeAll = wakeAll
+  }
+
+  /** False: the caller may wake clients now. */
+  delays(): boolean {
+    const lease = this.#lease
+    if (lease === undefined || lease.isHeld()) return false
+    if (!this.#isWaiting) void this.#wait(lease)
+    return true
+  }
+
+  async #wait(lease: AccessLease): Promise<void> {
+    this.#isWaiting = true
+    do {
+      try {
+        await lease.renewed()
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (error.code === 'stopped') return
+        await sleep(this.#time, retryMs)
+      }
+    } while (!lease.isHeld())
+    this.#isWaiting = false
+    this.#wakeAll()
+  }
+}

@@ -1,0 +1,371 @@
+// Changes of users and permissions at nodes that are late, paused or cut off, in virtual time.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
+import { peerUrlOf, type StoryNode } from '../../../test/support/wired-cluster.ts'
+import { emptyBytes, present, utf8Encode } from '../../base/util/index.ts'
+import { type Acl, aclChanges, readAcls } from '../../cluster/auth/index.ts'
+import * as codec from '../../etcd/codec/index.ts'
+import type { GrpcServices } from '../../net/grpc/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import { rootPassword, rootToken } from '../../testing/simulator/authenticator.ts'
+import { callUnary, InProcessStream } from '../../testing/simulator/in-process-grpc.ts'
+import type { RedisConnection } from '../../testing/simulator/index.ts'
+import { etcdServicesOf, type WiredNode } from './index.ts'
+
+const ok = { status: 'OK' }
+const aliceToken = 'alice:wonder'
+const terms = { timeoutMs: 5_000, onCancel: () => undefined }
+const appKeys = { key: utf8Encode('app/'), rangeEnd: utf8Encode('app0') }
+const wired = (node: StoryNode): WiredNode => present(node.wired, `${node.name} runs`)
+const errorOf = (reply: Reply | undefined): string => String(Object(reply).error)
+
+/** The calls of an administrator, as method and request. */
+const changes = {
+  grant: ['UserGrantRole', codec.encodeAuthUserGrantRoleRequest({ user: 'alice', role: 'app' })],
+  revoke: ['UserRevokeRole', codec.encodeAuthUserRevokeRoleRequest({ name: 'alice', role: 'app' })],
+  deleteUser: ['UserDelete', codec.encodeAuthNameRequest({ name: 'alice' })],
+  deleteRole: ['RoleDelete', codec.encodeAuthRoleRequest({ role: 'app' })],
+  password: [
+    'UserChangePassword',
+    codec.encodeAuthUserChangePasswordRequest({ name: 'alice', password: 'new', hashedPassword: '' }),
+  ],
+  readOnly: [
+    'RoleGrantPermission',
+    codec.encodeAuthRoleGrantPermissionRequest({ name: 'app', perm: { permType: 0, ...appKeys } }),
+  ],
+  enable: ['AuthEnable', emptyBytes],
+} as const satisfies Record<string, readonly [string, Uint8Array]>
+
+class Story {
+  readonly cluster: WiredBrokers
+  readonly #etcd = new Map<WiredNode, GrpcServices>()
+
+  constructor(cluster: WiredBrokers) {
+    this.cluster = cluster
+  }
+
+  /** Alice may use the keys that begin with `app/`. Access control is still off. */
+  static async withUsers(voters: number, dataNodes = 0, flagsOf?: (at: number) => string[]): Promise<Story> {
+    const story = new Story(await WiredBrokers.start(voters, dataNodes, flagsOf))
+    const user = (name: string, password: string): Uint8Array =>
+      codec.encodeAuthUserAddRequest({ name, password, hashedPassword: '', options: undefined })
+    const perm = { permType: 2, ...appKeys }
+    await story.change(['RoleAdd', codec.encodeAuthNameRequest({ name: 'app' })])
+    await story.change([
+      'RoleGrantPermission',
+      codec.encodeAuthRoleGrantPermissionRequest({ name: 'app', perm }),
+    ])
+    await story.change(['UserAdd', user('root', rootPassword)])
+    await story.change([
+      'UserGrantRole',
+      codec.encodeAuthUserGrantRoleRequest({ user: 'root', role: 'root' }),
+    ])
+    await story.change(['UserAdd', user('alice', 'wonder')])
+    await story.change(changes.grant)
+    return story
+  }
+
+  static async secured(voters: number, dataNodes = 0, flagsOf?: (at: number) => string[]): Promise<Story> {
+    const story = await Story.withUsers(voters, dataNodes, flagsOf)
+    await story.change(changes.enable)
+    return story
+  }
+
+  /** The voter that changes users. */
+  get first(): StoryNode {
+    return this.cluster.node(0)
+  }
+
+  /** A voter that neither leads group 0 nor changes users. */
+  get follower(): StoryNode {
+    const follows = (node: StoryNode): boolean => wired(node).node.raft.role === 'follower'
+    return present(this.cluster.nodes.slice(1).find(follows), 'one of three follows')
+  }
+
+  etcd(node: StoryNode): GrpcServices {
+    const downloads = { openSnapshot: () => assert.fail(), createSha256: () => assert.fail() }
+    const services = this.#etcd.get(wired(node)) ?? etcdServicesOf(wired(node), downloads)
+    this.#etcd.set(wired(node), services)
+    return services
+  }
+
+  call(node: StoryNode, path: string, message: Uint8Array, token = rootToken): Promise<Uint8Array> {
+    return callUnary(this.etcd(node), path, message, new Map([['token', token]]), terms)
+  }
+
+  /** Resolves with the first response to Alice. */
+  stream(node: StoryNode, path: string, message: Uint8Array): Promise<Uint8Array> {
+    return new Promise((onMessage, onEnd) => {
+      const opening = { path, metadata: new Map([['token', aliceToken]]) }
+      const later = (act: () => void): void => void this.cluster.scheduler.after(0, act)
+      new InProcessStream(this.etcd(node), opening, { onMessage, onEnd }, later).write(message)
+    })
+  }
+
+  /** Resolves with the time until the acknowledgement. */
+  async change([method, message]: readonly [string, Uint8Array]): Promise<number> {
+    const { scheduler } = this.cluster
+    const startMs = scheduler.now
+    await scheduler.complete(this.call(this.first, `/etcdserverpb.Auth/${method}`, message))
+    return scheduler.now - startMs
+  }
+
+  /** From the other nodes. Clients still reach them. */
+  cutOff(...nodes: readonly StoryNode[]): void {
+    const others = this.cluster.nodes.filter((node) => !nodes.includes(node))
+    this.cluster.network.partition(namesOf(nodes), namesOf(others), 'both')
+  }
+
+  /** A connection of Alice that has just written. */
+  async alice(node: StoryNode, database = 0): Promise<RedisConnection> {
+    const connection = await this.cluster.scheduler.complete(this.cluster.connect(node))
+    const replies = await this.send(connection, 'AUTH alice wonder', `SELECT ${database}`, 'SET app/x early')
+    assert.deepEqual(replies, [ok, ok, ok])
+    return connection
+  }
+
+  send(connection: RedisConnection, ...commands: readonly string[]): Promise<Reply[]> {
+    const replies = commands.map((command) => connection.call(command.split(' '), 60_000))
+    return this.cluster.scheduler.complete(Promise.all(replies))
+  }
+
+  /** As root, at the first node. */
+  async run(...commands: readonly string[]): Promise<Reply[]> {
+    return (await this.cluster.run(this.first, `AUTH root ${rootPassword}`, ...commands)).slice(1)
+  }
+}
+
+function namesOf(nodes: readonly StoryNode[]): string[] {
+  return nodes.map(({ name }) => name)
+}
+
+test('a revocation and a grant hold at a late member when they are acknowledged, in both Redis modes', async () => {
+  const story = await Story.secured(3)
+  const late = story.follower
+  const connections = [await story.alice(late, 0), await story.alice(late, 1)]
+  for (const { name } of story.cluster.nodes) story.cluster.network.clog(name, late.name, 200)
+  for (const connection of connections) {
+    assert.ok((await story.change(changes.revoke)) < 1_000, 'nobody waits for a lease')
+    assert.match(errorOf((await story.send(connection, 'SET app/x late'))[0]), /^NOPERM/)
+    await story.change(changes.grant)
+    assert.deepEqual(await story.send(connection, 'SET app/x again'), [ok])
+  }
+})
+
+for (const name of ['deleteUser', 'deleteRole', 'password', 'readOnly'] as const) {
+  test(`after ${name}, a data node that is cut off accepts no write of that user`, async () => {
+    const story = await Story.secured(1, 1)
+    const node = story.cluster.node(1)
+    const alice = await story.alice(node)
+    story.cutOff(node)
+    await story.change(changes[name])
+    const [write, read] = await story.send(alice, 'SET app/x late', 'GET app/x')
+    assert.match(errorOf(write), /^CLUSTERDOWN Nothing was changed: this node cannot confirm/)
+    assert.equal(read, 'early')
+    story.cluster.network.heal()
+    await story.cluster.pass(5_000)
+    assert.match(errorOf((await story.send(alice, 'SET app/x late'))[0]), /^NO(AUTH|PERM)/)
+  })
+}
+
+test('a voter that is cut off refuses transactions, scripts, messages and administration, and recovers', async () => {
+  const story = await Story.secured(3)
+  const node = story.follower
+  const alice = await story.alice(node)
+  await story.send(alice, 'MULTI', 'SET app/x queued')
+  story.cutOff(node)
+  await story.change(changes.revoke)
+  const script = "EVAL redis.call('set','app/x','late') 0"
+  const replies = await story.send(alice, 'EXEC', script, 'PUBLISH app/x late', 'BZPOPMIN app/z 1')
+  const [, kill] = await story.cluster.run(node, `AUTH root ${rootPassword}`, 'CLIENT KILL USER alice')
+  for (const reply of [...replies, kill]) assert.match(errorOf(reply), /^CLUSTERDOWN Nothing was changed/)
+  story.cluster.network.heal()
+  await story.change(changes.grant)
+  await story.cluster.pass(5_000)
+  assert.deepEqual(await story.send(alice, 'GET app/x', 'SET app/x again'), ['early', ok])
+})
+
+test('a data member loses its lease like any other node', async () => {
+  const story = await Story.secured(1)
+  const member = story.cluster.plan('m1', [`--join=${peerUrlOf('n1')}`])
+  await story.cluster.startAll()
+  const alice = await story.alice(member)
+  await story.change(changes.revoke)
+  assert.match(errorOf((await story.send(alice, 'SET app/x late'))[0]), /^NOPERM/)
+  await story.change(changes.grant)
+  assert.deepEqual(await story.send(alice, 'SET app/x again'), [ok])
+  story.cutOff(member)
+  await story.change(changes.revoke)
+  assert.match(errorOf((await story.send(alice, 'SET app/x late'))[0]), /^CLUSTERDOWN/)
+})
+
+for (const copies of ['all', '2']) {
+  test(`with ${copies} copies, a blocked client gets no element that arrives before its revocation`, async () => {
+    const story = await Story.secured(1, 2, () => [`--redis-copies=${copies}`])
+    const [voter, node, other] = [story.first, story.cluster.node(1), story.cluster.node(2)]
+    await story.cluster.pass(5_000)
+    const keys = ['app/a', 'app/b', 'app/c', 'app/d']
+    const popped: Promise<Reply>[] = []
+    for (const key of keys) popped.push((await story.alice(node)).call(['BZPOPMIN', key, '30'], 60_000))
+    await story.cluster.pass(100)
+    story.cluster.network.partition([node.name], [voter.name], 'both')
+    await story.change(changes.revoke)
+    await story.cluster.run(other, `AUTH root ${rootPassword}`, ...keys.map((key) => `ZADD ${key} 1 job`))
+    await story.cluster.pass(2_000)
+    story.cluster.network.heal()
+    for (const reply of await story.cluster.scheduler.complete(Promise.all(popped)))
+      assert.ok(!Array.isArray(reply), `it got ${reply}`)
+    await story.cluster.pass(5_000)
+    assert.deepEqual(await story.run(...keys.map((key) => `ZCARD ${key}`)), [1, 1, 1, 1])
+  })
+}
+
+test('a broker that is cut off stores no record after its rule was deleted', async () => {
+  const story = await Story.withUsers(1, 1, (at) => (at === 0 ? ['--roles=etcd'] : []))
+  const { cluster } = story
+  assert.equal(await cluster.create('orders', 'numPartitions: 1, replicationFactor: 1', 2), 'none')
+  await story.change(changes.enable)
+  const { access } = present(wired(story.first).served, 'it serves').kafka
+  const setRules = (...acls: readonly Acl[]): Promise<void> =>
+    cluster.scheduler.complete(access.change((catalog) => aclChanges(readAcls(catalog), acls)))
+  await setRules({
+    ...{ resource: 'topic', pattern: 'literal', name: 'orders' },
+    ...{ principal: 'User:ANONYMOUS', host: '*', operation: 'all', permission: 'allow' },
+  })
+  await cluster.produce('orders', 0, 'early', 2)
+  story.cutOff(cluster.node(1))
+  await setRules()
+  assert.equal(await cluster.produceAt(2, 'orders', 0, '[late]'), 'leaderNotAvailable')
+  cluster.network.heal()
+  await cluster.pass(5_000)
+  assert.equal(await cluster.produceAt(2, 'orders', 0, '[late]'), 'topicAuthorizationFailed')
+})
+
+test('two data nodes go on without the core, so a change is not acknowledged without them', async () => {
+  const story = await Story.secured(1, 2)
+  const nodes = story.cluster.nodes.slice(1)
+  const alice = await story.alice(story.cluster.node(1))
+  story.cutOff(...nodes)
+  await assert.rejects(story.change(changes.revoke), /have not confirmed it .*: d\d, d\d\./)
+  await story.cluster.pass(20_000)
+  assert.deepEqual(await story.send(alice, 'SET app/x still'), [ok])
+})
+
+test('a data node gets no lease from another one that knows a later change', async () => {
+  const story = await Story.secured(1, 2)
+  const node = story.cluster.node(1)
+  const alice = await story.alice(node)
+  story.cluster.network.partition([node.name], [story.first.name], 'both')
+  await story.change(changes.revoke)
+  assert.match(errorOf((await story.send(alice, 'SET app/x late'))[0]), /^CLUSTERDOWN/)
+})
+
+test('the wait for the last lease begins when its witness has the change', async () => {
+  const story = await Story.secured(1, 2)
+  const { scheduler, network } = story.cluster
+  const [node, witness] = [story.cluster.node(1), story.cluster.node(2)]
+  const alice = await story.alice(node)
+  story.cutOff(node, witness)
+  scheduler.after(1_200, () => void alice.call(['SET', 'app/x', 'renews'], 60_000))
+  scheduler.after(1_800, () => {
+    network.unblock(story.first.name, witness.name)
+    network.unblock(witness.name, story.first.name)
+  })
+  await story.change(changes.revoke)
+  assert.match(errorOf((await story.send(alice, 'SET app/x late'))[0]), /^CLUSTERDOWN/)
+})
+
+test('with one of three down, users change in time, and the others go on writing', async () => {
+  const story = await Story.secured(3)
+  const alice = await story.alice(story.first)
+  const { follower } = story
+  follower.machine.kill()
+  await story.cluster.pass(1_000)
+  assert.ok((await story.change(changes.revoke)) < 4_000)
+  assert.ok((await story.change(changes.grant)) < 200, 'a grant waits for no lease')
+  assert.deepEqual(await story.send(alice, 'SET app/x again'), [ok])
+})
+
+test('without access control a node needs no lease, so switching it on needs every node', async () => {
+  const story = await Story.withUsers(3)
+  const node = story.follower
+  story.cutOff(node)
+  assert.ok((await story.change(changes.revoke)) < 200)
+  await assert.rejects(story.change(changes.enable), new RegExp(`have not confirmed it .*: ${node.name}\\.`))
+  await assert.rejects(story.change(changes.enable), /have not confirmed/)
+  assert.deepEqual(await story.cluster.run(node, 'SET x anonymous'), [ok])
+  story.cluster.network.heal()
+  await story.cluster.pass(5_000)
+  await story.change(changes.enable)
+  assert.match(errorOf((await story.cluster.run(node, 'SET x anonymous'))[0]), /^NOAUTH/)
+})
+
+test('a node that loses power right after access control was switched on does not forget it', async () => {
+  const story = await Story.withUsers(3)
+  const node = story.follower
+  await story.change(changes.enable)
+  story.cluster.crash(node)
+  story.cutOff(node)
+  await story.cluster.scheduler.complete(story.cluster.start(node))
+  assert.match(errorOf((await story.cluster.run(node, 'SET x anonymous'))[0]), /^(NOAUTH|CLUSTERDOWN)/)
+})
+
+test('a client whose connection ends while it waits for the lease commits no transaction', async () => {
+  const story = await Story.secured(3)
+  const node = story.follower
+  const alice = await story.alice(node)
+  await story.send(alice, 'WATCH app/x', 'MULTI', 'SET app/x unwatched')
+  await story.send(await story.alice(node), 'SET app/x other')
+  story.cutOff(node)
+  await story.cluster.pass(3_000)
+  alice.call(['EXEC'], 100).catch(() => undefined)
+  await story.cluster.pass(500)
+  story.cluster.network.heal()
+  await story.cluster.pass(5_000)
+  assert.deepEqual(await story.run('GET app/x'), ['other'])
+})
+
+test('a member that has missed a grant catches up before it refuses a watch, a renewal, a lock or records', async () => {
+  const story = await Story.secured(3)
+  const { cluster, first, follower } = story
+  const { key } = appKeys
+  const lease = 7n
+  const asRoot = (path: string, message: Uint8Array): Promise<Uint8Array> =>
+    cluster.scheduler.complete(story.call(first, path, message))
+  await asRoot('/etcdserverpb.Lease/LeaseGrant', codec.encodeLeaseGrantRequest({ id: lease, ttl: 600 }))
+  await asRoot('/v3lockpb.Lock/Lock', codec.encodeLockRequest({ name: utf8Encode('app/first'), lease }))
+  await story.change(changes.revoke)
+  story.cutOff(follower)
+  await cluster.pass(5_000)
+  await story.change(changes.grant)
+  const createRequest = {
+    ...{ ...appKeys, startRevision: 0, progressNotify: false },
+    ...{ filters: [], prevKv: false, watchId: 0, fragment: false },
+  }
+  const requestPut = { key, value: key, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }
+  const txn = { compare: [], success: [{ kind: 'requestPut', requestPut } as const], failure: [] }
+  const responses = Promise.all([
+    story.stream(
+      follower,
+      '/etcdserverpb.Watch/Watch',
+      codec.encodeWatchRequest({ kind: 'createRequest', createRequest }),
+    ),
+    story.stream(follower, '/etcdserverpb.Lease/LeaseKeepAlive', codec.encodeLeaseIdRequest({ id: lease })),
+    story.call(
+      follower,
+      '/v3lockpb.Lock/Lock',
+      codec.encodeLockRequest({ name: utf8Encode('app/second'), lease }),
+      aliceToken,
+    ),
+    story.call(
+      follower,
+      '/quorate.Records/Transact',
+      codec.encodeTransactRequest({ txn, records: [] }),
+      aliceToken,
+    ),
+  ])
+  cluster.network.heal()
+  const [watch] = await cluster.scheduler.complete(responses)
+  assert.equal(codec.decodeWatchResponse(watch).cancelReason, '')
+})
