@@ -6,6 +6,7 @@ import type { NodeTable } from '../nodes/index.ts'
 import { type Placement, type PlacementServices, placementChange } from '../placement/index.ts'
 import { type Balancing, type Plan, plan, type WaitingMove } from '../planner/index.ts'
 import { cancelledReason, movedTo, reconciled } from './entries.ts'
+import { checkChange } from './invariants.ts'
 import { Observations } from './observations.ts'
 import type { NodeReport } from './reports.ts'
 import { type Situation, situationOf } from './situation.ts'
@@ -187,6 +188,8 @@ export class Controller {
     const { catalog, placements, nodes, logger } = this.#options
     const changes = all.slice(0, changesMax)
     if (changes.length === 0) return
+    for (const { next } of changes)
+      checkChange(placements.get(next.number), next, this.observations.group(next.number))
     const written = changes.map(({ next }) => placementChange(next, placements.versionOf(next.number)))
     await catalog.commit(written, { timeoutMs: commitTimeoutMs })
     for (const { next, event, cause } of changes) {

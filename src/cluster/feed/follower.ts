@@ -1,5 +1,5 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
-import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { assert, crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { Catalog, type CatalogChange, type CommitOptions } from '../catalog/index.ts'
 import { requestOf, rpcKinds } from '../rpc/index.ts'
 import type { CatalogCopy } from './copy.ts'
@@ -10,6 +10,7 @@ import {
   decodeUpdate,
   encodeRequest,
   type FeedRequest,
+  isBefore,
   membersEntryName,
   pollWaitMs,
   type Stamp,
@@ -119,7 +120,9 @@ export class FeedFollower {
       const forgotten = forgottenOf(own, { stamp: update.stamp, entries: changes }, recovery)
       if (forgotten !== undefined) return forgotten
     }
+    assert(!isBefore(update.stamp, copy.stamp), 'a core node that is behind the copy sends no update')
     await copy.accept(update)
+    assert(copy.stamp.digest === update.stamp.digest, 'the copy is a state that the core had')
     for (const waiter of this.#waiters) if (copy.hasReached(waiter.stamp)) waiter.end()
     return undefined
   }

@@ -9,7 +9,7 @@
  * Invariants
  * 1. `former` is cleared only after the group has committed a configuration with the `voters` and the `epoch` of the entry.
  * 2. A missing entry drops no replica, and neither does one that is older than the replica's configuration.
- * 3. The term that the directory reports for a group never falls while this node runs.
+ * 3. An announcement never replaces one of a higher term. A local replica may report a higher term, but only while it runs.
  * 4. A group's voters do not change from the reservation of its child until the child is placed.
  *
  * Files in reading order: `contract`, `placement-table` (the catalog entries), `activation`, `replica-host` (this node's

@@ -1,5 +1,5 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { assert, isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { GroupKind, GroupRole, LocalReplica, NamedGroup, Placement } from './contract.ts'
 import { isHolder, type PlacementTable } from './placement-table.ts'
@@ -209,8 +209,13 @@ export class ReplicaHost {
     }
   }
 
-  async #drop(kind: GroupKind, { number, epoch }: Placement): Promise<void> {
-    const { node, changed } = this.#options
+  async #drop(kind: GroupKind, placement: Placement): Promise<void> {
+    const { self, node, changed } = this.#options
+    const { number, epoch } = placement
+    assert(
+      !isHolder(placement, self) || this.#dropping.has(number),
+      'a drop begins only when the entry of the group no longer names this node',
+    )
     const forget = (): void => {
       this.#dropping.add(number)
       this.#started.delete(number)

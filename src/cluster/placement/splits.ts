@@ -1,5 +1,5 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { GroupRole, PendingSplit, Placement, Splitter } from './contract.ts'
 import type { GroupDirectory } from './directory.ts'
@@ -111,7 +111,15 @@ export class GroupSplits {
       if (placements.pendingSplitOf(number) === undefined) await this.#reserve(parent, splitter)
       const split = placements.pendingSplitOf(number)
       if (split === undefined) return
-      if (!hasChild(parent, split.child)) await splitter.propose(split)
+      if (!hasChild(parent, split.child)) {
+        // The child inherits the configuration at the split entry, and is placed with the one of the reservation.
+        const { epoch, isSettled } = parent.group.replicas
+        assert(
+          !isSettled || epoch <= split.epoch,
+          'a group does not move between the reservation and its split entry',
+        )
+        await splitter.propose(split)
+      }
       const child = replicas.get(split.child)
       if (child === undefined) return
       // The parent may move as soon as the catalog is changed, and then seeds no more replicas of the child.

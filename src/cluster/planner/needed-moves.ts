@@ -107,7 +107,7 @@ export class NeededMoves {
       from.diskBytes !== undefined && from.levels.kafka.bytes > spaceLevels.full * from.diskBytes
     if (from.state !== 'live' || !isFull()) return
     const movable = [...from.groups].filter(
-      (group) => !group.isPinned && group.bytes > 0 && mayKeep(from, group.role),
+      (group) => !group.isPinned && group.bytes > 0 && mayKeep(from, group.role) && this.#hasMajority(group),
     )
     for (const group of movable.sort((left, right) => right.bytes - left.bytes)) {
       const to = this.#target(group, from, (node) => mayShift(group, from, node))

@@ -1,6 +1,7 @@
 import { type NodeId, noNode } from '../../base/util/index.ts'
 import { Balance, differing } from './balance.ts'
 import type { Balancing, GroupRole, Move, Plan, PlannerInput, Split, WaitingMove } from './contract.ts'
+import { checkPlan } from './invariants.ts'
 import {
   type HeldGroup,
   type Holder,
@@ -52,7 +53,9 @@ export function plan(input: PlannerInput): Plan {
   for (const step of layout.steps) if (step.reason === 'balance') starts.move(step)
   const { moves, waiting } = starts
   const leaders = leadersAfter(layout, moves, { isPaused: settings.isPaused, weighsLoad: led !== undefined })
-  return { moves, waiting, reversals, leaders, splits: starts.splits, balancing }
+  const next = { moves, waiting, reversals, leaders, splits: starts.splits, balancing }
+  checkPlan(layout, next)
+  return next
 }
 
 function causeToReverse(layout: Layout, { move, role, broken }: HeldGroup): string | undefined {

@@ -137,6 +137,47 @@ test('whatever happens to the nodes, no node has more than two moves, and the en
   }
 })
 
+test('every plan keeps the invariants that it asserts, however odd the cluster is', () => {
+  for (let seed = 0; seed < 50 * seeds; seed++) {
+    const random = new SeededRandom(seed)
+    const cluster = new PlannedCluster()
+    const rarely = (): boolean => random.chance(0.1)
+    const ids = Array.from({ length: random.between(1, 9) }, (_, at) =>
+      cluster.addNode(`n${at}`, {
+        zone: random.pick(['', 'a', 'b']),
+        host: random.pick(['', '', 'x']),
+        roles: rarely() ? ['kafka'] : ['kafka', 'redis'],
+        isDraining: rarely(),
+        isLeaving: rarely(),
+        silentMs: random.pick([0, 0, 0, 0, 10_000, 400_000]),
+        diskBytes: random.pick([undefined, 100 * mebibyte, 500 * mebibyte]),
+      }),
+    )
+    for (let count = random.between(1, 12); count > 0; count--) {
+      const voters = [...new Set([random.pick(ids), ...ids.filter(() => random.chance(0.4))])]
+      const copies = random.pick([1, 2, 3, 3, 5])
+      cluster.addGroup({
+        role: random.pick(['kafka', 'redis'] as const),
+        voters,
+        broken: voters.filter(rarely),
+        copies,
+        copiesMax: copies + random.between(0, 2),
+        bytes: random.pick([0, 10, 90]) * mebibyte,
+        load: random.pick([0, 5_000]),
+        units: random.pick([1, 4]),
+        isPinned: rarely(),
+        isHeld: rarely(),
+        isSplitting: rarely(),
+      })
+    }
+    cluster.nodes = cluster.nodes.filter(() => !rarely())
+    for (let round = 0; round < 4; round++) {
+      assert.doesNotThrow(() => cluster.step(), `seed ${seed}`)
+      cluster.finish(() => random.chance(0.5))
+    }
+  }
+})
+
 test('the default number of copies follows the voters, but does not fall while one is replaced', () => {
   const rangeOf = (voters: number, nodes: number): number[] => Object.values(defaultCopies(voters, nodes))
   assert.deepEqual(

@@ -1,4 +1,5 @@
 import {
+  assert,
   type ClusterId,
   formatId,
   type NodeId,
@@ -73,6 +74,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly #inbox: RingQueue<{ from: NodeId; message: PeerMessage }>
   readonly #lostPeers: { readonly id: NodeId; readonly isDown: boolean }[] = []
   #isTurnDue = false
+  #isInTurn = false
 
   // Calls of clients that wait.
   readonly #proposals: Proposals<Result>
@@ -384,7 +386,10 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#isTurnDue = false
     if (this.#isStopped) return
     try {
+      assert(!this.#isInTurn, 'a turn does not begin inside another')
+      this.#isInTurn = true
       this.#turn()
+      this.#isInTurn = false
     } catch (error) {
       this.fail(error)
     }

@@ -41,7 +41,7 @@
  *   `snapshot-install` with `load-snapshot`, `replica-comparison`, `seeding`, and `state-condition`.
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
- *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`.
+ *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`, `invariants`.
  * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired).
  * - Moves: `move-pace` (the throttle), `drop-replica`.
  * - After an operator's restore or `--force-new-cluster`: `old-copy`, `stranded`.

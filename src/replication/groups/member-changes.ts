@@ -11,6 +11,7 @@ import {
 import type { RaftNode } from '../raft/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
 import type { CallOptions, Member } from './contract.ts'
+import { checkMemberChange } from './invariants.ts'
 import { MemberRemoval, type MemberRemovalOptions } from './member-removal.ts'
 import {
   configurationOf,
@@ -266,8 +267,9 @@ export class MemberChanges {
   #proposeAtTick(list: MemberList): void {
     const { raft, applied } = this.#options
     const { outgoing, context } = raft.configuration
-    if (outgoing.length === 0 && equalBytes(context, applied.configuration.context))
-      raft.proposeConfiguration(configurationOf(list))
+    if (outgoing.length > 0 || !equalBytes(context, applied.configuration.context)) return
+    checkMemberChange(applied.list, list)
+    raft.proposeConfiguration(configurationOf(list))
   }
 
   /** Adds an empty entry and waits until enough voters have stored it. Rejects if they do not. */
@@ -335,6 +337,7 @@ export class MemberChanges {
 
   #propose(list: MemberList): void {
     const { raft } = this.#options
+    checkMemberChange(decodeMemberList(raft.configuration.context), list)
     const { voters, learners, context } = configurationOf(list)
     const result = raft.proposeConfiguration({ voters, learners, context })
     this.#options.proposed()

@@ -1,5 +1,6 @@
 import type { Maybe, Time } from '../../base/io/index.ts'
 import {
+  assert,
   ByteReader,
   ByteWriter,
   type ErrorCode,
@@ -159,6 +160,11 @@ export class Proposals<Result> {
     if (origin.incarnation.high !== incarnation.high || origin.incarnation.low !== incarnation.low) return
     const proposal = this.#open.get(origin.sequence)
     if (proposal === undefined) return
+    assert(proposal.term !== inQueue, 'a command that waits to be proposed is in no log')
+    assert(
+      !proposal.isTraced || proposal.term === at.term,
+      'a command is logged in the term in which it was proposed',
+    )
     this.#open.delete(origin.sequence)
     proposal.resolve({ result, index: at.index, term: at.term })
   }

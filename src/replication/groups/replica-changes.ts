@@ -4,6 +4,7 @@ import type { AppliedMembers } from './applied-members.ts'
 import type { CallOptions, Group } from './contract.ts'
 import type { GroupContext } from './group-context.ts'
 import { callLeader } from './group-rpc.ts'
+import { checkMove } from './invariants.ts'
 import type { LeadershipTransfer } from './leadership-transfer.ts'
 import type { MemberChanges } from './member-changes.ts'
 import type { GroupVotes } from './member-removal.ts'
@@ -78,6 +79,7 @@ export class ReplicaChanges implements GroupVotes {
       const preferred = preferredLeader()
       if (leadership.tickLeaving(ready.find((id) => id === preferred) ?? ready[0])) return
     }
+    checkMove(raft.configuration, change, wanted)
     raft.proposeConfiguration(change)
   }
 

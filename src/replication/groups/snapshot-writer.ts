@@ -335,6 +335,7 @@ export class SnapshotWriter<Result> {
     const oldest = snapshots.list()[kept]
     if (oldest === undefined || this.#options.isStopped()) return
     const { end } = oldest.mark
+    assert(end.index <= durableIndex, 'the log keeps every entry that the durable store lacks')
     await log.release(group, end)
     this.#lowWaterMark = Math.max(this.#lowWaterMark, end.index)
     logger.log('info', 'log-released', { index: end.index })
