@@ -57,6 +57,14 @@ test('the check that noticed a bug in the last run goes first, and no test file 
   assert.deepEqual(orderSteps('tests', before, files, true), [seeds, first, ...rest])
 })
 
+test('the file with the test that a new bug expects to fail goes first, also in another module', () => {
+  const steps = orderSteps('tests', {}, { ...files, expected: files.others }, false)
+  const [first, own, others] = [files.others, files.own, []].map(
+    (some): Step => ({ by: 'tests', files: some }),
+  )
+  assert.deepEqual(steps, [first, own, seeds, others])
+})
+
 test('a record of a deleted test file, or of seeds that noticed nothing, does not change the order', () => {
   const before = { tests: 'src/a/gone.test.ts: a', simulator: { simulatedSeconds: 1600 } }
   assert.deepEqual(orderSteps('tests', before, files, false), orderSteps('tests', {}, files, false))

@@ -1,5 +1,6 @@
 // The order of the checks for one mutant, and the record of the last run (noticed.json). The check that failed in the last
-// run goes first. This only saves time: a bug counts as not noticed only after all standard checks have passed.
+// run goes first, then the test that the mutant expects to fail. This only saves time: a bug counts as not noticed only after all
+// standard checks have passed.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Mutant } from './catalogue.ts'
@@ -33,17 +34,20 @@ export type Step =
 export interface TestFiles {
   readonly own: readonly string[]
   readonly others: readonly string[]
+  /** Those of both lists that have the test which the mutant expects to fail. */
+  readonly expected?: readonly string[]
 }
 
 /** With `isSimulatorFirst`, all standard seeds run before any test, so that their result is always known. */
 export function orderSteps(
   by: Mutant['by'],
   noticed: Noticed,
-  { own, others }: TestFiles,
+  { own, others, expected = [] }: TestFiles,
   isSimulatorFirst: boolean,
 ): Step[] {
   const seeds: Step = { by: 'simulator' }
-  const known = [...own, ...others].filter((file) => file === fileOf(noticed.tests))
+  const recorded = [...own, ...others].filter((file) => file === fileOf(noticed.tests))
+  const known = [...new Set([...recorded, ...expected])]
   const isNew = (file: string): boolean => !known.includes(file)
   const seed = noticed.simulator?.noticed?.seed
   const test: Step[] = known.length > 0 ? [{ by: 'tests', files: known }] : []

@@ -48,7 +48,7 @@ export function copyTree(mutant: Mutant | undefined): Tree {
     remove()
     throw error
   }
-  return { directory, testFiles: (module) => testFiles(directory, module), remove }
+  return { directory, testFiles: (module) => testFiles(directory, module, mutant), remove }
 }
 
 function change(path: string, mutant: Mutant): void {
@@ -60,7 +60,7 @@ function change(path: string, mutant: Mutant): void {
 /** Tests that check the text of the sources, which any change could fail, and tests of the built product. */
 const leftOut = ['tidy', 'tidy.test.ts', 'mutants.test.ts', 'processes', 'package']
 
-function testFiles(directory: string, module: string): TestFiles {
+function testFiles(directory: string, module: string, mutant: Mutant | undefined): TestFiles {
   const filesIn = (folder: string): string[] =>
     readdirSync(join(directory, folder), { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('.test.ts'))
@@ -69,5 +69,9 @@ function testFiles(directory: string, module: string): TestFiles {
       .sort()
   const all = [...filesIn('src'), ...filesIn('test')]
   const isOwn = (path: string): boolean => path.startsWith(join('src', module, '/'))
-  return { own: all.filter(isOwn), others: all.filter((path) => !isOwn(path)) }
+  const [own, others] = [all.filter(isOwn), all.filter((path) => !isOwn(path))]
+  if (mutant?.by !== 'tests') return { own, others }
+  const isExpected = (path: string): boolean =>
+    readFileSync(join(directory, path), 'utf8').includes(mutant.expect)
+  return { own, others, expected: [...own, ...others].filter(isExpected) }
 }
