@@ -11,6 +11,7 @@ import {
   type UnaryResponse,
   wholeResponse,
 } from '../../net/grpc/index.ts'
+import { toGrpcError } from '../server/index.ts'
 import {
   bufferBytesMax,
   type Opening,
@@ -96,7 +97,13 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
     if (this.#ending !== undefined) return
     this.isCancelled = true
     for (const callback of this.#cancelCallbacks.splice(0)) callback()
-    this.#close(undefined, 'etcdserver: server stopped')
+    // A write may still be applied.
+    const { message, trailers } = toGrpcError(
+      new QuorateError('connection-lost', 'the voter has ended the call'),
+      'write',
+    )
+    for (const [name, value] of trailers) this.setTrailer(name, value)
+    this.#close(undefined, message)
   }
 
   // ---- for the service --------------------------------------------------------------------------------------------

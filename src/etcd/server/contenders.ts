@@ -95,7 +95,8 @@ export async function becomeOwner(
     turn = await waitForTurn(calls, own)
   } catch (error) {
     if (own.mayWithdraw) await withdraw(calls.forUndo(), own)
-    throw error
+    // The step that failed may have been a read, but the call as a whole has written, and its key may still exist.
+    throw error instanceof GrpcError ? withOutcomeUnknown(error) : error
   }
   if (turn === undefined) throw (await wasWithdrawn(calls, own)) ? withdrawnError() : plainError(lostText)
   reported.add(turn.claimRevision)
@@ -206,6 +207,10 @@ async function wasWithdrawn(calls: InnerCalls, { key, lease, claimRevision }: Co
   const watch = calls.watch([{ ...plainWatchRequest, key, startRevision: claimRevision + 1 }])
   const history = await watch.next().finally(() => watch.close())
   return history?.events[0]?.type !== eventType.delete
+}
+
+function withOutcomeUnknown({ status, message, trailers }: GrpcError): GrpcError {
+  return new GrpcError(status, message, new Map([...trailers, ['quorate-outcome', 'unknown']]))
 }
 
 /** The call does not enter the line again by itself, because only its client knows whether it still wants to. */
