@@ -102,10 +102,16 @@ export class ClientPaths {
     })
   }
 
-  /** Picks a random server that runs; undefined if there is none. */
+  /** Picks a random member of the core that runs; undefined if there is none. */
   pickServer(): ServerLife | undefined {
     const { serving } = this.#cluster
     return serving.length === 0 ? undefined : this.#random.pick(serving)
+  }
+
+  /** The same with the data nodes, which forward their calls. */
+  pickAnyServer(): ServerLife | undefined {
+    const { etcdServers } = this.#cluster
+    return etcdServers.length === 0 ? undefined : this.#random.pick(etcdServers)
   }
 
   #resultOfError(error: unknown): CallResult<never> {

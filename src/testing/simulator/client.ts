@@ -1,7 +1,7 @@
 import { present, type SeededRandom } from '../../base/util/index.ts'
 import type { CallResult, ClientPaths, Recorder } from './client-paths.ts'
 import type { SimulatedCluster } from './cluster.ts'
-import type { ServerLife } from './cluster-node.ts'
+import { isInCore, type ServerLife } from './cluster-node.ts'
 import type { CallOutcome, RecordedCall } from './history.ts'
 import { isReadOnly } from './kv-model.ts'
 import { LeaseUser } from './lease-user.ts'
@@ -87,7 +87,7 @@ export class SimulatedClient {
   /** Mostly keeps the previous server. */
   #chooseServer(): ServerLife | undefined {
     if (this.#server === undefined || this.#server.isOver || this.#random.chance(0.05)) {
-      this.#server = this.#paths.pickServer()
+      this.#server = this.#paths.pickAnyServer()
     }
     return this.#server
   }
@@ -112,10 +112,13 @@ export class SimulatedClient {
       this.#options.extensions && isSerializable && this.#random.chance(0.5) ? this.#seenRevision : 0
     const atRevision =
       isRange && recorded > 1 && this.#random.chance(0.1) ? this.#random.between(1, recorded + 1) : 0
+    const id = this.#recorder.calls.length + 1
+    const server = `${life.node.name}.${life.number}`
     const call: RecordedCall = {
-      id: this.#recorder.calls.length + 1,
+      id,
       client: this.#name,
-      server: `${life.node.name}.${life.number}`,
+      // A data node may pass each call to another voter, so its calls share no state.
+      server: isInCore(life.node) ? server : `a voter behind ${server}, call ${id}`,
       request,
       isSerializable,
       atRevision,
@@ -185,8 +188,8 @@ export class SimulatedClient {
   /** Returns true if the write was answered or certainly had no effect. */
   async #untilKnown(first: ServerLife, send: (life: ServerLife) => Promise<CallResult>): Promise<boolean> {
     let mayHaveHappened = false
-    for (let life: ServerLife | undefined = first; ; life = this.#paths.pickServer()) {
-      const other = this.#random.chance(0.2) ? this.#paths.pickServer() : undefined
+    for (let life: ServerLife | undefined = first; ; life = this.#paths.pickAnyServer()) {
+      const other = this.#random.chance(0.2) ? this.#paths.pickAnyServer() : undefined
       const results = await Promise.all(
         [life, other].flatMap((one) => (one === undefined ? [] : [send(one)])),
       )
@@ -204,7 +207,7 @@ export class SimulatedClient {
   }
 
   async #retryCall(send: (life: ServerLife) => Promise<CallResult>): Promise<void> {
-    const life = this.#paths.pickServer()
+    const life = this.#paths.pickAnyServer()
     const result = life && (await send(life))
     if (result?.kind === 'answered') this.#cluster.mark('session-asked-again')
   }

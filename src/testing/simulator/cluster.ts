@@ -413,6 +413,10 @@ export class SimulatedCluster {
     return [...this.serving.map(({ node }) => node), ...joined]
   }
 
+  get etcdServers(): readonly ServerLife[] {
+    return this.brokers.flatMap(({ life }) => life ?? [])
+  }
+
   get leader(): ClusterNode | undefined {
     return this.serving.find(({ server }) => server?.status().isLeader === true)?.node
   }

@@ -19,6 +19,7 @@ import {
   decodeTxnResponse,
   decodeWatchResponse,
   encodeAlarmRequest,
+  encodeCampaignRequest,
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodeHashKVRequest,
@@ -221,8 +222,16 @@ function exchangeOf(request: Exclude<ServerRequest, { kind: 'leaseRenew' }>): Ex
     case 'leaseList':
       return leaseExchange(request)
     case 'lock': {
-      const message = encodeLockRequest({ name: utf8Encode(request.name), lease: request.lease })
-      return { path: '/v3lockpb.Lock/Lock', kind: 'write', message, answer: headerOnly }
+      const contender = { name: utf8Encode(request.name), lease: request.lease }
+      if (request.value === undefined)
+        return {
+          path: '/v3lockpb.Lock/Lock',
+          kind: 'write',
+          message: encodeLockRequest(contender),
+          answer: headerOnly,
+        }
+      const message = encodeCampaignRequest({ ...contender, value: utf8Encode(request.value) })
+      return { path: '/v3electionpb.Election/Campaign', kind: 'write', message, answer: headerOnly }
     }
     case 'hash':
     case 'status':

@@ -66,7 +66,7 @@ export class LinkedWriter {
   /** Returns true if there was a response. */
   async #write(partitions: readonly number[], isConditional: boolean): Promise<boolean> {
     const { name, scheduler, random, paths, calls, sent, linked } = this.#setup
-    const life = paths.pickServer()
+    const life = paths.pickAnyServer()
     if (life === undefined) return false
     const id = `${name} ${++this.#count}`
     const key = `linked${random.between(0, keyCount)}`

@@ -112,6 +112,7 @@ const clientMarks: readonly Mark[] = [
   { name: 'lease-checkpoint', meaning: 'a leader stored the remaining time of a lease' },
   { name: 'lease-expired', meaning: 'a leader ended a lease that was not renewed' },
   { name: 'session-asked-again', meaning: 'a session answered a repeated request with the stored answer' },
+  { name: 'lock-retried', meaning: 'a client got a lock after an earlier call with its lease had failed' },
   { name: 'watch-compacted', meaning: 'a watch was cancelled because its next revision was compacted' },
   { name: 'watch-progress', meaning: 'a watch without events received a progress message' },
   { name: 'watch-progress-of-all', meaning: 'one progress message covered all watches of a stream' },

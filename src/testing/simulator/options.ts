@@ -96,6 +96,8 @@ export interface SimulationOptions {
   readonly dataMembers?: number
   /** Nodes that join with roles, and take over groups. `drawPlacedOptions` has the other options for them. Default: 0. */
   readonly dataNodes?: number
+  /** Clients of one lock or election that close their calls and retry. Default: 0. */
+  readonly lockClients?: number
   /** Switch access control on, and change permissions. Excludes `partitions` and `groups`. Default: false. */
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
@@ -106,7 +108,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
   ...(['nodes', 'clients', 'keys', 'faults', 'faultEveryMs', 'chaosMs', 'healMs', 'thinkMs'] as const),
   ...(['leases', 'compaction', 'extensions', 'rot', 'members', 'networkDelayMs', 'healsMajority'] as const),
   ...(['maybe', 'tuning', 'groups', 'partitions', 'redisClients', 'consistentRedis', 'redisMode'] as const),
-  ...(['redisCopies', 'dataMembers', 'dataNodes', 'users', 'checksGossip'] as const),
+  ...(['redisCopies', 'dataMembers', 'dataNodes', 'lockClients', 'users', 'checksGossip'] as const),
 ]
 
 const topicChance = 0.1
@@ -114,11 +116,14 @@ const topicChance = 0.1
 const redisChance = 0.15
 /** Share of the remaining runs. */
 const consistentChance = 0.3
+/** Share of the runs that have only etcd clients. */
+const lockChance = 0.4
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
 const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
+const lockStream = 0x10c5
 const placementStream = 0x91ace
 
 /**
@@ -137,6 +142,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
     ...run,
     dataMembers,
     dataNodes: 0,
+    lockClients: hasRedis || run.partitions ? 0 : drawLockClients(seed),
     users,
     checksGossip,
     ...(dataMembers > 0 && { members: false, healsMajority: false }),
@@ -155,6 +161,8 @@ export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOp
     ...{ dataNodes, dataMembers: 0, members: false, healsMajority: false, users: false, checksGossip: false },
     nodes: random.pick([1, 3, 3, 3]),
     thinkMs: 300,
+    leases: drawRun(seed).leases,
+    lockClients: drawLockClients(seed),
     chaosMs: random.between(12_000, 24_000),
     faultEveryMs: Math.max(run.faultEveryMs, 1_000),
     healMs: 90_000,
@@ -188,6 +196,11 @@ function drawLoad(seed: number, redisClients?: number, isConsistent?: boolean): 
   // All replicas of a key could be among the servers that stay down.
   const healsMajority = run.healsMajority && redisCopies === 'all'
   return { ...withRedis(run, clients), redisCopies, healsMajority }
+}
+
+function drawLockClients(seed: number): number {
+  const random = new SeededRandom(seed ^ lockStream)
+  return random.chance(lockChance) ? random.between(2, 5) : 0
 }
 
 function drawRedisClients(seed: number, { groups, partitions }: SimulationOptions): number {

@@ -56,6 +56,7 @@ const known: Readonly<Record<string, readonly [keyof typeof grpcStatus, string]>
   'etcdserver: authentication failed, invalid user ID or password': ['invalidArgument', 'auth-failed'],
   'etcdserver: revision of auth store is old': ['invalidArgument', 'access-changed'],
   'mutex: session is expired': ['unknown', 'lock-lost'],
+  'election: not leader': ['unknown', 'lock-lost'],
 }
 /** Response to a retried numbered request whose first response is no longer stored. */
 const doneBefore = /^quorate: done before, at revision \d+ or earlier; its answer was too large to keep$/

@@ -98,8 +98,13 @@ export type ServerRequest =
   | { readonly kind: 'leaseRenew'; readonly id: bigint }
   | { readonly kind: 'leaseTimeToLive'; readonly id: bigint }
   | { readonly kind: 'leaseList' }
-  /** Completes when the lease owns the lock. */
-  | { readonly kind: 'lock'; readonly name: string; readonly lease: bigint }
+  /** Completes when the lease owns the lock. With a value, it is a campaign in an election. */
+  | {
+      readonly kind: 'lock'
+      readonly name: string
+      readonly lease: bigint
+      readonly value?: string | undefined
+    }
   /** Hash of this server's own state up to a revision; 0: the newest. */
   | { readonly kind: 'hash'; readonly revision: number }
   | { readonly kind: 'status' }

@@ -28,6 +28,7 @@ import { ConsistentLoad } from './consistent-load.ts'
 import { DataMemberOperator } from './data-members.ts'
 import type { RecordedCall, Sighting, Violation } from './history.ts'
 import type { Journal } from './journal.ts'
+import { LockLoad } from './lock-load.ts'
 import { clockRateMax, Nemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
 import { drawOptions, type FaultKind, optionNames, type SimulationOptions } from './options.ts'
@@ -199,6 +200,7 @@ class Run {
     const { topics, shared, placed } = this.#cluster
     const { users, dataMembers } = this.#cluster.options
     if (users) this.#workloads.push(new Administrator(this.#cluster, this.#paths))
+    if (options.lockClients) this.#workloads.push(new LockLoad(this.#cluster, seed, this.#recorder.calls))
     if (dataMembers || placed !== undefined) {
       this.#workloads.push(new DataMemberOperator(this.#cluster, this.#paths, this.#random.fork()))
     }
@@ -578,6 +580,7 @@ export function describeRun(result: SimulationResult): string {
     ...(consistent === undefined ? [] : [describeConsistent(consistent)]),
     ...(result.options.dataMembers ? [`data members ${result.options.dataMembers}`] : []),
     ...(result.options.dataNodes ? [`data nodes ${result.options.dataNodes}`] : []),
+    ...(result.options.lockClients ? ['locks'] : []),
     ...(result.options.users ? ['users'] : []),
     `calls ${answered}/${failed}/${unknown}`,
     `revisions ${result.revisions}`,

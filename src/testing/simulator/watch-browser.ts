@@ -180,7 +180,7 @@ export class WatchBrowser {
   }
 
   #connect(): Connection | undefined {
-    const life = this.#paths.pickServer()
+    const life = this.#paths.pickAnyServer()
     if (life === undefined) return undefined
     const { scheduler } = this.#cluster
     const onOver = (): void => this.#close(connection, 0)

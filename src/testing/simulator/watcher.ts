@@ -109,7 +109,7 @@ export class SimulatedWatcher {
 
   #reopen(): void {
     if (this.#isStopped) return
-    const candidates = this.#cluster.serving.filter(
+    const candidates = this.#cluster.etcdServers.filter(
       ({ node }) => this.#pinned === undefined || node.name === this.#pinned,
     )
     const life = candidates.length === 0 ? undefined : this.#random.pick(candidates)
