@@ -9,6 +9,7 @@ import { type CaseCommand, type CaseHandler, runTestdata } from '../../../test/s
 import { utf8Decode } from '../../base/util/index.ts'
 import { type Acl, type AclFilter, type AclOperation, AclRules, isMatch, type ResourceType } from './acls.ts'
 import { aclChanges, readAcls } from './acls-catalog.ts'
+import { authorize } from './authorizer.ts'
 
 runTestdata('src/cluster/auth/testdata/acls', createHandler)
 
@@ -39,10 +40,14 @@ function createHandler(): CaseHandler {
         const [user, operation, resource, about] = words as [string, AclOperation, ResourceType, string?]
         const client = { user: user === '-' ? undefined : user, host: host ?? '127.0.0.1' }
         const rules = new AclRules(acls())
+        const permissions = authorize(
+          { users: { isEnabled: true, isRoot: () => false }, rules: () => rules },
+          client,
+        )
         const isAllowed =
           about === undefined
-            ? rules.allowsAny(client, operation, resource)
-            : rules.allows(client, operation, resource, about)
+            ? permissions.allowsAny(operation, resource)
+            : permissions.allows(operation, resource, about)
         return isAllowed ? 'yes' : 'no'
       }
       case 'find':

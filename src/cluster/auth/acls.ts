@@ -64,7 +64,7 @@ const implying: Partial<Record<AclOperation, ReadonlySet<string>>> = {
 
 // ---- decisions ----------------------------------------------------------------------------------------------
 
-/** All rules, indexed by resource. */
+/** All rules, indexed by resource. The host of a client must be canonical: `authorize` sees to that. */
 export class AclRules {
   readonly #literal = new Map<string, AclEntry[]>()
   readonly #prefixed = new Map<string, AclEntry[]>()
@@ -75,7 +75,7 @@ export class AclRules {
     for (const acl of acls) {
       const rules = acl.pattern === 'literal' ? this.#literal : this.#prefixed
       const key = keyOf(acl.resource, acl.name)
-      rules.set(key, [...(rules.get(key) ?? []), acl])
+      rules.set(key, [...(rules.get(key) ?? []), { ...acl, host: canonicalHost(acl.host) }])
       if (acl.pattern === 'literal') continue
       this.#lengths.set(acl.resource, (this.#lengths.get(acl.resource) ?? new Set()).add(acl.name.length))
     }
@@ -111,6 +111,21 @@ export class AclRules {
       if (length <= name.length) yield* this.#prefixed.get(keyOf(resource, name.slice(0, length))) ?? []
     }
   }
+}
+
+/**
+ * One spelling for each IP address. A server that listens on IPv6 sees `::ffff:10.0.0.1` for an IPv4 client, and Kafka's tools
+ * write `0:0:0:0:0:0:0:1` for `::1`.
+ */
+export function canonicalHost(host: string): string {
+  if (!host.includes(':')) return host
+  const address = host.toLowerCase().replace(/%.*$/, '')
+  if (/^::ffff:\d+\./.test(address)) return address.slice('::ffff:'.length)
+  const [before = [], after = []] = address.split('::').map((part) => (part === '' ? [] : part.split(':')))
+  const zeros = address.includes('::') ? Math.max(8 - before.length - after.length, 0) : 0
+  return [...before, ...Array(zeros).fill('0'), ...after]
+    .map((group) => group.replace(/^0+(?=.)/, ''))
+    .join(':')
 }
 
 function isAbout(entry: AclEntry, { user, host }: AclClient, operation: AclOperation): boolean {

@@ -17,7 +17,7 @@
  * 4. While access control is on, the user root keeps the role root.
  *
  * Files in reading order: entries (the values in the catalog), key-ranges (unions of permissions), access-control (the checks),
- * administration (changes), credentials, acls and acls-catalog (Kafka's ACLs).
+ * administration (changes), credentials, acls and acls-catalog (Kafka's ACLs), authorizer (the one place that applies them).
  *
  * Not included: hashing and tokens (`authenticator`), and the choice of checks for a request (`etcd/server`, `kafka/server`).
  *
@@ -37,6 +37,7 @@ export {
 } from './acls.ts'
 export { AclDirectory, aclChanges, credentialsChange, readAcls } from './acls-catalog.ts'
 export { type AccessRequest, planAccessChange, rootUser, verifierChanges } from './administration.ts'
+export { authorize, everything, type Permissions } from './authorizer.ts'
 export {
   type Authenticator,
   type Credentials,

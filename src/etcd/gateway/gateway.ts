@@ -140,7 +140,7 @@ export class Gateway {
     const caller = {
       token: headers.authorization?.replace(/^Bearer +/i, ''),
       clientName: clientNameOf(socket),
-      host: socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '',
+      host: socket.remoteAddress ?? '',
       timeoutMs: callOptionsOf(headers).timeoutMs,
       onClose: (listener: () => void) => void response.once('close', listener),
     }

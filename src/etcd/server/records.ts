@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/util/index.ts'
-import { AclDirectory } from '../../cluster/auth/index.ts'
+import { AclDirectory, authorize } from '../../cluster/auth/index.ts'
 import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import { decodeTransactRequest, encodeTransactResponse } from '../codec/index.ts'
 import { currentAccessVersion } from '../mvcc/index.ts'
@@ -61,17 +61,11 @@ async function transact(
 /** Topics have the access rules of Kafka. */
 function checkTopics(node: EtcdNode, acls: AclDirectory, call: GrpcCall, topics: ReadonlySet<string>): void {
   checkUser(node, call, (control, user) => {
-    if (user !== undefined && control.isRoot(user)) return
-    const rules = acls.at(control.version)
-    const client = { user, host: hostOf(call.peer) }
+    const source = { users: control, rules: () => acls.at(control.version) }
+    const permissions = authorize(source, { user, host: call.peer.replace(/:\d*$/, '') })
     for (const topic of topics) {
-      if (!rules.allows(client, 'write', 'topic', topic))
+      if (!permissions.allows('write', 'topic', topic))
         throw new QuorateError('permission-denied', `no permission to write to the topic ${topic}`)
     }
   })
-}
-
-/** The address without the port. One of IPv4 is written as such, also when the server listens on IPv6. */
-function hostOf(peer: string): string {
-  return peer.replace(/:\d*$/, '').replace(/^::ffff:(?=\d+\.)/, '')
 }

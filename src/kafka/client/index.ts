@@ -38,7 +38,7 @@ export {
   type Lag,
   listGroups,
 } from './groups.ts'
-export { type ClientLogin, passwordLogin, tokenLogin } from './login.ts'
+export { type ClientLogin, delegatedLogin, passwordLogin, tokenLogin } from './login.ts'
 export {
   copyOf,
   costOf,

@@ -21,6 +21,15 @@ export function tokenLogin(token: () => Promise<string>): ClientLogin {
   return singleMessage('OAUTHBEARER', async () => `n,,\u0001auth=Bearer ${await token()}\u0001\u0001`)
 }
 
+/** For a node that acts for a user: the access rules see `host`, because the token of the member vouches for it. */
+export function delegatedLogin(token: string, host: string, memberToken: () => Promise<string>): ClientLogin {
+  const origin = async (): Promise<string> => `quorateorigin=${host} ${await memberToken()}`
+  return singleMessage(
+    'OAUTHBEARER',
+    async () => `n,,\u0001auth=Bearer ${token}\u0001${await origin()}\u0001\u0001`,
+  )
+}
+
 function singleMessage(mechanism: string, message: () => Promise<string>): ClientLogin {
   return {
     mechanism,

@@ -3,13 +3,14 @@ import {
   type AclClient,
   type AclRules,
   type Authenticator,
+  authorize,
   type Credentials,
   memberUser,
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 import { ipOf } from './client-address.ts'
 import type { ClientSession } from './client-session.ts'
-import { everything, type Permissions, permissionsOf } from './permissions.ts'
+import { everything, type Permissions } from './permissions.ts'
 
 /** The users of the cluster and the rules for topics. Clients of etcd have the same users. */
 export interface KafkaAccess {
@@ -69,7 +70,7 @@ export function currentPermissions(caller: Caller): Permissions {
   const { access, session } = caller
   if (access === undefined || !access.users.isEnabled) return everything
   if (session.login?.isValid() === false) return nothing
-  return session.login?.user === memberUser ? everything : permissionsOfClient(access, clientOf(caller))
+  return session.login?.user === memberUser ? everything : authorize(access, clientOf(caller))
 }
 
 /** Whether the client has yet to log in before it may write. Until then it gets little memory. */
@@ -89,11 +90,5 @@ export function isUnauthenticated(caller: Caller): boolean {
 export function clientOf({ access, session: { login, certificateName }, remote }: Caller): AclClient {
   // A certificate can be older than the decision to delete its user.
   const isKnown = certificateName !== undefined && access?.users.user(certificateName) !== undefined
-  return { user: login?.user ?? (isKnown ? certificateName : undefined), host: ipOf(remote) }
-}
-
-/** While access control is on. */
-export function permissionsOfClient(access: KafkaAccess, client: AclClient): Permissions {
-  const isRoot = client.user !== undefined && access.users.isRoot(client.user)
-  return isRoot ? everything : permissionsOf(access.rules(), client)
+  return { user: login?.user ?? (isKnown ? certificateName : undefined), host: login?.host ?? ipOf(remote) }
 }

@@ -4,6 +4,8 @@ import type { SaslExchange } from './sasl-exchange.ts'
 /** A user that a client has proved to be. */
 export interface Login {
   readonly user: string
+  /** The address of the user, if a member has connected in its place. */
+  readonly host?: string | undefined
   /** Says whether the proof still holds. It runs for each request. */
   isValid(): boolean
 }

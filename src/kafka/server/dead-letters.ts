@@ -84,6 +84,7 @@ export class DeadLetters {
     const { deadLetterTopic, copiesRecords } = shareSettings(broker, place.group)
     // A group that takes its own dead letters would never end.
     if (deadLetterTopic === '' || deadLetterTopic === place.topic.name) return dead.end
+    await this.#options.access?.lease?.renewed()
     this.#checkOwner(place)
     const { records, end } = copiesRecords ? await this.#read(place, dead) : { records: [], end: dead.end }
     const contents = new Map(records.map((record) => [record.offset, record]))

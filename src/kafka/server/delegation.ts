@@ -6,10 +6,10 @@
  * has a note with the owner, and each step needs the permissions that the owner has at that moment. Work without an owner was set
  * up by an anonymous client while everybody was an administrator, or by an earlier release. It has all permissions.
  */
-import type { AclClient, AclOperation } from '../../cluster/auth/index.ts'
+import { type AclClient, type AclOperation, authorize } from '../../cluster/auth/index.ts'
 import type { Configuration } from '../broker/index.ts'
 import { deadLetterTopic } from '../webhook-rules/index.ts'
-import { type Caller, clientOf, currentPermissions, type KafkaAccess, permissionsOfClient } from './access.ts'
+import { type Caller, clientOf, currentPermissions, type KafkaAccess } from './access.ts'
 import type { Failure } from './error-map.ts'
 import { forbidden } from './permissions.ts'
 
@@ -100,7 +100,7 @@ export function ownerProblem(
   const name = owner.user === undefined ? 'an anonymous client' : `the user ${owner.user}`
   if (owner.user !== undefined && access.users.user(owner.user) === undefined)
     return `its owner, ${name}, was deleted`
-  return permissionsOfClient(access, owner).allows(operation, 'topic', topic)
+  return authorize(access, owner).allows(operation, 'topic', topic)
     ? undefined
     : `its owner, ${name}, has no ${operation} permission for topic "${topic}"`
 }

@@ -42,7 +42,7 @@
  * response), KIP-392 (the nearest replica), KIP-951 (new leaders in responses), KIP-890 (transactions),
  * KIP-932 (share groups).
  */
-export { type KafkaAccess, permissionsOfClient } from './access.ts'
+export type { KafkaAccess } from './access.ts'
 export type { BrokerSettings } from './broker-settings.ts'
 export type { KafkaCounts } from './counts.ts'
 export { ownerProblem } from './delegation.ts'

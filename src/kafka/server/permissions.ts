@@ -1,29 +1,13 @@
 import {
-  type AclClient,
   type AclOperation,
-  type AclRules,
   clusterName,
+  type Permissions,
   type ResourceType,
 } from '../../cluster/auth/index.ts'
 import { aclNumbers } from '../codec/index.ts'
 import { type Failure, refusal } from './error-map.ts'
 
-/** The permissions of the client of a request. */
-export interface Permissions {
-  allows(operation: AclOperation, resource: ResourceType, name: string): boolean
-  /** Whether there is any name with which the client may do this. */
-  allowsAny(operation: AclOperation, resource: ResourceType): boolean
-}
-
-/** The permissions of administrators, and of every client while there is no access control. */
-export const everything: Permissions = { allows: () => true, allowsAny: () => true }
-
-export function permissionsOf(rules: AclRules, client: AclClient): Permissions {
-  return {
-    allows: (operation, resource, name) => rules.allows(client, operation, resource, name),
-    allowsAny: (operation, resource) => rules.allowsAny(client, operation, resource),
-  }
-}
+export { everything, type Permissions } from '../../cluster/auth/index.ts'
 
 const refusals = {
   topic: 'topicAuthorizationFailed',

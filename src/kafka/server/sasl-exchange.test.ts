@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import test from 'node:test'
 import { emptyBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import type { Authenticator, ScramVerifier } from '../../cluster/auth/index.ts'
+import { type Authenticator, memberUser, type ScramVerifier } from '../../cluster/auth/index.ts'
 import { plainExchange, type SaslExchange, scramExchange, tokenExchange } from './sasl-exchange.ts'
 
 const hmac = (key: Uint8Array, text: Uint8Array | string): Uint8Array =>
@@ -127,4 +127,21 @@ test('OAUTHBEARER takes the token from its field', async () => {
   ])
     assert.equal(await ask(wrong), 'refused', JSON.stringify(wrong))
   assert.ok('errorCode' in (await tokenExchange(() => 'ann').next(emptyBytes)))
+})
+
+test('only a member can name the address for which it logs in', async () => {
+  const users = new Map([
+    ['T.1', 'ann'],
+    ['T.2', memberUser],
+  ])
+  const logIn = (origin: string): ReturnType<SaslExchange['next']> =>
+    tokenExchange((token) => users.get(token)).next(
+      utf8Encode(`n,,\u0001auth=Bearer T.1\u0001quorateorigin=${origin}\u0001\u0001`),
+    )
+  assert.deepEqual(await logIn('10.0.0.1 T.2'), {
+    response: emptyBytes,
+    proved: { user: 'ann', by: 'T.1', host: '10.0.0.1' },
+  })
+  for (const origin of ['10.0.0.1 T.1', '10.0.0.1', ''])
+    assert.ok('errorCode' in (await logIn(origin)), origin)
 })

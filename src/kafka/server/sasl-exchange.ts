@@ -5,7 +5,13 @@ import {
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
-import type { Authenticator, Credentials, ScramMechanism, ScramVerifier } from '../../cluster/auth/index.ts'
+import {
+  type Authenticator,
+  type Credentials,
+  memberUser,
+  type ScramMechanism,
+  type ScramVerifier,
+} from '../../cluster/auth/index.ts'
 import { type Failure, refusal } from './error-map.ts'
 
 /**
@@ -28,6 +34,8 @@ export interface SaslStep {
 export interface Proved {
   readonly user: string
   readonly by: Credentials | string
+  /** See `Login.host`. */
+  readonly host?: string
 }
 
 function refused(text: string): Failure {
@@ -35,6 +43,7 @@ function refused(text: string): Failure {
 }
 
 const malformed = refused('the message does not belong to the SASL mechanism')
+const originField = 'quorateorigin='
 const otherIdentity = refused('the authorization id must be the user name or empty')
 
 // ---- PLAIN --------------------------------------------------------------------------------------------------
@@ -60,7 +69,11 @@ export function plainExchange(
 
 // ---- OAUTHBEARER --------------------------------------------------------------------------------------------
 
-/** RFC 7628, section 3.1. Message: "n," [ "a=" authorization id ] "," then fields that each begin with 1, and 1 1. */
+/**
+ * RFC 7628, section 3.1. Message: "n," [ "a=" authorization id ] "," then fields that each begin with 1, and 1 1.
+ *
+ * A member that connects for a user adds the field `quorateorigin=` address of the user | " " | token of the member.
+ */
 export function tokenExchange(userOf: (token: string) => string | undefined): SaslExchange {
   return {
     async next(message) {
@@ -71,9 +84,12 @@ export function tokenExchange(userOf: (token: string) => string | undefined): Sa
       const user = userOf(token)
       if (user === undefined) return refused('the token is not valid')
       const wanted = nameFrom(identity[1] ?? '')
-      return wanted === '' || wanted === user
-        ? { response: emptyBytes, proved: { user, by: token } }
-        : otherIdentity
+      if (wanted !== '' && wanted !== user) return otherIdentity
+      const origin = fields.find((field) => field.startsWith(originField))
+      if (origin === undefined) return { response: emptyBytes, proved: { user, by: token } }
+      const [host = '', memberToken = ''] = origin.slice(originField.length).split(' ')
+      if (userOf(memberToken) !== memberUser) return refused('only a member may name another address')
+      return { response: emptyBytes, proved: { user, by: token, host } }
     },
   }
 }

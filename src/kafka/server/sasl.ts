@@ -175,8 +175,8 @@ function lifeOf({ authenticator }: KafkaAccess, { by }: Proved): number {
 }
 
 /** A login holds until its token ends, the password changes or the user is deleted. */
-function loginOf({ users, authenticator }: KafkaAccess, { user, by }: Proved): Login {
-  if (typeof by === 'string') return { user, isValid: () => userOfToken(authenticator, by) === user }
+function loginOf({ users, authenticator }: KafkaAccess, { user, by, host }: Proved): Login {
+  if (typeof by === 'string') return { user, host, isValid: () => userOfToken(authenticator, by) === user }
   let version: number | undefined
   return {
     user,

@@ -17,11 +17,18 @@ import { searchedLengthMax } from './text-pattern.ts'
 import { mergedPartitionsMax, type NamesReport, type RecordsReport } from './topic-data.ts'
 import { readTopics, userTopics } from './topic-reader.ts'
 
+/** Who has sent a request to the console. */
+interface Visitor {
+  readonly token: string | undefined
+  /** Its IP address. */
+  readonly host: string
+}
+
 export interface TopicSource {
-  /** A client of this server for one request, with the token of the user. Error: a GrpcError without a needed token. */
-  connect(token: string | undefined): KafkaClient
+  /** A client of this server for one request, with the permissions of the visitor. Error: a GrpcError without a needed token. */
+  connect(visitor: Visitor): KafkaClient
   /** The schema registry, with the permissions of the same user. */
-  registry(token: string | undefined, host: string): RegistryCall
+  registry(visitor: Visitor): RegistryCall
   readonly decompress: ReadOptions['decompress']
 }
 
@@ -81,17 +88,14 @@ export async function askKafka(
   response: ServerResponse,
 ): Promise<unknown> {
   const { method, headers, socket } = response.req
-  const client = source.connect(headers.authorization)
+  const visitor = {
+    token: headers.authorization?.replace(/^Bearer +/i, ''),
+    host: socket.remoteAddress ?? '',
+  }
+  const client = source.connect(visitor)
   if (method !== 'POST') response.once('close', () => client.close())
   try {
-    return (
-      (await route(
-        client,
-        query,
-        source,
-        source.registry(headers.authorization, socket.remoteAddress ?? ''),
-      )) ?? {}
-    )
+    return (await route(client, query, source, source.registry(visitor))) ?? {}
   } finally {
     client.close()
   }

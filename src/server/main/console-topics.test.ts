@@ -16,11 +16,14 @@ test('the console of a voter without an address for Kafka clients reads topics a
     { plain: voter.platform.kafkaNetwork, secure: undefined },
     { call: () => assert.fail() },
   )
-  assert.throws(() => source.connect(undefined), /No running node has an address for Kafka clients/)
+  assert.throws(
+    () => source.connect({ token: undefined, host: 'browser' }),
+    /No running node has an address for Kafka clients/,
+  )
   await cluster.addDataNodes(['d1'])
   await cluster.until(() => voter.broker.brokers().length === 1, 'the data node is a broker')
   await cluster.scheduler.run(10_000)
-  const client = source.connect(undefined)
+  const client = source.connect({ token: undefined, host: 'browser' })
   const topic = { name: 'orders', partitions: 1, replicas: undefined, configuration: new Map() }
   await cluster.scheduler.complete(createTopic(client, topic))
   const ends = findOffsets(client, [{ topic: 'orders', partition: 0 }], offsetAt.end)

@@ -1,10 +1,10 @@
 import type { Network } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
-import { KafkaClient, tokenLogin } from '../../kafka/client/index.ts'
+import { KafkaClient } from '../../kafka/client/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import type { TopicSource } from '../console/index.ts'
-import type { OwnBroker, WiredNode } from '../wiring/index.ts'
+import { type OwnBroker, visitorLogin, type WiredNode } from '../wiring/index.ts'
 import { recordCompression } from './record-compression.ts'
 import type { SchemaRegistry } from './schema-registry.ts'
 
@@ -17,8 +17,8 @@ export interface Networks {
 }
 
 /**
- * Topics for the web console. It reads them as a Kafka client with its user's token, so the usual access rules apply. Without an
- * `own` broker, it asks those of the other nodes.
+ * Topics for the web console. It reads them as a Kafka client with the token and the address of its user, so the usual access
+ * rules apply. Without an `own` broker, it asks those of the other nodes.
  */
 export function topicsForConsole(
   wired: WiredNode,
@@ -29,18 +29,20 @@ export function topicsForConsole(
   const { time } = wired.platform
   return {
     decompress: recordCompression.borrow,
-    registry: (token, host) => async (request) => {
-      const { control, authenticator } = wired.access
-      return await schemas.call(request, {
-        user: control.isEnabled ? authenticator.userOfToken(token ?? '') : undefined,
-        host,
-      })
-    },
-    connect(token) {
+    registry:
+      ({ token, host }) =>
+      async (request) => {
+        const { control, authenticator } = wired.access
+        return await schemas.call(request, {
+          user: control.isEnabled ? authenticator.userOfToken(token ?? '') : undefined,
+          host,
+        })
+      },
+    connect({ token, host }) {
       if (token === undefined && wired.access.control.isEnabled) {
         throw new GrpcError(grpcStatus.invalidArgument, 'etcdserver: user name is empty')
       }
-      const login = token === undefined ? undefined : tokenLogin(async () => token)
+      const login = token === undefined ? undefined : visitorLogin(wired.access, token, host)
       const route = own ?? otherBrokers(wired, networks)
       return new KafkaClient({ ...route, time, timeoutMs, clientId: 'quorate-page', login: () => login })
     },

@@ -69,7 +69,7 @@ export function openRegistry(parts: RegistryParts): OpenRegistry {
 
   const run = async (path: string, request: IncomingMessage): Promise<RegistryReply> => {
     const { method = 'GET', headers, socket } = request
-    const host = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
+    const host = socket.remoteAddress ?? ''
     const client = await logins.clientOf(headers.authorization ?? '', parts.clientNameOf(socket), host)
     const caller = callerOf(access, client)
     if (method !== 'POST' && method !== 'PUT') return await registry.run({ method, path }, caller)

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { systemCodeOf } from '../../base/util/index.ts'
-import { type Credentials, clusterName, isSamePassword } from '../../cluster/auth/index.ts'
+import { authorize, type Credentials, clusterName, isSamePassword } from '../../cluster/auth/index.ts'
 import type { KafkaAccess } from '../../kafka/server/index.ts'
 import { type Caller, errorCodes, Refusal } from '../../schemas/registry/index.ts'
 
@@ -16,19 +16,15 @@ export interface RegistryClient {
 const knownMax = 1_000
 
 /** Its permissions are the current ones at each check. */
-export function callerOf({ users, rules }: RegistryAccess, client: RegistryClient): Caller {
-  const { user } = client
+export function callerOf(access: RegistryAccess, client: RegistryClient): Caller {
   return {
-    user,
-    allows(operation, topic) {
-      if (!users.isEnabled || (user !== undefined && users.isRoot(user))) return true
-      return rules().allows(
-        client,
+    user: client.user,
+    allows: (operation, topic) =>
+      authorize(access, client).allows(
         operation,
         topic === undefined ? 'cluster' : 'topic',
         topic ?? clusterName,
-      )
-    },
+      ),
   }
 }
 
@@ -45,12 +41,12 @@ export class Logins {
 
   /** Refuses a wrong login, and an anonymous client without any permission. */
   async clientOf(header: string, certificateName: string | undefined, host: string): Promise<RegistryClient> {
-    const { users, rules } = this.#access
+    const { users } = this.#access
     if (!users.isEnabled) return { user: undefined, host }
     if (header !== '') return { user: await this.#userOf(header), host }
     if (certificateName !== undefined && users.user(certificateName)) return { user: certificateName, host }
     const anonymous = { user: undefined, host }
-    if (rules().allowsAny(anonymous, 'describe', 'topic')) return anonymous
+    if (authorize(this.#access, anonymous).allowsAny('describe', 'topic')) return anonymous
     throw new Refusal(errorCodes.unauthenticated, 'Log in with the name and password of a user')
   }
 

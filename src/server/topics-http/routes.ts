@@ -1,8 +1,9 @@
 import type { NodeBudget, Time } from '../../base/io/index.ts'
 import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { authorize } from '../../cluster/auth/index.ts'
 import type { JsonCall, JsonResult, JsonRoute } from '../../etcd/gateway/index.ts'
 import type { KafkaClient, ReadOptions } from '../../kafka/client/index.ts'
-import { type KafkaAccess, permissionsOfClient } from '../../kafka/server/index.ts'
+import type { KafkaAccess } from '../../kafka/server/index.ts'
 import { GrpcError, type GrpcStatus, grpcStatus } from '../../net/grpc/index.ts'
 import { pageBytes, readRecords } from './read.ts'
 import { produceRequestOf, readRequestOf } from './requests.ts'
@@ -60,6 +61,8 @@ export class TopicRoutes {
 
   async #produce(call: JsonCall): Promise<JsonResult> {
     const request = produceRequestOf(call.text)
+    // The brokers see only this node, so its permissions must be current.
+    await this.#options.access.lease?.renewed()
     this.#check(call, 'write', request.topic)
     // Connections from before access control have no login.
     const key = `${request.topic} ${this.#options.access.users.isEnabled}`
@@ -136,7 +139,7 @@ export class TopicRoutes {
     const user = token === undefined ? clientName : access.authenticator.userOfToken(token)
     // A certificate can be older than the decision to delete its user.
     if (user === undefined || access.users.user(user) === undefined) throw loginNeeded()
-    if (!permissionsOfClient(access, { user, host }).allows(operation, 'topic', topic))
+    if (!authorize(access, { user, host }).allows(operation, 'topic', topic))
       throw new GrpcError(
         grpcStatus.permissionDenied,
         `${user} has no ${operation} permission for topic ${topic}`,

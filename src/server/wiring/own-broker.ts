@@ -1,7 +1,7 @@
 import type { Address, Network } from '../../base/io/index.ts'
 import { memberUser } from '../../cluster/auth/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
-import { type ClientLogin, tokenLogin } from '../../kafka/client/index.ts'
+import { type ClientLogin, delegatedLogin, tokenLogin } from '../../kafka/client/index.ts'
 import type { KafkaAccess } from '../../kafka/server/index.ts'
 import type { NodeConfig } from './contract.ts'
 
@@ -48,4 +48,13 @@ export function isWildcard({ host }: Address): boolean {
 export function memberLogin({ users, authenticator }: KafkaAccess): ClientLogin | undefined {
   if (users.tokenKey === undefined) return undefined
   return tokenLogin(async () => await authenticator.issueToken(memberUser, {}))
+}
+
+/** The login with which a node acts for the user of `token`, who has come from the address `host`. */
+export function visitorLogin(
+  { authenticator }: Pick<KafkaAccess, 'authenticator'>,
+  token: string,
+  host: string,
+): ClientLogin {
+  return delegatedLogin(token, host, async () => await authenticator.issueToken(memberUser, {}))
 }
