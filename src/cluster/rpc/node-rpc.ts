@@ -24,6 +24,7 @@ export const rpcKinds = {
   describeNode: 25,
   etcdCall: 26,
   catalogOffer: 27,
+  coreSpace: 28,
   accessCount: 29,
   replicaReport: 30,
   controller: 31,

@@ -1,4 +1,4 @@
-import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { PlacementView } from '../../cluster/controller/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
 import { everyKey, plainRange } from '../../etcd/mvcc/index.ts'
@@ -69,7 +69,8 @@ export class ServerMonitor implements StatusSource {
     const databases = wired.redis?.status()
     const own = node.group.status()
     // A data member leads a private group 0, which means nothing to the cluster.
-    const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true } : own
+    const leader = cluster.coreCalls?.isLost ? noNode : own.leader
+    const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true, leader } : own
     const damage = damageOf(wired)
     const problems = [...group.problems, ...(wired.redis?.problems ?? []), ...damageProblems(damage)]
     return {

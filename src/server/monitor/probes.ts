@@ -21,6 +21,8 @@ const checks: Readonly<Record<ProbeType, Readonly<Record<string, Check>>>> = {
     // etcd has no such check: there a full disk stops the writes of all members.
     disk: (_, { diskProblem }) => diskProblem,
     redis_data: (member) => member.checkRedisData?.(),
+    // Only a data node runs it. It stays useful for Kafka and Redis clients while its reads of keys fail.
+    peers: (member) => member.dataNode?.checkPeers(),
   },
 }
 
@@ -70,10 +72,11 @@ export function chosenChecks(type: ProbeType, query: URLSearchParams): readonly 
 export async function runChecks(
   member: ProbedMember,
   type: ProbeType,
-  names: readonly string[],
+  chosen: readonly string[],
   counts: ProbeCounts,
 ): Promise<{ isOk: boolean; text: string }> {
   const condition = member.condition()
+  const names = chosen.filter((name) => name !== 'peers' || member.dataNode !== undefined)
   const failures = await Promise.all(names.map((name) => checks[type][name]?.(member, condition)))
   const lines = names.map((name, at) => {
     const failure = failures[at]
@@ -94,6 +97,7 @@ export async function unhealthyReason(member: ProbedMember, query: URLSearchPara
   const excluded = query.getAll('exclude')
   const alarm = alarms.map((kind) => alarmNames[kind]).find((name) => !excluded.includes(name))
   if (alarm !== undefined) return `ALARM ${alarm}`
+  if (!excluded.includes('NOSPACE') && (await member.dataNode?.isCoreFull())) return 'ALARM NOSPACE'
   if (query.get('serializable') === 'true') return ''
   if (!hasLeader) return 'RAFT NO LEADER'
   const failure = await member.checkLinearizableRead()

@@ -38,7 +38,7 @@ export function conditionOf(
 }
 
 /** Whether a majority of the voters has disk space for writes. */
-function canStoreWrites(
+export function canStoreWrites(
   members: readonly Pick<Member, 'id' | 'isLearner'>[],
   alarms: readonly Alarm[],
 ): boolean {

@@ -72,9 +72,9 @@ test('without the core for 30 s, produce, fetch and Redis commands continue thro
     await scheduler.complete(cluster.start(node), 10_000)
     await continues(`after the restart of ${node.name}`)
     assert.equal(
-      await scheduler.complete(wired(node).health.checkLinearizableRead()),
+      present(wired(node).health.dataNode, 'it is a data node').checkPeers(),
       undefined,
-      'it is ready',
+      'it is ready for Kafka and Redis clients',
     )
   }
   await scheduler.run(Math.max(0, downMs + 30_000 - scheduler.now))
@@ -126,10 +126,7 @@ test('after a failover of the core, all data nodes have the same node table, and
     'both',
   )
   await cluster.scheduler.run(10_000)
-  assert.match(
-    String(await cluster.scheduler.complete(wired(last).health.checkLinearizableRead())),
-    /reaches no other node/,
-  )
+  assert.match(String(wired(last).health.dataNode?.checkPeers()), /reaches no other node/)
   assert.equal(wired(last).cluster.liveness.offline(nodes.listed).size, 0, 'it does not blame the others')
 })
 

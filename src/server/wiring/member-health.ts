@@ -5,7 +5,8 @@ import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../
 import { HealthState } from '../../net/grpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { Databases } from '../redis/index.ts'
-import { type Condition, conditionOf } from './condition.ts'
+import { type Condition, canStoreWrites, conditionOf } from './condition.ts'
+import type { CoreHealth } from './core-health.ts'
 import type { StoreQuota } from './store-quota.ts'
 
 const readTimeoutMs = 2_000
@@ -14,12 +15,16 @@ const refreshMs = 500
 /** A member retries a full disk at least every second. The rest is time for the other members to learn the result. */
 const settleMs = 2_000
 
+const notServingText = 'the server is starting or stopping'
+
 /** Reads a single key, which normally does not exist. Its only purpose is to find out whether reads work. */
 const probeRange = { ...plainRange({ key: Uint8Array.of(0), rangeEnd: emptyBytes }), keysOnly: true }
 
 /** The input of the HTTP probes. A check returns undefined if it succeeds, else the reason of the failure. */
 export interface ProbedMember {
   condition(): Condition
+  /** Only on a data node. */
+  readonly dataNode?: ProbedDataNode | undefined
   /** Fails while a new member replies to Redis clients with `LOADING`, or a replica of consistent databases is behind. */
   checkRedisData?(): string | undefined | Promise<string | undefined>
   /** Reads the local state. */
@@ -28,13 +33,20 @@ export interface ProbedMember {
   checkLinearizableRead(): Promise<string | undefined>
 }
 
+interface ProbedDataNode {
+  /** Fails if it can serve neither Kafka nor Redis clients. Those need no voter. */
+  checkPeers(): string | undefined
+  /** Whether the voters refuse writes for lack of space. */
+  isCoreFull(): Promise<boolean>
+}
+
 export interface MemberHealthOptions {
   readonly group: Group<Applied>
   readonly core: Pick<ConsistentCore, 'range'>
   readonly time: Time
   readonly quota: StoreQuota
-  /** On a data node, whose group 0 is private: why it cannot serve. */
-  isolation?(): string | undefined
+  /** On a data node, whose group 0 is private. `isolation` says why it cannot serve Kafka and Redis clients. */
+  readonly dataNode?: { readonly core: CoreHealth; isolation(): string | undefined } | undefined
   /** Records the time in which the leader responded. */
   roundTrip?(leader: NodeId, seconds: number): void
 }
@@ -48,6 +60,7 @@ export class MemberHealth implements ProbedMember {
    */
   readonly grpc: HealthState = new HealthState()
   readonly alarms: ClusterAlarms
+  readonly dataNode: ProbedDataNode | undefined
   /** Undefined until the node serves. */
   redis:
     | { readonly databases: Pick<Databases, 'isLoading' | 'checkReplica'>; readonly hasClients: boolean }
@@ -59,7 +72,11 @@ export class MemberHealth implements ProbedMember {
 
   constructor(options: MemberHealthOptions) {
     this.#options = options
-    const { group, time } = options
+    const { group, time, dataNode } = options
+    this.dataNode = dataNode && {
+      checkPeers: () => (this.#isServing ? dataNode.isolation() : notServingText),
+      isCoreFull: () => dataNode.core.isFull(),
+    }
     this.alarms = new ClusterAlarms({ group, time, own: () => this.#ownAlarms() })
     this.grpc.set('', 'not-serving')
     this.#refresh()
@@ -79,15 +96,21 @@ export class MemberHealth implements ProbedMember {
   }
 
   condition(): Condition {
-    const { group } = this.#options
-    return conditionOf(group.status(), group.members(), this.alarms.list(), group.nodeId)
+    const { group, dataNode } = this.#options
+    const own = conditionOf(group.status(), group.members(), this.alarms.list(), group.nodeId)
+    return dataNode === undefined ? own : { ...own, hasLeader: dataNode.core.hasLeader }
+  }
+
+  /** Whether the cluster refuses writes to keys for lack of space. */
+  get isClusterFull(): boolean {
+    return !canStoreWrites(this.#options.group.members(), this.alarms.list())
   }
 
   checkSerializableRead(): string | undefined {
-    if (!this.#isServing) return 'the server is starting or stopping'
+    if (!this.#isServing) return notServingText
     try {
       this.#options.core.range(probeRange).next()
-      return undefined
+      return this.#options.dataNode?.core.checkSerializableRead()
     } catch (error) {
       return toGrpcError(error, 'read').message
     }
@@ -119,9 +142,11 @@ export class MemberHealth implements ProbedMember {
   }
 
   async #readLinearizable(): Promise<string | undefined> {
-    const failure = this.checkSerializableRead() ?? this.#options.isolation?.()
+    const { group, dataNode } = this.#options
+    const failure = this.checkSerializableRead()
     if (failure !== undefined) return failure
-    return this.#options.group.readBarrier({ timeoutMs: readTimeoutMs }).then(
+    if (dataNode !== undefined) return dataNode.core.checkLinearizableRead(readTimeoutMs)
+    return group.readBarrier({ timeoutMs: readTimeoutMs }).then(
       () => undefined,
       (error: unknown) => toGrpcError(error, 'read').message,
     )

@@ -15,10 +15,11 @@ import { checkRedisMode, type Databases, type ServedRedis, serveRedis } from '..
 import { modeRecordName } from '../redis-mode/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
+import { CoreHealth, serveCoreSpace } from './core-health.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
-import { MemberHealth } from './member-health.ts'
+import { MemberHealth, type MemberHealthOptions } from './member-health.ts'
 import { migrateTargets } from './migrate-targets.ts'
 import type { Parts } from './parts.ts'
 import { openPlacementControl } from './placement.ts'
@@ -149,8 +150,9 @@ export class WiredNode implements GroupZero {
     )
     this.quota = quotaOf(groupZero, config.quotaBytes)
     this.health = parts.add(
-      new MemberHealth({ ...common, quota: this.quota, isolation: () => isolationOf(this) }),
+      new MemberHealth({ ...common, quota: this.quota, dataNode: dataNodeHealthOf(this) }),
     )
+    if (!this.isDataMember) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     parts.add(compactAutomatically(config.compaction, groupZero, platform))
     parts.add(new TokenKeyCreation(common))
@@ -241,7 +243,12 @@ export class WiredNode implements GroupZero {
   }
 }
 
-/** Why a data node is of no use to clients. It needs no core, as long as it reaches the other replicas of its groups. */
+function dataNodeHealthOf(wired: WiredNode): MemberHealthOptions['dataNode'] {
+  const { coreCalls } = wired.cluster
+  return coreCalls && { core: new CoreHealth(coreCalls), isolation: () => isolationOf(wired) }
+}
+
+/** Why a data node cannot serve Kafka and Redis clients. They need no core, but the other replicas of its groups. */
 function isolationOf({ node, cluster }: WiredNode): string | undefined {
   if (cluster.coreCalls?.isLost !== true) return undefined
   const others = cluster.nodes.all().filter(({ id, roles }) => id !== node.group.nodeId && roles.length > 0)

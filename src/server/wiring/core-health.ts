@@ -1,0 +1,45 @@
+import { emptyBytes, isQuorateError } from '../../base/util/index.ts'
+import type { CoreCalls } from '../../cluster/feed/index.ts'
+import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+
+const spaceTimeoutMs = 500
+
+/** On a data node, whose own group 0 is private: the health of the voters to which it forwards etcd calls. */
+export class CoreHealth {
+  readonly #core: Pick<CoreCalls, 'isLost' | 'reachable' | 'isCurrent' | 'at'>
+
+  constructor(core: Pick<CoreCalls, 'isLost' | 'reachable' | 'isCurrent' | 'at'>) {
+    this.#core = core
+  }
+
+  /** A voter without a leader refuses the polls of the feed. */
+  get hasLeader(): boolean {
+    return !this.#core.isLost
+  }
+
+  checkSerializableRead(): string | undefined {
+    return this.#core.reachable().length > 0 ? undefined : 'this data node reaches no voter'
+  }
+
+  async checkLinearizableRead(timeoutMs: number): Promise<string | undefined> {
+    const isCurrent = await this.#core.isCurrent(this.#core.reachable(), timeoutMs)
+    return isCurrent ? undefined : 'no voter that this data node reaches has a majority'
+  }
+
+  /** Whether the voters refuse writes for lack of space. A voter that is silent, or has an older build, does not count. */
+  async isFull(): Promise<boolean> {
+    const request = requestOf(rpcKinds.coreSpace, emptyBytes)
+    const responses = this.#core.reachable().map((id) =>
+      this.#core.at(id, request, spaceTimeoutMs).catch((error: unknown) => {
+        if (!isQuorateError(error)) throw error
+        return emptyBytes
+      }),
+    )
+    return (await Promise.all(responses)).some(([isFull]) => isFull === 1)
+  }
+}
+
+/** On a voter: responds to `CoreHealth.isFull` with one byte. */
+export function serveCoreSpace(rpc: Pick<NodeRpc, 'handle'>, isFull: () => boolean): void {
+  rpc.handle(rpcKinds.coreSpace, () => Uint8Array.of(isFull() ? 1 : 0))
+}
