@@ -59,3 +59,14 @@ test('damage makes the copy older, and a full disk does not keep changes from it
   await copy.accept(updateAt(3))
   assert.deepEqual((await open()).stamp, copy.stamp)
 })
+
+test('a copy with a damaged version byte is empty, and is written anew', async () => {
+  const { disk, open } = await create()
+  await (await open()).accept(updateAt(1))
+  disk.rot(path, { first: 0, end: 1 })
+  disk.crash()
+  const copy = await open()
+  assert.deepEqual(versionsOf(copy), [])
+  await copy.accept(updateAt(1))
+  assert.deepEqual(versionsOf(await open()), [1, 1])
+})

@@ -1,5 +1,5 @@
 import type { Disk, Logger } from '../../base/io/index.ts'
-import { ByteReader, ByteWriter, crc32c, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { ByteReader, ByteWriter, crc32c, isQuorateError } from '../../base/util/index.ts'
 import type { CatalogEntry, CatalogReads } from '../catalog/index.ts'
 import { EntrySet } from './entry-set.ts'
 import { decodeUpdate, encodeUpdate, isBefore, type Stamp, type Update } from './messages.ts'
@@ -33,7 +33,7 @@ export class CatalogCopy implements CatalogReads {
   /** The end of the file. Undefined: it must be written anew. */
   #fileBytes: number | undefined
 
-  /** Damage is no error, because the core has everything. Errors: those of the disk, `format-unsupported`. */
+  /** Damage is no error, because the core has everything. Errors: those of the disk. */
   static async open(options: CopyOptions): Promise<CatalogCopy> {
     const copy = new CatalogCopy(options)
     if (await CatalogCopy.exists(options)) await copy.#load()
@@ -118,10 +118,9 @@ export class CatalogCopy implements CatalogReads {
     const bytes = new Uint8Array(await file.size())
     await file.read(0, bytes).finally(() => file.close())
     const [version = formatVersion] = bytes
-    if (version !== formatVersion && recordAt(bytes, 1) !== undefined) {
-      const text = `${file.path} has version ${version}, but this build knows only version ${formatVersion}`
-      throw new QuorateError('format-unsupported', text)
-    }
+    // No checksum says whether another version is damage or a newer build's. Either way, the core sends a new copy.
+    if (version !== formatVersion)
+      return logger.log('warn', 'catalog-copy-incomplete', { path: file.path, version })
     let end = 1
     for (let record = recordAt(bytes, end); record !== undefined; record = recordAt(bytes, end)) {
       this.#apply(decodeUpdate(record))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { LogFields, Time } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeNetwork } from '../../base/platform/index.ts'
-import { SeededRandom, utf8Encode } from '../../base/util/index.ts'
+import { QuorateError, SeededRandom, utf8Encode } from '../../base/util/index.ts'
 import {
   type ConsistentCore,
   createConsistentCore,
@@ -125,6 +125,19 @@ async function closedDirectory(seed = 1): Promise<{ directory: DataDirectory; co
   await directory.close(core)
   return { directory, content }
 }
+
+test('a store of an unknown format is deleted, so that it is rebuilt', async () => {
+  const { directory } = await closedDirectory()
+  const options = directory.options()
+  await options.disk.makeDirectory('/data/store')
+  const openBackend: typeof options.openBackend = async (path, wasClosedCleanly) => {
+    if (await options.disk.exists(path))
+      throw new QuorateError('format-unsupported', 'the store has format 66')
+    return options.openBackend(path, wasClosedCleanly)
+  }
+  assert.equal((await openNodeStore({ ...options, openBackend }, false)).machine, undefined)
+  assert.match(String(directory.logged('store-damaged')?.cause), /format 66/)
+})
 
 test('after a clean close, the live keys are read from their file, once', async () => {
   const { directory, content } = await closedDirectory()

@@ -21,7 +21,12 @@ export interface OpenedStore<Result> {
   readonly discarded: AppliedPosition | undefined
 }
 
-/** Opens the store and loads its state. A damaged store is deleted, because snapshots and log contain the same data. */
+/**
+ * Opens the store and loads its state. A damaged store is deleted, because snapshots and log contain the same data.
+ *
+ * So is one of an unknown format: its version bytes have no checksum, and may be damaged. Those of the log and the snapshots
+ * have one, and still refuse the data of a newer build.
+ */
 export async function openNodeStore<Result>(
   options: NodeOptions<Result>,
   isStateLost: boolean,
@@ -55,7 +60,7 @@ async function open<Result>(
       throw error
     }
   } catch (error) {
-    if (!isQuorateError(error, 'data-damaged')) throw error
+    if (!isQuorateError(error, 'data-damaged', 'format-unsupported')) throw error
     logger.log('error', 'store-damaged', { directory, cause: error.message })
     await disk.removeTree(directory)
     return { backend: await openBackend(directory, false), machine: undefined, discarded }
@@ -128,7 +133,7 @@ function createMachine<Result>(
   try {
     return options.createMachine(backend)
   } catch (error) {
-    if (!isQuorateError(error, 'data-damaged')) throw error
+    if (!isQuorateError(error, 'data-damaged', 'format-unsupported')) throw error
     options.logger.log('warn', 'state-incomplete', { cause: error.message })
     return undefined
   }
