@@ -44,6 +44,7 @@ import { checkOperation, choosePath, noOperationLimits, readBranch, validatePath
 import { checkRevision, rangeOf, readSingle } from './range.ts'
 import { defaultRangeCacheLimits, RangeCache, type RangeCacheLimits } from './range-cache.ts'
 import { freeLargeRows, restoredRows } from './restore.ts'
+import { StoreScrub } from './scrub.ts'
 import { defaultSessionLimits, type SessionLimits, Sessions, sessionRowsPrefix } from './sessions.ts'
 import { SnapshotDecoder, SnapshotEncoder, type SnapshotHead } from './snapshot.ts'
 import { type BeforeWrite, chainCounter, chainDigest, prefixRange, stateTables, Tables } from './tables.ts'
@@ -118,6 +119,11 @@ export interface ConsistentCore extends ConsistentCoreReads {
    * Returns false when the store lacks rows that were written to it. A trusted store is not checked.
    */
   load(isTrusted: boolean): Generator<LoadProgress, boolean, void>
+  /**
+   * Verifies the store in slices while entries are applied, and yields the bytes of each. Returns false if its rows differ from
+   * those that were written, and true if a snapshot replaces them meanwhile. One at a time.
+   */
+  scrub(): Generator<number, boolean, void>
   /** Identifies the state in the store. Undefined while applied changes are not yet written there. */
   readonly storedState: Uint8Array | undefined
   /** The key index in chunks, as `load` builds it from the stored state. Nothing may be applied meanwhile. */
@@ -327,6 +333,24 @@ class Core implements ConsistentCore {
       return sum.isWhole
     } catch (error) {
       throw asDamage(error)
+    }
+  }
+
+  *scrub(): Generator<number, boolean, void> {
+    if (this.#applied.isRestoring) return true
+    assert(this.#tables.scrub === undefined, 'one scrub at a time')
+    const generation = this.#generation
+    const scrub = new StoreScrub(this.#tables)
+    this.#tables.scrub = scrub
+    try {
+      for (const slices = scrub.run(); generation === this.#generation; ) {
+        const slice = slices.next()
+        if (slice.done === true) return slice.value
+        yield slice.value
+      }
+      return true
+    } finally {
+      this.#tables.scrub = undefined
     }
   }
 

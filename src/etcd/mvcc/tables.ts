@@ -38,6 +38,10 @@ export class Tables implements StoreReader {
   rowCount = 0
   /** Called before each write. Set while a snapshot copies tables that change meanwhile. */
   beforeWrite: BeforeWrite | undefined
+  /** Told of each write while the store is scrubbed. */
+  scrub:
+    | { written(table: StateTable, key: Uint8Array, hashChange: number, rowChange: number): void }
+    | undefined
   readonly #store: Store
 
   constructor(store: Store) {
@@ -70,12 +74,8 @@ export class Tables implements StoreReader {
   put(table: StateTable, key: Uint8Array, value: Uint8Array, old: Uint8Array | undefined): number {
     this.beforeWrite?.(table, key, old)
     const hash = rowHash(table, key, value)
-    if (old === undefined) {
-      this.rowCount++
-      this.contentHash = (this.contentHash + hash) >>> 0
-    } else {
-      this.contentHash = (this.contentHash + hash - rowHash(table, key, old)) >>> 0
-    }
+    if (old === undefined) this.#count(table, key, hash, 1)
+    else this.#count(table, key, hash - rowHash(table, key, old), 0)
     this.#store.put(table, key, value)
     return hash
   }
@@ -85,16 +85,14 @@ export class Tables implements StoreReader {
     this.beforeWrite?.('revisions', key, undefined)
     const size = recordSize(row)
     const record = crc32c(row, crc32c(key, tableSeed.revisions), 0, size)
-    this.rowCount++
-    this.contentHash = (this.contentHash + scramble(crc32c(row, record, size))) >>> 0
+    this.#count('revisions', key, scramble(crc32c(row, record, size)), 1)
     this.#store.put('revisions', key, row)
     return scramble(record)
   }
 
   delete(table: StateTable, key: Uint8Array, old: Uint8Array): void {
     this.beforeWrite?.(table, key, old)
-    this.rowCount--
-    this.contentHash = (this.contentHash - rowHash(table, key, old)) >>> 0
+    this.#count(table, key, -rowHash(table, key, old), -1)
     this.#store.delete(table, key)
   }
 
@@ -107,6 +105,12 @@ export class Tables implements StoreReader {
   deletePrefix(table: StateTable, prefix: Uint8Array): void {
     const rows = [...this.range(table, prefixRange(prefix))]
     for (const row of rows) this.delete(table, row.key, row.value)
+  }
+
+  #count(table: StateTable, key: Uint8Array, hashChange: number, rowChange: number): void {
+    this.contentHash = (this.contentHash + hashChange) >>> 0
+    this.rowCount += rowChange
+    this.scrub?.written(table, key, hashChange, rowChange)
   }
 }
 

@@ -28,6 +28,7 @@ export interface DamageWatchOptions {
   readonly dataDirectory: string
   readonly log: WriteAheadLog
   readonly identity: Identity
+  readonly store: StoredPart
   hasPeers(): boolean
   isRunning(group: WatchedReplica['group']): boolean
   failed(error: unknown): void
@@ -86,7 +87,11 @@ export class DamageWatch implements NodeDamage {
     }))
     // The log is first: it is small, and any damage in it endangers all groups.
     const shared = (): StoredPart[] => [...this.#options.log.damage.parts(), this.#identityPart()]
-    return [{ name: 'all groups', parts: shared }, ...groups]
+    return [
+      { name: 'all groups', parts: shared },
+      ...groups,
+      { name: 'store', parts: () => [this.#options.store] },
+    ]
   }
 
   /** Called after the groups have stopped. `isOrderly`: the node has not failed. */

@@ -374,6 +374,12 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#schedule()
   }
 
+  /** The state is damaged. The next turn discards it, and asks the leader for another. */
+  discardState(cause: string): void {
+    this.#state.comparison.foundDamage(cause)
+    this.#schedule()
+  }
+
   forget(): void {
     if (!this.isOnlyVoter) this.#event(() => this.#raft.forget())
   }

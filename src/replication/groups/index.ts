@@ -42,7 +42,7 @@
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
  *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`, `invariants`.
- * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired).
+ * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired), `store-part` (for the scrub).
  * - Moves: `move-pace` (the throttle), `drop-replica`.
  * - After an operator's restore or `--force-new-cluster`: `old-copy`, `stranded`.
  * - Peers: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives), `rpc-endpoint` with `waiting-list`,

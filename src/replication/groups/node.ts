@@ -54,6 +54,7 @@ import { recoverGroup } from './recovery.ts'
 import { stoppedError } from './refusals.ts'
 import { Seeds } from './seeding.ts'
 import type { SnapshotSource, StoredStateMachine } from './state-machine.ts'
+import { storePart } from './store-part.ts'
 
 /** The group that replicates the member list. */
 const groupZero = 0
@@ -299,6 +300,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       ...this.#options,
       log,
       identity: this.#identity,
+      store: storePart({ logger, dataDirectory, machine, group }),
       hasPeers: () => isDataMember || hasOtherVoters(group.raftView.configuration, nodeId),
       isRunning: (other) => other === group || this.#others.get(other.number) === other,
       failed: (error) => this.#fail(error),

@@ -31,16 +31,18 @@ export interface ReplicaComparisonOptions {
  * - The node stops if no majority agrees, or if a state that was already replaced is wrong again.
  * - Logs that differ are only reported. This node cannot know which of the two is damaged, and has not taken over any entry.
  *
- * All methods run in the group's turn, except for `stateReplaced`.
+ * All methods run in the group's turn, except for `foundDamage` and `stateReplaced`.
  */
 export class ReplicaComparison {
-  /** A digest was added since the last call of `judge`. */
+  /** A digest was added, or damage was found, since the last call of `judge`. */
   hasNewDigest = false
   readonly #options: ReplicaComparisonOptions
   readonly #digests = new DigestComparison()
   /** No majority of the voters has the same state. This node is about to stop. */
   #isUndecided = false
   #problem: string | undefined
+  /** Why the state is known to be wrong without a comparison. */
+  #damage: string | undefined
   /** The last digest of this replica. It is sent repeatedly, because a peer may have missed it. */
   #latest: { readonly index: number; readonly digest: number } | undefined
   #ticksSinceSent = 0
@@ -74,8 +76,14 @@ export class ReplicaComparison {
     this.hasNewDigest = true
   }
 
+  foundDamage(cause: string): void {
+    this.#damage = cause
+    this.hasNewDigest = true
+  }
+
   /** A snapshot has replaced the state, so its earlier digests no longer count. */
   stateReplaced(): void {
+    this.#damage = undefined
     this.#digests.forgetOwn()
     this.#latest = undefined
   }
@@ -86,6 +94,7 @@ export class ReplicaComparison {
    */
   judge(): string | undefined {
     this.hasNewDigest = false
+    if (this.#damage !== undefined) return this.#damage
     const { raft, nodeId, condition } = this.#options
     const verdict = this.#digests.judge(raft.configuration.voters, nodeId)
     switch (verdict?.kind) {

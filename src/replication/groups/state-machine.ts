@@ -89,6 +89,11 @@ export interface StoredStateMachine<Result> extends StateMachine<Result> {
    * Error: `data-damaged` if the store cannot be read.
    */
   load(wasClosedCleanly: boolean): Generator<{ readonly read: number; readonly all: number }, boolean, void>
+  /**
+   * Verifies the store in slices while entries are applied, and yields the bytes of each. Returns false if its rows differ from
+   * those that were written, and true if a snapshot replaces them meanwhile. One at a time.
+   */
+  scrub(): Generator<number, boolean, void>
   /** Identifies the state in the store. Undefined while applied changes are not yet written there. */
   readonly storedState: Uint8Array | undefined
   /** Returns the live keys, which exist only in memory, as chunks for the next start. Nothing may be applied meanwhile. */

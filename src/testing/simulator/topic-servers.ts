@@ -19,7 +19,12 @@ const readBytes = 1_048_576
 /** Partition files, and snapshots of other groups than group 0. */
 export const topicFiles: RegExp = /\/topics\/|\/snapshots\/(?!00000000)/
 /** Log events of a server that found them, or its log, damaged. */
-export const damageEvents: readonly string[] = ['segment-damaged', 'state-damaged', 'log-damaged']
+export const damageEvents: readonly string[] = [
+  'segment-damaged',
+  'state-damaged',
+  'log-damaged',
+  'store-differs',
+]
 
 /** Serves one topic to Kafka clients on every server of a run, and notes each record that a server stores. */
 export class TopicServers {
