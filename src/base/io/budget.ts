@@ -24,6 +24,8 @@ export interface NodeBudget {
   readonly memoryBytesMax: number
   /** What may be used before producers or Redis clients are refused. Undefined: the disk does not tell. */
   spare?(): { readonly diskBytes: number | undefined; readonly memoryBytes: number }
+  /** More data could end the process. A node then also refuses what other nodes have accepted, if it can get that later. */
+  isMemoryExhausted?(): boolean
 }
 
 export const unlimitedBudget: NodeBudget = {

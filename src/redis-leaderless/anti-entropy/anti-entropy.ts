@@ -1,4 +1,4 @@
-import { type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { type Logger, type NodeBudget, sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { type NodeId, QuorateError } from '../../base/util/index.ts'
 import { type Timestamp, timestampAt } from '../../redis/clocks/index.ts'
 import { type RegisterName, slotCount, slotOf, type Update } from '../../redis/crdt/index.ts'
@@ -6,6 +6,7 @@ import { isSharded, type MemberIds, type Placement, Replicas, type SlotReplicas 
 import type { LocalReplica, Members } from './contract.ts'
 import { digestsOf, digestsOfRegisters, LongTask, type SlotRanges } from './digests.ts'
 import { callMember, Link } from './link.ts'
+import { isBacklogTooLarge, lacksMemoryFor } from './memory-rules.ts'
 import {
   type Header,
   type KeyDigest,
@@ -26,6 +27,7 @@ export interface AntiEntropyOptions {
   readonly members: Members
   readonly time: Time
   readonly logger: Logger
+  readonly budget?: NodeBudget | undefined
   /** A number in [0, 1). */
   readonly random: () => number
   /** Called for a Pub/Sub message that a client of another node has published. */
@@ -39,6 +41,8 @@ const tickMs = 1_000
 const markMs = 5_000
 /** A peer that has been behind for this long is reported to the operator. */
 const awayMs = 5 * 60_000
+/** A write waits at most this long for the peers to catch up. It must not depend on them. */
+const backlogWaitMsMax = 1_000
 /** Attempts to get a response with a current GC watermark and epoch. */
 const fetchesMax = 5
 /** The pause before a retry when a peer has another placement. Nodes learn a new one within about a second. */
@@ -151,17 +155,17 @@ export class AntiEntropy {
     return found
   }
 
-  /** Queues a register that a local client has changed for its replicas. */
-  changed(register: RegisterName): void {
+  /** Queues a register that a local client has changed for its replicas. `bytes` is the size of the change. */
+  changed(register: RegisterName, bytes = 0): void {
     if (this.#links.size === 0) return
     const { own, members } = this.#options
     const { replicas } = this.#cluster()
     if (!replicas.isSharded) {
-      for (const link of this.#links.values()) link.changed(register)
+      for (const link of this.#links.values()) link.changed(register, bytes)
       return
     }
     const { all } = replicas.of(slotOf(register.key))
-    for (const id of all) this.#links.get(id)?.changed(register)
+    for (const id of all) this.#links.get(id)?.changed(register, bytes)
     if (!all.includes(members.self)) this.#hintsThrough = own.mark()
   }
 
@@ -178,6 +182,19 @@ export class AntiEntropy {
     const timestamp = this.#options.own.lastWrite
     await this.#until(() => this.#replicaCountOf(timestamp) >= count, timeoutMs)
     return this.#replicaCountOf(timestamp)
+  }
+
+  /** Backpressure: resolves when the local writes on their way to the peers fit into their memory. Undefined: they do now. */
+  waitForBacklog(): Promise<unknown> | undefined {
+    return this.#isBacklogTooLarge()
+      ? this.#until(() => !this.#isBacklogTooLarge(), backlogWaitMsMax)
+      : undefined
+  }
+
+  #isBacklogTooLarge(): boolean {
+    let bytes = 0
+    for (const link of this.#links.values()) bytes = Math.max(bytes, link.backlogBytes)
+    return isBacklogTooLarge(bytes, this.#links.size + 1, this.#options.budget)
   }
 
   #replicaCountOf(timestamp: Timestamp): number {
@@ -281,6 +298,7 @@ export class AntiEntropy {
       if (response.refusal !== 'none' || response.header.watermark < this.#watermark) continue
       if (this.replicas.isSharded && this.epoch !== epoch) continue
       if (!this.#acceptAll(response.updates)) return undefined
+      if (lacksMemoryFor(response.updates, this.#options.budget)) return undefined
       own.merge(response.updates)
       return response.numbers[0] === 0 ? 'same' : 'different'
     }
@@ -458,7 +476,7 @@ export class AntiEntropy {
     this.#options.own.collectTombstonesBefore(watermark)
   }
 
-  /** Serves a peer's request. Errors: `frame-malformed`, `format-unsupported`, `request-too-large`, `disk-full`. */
+  /** Serves a peer. Errors: `frame-malformed`, `format-unsupported`, `request-too-large`, `disk-full`, `overloaded`. */
   async handle(bytes: Uint8Array): Promise<Uint8Array> {
     const { own } = this.#options
     while (own.isHeld) await own.released()
@@ -472,6 +490,9 @@ export class AntiEntropy {
     else if (request.kind === 'registers') response = { numbers: await this.#registersOf(request.slots) }
     else if (request.kind === 'keys') response = this.#keysOf(request.keys)
     else {
+      // The peer keeps the updates, and sends them again.
+      if (lacksMemoryFor(request.updates, this.#options.budget))
+        throw new QuorateError('overloaded', 'the memory of this member is full')
       own.merge(request.updates)
       this.#deliver(header, request)
     }

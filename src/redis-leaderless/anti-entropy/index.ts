@@ -25,9 +25,10 @@
  * 5. Pub/Sub messages arrive at most once, and after the changes that preceded them.
  * 6. A node deletes its hints for a slot once every replica has them. Until then the GC watermark waits, because the node gets no
  *    tombstones for that slot.
+ * 7. A node whose memory is exhausted merges only tombstones. Its peers keep the rest until it has room.
  *
- * Files in reading order: `contract`, `quorum`, `watermark`, `digests`, `messages`, `pending-registers`, `link`, `problems`,
- * `anti-entropy`.
+ * Files in reading order: `contract`, `quorum`, `watermark`, `digests`, `messages`, `memory-rules`, `pending-registers`, `link`,
+ * `problems`, `anti-entropy`.
  */
 
 export { AntiEntropy } from './anti-entropy.ts'

@@ -1,5 +1,5 @@
 import { sleep, type Time, type Timer } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId, type QuorateError } from '../../base/util/index.ts'
 import type { Timestamp } from '../../redis/clocks/index.ts'
 import {
   digestOfRegister,
@@ -10,6 +10,7 @@ import {
 } from '../../redis/crdt/index.ts'
 import type { LocalReplica, Members } from './contract.ts'
 import { digestsOf, LongTask, registersPerCheck, type SlotRanges } from './digests.ts'
+import { isTombstone } from './memory-rules.ts'
 import {
   type Header,
   type Published,
@@ -31,7 +32,7 @@ export interface LinkOptions {
   readonly header: () => Header
   /** Called with the header of each response. */
   readonly heard: (header: Header) => void
-  /** Called when the peer has acknowledged more local writes. */
+  /** Called when the peer has acknowledged more local writes, or `backlogBytes` has fallen for another reason. */
   readonly acked: () => void
   /** Whether the peer is a replica of a slot. */
   readonly stores: (slot: number) => boolean
@@ -72,6 +73,12 @@ export class Link {
   #epoch = 0
   /** All local writes up to this timestamp are durable on the peer. */
   #acked: Timestamp = 0
+  /** The size of the changes since those that the peer has accepted last. */
+  #unsentBytes = 0
+  /** The peer has not accepted the last changes. */
+  #isFailing = false
+  /** The last request was refused for lack of memory. */
+  #isPeerFull = false
   /** The first slots of the ranges that are left to compare. Undefined before a comparison. */
   #ranges: number[] | undefined
   /** Incremented when a comparison must restart. */
@@ -91,6 +98,11 @@ export class Link {
     this.upToDateMs = options.time.monotonicMs()
   }
 
+  /** The size of the local writes on their way to the peer. 0 while it takes none: nobody should wait for it then. */
+  get backlogBytes(): number {
+    return this.#isFailing ? 0 : this.#unsentBytes
+  }
+
   /**
    * All local writes up to this timestamp are durable on the peer, and so is the data that came from removed nodes. 0 if unknown.
    */
@@ -98,7 +110,8 @@ export class Link {
     return this.#epoch === epoch ? this.#acked : 0
   }
 
-  changed(register: RegisterName): void {
+  changed(register: RegisterName, bytes = 0): void {
+    this.#unsentBytes += bytes
     if (!this.#waiting.add(register)) this.#compareAgain()
     this.#pause?.end()
   }
@@ -134,11 +147,32 @@ export class Link {
     while (!this.#isStopped) {
       const wasComparing = this.#isComparing
       const isDone = (await this.#sendChanges()) && (await this.#compare())
-      if (!isDone) await sleep(this.#options.time, retryMs)
+      if (!isDone) await this.#backOff()
       else if (this.#hasWaiting) continue
       else if (this.#isComparing) await this.#rest(this.#leftMs)
       else if (!wasComparing) await this.#rest(silenceMsMax)
     }
+  }
+
+  async #backOff(): Promise<void> {
+    const { acked, time } = this.#options
+    this.#isFailing = true
+    acked()
+    if (this.#isPeerFull) await this.#sendTombstones()
+    await sleep(time, retryMs)
+  }
+
+  /** Tombstones overtake the changes that a full peer refuses. Otherwise no delete at this node could make room for those. */
+  async #sendTombstones(): Promise<void> {
+    const { own } = this.#options
+    while (own.isHeld) await own.released()
+    const tombstones: RegisterName[] = []
+    for (const register of this.#waiting.take()) {
+      const update = updateOf(own, register)
+      if (update === undefined || isTombstone(update)) tombstones.push(register)
+      else this.changed(register)
+    }
+    if (tombstones.length > 0) await this.#send(tombstones, [])
   }
 
   /** The time until the comparison may continue. */
@@ -185,11 +219,14 @@ export class Link {
       this.#acked = 0
       this.#compareAgain()
     }
+    // After an overflow of the queue, only the comparison knows what is missing.
+    if (this.#waiting.size === 0) this.#unsentBytes = 0
     if (this.#isComparing && !this.#hasWaiting) return true
     const isPendingComplete = this.#isPendingComplete
     const mark = own.mark()
     this.#isAckWanted = false
     const registers = this.#waiting.take()
+    const takenBytes = this.#unsentBytes
     const published = this.#published
     this.#published = []
     this.#publishedBytes = 0
@@ -204,8 +241,10 @@ export class Link {
     if (isPendingComplete && theirEpoch === epoch && header().epoch === epoch) {
       this.#acked = mark
       this.upToDateMs = time.monotonicMs()
-      acked()
     }
+    this.#unsentBytes -= takenBytes
+    this.#isFailing = false
+    acked()
     return true
   }
 
@@ -324,7 +363,10 @@ export class Link {
 
   async #ask(request: RequestWriter): Promise<Response | undefined> {
     const { members, member, heard } = this.#options
-    const response = await callMember(members, member, request.bytes(), responseMsMax)
+    this.#isPeerFull = false
+    const response = await callMember(members, member, request.bytes(), responseMsMax, ({ code }) => {
+      this.#isPeerFull = code === 'overloaded'
+    })
     if (response === undefined) return undefined
     this.#receiver = response.header.run
     this.isRefused = response.refusal === 'clock'
@@ -339,11 +381,13 @@ export async function callMember(
   member: NodeId,
   request: Uint8Array,
   timeoutMs: number,
+  failed?: (error: QuorateError) => void,
 ): Promise<Response | undefined> {
   try {
     return readResponse(await members.ask(member, request, { timeoutMs }))
   } catch (error) {
     if (!isQuorateError(error)) throw error
+    failed?.(error)
     return undefined
   }
 }

@@ -41,7 +41,8 @@ export interface RedisCopies extends Quorums {
   readonly kept: ReplicationFactor
 }
 
-export interface RedisDataOptions extends Pick<LocalStoreOptions, 'node' | 'hasJoined' | 'failed'> {
+export interface RedisDataOptions
+  extends Pick<LocalStoreOptions, 'node' | 'hasJoined' | 'budget' | 'failed'> {
   readonly copies: RedisCopies
   /** How far the clocks of two nodes may differ, which replies then wait for. Default: 0, for no wait. */
   readonly clockErrorMs?: number | undefined

@@ -23,7 +23,7 @@ export interface Quorums {
 
 export interface CoordinatorOptions {
   readonly store: Pick<LocalStore, 'lastWrite'>
-  readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForQuorum'>
+  readonly antiEntropy: Pick<AntiEntropy, 'isAlone' | 'readRepair' | 'waitForBacklog' | 'waitForQuorum'>
   /** The local one, without notifications: a dry run adds its own. */
   readonly database: Database
   readonly cas: CasRequests
@@ -50,12 +50,17 @@ export class Coordinator implements Store {
   }
 
   execute(batch: Batch): Replies {
+    const backlog = isRead(batch) ? undefined : this.#options.antiEntropy.waitForBacklog()
+    if (backlog === undefined) return this.#execute(batch)
+    return backlog.then(() => this.#executor.client.server.turns.run(() => this.#execute(batch)))
+  }
+
+  #execute(batch: Batch): Replies {
     const { cas, antiEntropy } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
     if (cas.isNeeded(batch)) {
-      const isRead = batch.requests.every(({ command }) => command.access === 'read')
-      const refusal = isRead ? undefined : this.#options.clockRefusal()
+      const refusal = isRead(batch) ? undefined : this.#options.clockRefusal()
       return refusal === undefined ? cas.run(batch, executor) : [refusal]
     }
     if (antiEntropy.isAlone) return this.#runHere(batch)
@@ -180,6 +185,10 @@ export class Coordinator implements Store {
       quorum === 'one' || quorum === 1 || (typeof quorum === 'string' && this.#options.antiEntropy.isAlone)
     )
   }
+}
+
+function isRead({ requests }: Batch): boolean {
+  return requests.every(({ command }) => command.access === 'read')
 }
 
 /** Whether every read quorum overlaps every write quorum: R + W > N. */

@@ -206,8 +206,9 @@ export class LocalStore implements LocalReplica {
         return { actor: this.#writer.current, timestamp: this.lastWrite }
       },
       keep: (update) => {
+        const before = this.#waitingBytes
         this.#keep(update)
-        this.#others?.changed(update)
+        this.#others?.changed(update, this.#waitingBytes - before)
       },
     }
     this.#keyspace = new CrdtKeyspace(this.data, this.#owner)

@@ -16,6 +16,12 @@ export const memoryLevels = {
   producersRefused: 0.95,
 } as const
 
+/**
+ * From this share of the heap on, V8 may abort: its pages of 256 KiB have room for only two strings of 100 kB. The budget itself
+ * is no such hard limit, and may be used up.
+ */
+const exhaustedHeapShare = 0.8
+
 /** Free disk space, as multiples of the reserve. */
 export const diskLevels = { producersThrottled: 1.25, producersRefused: 1, redisRefused: 0.5 } as const
 
@@ -37,6 +43,10 @@ export function memoryShortages(share: number): Shortages {
     redis: share >= memoryLevels.redisRefused ? refused('memory') : undefined,
     kafka: share >= memoryLevels.producersRefused ? refused('memory') : slowed,
   }
+}
+
+export function isMemoryExhausted(use: { readonly share: number; readonly heapShare: number }): boolean {
+  return use.share >= 1 || use.heapShare >= exhaustedHeapShare
 }
 
 export interface DiskSpace {

@@ -23,6 +23,7 @@ class Member {
   shortenings = 0
   memoryShare = 0
   garbageShare = 0
+  heapShare = 0
   freeGibibytes = 100
   peers: Pick<KnownMember, 'id' | 'status' | 'entries'>[] = []
 
@@ -35,7 +36,11 @@ class Member {
       disk: async () => ({ freeBytes: this.freeGibibytes * gibibyte, reserveBytes: gibibyte }),
       memory: {
         bytesMax,
-        measure: () => ({ usedBytes: 0, share: this.memoryShare + this.garbageShare }),
+        measure: () => ({
+          usedBytes: 0,
+          share: this.memoryShare + this.garbageShare,
+          heapShare: this.heapShare,
+        }),
         collect: async () => {
           this.garbageShare = 0
         },
@@ -77,6 +82,15 @@ test('as the memory fills, Redis writes are refused before producers notice anyt
   assert.equal(await member.after({ memoryShare: 1.5 }), 'refused memory, refused memory')
   assert.equal(await member.after({ memoryShare: 0.1 }), 'ok, ok')
   assert.deepEqual(member.told, ['redis:memory', 'redis:memory,kafka:memory', ''])
+})
+
+test('the memory is exhausted when the budget is used up, or well before the heap is', async () => {
+  const member = new Member()
+  const isExhausted = (memoryShare: number, heapShare: number): Promise<boolean> =>
+    member.after({ memoryShare, heapShare }).then(() => member.budget.isMemoryExhausted())
+  assert.equal(await isExhausted(0.99, 0.79), false)
+  assert.equal(await isExhausted(1, 0.1), true)
+  assert.equal(await isExhausted(0.8, 0.8), true)
 })
 
 test('as the disk fills, producers are refused before Redis clients notice anything', async () => {

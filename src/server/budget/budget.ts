@@ -9,6 +9,7 @@ import {
   diskReserveBytesMax,
   diskShortages,
   encodeRefusals,
+  isMemoryExhausted,
   memoryLevels,
   memoryShortages,
   peerShortages,
@@ -63,7 +64,7 @@ export class MeasuredBudget implements NodeBudget {
   readonly memoryBytesMax: number
   readonly #options: MeasuredBudgetOptions
   #cluster: BudgetCluster | undefined
-  #memory: MemoryUse = { usedBytes: 0, share: 0 }
+  #memory: MemoryUse = { usedBytes: 0, share: 0, heapShare: 0 }
   #memoryMs = Number.NEGATIVE_INFINITY
   #disk: DiskSpace | undefined
   #ofDisk = noShortages
@@ -100,11 +101,17 @@ export class MeasuredBudget implements NodeBudget {
 
   spare(): { readonly diskBytes: number | undefined; readonly memoryBytes: number } {
     const { memory, disk } = this.status()
-    const memoryBytes = memoryLevels.redisRefused * memory.bytesMax - memory.usedBytes
+    // By the share, because `usedBytes` includes buffers, which do not count where the heap is the limit.
+    const memoryBytes = (memoryLevels.redisRefused - memory.share) * memory.bytesMax
     return {
       diskBytes: disk && disk.freeBytes - diskLevels.producersRefused * disk.reserveBytes,
       memoryBytes,
     }
+  }
+
+  isMemoryExhausted(): boolean {
+    this.#measureMemory()
+    return isMemoryExhausted(this.#memory)
   }
 
   status(): BudgetStatus {

@@ -11,12 +11,16 @@
 import { totalmem } from 'node:os'
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { measureMemory } from 'node:vm'
+import { resourceLimits } from 'node:worker_threads'
 import { memoryLevels } from './budget-rules.ts'
+import { oldGenerationBytesMax } from './heap-limit.ts'
 
 export interface MemoryUse {
   readonly usedBytes: number
   /** The fuller one of the budget and the V8 heap, from 0 to about 1. */
   readonly share: number
+  /** Of the V8 heap alone. */
+  readonly heapShare: number
 }
 
 export interface MemoryGauge {
@@ -30,8 +34,6 @@ export interface MemoryGauge {
 }
 
 const mebibyte = 1024 * 1024
-/** V8's limit of the heap includes up to this much for the young generation, which cannot hold lasting data. */
-const youngBytesMax = 192 * mebibyte
 /** The rest of the old generation is lost to fragmentation. */
 const usableHeapShare = 0.9
 /** Below `min`, V8 would collect all the time. At `max`, its own choice is never higher. */
@@ -63,8 +65,13 @@ export function heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapByt
 }
 
 export function createMemoryGauge(budgetBytes: number): MemoryGauge {
-  const { heap_size_limit: limit } = getHeapStatistics()
-  const heapBytesMax = Math.floor(usableHeapShare * Math.max(limit - youngBytesMax, limit / 2))
+  const limit = oldGenerationBytesMax({
+    heapBytesMax: getHeapStatistics().heap_size_limit,
+    options: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
+    machineBytes: machineMemoryBytes(),
+    workerOldMiBMax: resourceLimits.maxOldGenerationSizeMb,
+  })
+  const heapBytesMax = Math.floor(usableHeapShare * limit)
   let growth = 0
   const setGrowth = (percent: number): void => {
     if (percent !== growth) setFlagsFromString(`--heap-growing-percent=${percent}`)
@@ -77,7 +84,8 @@ export function createMemoryGauge(budgetBytes: number): MemoryGauge {
       const bufferBytes = getHeapStatistics().external_memory
       const usedBytes = heapBytes + bufferBytes
       setGrowth(heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapBytesMax }))
-      return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapBytes / heapBytesMax) }
+      const heapShare = heapBytes / heapBytesMax
+      return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapShare), heapShare }
     },
     async collect() {
       const execution = oldGenerationBytes() <= eagerHeapBytesMax ? 'eager' : 'default'
