@@ -1,7 +1,7 @@
 // Every name that a release gave to programs and operators still exists, with the same meaning.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
@@ -22,7 +22,9 @@ import { isLeftOut } from '../support/slow.ts'
 /** Facts in words, such as `--name is default`. The present build may have more of them than a release, but not fewer. */
 type Facts = readonly string[]
 
-const entries = ['src/index.ts', 'src/testing.ts']
+const entriesIn = (tree: string): string[] =>
+  ['src/index.ts', 'src/testing.ts', 'src/streams.ts'].filter((entry) => existsSync(join(tree, entry)))
+
 const probes = [
   '/version',
   '/health',
@@ -38,7 +40,7 @@ for (const release of releases) {
   test(`the names of ${release.commit} exist`, async (t) => {
     if (isLeftOut(t)) return
     const tree = releasedTree(t, release)
-    const build = releasedBuild(t, release)
+    const build = await releasedBuild(t, release)
     const keeps = (name: string, old: () => Promise<Facts>, present: () => Promise<Facts>) =>
       t.test(name, async () => {
         const [wanted, found] = await Promise.all([old(), present()])
@@ -77,7 +79,7 @@ const load = (tree: string, path: string) => import(pathToFileURL(join(tree, pat
 async function exportsOf(tree: string): Promise<Facts> {
   const { exports, bin } = JSON.parse(readFileSync(join(tree, 'package.json'), 'utf8'))
   const facts = [...Object.keys(exports), ...Object.keys(bin)]
-  for (const entry of entries)
+  for (const entry of entriesIn(tree))
     for (const [name, value] of Object.entries(await load(tree, entry)))
       facts.push(`${entry} exports the ${typeof value} ${name}`)
   return facts
@@ -88,7 +90,7 @@ async function exportsOf(tree: string): Promise<Facts> {
  * of the old ones: they must accept the old options, and return at least what the old ones did.
  */
 function typeErrors(tree: string): string {
-  const program = entries.flatMap((entry, i) => {
+  const program = entriesIn(tree).flatMap((entry, i) => {
     const text = readFileSync(join(tree, entry), 'utf8')
     const lists = [...text.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(([, list = '']) =>
       list.split(',').flatMap((item) => /\w+(?=\s*$)/.exec(item) ?? []),
@@ -116,7 +118,7 @@ function typeErrors(tree: string): string {
   }
   // Declarations without a check of the sources take a tenth of the time.
   const declare = (from: string, folder: string): string => {
-    const files = entries.map((entry) => join(from, entry))
+    const files = entriesIn(tree).map((entry) => join(from, entry))
     const compilerOptions = { noEmit: false, noCheck: true, emitDeclarationOnly: true }
     return project({ ...compilerOptions, rootDir: join(from, 'src'), outDir: folder }, files)
   }
@@ -129,14 +131,15 @@ function typeErrors(tree: string): string {
   return errors + project({ rootDir: '.', noUnusedLocals: false }, ['program.ts'])
 }
 
-/** Where a file of the releases is today. */
+/** Where a file of the first releases is in later ones. */
 const movedFiles: Readonly<Record<string, string>> = {
   'src/base/index.ts': 'src/base/util/index.ts',
   'src/server/index.ts': 'src/server/main/index.ts',
+  'src/etcd-codec/messages.txt': 'src/etcd/codec/messages.txt',
 }
 
 function pathIn(tree: string, path: string): string {
-  return tree === presentTree ? (movedFiles[path] ?? path) : path
+  return existsSync(join(tree, path)) ? path : (movedFiles[path] ?? path)
 }
 
 async function codesOf(tree: string): Promise<Facts> {
@@ -250,7 +253,9 @@ function metricsIn(text: string): Facts {
 
 /** Sends invalid JSON to each path of the release's gateway: the refusal shows that the route exists, and changes nothing. */
 async function gatewayRoutesOf(node: ProcessNode, tree: string): Promise<Facts> {
-  const services = readFileSync(join(tree, 'src/etcd-codec/messages.txt'), 'utf8').split(/^service /m)
+  const services = readFileSync(join(tree, pathIn(tree, 'src/etcd-codec/messages.txt')), 'utf8').split(
+    /^service /m,
+  )
   const paths = services
     .slice(1)
     .flatMap((text) => text.match(/(?<= )(?!stream\b)[a-z][a-z/-]*(?=\s)/g) ?? [])

@@ -7,8 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import test from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { buildSync } from 'esbuild'
-import { bundling, presentTree, releasedTree, releases } from '../processes/released.ts'
+import { bundleLibrary, presentTree, releasedTree, releases } from '../processes/released.ts'
 import { program } from '../support/program.ts'
 import { isLeftOut } from '../support/slow.ts'
 
@@ -18,6 +17,10 @@ const replacedNames: Readonly<Record<string, string>> = {
   'src/embedded/node.ts': 'openQuorate',
   'src/client/connect.ts': 'connect',
   'src/test-cluster/cluster.ts': 'startTestCluster',
+  'src/base/util/errors.ts': 'QuorateError, isQuorateError',
+  'src/sdk/embedded/node.ts': 'openQuorate',
+  'src/sdk/client/connect.ts': 'connect',
+  'src/testing/cluster/cluster.ts': 'startTestCluster',
 }
 
 /** Released tests that are left out, by the beginning of their names. */
@@ -40,7 +43,7 @@ for (const release of releases) {
   test(`the tests of ${release.commit} pass with the present build`, async (t) => {
     if (isLeftOut(t)) return
     const tree = releasedTree(t, release)
-    usePresentBuild(tree)
+    await usePresentBuild(tree)
     removeWithdrawnLines(tree)
     const files = release.tests.flatMap((pattern) => {
       const found = globSync(pattern, { cwd: tree })
@@ -77,10 +80,9 @@ async function runTests(tree: string, args: readonly string[]): Promise<number> 
   return count
 }
 
-function usePresentBuild(tree: string): void {
-  const contents = "export * from './src/index.ts'; export { startTestCluster } from './src/testing.ts'"
+async function usePresentBuild(tree: string): Promise<void> {
   const outfile = join(tree, 'src/base/present.mjs')
-  buildSync({ ...bundling, stdin: { contents, resolveDir: presentTree }, outfile })
+  await bundleLibrary(presentTree, outfile)
   for (const [file, names] of Object.entries(replacedNames)) {
     const path = join(tree, file)
     if (!existsSync(path)) continue
@@ -89,7 +91,8 @@ function usePresentBuild(tree: string): void {
     // A named export hides the one of the same name in `export *`.
     writeFileSync(path, `export * from ${urlOf(old)}\nexport { ${names} } from ${urlOf(outfile)}\n`)
   }
-  writeFileSync(join(tree, 'src/index.ts'), `export * from ${urlOf(outfile)}\n`)
+  for (const entry of ['src/index.ts', 'src/streams.ts'])
+    writeFileSync(join(tree, entry), `export * from ${urlOf(outfile)}\n`)
   writeFileSync(join(tree, 'src/cli/main.ts'), `import ${urlOf(program)}\n`)
 }
 

@@ -7,6 +7,7 @@ import { eventually, planCluster } from '../processes/harness.ts'
 import { releasedBuild, releases, serveAllProtocols } from '../processes/released.ts'
 import { withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
+import { presentLibrary } from './library.ts'
 import { redis } from './redis-sample.ts'
 import { runCommand, type Server } from './sample.ts'
 
@@ -28,7 +29,7 @@ async function converted({ node }: Server): Promise<void> {
 
 test('consistent databases wait for the last upgrade, which can be rolled back until they are used', async (t) => {
   if (isLeftOut(t)) return
-  const released = releasedBuild(t, release)
+  const released = await releasedBuild(t, release)
   const cluster = await planCluster(t, 3)
   const servers = await Promise.all(
     cluster.nodes.map(async (node) => ({ node, ...(await serveAllProtocols(node)) })),
@@ -76,10 +77,10 @@ test('the Redis data of that release is converted completely, in its directory a
   const node = cluster.node(0)
   const server: Server = { node, ...(await serveAllProtocols(node)) }
   const backup = join(cluster.directory, 'backup')
-  node.build = releasedBuild(t, release)
+  node.build = await releasedBuild(t, release)
   await node.startReady()
-  await redis.write(server)
-  const expected = await redis.read(server)
+  await redis.write(server, presentLibrary)
+  const expected = await redis.read(server, presentLibrary)
   await node.end('SIGKILL')
   node.build = undefined
   await node.startReady()
@@ -102,7 +103,7 @@ test('the Redis data of that release is converted completely, in its directory a
     }
     await node.startReady()
     await converted(server)
-    assert.deepEqual(await redis.read(server), expected, source)
-    await redis.resume(server)
+    assert.deepEqual(await redis.read(server, presentLibrary), expected, source)
+    await redis.resume(server, presentLibrary)
   }
 })

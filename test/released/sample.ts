@@ -2,17 +2,19 @@
 import assert from 'node:assert/strict'
 import { type ProcessNode, startProgram } from '../processes/harness.ts'
 import type { OtherPorts } from '../processes/released.ts'
+import type { Library } from './library.ts'
 
 export interface Server extends OtherPorts {
   readonly node: ProcessNode
 }
 
+/** `library` is the package of the build that the server runs. */
 export interface Sample {
-  write(server: Server): Promise<void>
+  write(server: Server, library: Library): Promise<void>
   /** Everything that clients can learn about the data. It changes nothing, and does not depend on the time. */
-  read(server: Server): Promise<unknown>
+  read(server: Server, library: Library): Promise<unknown>
   /** Checks state that shows only when clients continue their work. */
-  resume(server: Server): Promise<void>
+  resume(server: Server, library: Library): Promise<void>
 }
 
 /** Runs a command of the build that the server runs, and returns its output. */
