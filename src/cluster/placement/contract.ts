@@ -46,6 +46,8 @@ export interface PendingSplit extends WantedVoters {
 export interface Splitter {
   /** Returns the part that the child gets, as a value for JSON. Error: `not-leader`. */
   choose(parent: number): unknown
+  /** The part that this child has got, as the local replicas of both groups have it. Error: `not-leader`. */
+  partOf(parent: number, child: number): unknown
   /** Resolves when this node has applied the split entry. Errors: those of `Group.propose`. */
   propose(split: PendingSplit): Promise<void>
   /** The changes of the protocol's own catalog entries. They must name the child, without first voters. */

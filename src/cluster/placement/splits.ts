@@ -27,7 +27,8 @@ const pollMs = 50
  * 2. The split entry. Each replica seeds the child, which serves without the catalog.
  * 3. When a majority has the child, a catalog commit places it, changes the protocol's entries and clears `split`.
  *
- * A split is never abandoned, because the entry of an earlier leader may still be committed.
+ * A split is never abandoned, because the entry of an earlier leader may still be committed. If a forced new cluster has
+ * lost the first step of a split that has happened, that step is repeated from the parent's state.
  */
 export class GroupSplits {
   readonly #options: GroupSplitsOptions
@@ -89,9 +90,10 @@ export class GroupSplits {
   /** There is a timer only while a local replica has a split to do. */
   #schedule(): void {
     const { placements, replicas, time } = this.#options
+    const hasWork = (replica: HostedReplica): boolean =>
+      placements.get(replica.number)?.split !== undefined || this.#forgottenChild(replica) !== undefined
     if (this.#timer !== undefined || this.#isStopped) return
-    const parents = (): HostedReplica[] =>
-      [...replicas.all].filter(({ number }) => placements.get(number)?.split !== undefined)
+    const parents = (): HostedReplica[] => [...replicas.all].filter(hasWork)
     if (parents().length === 0) return
     this.#timer = time.startTimer(pollMs, () => {
       this.#timer = undefined
@@ -108,7 +110,11 @@ export class GroupSplits {
     if (splitter === undefined) return
     this.#busy.add(number)
     try {
-      if (placements.pendingSplitOf(number) === undefined) await this.#reserve(parent, splitter)
+      if (placements.pendingSplitOf(number) === undefined) {
+        // A new split would take the number of the forgotten child, and record another part for it than it has.
+        if (this.#forgottenChild(parent) !== undefined) await this.#reserveAgain(parent, splitter)
+        else await this.#reserve(parent, splitter)
+      }
       const split = placements.pendingSplitOf(number)
       if (split === undefined) return
       if (!hasChild(parent, split.child)) {
@@ -133,9 +139,34 @@ export class GroupSplits {
     }
   }
 
+  /** A child in the parent's state that this node's catalog lacks. That catalog may just be late. */
+  #forgottenChild(parent: HostedReplica): number | undefined {
+    return [...(parent.children?.() ?? [])].find((child) => !this.#options.placements.isTaken(child))
+  }
+
+  async #reserveAgain(parent: HostedReplica, splitter: Splitter): Promise<void> {
+    const { catalog, placements, replicas, logger } = this.#options
+    const { number } = parent
+    const reserved = await catalog.update(timeoutMs, () => {
+      const [placement, child] = [placements.get(number), this.#forgottenChild(parent)]
+      const seeded = child === undefined ? undefined : replicas.get(child)
+      if (placement === undefined || seeded === undefined || placements.pendingSplitOf(number) !== undefined)
+        return { value: undefined, changes: [] }
+      const { epoch, voters } = seeded.group.replicas
+      const part = splitter.partOf(number, seeded.number)
+      const split = { ...placement.split, child: seeded.number, part: undefined }
+      const changes = [
+        reservationChange({ parent: number, child: seeded.number, part, epoch, voters }),
+        placementChange({ ...placement, split }, placements.versionOf(number)),
+      ]
+      return { value: seeded.number, changes }
+    })
+    if (reserved !== undefined) logger.log('warn', 'split-recovered', { group: number, child: reserved })
+  }
+
   /** Does nothing while the voters change. */
   async #reserve({ number, group }: HostedReplica, splitter: Splitter): Promise<void> {
-    const { catalog, placements, replicas } = this.#options
+    const { catalog, placements, replicas, directory } = this.#options
     const placement = placements.get(number)
     const version = placements.versionOf(number)
     if (placement?.split === undefined || placement.former !== undefined) return
@@ -148,8 +179,10 @@ export class GroupSplits {
         throw new QuorateError('change-in-progress', 'the placement of the group has changed')
       const named = new Set(Array.from(replicas.named, ({ named }) => named.number))
       let { child } = split
-      // Two writers of the catalog may have chosen the same number.
-      while (placements.isTaken(child) || named.has(child)) child++
+      // Two writers of the catalog may have chosen the same number, and a forgotten child runs without an entry.
+      const isUsed = (other: number): boolean =>
+        placements.isTaken(other) || named.has(other) || directory.locate(other).term > 0
+      while (isUsed(child)) child++
       const part = split.part ?? splitter.choose(number)
       const changes = [
         reservationChange({ parent: number, child, part, epoch, voters }),

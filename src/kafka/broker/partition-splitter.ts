@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { present, QuorateError } from '../../base/util/index.ts'
 import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import type { PendingSplit, PlacementServices, Splitter } from '../../cluster/placement/index.ts'
 import type { GivenPartitions } from '../state/index.ts'
@@ -44,6 +44,11 @@ export class PartitionSplitter implements Splitter {
     return { topics: chooseHalf(partitions), slots: this.#options.coordinators.slotsToGive(parent) }
   }
 
+  partOf(parent: number, child: number): SplitPart {
+    const given = present(this.#led(parent).log.splits.get(child), 'the parent has that child')
+    return this.#givenPart(given, child)
+  }
+
   async propose({ parent, child, part }: PendingSplit): Promise<void> {
     const { topics, slots = [] } = part as SplitPart
     const partitions = topics.flatMap((topic) =>
@@ -77,15 +82,15 @@ export class PartitionSplitter implements Splitter {
     for (const { number: parent, log } of groups.all) {
       for (const [child, given] of log.splits)
         if (!table.hasGroup(child) && !unrecorded.has(child))
-          unrecorded.set(child, {
-            parent,
-            child,
-            topics: this.#topicsOf(given),
-            slots: [...(groups.get(child)?.log.coordinator.slots ?? [])],
-          })
+          unrecorded.set(child, { parent, child, ...this.#givenPart(given, child) })
     }
     table.showSplits([...unrecorded.values()])
     coordinators.showSplits([...unrecorded.values()])
+  }
+
+  #givenPart(given: GivenPartitions, child: number): SplitPart {
+    const slots = [...(this.#options.groups.get(child)?.log.coordinator.slots ?? [])]
+    return { topics: this.#topicsOf(given), slots }
   }
 
   #topicsOf({ partitions }: GivenPartitions): TopicSplit['topics'] {

@@ -264,6 +264,11 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
           throw new QuorateError('invalid-argument', 'one slot cannot be split')
         return { first: dataset.slotSizes.middleOf(range.first, range.end) }
       },
+      partOf: (parent, child) => {
+        const given = this.#shards.get(parent)?.children.find(({ group }) => group === child)
+        if (given === undefined) throw notHere()
+        return { first: given.first }
+      },
       propose: async (split) => {
         const group = this.#shards.get(split.parent)?.group
         if (group === undefined) throw notHere()
