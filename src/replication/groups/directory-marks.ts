@@ -9,6 +9,7 @@ import type { Disk } from '../../base/io/index.ts'
  * - `forced-after-TERM-INDEX`: the log of group 0 ended there before the flag, and the data nodes may have a newer catalog.
  * - `redis-fenced`: Redis database 0 may have become consistent, so this node must not serve it as always writable.
  * - `old-copy`: a peer has shown that this directory is an old copy. The groups start as if they had lost entries.
+ * - `refused-alone`: peers have ended this node while it took itself for the only voter. The next start first listens for them.
  * - `restoring`: a backup is being restored into this directory. No member starts from it.
  * - `joining-ID`: this node has asked to join with that id, and has no identity yet. The cluster may have admitted it.
  *
@@ -22,6 +23,7 @@ export type DirectoryMark =
   | `forced-after-${number}-${number}`
   | 'redis-fenced'
   | 'old-copy'
+  | 'refused-alone'
   | 'restoring'
   | `joining-${string}`
 

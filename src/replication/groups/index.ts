@@ -48,7 +48,7 @@
  * - Peers: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives), `rpc-endpoint` with `waiting-list`,
  *   `peer-url`, `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`,
  *   `node-message-codec`, `wire-fields`.
- * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store`, `recovery`,
+ * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store`, `recovery`, `lone-start`,
  *   `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a directory.
  */
 export type {

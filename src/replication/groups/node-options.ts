@@ -24,6 +24,8 @@ export interface NodeOptions<Result> {
   readonly clientUrls: readonly string[]
   /** Empty for a single node that no other node joins. */
   readonly listenPeerAddresses: readonly Address[]
+  /** A new cluster of one member then first listens for members of an earlier one: see `lone-start.ts`. Default: false. */
+  readonly isReachableFromOtherHosts?: boolean | undefined
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
   /** `existing`: this node was added to a running cluster, and asks it for its identity. */

@@ -31,6 +31,7 @@ import { type GroupBasics, limitsOf } from './group-context.ts'
 import { GroupHost } from './group-host.ts'
 import { groupLogger } from './group-logger.ts'
 import { type Identity, writeIdentity } from './identity.ts'
+import { listenForFormerMembers } from './lone-start.ts'
 import { idsWithData } from './member-ids.ts'
 import type { CatalogedGroups } from './member-removal.ts'
 import { configurationOf, decodeMemberList, encodeMemberList, type MemberList } from './members.ts'
@@ -179,6 +180,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return present(this.#damage, 'an open node watches its log')
   }
 
+  /** This node decides alone in the cluster's group 0, and peers can reach it. */
+  get #isLoneVoter(): boolean {
+    const isListening = this.#options.listenPeerAddresses.length > 0
+    return isListening && this.#identity.isDataMember !== true && this.#group?.isOnlyVoter === true
+  }
+
   openSnapshot(): Promise<SnapshotSource> {
     return this.group.openSnapshot()
   }
@@ -308,6 +315,11 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#damage.add({ group, snapshots })
     if (this.#identity.isDataMember === true) this.peers.reach(coreMembers(this.#identity))
     await this.peers.listen(group)
+    if (this.#isLoneVoter) {
+      const isNew = restore.end.index === 0
+      await listenForFormerMembers({ ...this.#options, isNew, hasFailed: () => this.#hasFailed })
+      if (this.#hasFailed) throw this.#failure
+    }
     group.start()
     this.#publish()
     logger.log('info', 'node-open', {
@@ -430,7 +442,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       gauges,
       host: this.#host,
       run: randomU32(this.#options.entropy),
-      clusterVersion: () => this.peers.clusterVersion,
+      mustStop: () => this.#isLoneVoter && this.#options.forceNewCluster !== true,
       hasLostEntries: () =>
         [this.#group, ...this.#others.running].some((group) => group?.raftView.hasLostEntries),
       failed: (error) => this.#fail(error),
@@ -519,6 +531,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
       await this.#log?.close()
       state = machine?.storedState
       await this.#others.closeFiles()
+      if (this.#isLoneVoter && isQuorateError(this.#failure, 'data-wiped'))
+        await setMark(this.#options.disk, this.#options.dataDirectory, 'refused-alone')
     } finally {
       await this.#backend?.close()
     }
@@ -545,9 +559,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
     for (const group of [this.#group, ...this.#others.running]) group?.fail(error)
     this.peers.disconnect()
     void this.#damage?.stop(false)
+    this.#failure = error
     // During `openNode`, the caller gets the error from that call.
     if (this.#isOpen) this.#options.failed(error)
-    else this.#failure = error
   }
 }
 

@@ -6,6 +6,7 @@ import {
   formatId,
   isQuorateError,
   type NodeId,
+  QuorateError,
 } from '../../base/util/index.ts'
 import type { LogGauges } from '../wal/index.ts'
 import { clearMark, hasMark, setMark } from './directory-marks.ts'
@@ -22,7 +23,8 @@ export interface OldCopyWatchOptions {
   /** Differs in each run of the process. A u32. */
   readonly run: number
   readonly gauges: Pick<LogGauges, 'position'>
-  clusterVersion(): number
+  /** No election can protect anything: this node is the only voter of group 0, and the operator has not accepted the loss. */
+  mustStop(): boolean
   readonly host: Pick<GroupHost, 'isOldCopy' | 'foundOldCopy'>
   /** Whether a group still waits for entries that this node has forgotten. */
   hasLostEntries(): boolean
@@ -35,7 +37,6 @@ interface Seen {
   readonly position: bigint
 }
 
-const clusterVersionMin = 4
 const fileName = 'peer-positions'
 const fileVersion = 1
 const peersMax = 2_048
@@ -91,19 +92,22 @@ export class OldCopyWatch {
     }
   }
 
-  /** Undefined below cluster version 4. A node that has joined learns of that version from the first such message. */
-  messageFor(peer: NodeId): LogPositions | undefined {
-    const { run, gauges, clusterVersion } = this.#options
-    if (this.#seen.size === 0 && clusterVersion() < clusterVersionMin) return undefined
+  messageFor(peer: NodeId): LogPositions {
+    const { run, gauges } = this.#options
     const { run: peerRun, position: peerPosition } = this.#seen.get(peer) ?? { run: 0, position: 0n }
     const own = { run, start: this.#start, position: gauges.position, isMarked: this.#isMarked }
     return { kind: 'logPositions', ...own, peerRun, peerPosition }
   }
 
   received(from: NodeId, { run, start, position, isMarked, peerRun, peerPosition }: LogPositions): void {
-    const { logger, host } = this.#options
+    const { logger, host, mustStop, failed } = this.#options
     if (this.#isStopped) return
     if (peerRun !== this.#options.run && peerPosition > this.#start && !this.#options.host.isOldCopy) {
+      // Without the mark, the peer keeps its evidence for the next start.
+      if (mustStop()) {
+        failed(loneCopyError(from))
+        return
+      }
       logger.log('error', 'old-copy-of-log', { peer: formatId(from), advice })
       host.foundOldCopy()
       this.#work()
@@ -174,6 +178,15 @@ export class OldCopyWatch {
     }
     if (isNew) await disk.syncDirectory(dataDirectory)
   }
+}
+
+function loneCopyError(peer: NodeId): QuorateError {
+  return new QuorateError(
+    'data-wiped',
+    `the only voter has gone back in time, as after a start from an old copy of its disk: node ${formatId(peer)} knows a later ` +
+      'state. If the cluster has other voters by now, remove this member there and add it again with an empty data ' +
+      'directory. Otherwise start it with --force-new-cluster, which gives up the writes since the copy.',
+  )
 }
 
 function encodeSeen(all: ReadonlyMap<NodeId, Seen>): Uint8Array {

@@ -57,6 +57,8 @@ const joinedBytesMax = 8 * 1024
 const restingIntervals = 5
 const backoffMsMin = 50
 const backoffMsMax = 2_000
+/** The longest pause between two attempts to connect. */
+export const redialMsMax: number = 1.5 * backoffMsMax
 const helloResponseBytesMax = 64 * 1024
 
 /**

@@ -165,11 +165,6 @@ export class Peers {
     this.#keepChannels()
   }
 
-  /** That of the newest member list in the log. */
-  get clusterVersion(): number {
-    return this.#members.clusterVersion
-  }
-
   /** Peers of this cluster that this node has heard of, and that were not in the last `reach`. */
   get reportedPeers(): readonly NodeId[] {
     return [...this.#reportedAddresses.keys()]

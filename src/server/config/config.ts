@@ -19,6 +19,7 @@ import {
   advertisedClientUrls,
   advertisedRedis,
   type ClientAddress,
+  isLoopback,
   parseClientUrl,
   placeOf,
 } from './advertised-urls.ts'
@@ -122,6 +123,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     advertisedClientUrls: advertised.urls,
     peerAddresses,
     peerUrls,
+    isReachableFromOtherHosts: !peerUrls.map(parseAddress).every(isLoopback),
     initialCluster: members,
     initialToken: values['initial-cluster-token'],
     initialState: choice(values, 'initial-cluster-state', ['new', 'existing']),

@@ -21,6 +21,7 @@ export interface GroupZeroConfig {
   readonly advertisedClientUrls: readonly string[]
   readonly peerAddresses: readonly Address[]
   readonly peerUrls: readonly string[]
+  readonly isReachableFromOtherHosts?: boolean | undefined
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
   readonly initialState: 'new' | 'existing'
@@ -39,7 +40,10 @@ export interface GroupZeroConfig {
 }
 
 /** The settings of a node that do not depend on its platform. */
-export interface NodeConfig extends Required<Omit<GroupZeroConfig, 'joinDescription'>> {
+export interface NodeConfig
+  extends Required<Omit<GroupZeroConfig, 'joinDescription' | 'isReachableFromOtherHosts'>> {
+  /** A peer URL is not on loopback. A new cluster of one member then waits for members of an earlier one. Default: false. */
+  readonly isReachableFromOtherHosts?: boolean
   /** A failure domain, such as a data center. '' if unknown. */
   readonly zone: string
   /** The machine, a smaller failure domain. Default: the host of the first peer URL. */

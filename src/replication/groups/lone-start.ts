@@ -1,0 +1,38 @@
+import { sleep } from '../../base/io/index.ts'
+import { clearMark, hasMark } from './directory-marks.ts'
+import type { NodeOptions } from './node-options.ts'
+import { redialMsMax } from './peer-channel.ts'
+
+/**
+ * The only voter of group 0 elects itself at once, and asks nobody. That is wrong if the cluster has grown since, and this
+ * directory is empty or an old copy: it would serve as a second cluster. Only the former members know, and they keep dialling.
+ * So the node first listens for them if it has a reason to doubt. Their refusal ends it before it has acknowledged anything.
+ */
+
+export interface LoneStartOptions
+  extends Pick<
+    NodeOptions<unknown>,
+    'disk' | 'time' | 'logger' | 'dataDirectory' | 'forceNewCluster' | 'isReachableFromOtherHosts'
+  > {
+  /** The log has no entry. */
+  readonly isNew: boolean
+  hasFailed(): boolean
+}
+
+/** A peer dials, and this node dials back. */
+const handshakesMs = 500
+
+/** Call it after the node listens for peers, and before group 0 starts. */
+export async function listenForFormerMembers(options: LoneStartOptions): Promise<void> {
+  const { disk, time, logger, dataDirectory, isNew, isReachableFromOtherHosts, forceNewCluster } = options
+  // Without the mark, a supervisor's restarts would each serve until the next refusal.
+  const wasRefused = await hasMark(disk, dataDirectory, 'refused-alone')
+  // Most new nodes on loopback are those of tests, which cannot wait.
+  const isDoubtful = wasRefused || (isNew && isReachableFromOtherHosts === true)
+  if (isDoubtful && forceNewCluster !== true) {
+    const ms = redialMsMax + handshakesMs
+    logger.log('info', 'listening-for-former-members', { ms })
+    await sleep(time, ms)
+  }
+  if (wasRefused && !options.hasFailed()) await clearMark(disk, dataDirectory, 'refused-alone')
+}
