@@ -32,6 +32,7 @@ export const rpcKinds = {
   topicBackup: 42,
   shardAdmin: 38,
   shardMessages: 39,
+  shardAddress: 40,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

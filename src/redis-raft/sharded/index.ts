@@ -11,6 +11,7 @@
  * 2. Keys of one command, transaction or script, and the watches before a transaction, share a slot.
  * 3. The requests of a connection run in order within each slot. Those of a pipeline may overlap across shards.
  * 4. Routing, elections and the first steps of a child need no core.
+ * 5. While the leaders stay, the commands without keys cover each shard at exactly one node.
  *
  * Files in reading order: `sharded-redis`, `slots-entry`, `first-shards`, `shard-map`, `endpoints`, `sharded-store`, `own-slots`,
  * `measured-shards`, `shard-channels` with `relay`, `shard-images`.

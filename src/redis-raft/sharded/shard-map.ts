@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/util/index.ts'
-import { noNode } from '../../base/util/index.ts'
+import { sleep, type Time } from '../../base/io/index.ts'
+import { type NodeId, noNode } from '../../base/util/index.ts'
 import type { GroupDirectory } from '../../cluster/placement/index.ts'
 import {
   type ShardStart,
@@ -17,15 +17,22 @@ interface ShardMapOptions {
   readonly node: Pick<QuorateNode<unknown>, 'unreachableMs'>
   readonly directory: Pick<GroupDirectory, 'locate'>
   readonly endpoints: Endpoints
+  readonly time: Time
   /** By number. */
   readonly groups: ReadonlyMap<number, RedisGroup>
 }
+
+/** A shard that has no leader for longer has lost its majority, and is not waited for. */
+const electionMsMax = 3_000
+const pollMs = 20
 
 /** Where the slots are, as far as this node knows. */
 export class ShardMap {
   /** Undefined before the first use. */
   table: SlotTable | undefined
   readonly #options: ShardMapOptions
+  /** By group: when `learnPrimaries` first found it without a leader in this term. */
+  readonly #elections = new Map<number, { readonly term: number; readonly sinceMs: number }>()
 
   constructor(options: ShardMapOptions) {
     this.#options = options
@@ -48,7 +55,12 @@ export class ShardMap {
   }
 
   hasReplicaOf(slot: number): boolean {
-    return this.#options.groups.get(this.table?.at(slot).group ?? 0)?.hasReplica === true
+    return this.groupAt(slot)?.hasReplica === true
+  }
+
+  /** Undefined before the first use, and until this node has had to do with that shard. */
+  groupAt(slot: number): RedisGroup | undefined {
+    return this.table && this.#options.groups.get(this.table.at(slot).group)
   }
 
   /** Undefined if none is known, or this node cannot reach it. */
@@ -56,6 +68,34 @@ export class ShardMap {
     const { directory, node } = this.#options
     const { leader } = directory.locate(group)
     return leader === noNode || node.unreachableMs(leader) > 0 ? undefined : leader
+  }
+
+  /**
+   * Resolves when this node has what it needs to name the same primaries as the others: the leaders and their addresses. It would
+   * otherwise stand in for a leader that serves its shard itself, and a loop over the primaries would see that shard twice.
+   */
+  async learnPrimaries(waitMsMax: number = electionMsMax): Promise<void> {
+    const { endpoints, time } = this.#options
+    const groups = (): number[] => this.table?.shards.map(({ group }) => group) ?? []
+    const endMs = time.monotonicMs() + waitMsMax
+    // Each is looked at, so that the elections of all are timed from now.
+    while (groups().filter((group) => this.#isElecting(group)).length > 0 && time.monotonicMs() < endMs)
+      await sleep(time, pollMs)
+    const needsStandIn = (group: number): boolean => !endpoints.all.has(this.leaderOf(group) ?? noNode)
+    if (groups().some(needsStandIn)) await endpoints.askOthers()
+  }
+
+  #isElecting(group: number): boolean {
+    const { directory, time } = this.#options
+    if (this.leaderOf(group) !== undefined) {
+      this.#elections.delete(group)
+      return false
+    }
+    const [{ term }, nowMs] = [directory.locate(group), time.monotonicMs()]
+    const known = this.#elections.get(group)
+    if (known?.term === term) return nowMs - known.sinceMs < electionMsMax
+    this.#elections.set(group, { term, sinceMs: nowMs })
+    return true
   }
 
   topology(): Topology {

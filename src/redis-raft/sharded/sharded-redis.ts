@@ -49,8 +49,8 @@ interface ShardedRedisOptions
 }
 
 const retryMs = 50
-/** Some clients give up on the first CLUSTER SLOTS after a second. */
-const firstElectionMsMax = 500
+/** Some clients give up on CLUSTER SLOTS after a second. */
+const topologyWaitMsMax = 500
 /** All members of a new cluster have published their versions by then. */
 const versionWaitMs = 3_000
 
@@ -83,12 +83,12 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     this.map = map
     this.#endpoints = endpoints
     this.#channels = new ShardChannels({ ...common, endpoints, map })
-    const groupOfKey = (key: string) => this.#shards.get(map.table?.at(slotOf(key)).group ?? 0)
+    const groupOfKey = (key: string) => map.groupAt(slotOf(key))
     this.#measured = new MeasuredShards({ held, groupOfKey, random })
     this.sharding = {
       redirectOf: (slot) => map.redirectOf(slot),
       hasReplicaOf: (slot) => map.hasReplicaOf(slot),
-      topology: async () => ((await this.open()) as { error: string } | undefined) ?? map.topology(),
+      topology: () => this.#topology(),
     }
     server.admin.measure('consistent', this.#measured)
     server.attach(this)
@@ -146,6 +146,10 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     return new ClientStore(this.#groupOf(group), client)
   }
 
+  learnPrimaries(): Promise<void> {
+    return this.map.learnPrimaries()
+  }
+
   ownRanges(): readonly SlotRange[] {
     return this.map.ownRanges()
   }
@@ -175,9 +179,14 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
         await sleep(time, retryMs)
       }
     }
-    const endMs = time.monotonicMs() + firstElectionMsMax
-    while (this.map.topology().failedSlotCount > 0 && time.monotonicMs() < endMs) await sleep(time, retryMs)
     return undefined
+  }
+
+  async #topology(): ReturnType<Sharding['topology']> {
+    const refusal = await this.open()
+    if (refusal !== undefined) return refusal as { error: string }
+    await this.map.learnPrimaries(topologyWaitMsMax)
+    return this.map.topology()
   }
 
   /** A split is known from the catalog, from the directory or from a local replica, whichever is first. */

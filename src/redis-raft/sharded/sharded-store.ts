@@ -23,6 +23,8 @@ export interface ShardRoutes extends OwnSlots {
   readonly table: SlotTable | undefined
   /** Resolves when there is a table, or with an error. */
   open(): Promise<Reply | undefined>
+  /** Resolves when `ownRanges` agrees with those of the other nodes. */
+  learnPrimaries(): Promise<void>
   /** Its result is empty if the shard has split since the call, and nothing has run. */
   storeOn(group: number, client: Client): ConsistentStore
 }
@@ -107,8 +109,10 @@ export class ShardedStore implements ConsistentStore {
     const request = batch.isTransaction ? undefined : batch.requests[0]
     const ask = (slot: number, one: Request): Promise<Answer> =>
       this.#ask(slot, { requests: [one], isTransaction: false }, 'structured')
-    if (request !== undefined && spansShards(request))
+    if (request !== undefined && spansShards(request)) {
+      if (!this.#client.reachesAllSlots) await this.#routes.learnPrimaries()
       return [await runOnOwnSlots(request, this.#coveredSlots(), ask)]
+    }
     const named = request?.command.name === 'CLUSTER' ? Number(request.args[2]) : this.#lastSlot
     return [(await this.#ask(named ?? this.#routes.ownRanges()[0]?.first ?? 0, batch, form)).reply]
   }

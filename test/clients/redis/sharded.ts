@@ -33,11 +33,6 @@ test('ioredis, node-redis, redis-cli and BullMQ run through splits and moves', a
       .map(({ program }) => program.stderr)
       .join()
       .split(event).length - 1
-  const primaryCount = async (port: number): Promise<number> =>
-    Number(/cluster_size:(\d+)/.exec(await redisCli(port, 'cluster', 'info'))?.[1])
-  // A node stands in for a leader whose address it does not know yet. FUNCTION LOAD would then reach that shard twice.
-  for (const port of ports.slice(0, 3))
-    await eventually('three primaries', async () => (await primaryCount(port)) === 3 || undefined)
 
   const clients = await startClients(ports[1])
   const changeCluster = async (): Promise<void> => {
