@@ -1,4 +1,5 @@
 import {
+  assert,
   ByteReader,
   ByteWriter,
   concatBytes,
@@ -182,6 +183,7 @@ export class RedisMachine implements StateMachine<void> {
   /** A speculation that has outlived `#enter` is of this term, so the dataset has these effects already. */
   *#applyUnit(parts: readonly Uint8Array[], head: PartHead, index: number): Steps<void> {
     const { speculation } = this
+    assert(speculation === undefined || speculation.term === head.term, 'a speculation ends with its term')
     this.#isApplying = speculation === undefined
     if (this.#isApplying) this.changeCount++
     for (const record of recordsOf(parts)) {
@@ -208,6 +210,7 @@ export class RedisMachine implements StateMachine<void> {
     const { end, children } = this.slots
     if (child.first < end) {
       this.rollBack(true)
+      assert(this.#dataset.pendingBytes === 0, 'a child gets only committed data')
       this.#voidReaders()
       this.#isApplying = true
       const data = yield* this.#dataset.detach(child.first)

@@ -1,5 +1,5 @@
 import { sleep, type Time } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
+import { assert, isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { readPendingInput } from '../../redis/server/index.ts'
@@ -156,6 +156,8 @@ export class Forwarder {
   }
 
   #end(attempt: Attempt, outcome: Outcome<readonly Reply[]>): void {
-    if (this.#attempts.delete(attempt.sequence)) attempt.resolve(outcome)
+    if (!this.#attempts.delete(attempt.sequence)) return
+    assert(outcome !== 'retry' || !attempt.hasRun, 'a call that the log names is not retried')
+    attempt.resolve(outcome)
   }
 }

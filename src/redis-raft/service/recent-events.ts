@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, latin1FromBytes } from '../../base/util/index.ts'
+import { assert, ByteReader, ByteWriter, latin1FromBytes } from '../../base/util/index.ts'
 import { readList, writeList } from '../../redis/codec/index.ts'
 import type { CallResult, Notice } from '../log/index.ts'
 
@@ -57,6 +57,7 @@ export class RecentEvents {
   }
 
   add(event: LogEvent): void {
+    assert(event.index >= (this.#events.at(-1)?.index ?? 0), 'events come in the order of the log')
     this.#events.push(event)
     this.#bytes += sizeOf(event)
     // The newest entry stays, however large it is.

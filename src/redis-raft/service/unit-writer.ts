@@ -1,5 +1,5 @@
 import { sleep, type Time } from '../../base/io/index.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError, present } from '../../base/util/index.ts'
 import type { Dataset, Effects } from '../../redis/dataset/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type LogRecord, partsOf, type RedisMachine } from '../log/index.ts'
@@ -80,12 +80,18 @@ export class UnitWriter {
   readonly #term: number
   #open = new CommitUnit()
   #inFlight: CommitUnit | undefined
+  /** Of the data after the last unit that is committed, and after the last that is sealed. */
+  #committedChecksum: number
+  #sealedChecksum: number
   #isWriting = false
   #isEnded = false
 
   constructor(options: UnitWriterOptions) {
     this.#options = options
     this.#term = options.group.term
+    this.#committedChecksum = options.dataset.checksum
+    this.#sealedChecksum = this.#committedChecksum
+    assert(options.dataset.pendingBytes === 0, 'a term begins without uncommitted effects')
   }
 
   /** Rises with each effect and notice, until the end of the task. */
@@ -125,9 +131,10 @@ export class UnitWriter {
 
   /** The unit in flight is applied. */
   committed(): void {
-    const unit = this.#inFlight
+    const unit = present(this.#inFlight, 'a commit of this term is that of the unit in flight')
     this.#inFlight = undefined
-    unit?.settle('committed')
+    this.#committedChecksum = this.#sealedChecksum
+    unit.settle('committed')
   }
 
   tick(nowMs: number): void {
@@ -148,6 +155,7 @@ export class UnitWriter {
     this.#inFlight = undefined
     open.undo()
     inFlight?.undo()
+    assert(this.#options.dataset.checksum === this.#committedChecksum, 'a rollback leaves the committed data')
     inFlight?.settle(fate)
     open.settle('lost')
   }
@@ -185,7 +193,9 @@ export class UnitWriter {
 
   #seal(): Iterable<Uint8Array> {
     const { machine, dataset, partBytesMax, nowMs } = this.#options
+    assert(this.#inFlight === undefined, 'one commit unit is in flight at a time')
     this.#cut()
+    this.#sealedChecksum = dataset.checksum
     const unit = this.#open
     this.#open = new CommitUnit()
     this.#inFlight = unit
@@ -193,7 +203,7 @@ export class UnitWriter {
       term: this.#term,
       sequence: machine.sequence + 1,
       timeMs: nowMs(),
-      checksum: dataset.checksum,
+      checksum: this.#sealedChecksum,
     }
     return partsOf(unit.records(), { ...head, partBytesMax })
   }
