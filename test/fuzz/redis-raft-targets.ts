@@ -63,6 +63,7 @@ function callTargets(): FuzzTarget[] {
       remote: 'host:1',
     } as const),
     ...{ user: 'ann', isInternal: false, isStructured: true, isNoLoop: true, tracksScripts: false },
+    isResumed: true,
     slotEnd: 0,
     hasDatabaseZero: true,
     accessCount: 5,
@@ -88,6 +89,7 @@ function callTargets(): FuzzTarget[] {
       read: messages.readResponse,
       refusals,
     },
+    { name: 'redis.roll', seeds: [messages.writeRoll([1, 300])], read: messages.readRoll, refusals },
   ]
 }
 

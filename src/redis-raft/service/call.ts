@@ -15,6 +15,8 @@ export interface Call extends PipelineCall {
   readonly isStructured: boolean
   /** The node of the client knows that database 0 is consistent. */
   readonly hasDatabaseZero: boolean
+  /** It may block, and has waited before. So its client may have left long after it sent the request. */
+  readonly isResumed: boolean
   /** The end of the shard's slots, as the node of the client knows it. 0 for the unsharded databases. */
   readonly slotEnd: number
 }

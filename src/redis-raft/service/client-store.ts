@@ -32,6 +32,8 @@ export interface Routes {
   /** Undefined unless this node can execute writes now. */
   leadership(): Leadership | undefined
   followerReads(): FollowerReads | undefined
+  /** The process has not run for a while, and may be reading the input of that time. */
+  hasJustStalled(): boolean
   /** This node is the only voter, and its disk is full. */
   readonly isStalled: boolean
   /** Rises when another route may have opened. */
@@ -54,6 +56,9 @@ type Attempt = Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>>
 const blockedMsMin = 1_000
 const noLeader: Reply = {
   error: 'CLUSTERDOWN No majority of the nodes is reachable from this one. Nothing was changed.',
+}
+const endedInStall: Reply = {
+  error: 'ERR The connection has ended while this node stalled. Nothing was changed.',
 }
 const outcomeUnknown: Reply = {
   error: 'OUTCOMEUNKNOWN No leader has confirmed this request. It may or may not have taken effect.',
@@ -82,7 +87,10 @@ export class ClientStore implements ConsistentStore {
     if (isTransaction && this.#hasWatchFailed) return [watchBroken]
     const call = this.#callOf(batches, form)
     const { changeCount } = this.#routes
-    const attempt = this.#attempt(call, this.#client.isReadOnly)
+    const mayBeAbandoned = mayBlock(call) && mayWrite(call) && this.#routes.hasJustStalled()
+    const attempt = mayBeAbandoned
+      ? this.#attemptIfConnected(call)
+      : this.#attempt(call, this.#client.isReadOnly)
     const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount)
     return isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies)
   }
@@ -132,6 +140,7 @@ export class ClientStore implements ConsistentStore {
       tracksScripts,
       isStructured: form === 'structured',
       hasDatabaseZero: this.#routes.isConsistent(0),
+      isResumed: false,
       slotEnd: this.#routes.slotEnd,
     }
   }
@@ -144,11 +153,18 @@ export class ClientStore implements ConsistentStore {
     return ready
   }
 
+  /**
+   * A worker whose node stalls gives up, connects again and repeats its request. The node then reads many requests whose
+   * connections have ended. At other times, such a request is from a program like `nc`, which still reads the reply.
+   */
+  async #attemptIfConnected(call: Call): Promise<Outcome<readonly Reply[]>> {
+    await readPendingInput(this.#routes.time)
+    return this.#client.hasLeft ? [endedInStall] : await this.#attempt(call, this.#client.isReadOnly)
+  }
+
   #attempt(whole: Call, mayBeStale: boolean): Attempt {
     const routes = this.#routes
-    const call = mayBlock(whole)
-      ? { ...whole, batches: [alone(withTimeLeft(requestOf(whole), routes.time.monotonicMs()))] }
-      : whole
+    const call = mayBlock(whole) ? restOf(whole, routes.time.monotonicMs()) : whole
     const leadership = routes.leadership()
     if (leadership !== undefined) return this.#executeHere(leadership, call)
     const reads = mayBeStale || routes.isStalled ? routes.followerReads() : undefined
@@ -239,6 +255,13 @@ export class ClientStore implements ConsistentStore {
 /** A call that may block has only one. */
 function requestOf({ batches }: Call): Request {
   return batches[0]?.requests[0] as Request
+}
+
+/** The next attempt of a call that may block. */
+function restOf(call: Call, nowMs: number): Call {
+  const request = requestOf(call)
+  const isResumed = request.waitsSinceMs !== undefined
+  return { ...call, isResumed, batches: [alone(withTimeLeft(request, nowMs))] }
 }
 
 function timeoutReplyOf(call: Call): Reply {

@@ -1,5 +1,13 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
-import { emptyBytes, finish, isQuorateError, present, type Steps, stepsOf } from '../../base/util/index.ts'
+import {
+  assert,
+  emptyBytes,
+  finish,
+  isQuorateError,
+  present,
+  type Steps,
+  stepsOf,
+} from '../../base/util/index.ts'
 import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import {
@@ -238,10 +246,18 @@ export class Leadership implements Speculation {
       return Promise.resolve(this.#whenSafe(true, false)).then((outcome) =>
         outcome === true ? this.#execute(execution) : 'retry',
       )
-    if (this.#needsRollCall(execution))
-      return new Promise((resolve) =>
-        this.#rollCalls.hold((rollCall) => resolve(this.#execute({ ...execution, rollCall }))),
-      )
+    if (call.isResumed && mayWrite(call)) {
+      // Elements that have arrived since its last attempt are for the client only if it is still there.
+      const { id, rollCall } = execution
+      if (standIn.client.hasLeft || (id !== undefined && rollCall?.absent.has(id.run) === true))
+        return 'retry'
+      if (id !== undefined && rollCall === undefined) {
+        const strikeOff = this.#enrol(standIn, id)
+        this.#rollCalls.owe()
+        return this.#afterRollCall(execution, strikeOff)
+      }
+    }
+    if (this.#needsRollCall(execution)) return this.#afterRollCall(execution)
     const before = this.#writer.openBytes
     const replies = yield* this.#repliesOf(call, standIn)
     if (!isReady(replies)) {
@@ -253,6 +269,10 @@ export class Leadership implements Speculation {
       this.#writer.flush()
       return yield* stepsOf(conclude(replies, false))
     }
+    assert(
+      replies.length > 0 && replies.length <= call.batches.length,
+      'a call has the replies of its first batches',
+    )
     const hasEffects = this.#writer.openBytes > before
     return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
   }
@@ -267,6 +287,15 @@ export class Leadership implements Speculation {
     if (this.#rollCalls.isOwed) return mayWrite(call)
     const mayMissClose = id === undefined ? this.#rollCalls.hasWaiters : blocking.keyCount > 0
     return mayMissClose && mayWake(call, (number, key) => blocking.awaits(number, key))
+  }
+
+  #afterRollCall<Result>(execution: Execution<Result>, ended?: () => void): Promise<Outcome<Result>> {
+    return new Promise((resolve) =>
+      this.#rollCalls.hold((rollCall) => {
+        ended?.()
+        resolve(this.#execute({ ...execution, rollCall }))
+      }),
+    )
   }
 
   *#servePostponed(): Steps<void> {

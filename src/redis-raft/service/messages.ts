@@ -5,7 +5,8 @@
  *
  * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
- *   call, 4 for structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent.
+ *   call, 4 for structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent, 64
+ *   if it is resumed. A reader ignores flags that it does not know.
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
@@ -129,6 +130,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
     call.isNoLoop,
     call.tracksScripts,
     call.hasDatabaseZero,
+    call.isResumed,
   ]
   writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
@@ -155,6 +157,7 @@ function readCall(reader: ByteReader): Call {
     isNoLoop: (flags & 8) !== 0,
     tracksScripts: (flags & 16) !== 0,
     hasDatabaseZero: (flags & 32) !== 0,
+    isResumed: (flags & 64) !== 0,
     databaseNumber: reader.u8(),
     slotEnd: reader.varint(),
     watchCount: reader.varint(),

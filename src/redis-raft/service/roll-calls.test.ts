@@ -224,3 +224,50 @@ test('a timeout that has run out during a failover ends with it', async () => {
   story.cluster.crash(leader)
   assert.equal(await story.end(reply), '$-1')
 })
+
+test('a request that reaches the next leader after its client has left takes no job', async () => {
+  const story = await Story.begin()
+  const { cluster } = story
+  const [leader] = story.roles
+  const node = await addDataNode(story)
+  const close = await block(story, node, 'blpop jobs 0')
+  const { forwarder } = groupAt(node)
+  const attempts = forwarder.count
+  cluster.crash(leader)
+  await cluster.until(() => forwarder.count > attempts, 'the request is on its way')
+  const [next] = story.roles
+  cluster.network.partition([node.name], [next.name], 'one-way')
+  close()
+  assert.equal(await story.run(next, 'rpush jobs job'), ':1')
+  cluster.network.heal()
+  await story.pass(1_000)
+  assert.equal(await story.run(next, 'llen jobs'), ':1')
+})
+
+test('a request that was sent and given up while its node stalled takes no job', async () => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  for (const node of [follower, await addDataNode(story)]) {
+    await story.run(node, 'blpop jobs 0.01')
+    const [gone, worker] = [await story.end(story.cluster.connect(node)), await story.clientAt(node)]
+    node.machine.pause()
+    gone.call(['blpop', 'jobs', '0'], 200).catch(() => undefined)
+    await story.pass(500)
+    const job = worker('blpop jobs 0')
+    await story.run(leader, 'rpush jobs first second')
+    node.machine.resume()
+    assert.equal(await story.end(job), '*2 jobs first')
+    assert.equal(await story.run(leader, 'lpop jobs'), 'second')
+  }
+})
+
+test('the workers of a node that always responds late are served', async (t) => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  const { forwarder } = groupAt(follower)
+  const roll = forwarder.roll.bind(forwarder)
+  t.mock.method(forwarder, 'roll', (run: number) => story.cluster.scheduler.wait(500).then(() => roll(run)))
+  const jobs = await lineUp(story, [follower])
+  await story.run(leader, 'rpush jobs job')
+  assert.equal(await story.end(Promise.race(jobs)), '*2 jobs job')
+})

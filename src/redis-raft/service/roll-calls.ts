@@ -7,7 +7,7 @@ import { type Presence, readPendingInput } from '../../redis/server/index.ts'
 
 export interface RollCallsOptions {
   readonly time: Time
-  /** Asks the process of a node. Without a response, the roll is empty. */
+  /** Asks the process of a node. Without a response in a few seconds, the roll is empty. */
   ask(node: NodeId, run: number): Promise<Roll>
   /** Serves the keys at which a client was not `here`. It must take its turn at once. */
   servePostponed(rollCall: RollCall): void
@@ -38,11 +38,11 @@ interface Origin {
 }
 
 /** How long a node that stalls can hold up the clients of others. It does so once. */
-const patienceMs = 300
+const patienceMsMin = 300
 
 /** The roll calls of one term. One is under way at a time, and the calls that arrive meanwhile share the next. */
 export class RollCalls {
-  /** A key has elements whose clients wait for a roll call. No other client may take them, or add to them, before that. */
+  /** Clients wait for a roll call to take elements that are there. Nobody may take these, or add to them, before it. */
   isOwed = false
   readonly #options: RollCallsOptions
   /** By run. */
@@ -52,6 +52,10 @@ export class RollCalls {
   #held: ((rollCall: RollCall) => void)[] = []
   #isCalling = false
   #isWanted = false
+  /** Set if `owe` was called since the last roll call began. */
+  #isNextOwed = false
+  /** By run: the time of its last response, if that was longer than usual. */
+  readonly #slowMs = new Map<number, number>()
   /** That of the running task. */
   #current: RollCall | undefined
 
@@ -82,6 +86,7 @@ export class RollCalls {
 
   /** Runs the steps of a task with the result of a roll call. */
   *during<Result>(rollCall: RollCall, steps: Steps<Result>): Steps<Result> {
+    assert(this.#current === undefined, 'tasks do not overlap')
     this.#current = rollCall
     try {
       return yield* steps
@@ -93,9 +98,15 @@ export class RollCalls {
   /** For a waiter of that run which could be served now. `unknown` causes a roll call. */
   presenceOf(run: number): Presence {
     if (this.#current !== undefined) return this.#current.absent.has(run) ? 'away' : 'here'
-    this.isOwed = true
-    this.#want()
+    this.owe()
     return 'unknown'
+  }
+
+  /** Sets `isOwed` until the end of a roll call that begins now or later. */
+  owe(): void {
+    this.isOwed = true
+    this.#isNextOwed = true
+    this.#want()
   }
 
   #want(): void {
@@ -107,6 +118,7 @@ export class RollCalls {
     this.#isCalling = true
     while (this.#isWanted) {
       this.#isWanted = false
+      this.#isNextOwed = false
       const [held, wasOwed] = [this.#held.splice(0), this.isOwed]
       const rollCall = await this.#call()
       // Elements have arrived since it began, and the held calls could hand them to a client that had gone by then. This cannot
@@ -116,7 +128,7 @@ export class RollCalls {
         this.#held = held.concat(this.#held)
         continue
       }
-      this.isOwed = false
+      this.isOwed = this.#isNextOwed
       this.#options.servePostponed(rollCall)
       for (const release of held) release(rollCall)
     }
@@ -127,9 +139,11 @@ export class RollCalls {
     const { time } = this.#options
     const absent = new Set([...this.#origins.keys(), ...this.#asked])
     const responses: Promise<unknown>[] = []
-    let isOver = false
+    let [isOver, patienceMs] = [false, patienceMsMin]
     for (const [run, origin] of this.#origins) {
       if (this.#asked.has(run)) continue
+      // A node that is far away or overloaded would otherwise always be late, and its clients never served.
+      patienceMs = Math.max(patienceMs, 2 * (this.#slowMs.get(run) ?? 0))
       // The clients of a late node may have been passed over, and nothing else would look at their keys again.
       responses.push(this.#ask(run, origin).then(() => (isOver ? this.#want() : absent.delete(run))))
     }
@@ -144,10 +158,16 @@ export class RollCalls {
   }
 
   async #ask(run: number, { node, waiters }: Origin): Promise<void> {
-    const before = [...waiters]
+    const { time, ask } = this.#options
+    const [before, startMs] = [[...waiters], time.monotonicMs()]
     this.#asked.add(run)
-    const present = await this.#options.ask(node, run)
+    const present = await ask(node, run)
     this.#asked.delete(run)
+    const tookMs = time.monotonicMs() - startMs
+    // After a timeout, the node has no waiters, and its next ones may find it well.
+    if (2 * tookMs > patienceMsMin && before.some(({ sequence }) => present.has(sequence)))
+      this.#slowMs.set(run, tookMs)
+    else this.#slowMs.delete(run)
     for (const waiter of before) if (waiters.has(waiter) && !present.has(waiter.sequence)) waiter.sendAway()
   }
 }
