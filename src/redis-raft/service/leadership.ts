@@ -277,16 +277,12 @@ export class Leadership implements Speculation {
     return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
   }
 
-  /**
-   * A client of this node that wakes another one needs none: their connections are read in the order of their input. That does
-   * not hold for the connection of another node, which has input all the time.
-   */
-  #needsRollCall({ call, id, rollCall }: Execution<unknown>): boolean {
+  /** Also if all blocked clients are on this node: it may read a request before an end of a connection that came first. */
+  #needsRollCall({ call, rollCall }: Execution<unknown>): boolean {
     const { blocking } = this.server
     if (rollCall !== undefined) return false
     if (this.#rollCalls.isOwed) return mayWrite(call)
-    const mayMissClose = id === undefined ? this.#rollCalls.hasWaiters : blocking.keyCount > 0
-    return mayMissClose && mayWake(call, (number, key) => blocking.awaits(number, key))
+    return blocking.keyCount > 0 && mayWake(call, (number, key) => blocking.awaits(number, key))
   }
 
   #afterRollCall<Result>(execution: Execution<Result>, ended?: () => void): Promise<Outcome<Result>> {

@@ -109,9 +109,13 @@ test('a node reads the connections that have closed during its stall before it a
   const story = await Story.begin()
   const [leader, follower, other] = story.roles
   // A real node reads its sockets in any order. Here the message of the peer is first because it arrives first.
-  for (const stalled of [leader, follower]) {
+  for (const [stalled, adding] of [
+    [leader, leader],
+    [leader, other],
+    [follower, other],
+  ] as const) {
     const close = await block(story, stalled, 'blpop jobs 0')
-    const producer = await story.clientAt(other)
+    const producer = await story.clientAt(adding)
     if (stalled === follower) loseCancellations(t, follower)
     stalled.machine.pause()
     const pushed = producer('rpush jobs job')

@@ -63,10 +63,6 @@ export class RollCalls {
     this.#options = options
   }
 
-  get hasWaiters(): boolean {
-    return this.#origins.size > 0
-  }
-
   /** Returns the function that takes the waiter off the roll. */
   enrol(waiter: Waiter): () => void {
     const { node, run } = waiter
@@ -147,10 +143,12 @@ export class RollCalls {
       // The clients of a late node may have been passed over, and nothing else would look at their keys again.
       responses.push(this.#ask(run, origin).then(() => (isOver ? this.#want() : absent.delete(run))))
     }
-    const { promise: timeout, resolve } = Promise.withResolvers<void>()
-    const timer = time.startTimer(patienceMs, resolve)
-    await Promise.race([Promise.all(responses), timeout])
-    timer.cancel()
+    if (responses.length > 0) {
+      const { promise: timeout, resolve } = Promise.withResolvers<void>()
+      const timer = time.startTimer(patienceMs, resolve)
+      await Promise.race([Promise.all(responses), timeout])
+      timer.cancel()
+    }
     // This is the roll call for the clients of this node. And if this node has stalled, the responses are there by now.
     await readPendingInput(time)
     isOver = true
