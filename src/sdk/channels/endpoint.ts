@@ -66,6 +66,8 @@ export interface Peer<State> {
   counter: number
   heardMs: number
   isListed: boolean
+  /** Its entry is gone, and it has not been heard since. One that is still heard has only lost its lease. */
+  seemsGone: boolean
   isReported: boolean
 }
 
@@ -151,11 +153,11 @@ export class Endpoint<State> {
     this.#socket?.send(concatBytes([bytes, macOf(key, bytes)]), address)
   }
 
-  /** Resolves when `holds` is true for each listed peer, and after `limitMs` or the end at the latest. */
+  /** Resolves when `holds` is true for each peer that is there, and after `limitMs` or the end at the latest. */
   async until(holds: (peer: Peer<State>) => boolean, limitMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const check = (): void => {
-      if (this.signal.aborted || [...this.peers.values()].every((peer) => !peer.isListed || holds(peer)))
+      if (this.signal.aborted || [...this.peers.values()].every((peer) => peer.seemsGone || holds(peer)))
         resolve()
     }
     const timer = this.#place.owner.time.startTimer(limitMs, resolve)
@@ -188,15 +190,36 @@ export class Endpoint<State> {
 
   #list(id: string, text: string | undefined): void {
     this.#queued.delete(id)
-    if (!this.peers.has(id) && (text === undefined || this.peers.size === peersMax)) {
+    if (!this.peers.has(id) && (text === undefined || !this.#makePlace())) {
       if (text !== undefined) this.#queued.set(id, text)
       return
     }
     const peer = this.peers.get(id) ?? this.#departed.get(id) ?? this.#meet(id, text)
     if (peer === undefined) return
     peer.isListed = text !== undefined
+    peer.seemsGone = !peer.isListed
     this.#departed.delete(id)
     this.peers.set(id, peer)
+  }
+
+  /** False: all places are taken by peers that are there. */
+  #makePlace(): boolean {
+    if (this.peers.size < peersMax) return true
+    // The oldest comes first, so late datagrams of the others still arrive.
+    for (const [id, peer] of this.peers) {
+      if (!peer.seemsGone) continue
+      this.#side.silent?.(peer)
+      this.#depart(id, peer)
+      return true
+    }
+    return false
+  }
+
+  #depart(id: string, peer: Peer<State>): void {
+    this.peers.delete(id)
+    this.#departed.set(id, peer)
+    const [oldest = id] = this.#departed.keys()
+    if (this.#departed.size > departedMax) this.#departed.delete(oldest)
   }
 
   /** Undefined for a key that no channel has written. */
@@ -210,6 +233,7 @@ export class Endpoint<State> {
         address: entry.address,
         counter: 0,
         isListed: true,
+        seemsGone: false,
         isReported: false,
       },
       key: concatBytes(this.#side.role === 'publishers' ? secrets : secrets.reverse()),
@@ -227,6 +251,7 @@ export class Endpoint<State> {
     const isNewest = datagram.counter > peer.counter
     if (isNewest) {
       peer.counter = datagram.counter
+      peer.seemsGone = false
       peer.heardMs = this.#place.owner.time.monotonicMs()
     }
     this.#side.receive(peer, datagram.body, isNewest)
@@ -239,12 +264,8 @@ export class Endpoint<State> {
       const quietMs = owner.time.monotonicMs() - peer.heardMs
       if (quietMs < silentMs) continue
       this.#side.silent?.(peer)
-      if (!peer.isListed) {
-        this.peers.delete(id)
-        this.#departed.set(id, peer)
-        const [oldest = id] = this.#departed.keys()
-        if (this.#departed.size > departedMax) this.#departed.delete(oldest)
-      } else if (peer.counter === 0 && quietMs >= unreachableMs && !peer.isReported) {
+      if (!peer.isListed) this.#depart(id, peer)
+      else if (peer.counter === 0 && quietMs >= unreachableMs && !peer.isReported) {
         peer.isReported = true
         const [from, to] = [peer.address, this.#socket?.address].map(
           (each) => `${each?.host} port ${each?.port}`,
@@ -254,7 +275,7 @@ export class Endpoint<State> {
       }
     }
     for (const [id, text] of this.#queued) {
-      if (this.peers.size === peersMax) break
+      if (!this.#makePlace()) break
       this.#list(id, text)
     }
     if (this.#queued.size > 0 && !this.#isFullReported) owner.warn(`${this.#fullText}; the newest wait`)

@@ -9,7 +9,8 @@
  * 2. Datagrams go only to registered addresses. Nothing answers one that is foreign, or not newer than all of its sender before.
  * 3. Each side registers before it lists the other, so at least one finds the other at once. A subscriber waits for the
  *    publishers that it finds, and so gets what is published from then on.
- * 4. Two programs that hear each other stay connected, whatever happens to the cluster or their leases.
+ * 4. Two programs that hear each other stay connected while the cluster is away or their leases end. Only if the cluster
+ *    refuses an entry or a watch for good does that side close, with the error.
  *
  * Files in reading order: `contract` (the types that programs use), `channel`, `endpoint` (discovery and authentication),
  * `publisher`, `subscription`. The rules for loss and order are in sdk/replay.

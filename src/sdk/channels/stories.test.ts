@@ -1,8 +1,10 @@
 // Direct channels in virtual time.
 import assert from 'node:assert/strict'
+import { createHmac } from 'node:crypto'
 import test from 'node:test'
 import { ChannelWorld } from '../../../test/support/coordination/simulated-datagrams.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import type { ChannelPublisher, ChannelSubscription } from './index.ts'
 
 const [first, second, third] = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
@@ -201,4 +203,71 @@ story('bad input is refused or skipped, and programs that cannot reach each othe
   await world.scheduler.wait(100)
   assert.throws(() => publisher.publish('x'), { code: 'stopped' })
   assert.equal(await program.count('ticks/'), entries.length + 1)
+})
+
+story(
+  'a publisher that closes waits for a subscriber whose lease is over, but not for one that has closed',
+  async (world) => {
+    const receiver = world.program(second)
+    const read = reading(await receiver.channel.subscribe())
+    const leaving = await world.program(third).channel.subscribe()
+    const publisher = await world.program(first).channel.publisher()
+    receiver.program.isCut = true
+    await world.scheduler.wait(20_000)
+    await leaving.close()
+    await world.scheduler.wait(100)
+    world.isLost = () => true
+    publish(publisher, 0, 1)
+    world.isLost = () => false
+    const startMs = world.scheduler.now
+    await publisher.close()
+    assert.ok(world.scheduler.now - startMs < 500)
+    assert.deepEqual(read(publisher), ['message 0-1'])
+  },
+)
+
+story('publishers that have closed leave their places to new ones at once', async (world) => {
+  const read = reading(await world.program(second).channel.subscribe())
+  const { channel } = world.program(first)
+  const startMs = world.scheduler.now
+  const publishOnce = async (): Promise<void> => {
+    const publisher = await channel.publisher()
+    publish(publisher, 0, 1)
+    await publisher.close()
+    assert.deepEqual(read(publisher), ['message 0-1'])
+  }
+  for (let round = 0; round < 6; round++) {
+    await Promise.all(Array.from({ length: 50 }, publishOnce))
+    await world.scheduler.wait(500)
+  }
+  assert.ok(world.scheduler.now - startMs < 10_000, 'none has been silent for long')
+})
+
+story('a subscription whose entry the cluster refuses to renew ends with that error', async (world) => {
+  const { program, channel } = world.program(first)
+  const next = (await channel.subscribe())[Symbol.asyncIterator]().next()
+  const ended = assert.rejects(next, { code: 'permission-denied' })
+  program.put = () => Promise.reject(new QuorateError('permission-denied', 'it was revoked'))
+  program.isCut = true
+  await world.scheduler.wait(15_000)
+  program.isCut = false
+  await ended
+})
+
+story('the entries and the MAC are those of the format page', async (world) => {
+  const { program, channel } = world.program(first)
+  await channel.subscribe()
+  const publisher = await channel.publisher()
+  publisher.publish(7)
+  const { bytes, to } = world.sent.at(-1) ?? assert.fail()
+  // Publishers sort first.
+  const pairs = await program.list('ticks/')
+  const [own, other] = pairs.map(({ value }) => JSON.parse(Buffer.from(value).toString()))
+  assert.equal(Buffer.from(pairs[0]?.key ?? []).toString(), `ticks/publishers/${publisher.id}`)
+  assert.deepEqual(other, { ...to, secret: other.secret })
+  const mac = createHmac('sha256', Buffer.from(own.secret + other.secret, 'hex')).update(
+    bytes.subarray(0, -16),
+  )
+  assert.equal(Buffer.from(bytes.subarray(0, 10)).toString('hex'), `0101${publisher.id}`)
+  assert.equal(Buffer.from(bytes.subarray(-16)).toString('hex'), mac.digest('hex').slice(0, 32))
 })
