@@ -1,6 +1,8 @@
 import {
+  assert,
   ByteWriter,
   bytesFromLatin1,
+  isQuorateError,
   latin1FromBytes,
   QuorateError,
   utf8Decode,
@@ -72,9 +74,14 @@ export class RunStore {
         kept.push(headFile, ...files)
       }
     } catch (error) {
-      if (!(error instanceof Damage || error instanceof SyntaxError)) throw error
+      if (!(error instanceof SyntaxError || isQuorateError(error))) throw error
     }
     for (const name of folder.names) if (!kept.includes(name)) await folder.remove(name)
+  }
+
+  /** Its files must not be used again. A full disk leaves those that the head names as they were. */
+  get isInDoubt(): boolean {
+    return this.failure !== undefined && !isQuorateError(this.failure, 'disk-full')
   }
 
   /** The memory of all that is not saved yet. */
@@ -117,6 +124,8 @@ export class RunStore {
   }
 
   apply(changes: Iterable<StateChange>, offset: number): void {
+    assert(!this.#isClosing, 'a store that is closed gets no changes')
+    assert(offset >= this.offset, 'a store gets its changelog in order')
     for (const change of changes) {
       const key = latin1FromBytes(change.key)
       this.#buffer.set(key, change.value === undefined ? null : latin1FromBytes(change.value))
@@ -149,6 +158,7 @@ export class RunStore {
     while (this.#runs.length >= runsMax && this.#merges.size > 0) await Promise.race(this.#merges.values())
     const [frozen, offset] = [this.#buffer, this.offset]
     if (this.failure !== undefined || (frozen.count === 0 && offset === this.#savedOffset)) return
+    assert(this.#frozen === undefined, 'one buffer at a time becomes a run')
     this.#frozen = frozen
     this.#buffer = new WriteBuffer()
     const run = await this.#write([frozen], [...this.#runs], () => false)
@@ -167,7 +177,12 @@ export class RunStore {
     if (newest === undefined || this.#isClosing || this.failure !== undefined) return
     const merge = async (): Promise<void> => {
       const run = await this.#write(inputs, this.#runs.slice(inputs.length), () => this.#isClosing)
-      this.#runs.splice(this.#runs.indexOf(newest), inputs.length, run)
+      const replaced = this.#runs.splice(this.#runs.indexOf(newest), inputs.length, run)
+      assert(
+        inputs.every((input, i) => input === replaced[i]),
+        'a merged run takes the place of its inputs',
+      )
+      // The inputs go only when the head no longer names them.
       await this.#writeHead()
       for (const { shape } of inputs) await this.#folder.remove(String(shape.file))
     }
@@ -196,6 +211,7 @@ export class RunStore {
   #writeHead(): Promise<void> {
     this.#headWritten = this.#headWritten.then(async () => {
       const runs = this.#runs.map(({ shape }) => shape)
+      assert(new Set(runs.map(({ file }) => file)).size === runs.length, 'each run has a file of its own')
       const head: Head = { format, identity: this.#identity, offset: this.#savedOffset, runs }
       const writer = new ByteWriter()
       writeChecked(writer, utf8Encode(JSON.stringify(head)), 0)

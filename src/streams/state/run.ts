@@ -77,6 +77,7 @@ export class Run implements Layer {
       blockCount++
     }
     for (const [key, value] of entries) {
+      assert(count === 0 || key > lastKey, 'a run has each key once, in order')
       if (block === '') separator = separatorOf(lastKey, key)
       block += textOf(key, value)
       lastKey = key

@@ -4,7 +4,7 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { QuorateError, SeededRandom, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
 import type { StateStore } from './contract.ts'
-import { type MemoryFolders, memoryStorage } from './folder.ts'
+import { type Folder, type MemoryFolders, memoryStorage } from './folder.ts'
 import { countToMerge } from './layers.ts'
 import { Stores } from './stores.ts'
 
@@ -19,6 +19,7 @@ class Machine {
     network: new SimulatedNetwork({ scheduler: this.scheduler, random: this.random }),
   })
   fault: QuorateError | undefined
+  isUnreadable = false
 
   /** Cuts the power if a worker runs. */
   start(): Stores {
@@ -30,7 +31,16 @@ class Machine {
       if (this.fault !== undefined) throw this.fault
     }
     this.pause = (ms) => new Promise((resolve) => time.startTimer(ms, resolve))
-    return new Stores(memoryStorage(this.folders, write), time)
+    const storage = memoryStorage(this.folders, write)
+    const open = async (name: string): Promise<Folder> => {
+      const folder = await storage.open(name)
+      const read: Folder['read'] = (...place) => {
+        if (this.isUnreadable) throw new QuorateError('disk-failed', 'a sector is bad')
+        return folder.read(...place)
+      }
+      return { ...folder, read }
+    }
+    return new Stores({ ...storage, open }, time)
   }
 
   pause = async (_ms: number): Promise<void> => undefined
@@ -139,6 +149,29 @@ test('a flipped bit in any file empties the store or fails the read, and never g
       assert.deepEqual([store.offset, contentOf(store)], [0, ''])
     }
     assert.equal(outcomes.size, 2)
+  })
+})
+
+test('a store whose files cannot be read is emptied, at its open or when it is closed', async () => {
+  const machine = new Machine()
+  await machine.run(async () => {
+    for (const moment of ['open', 'read']) {
+      const first = machine.start()
+      set(await first.open('task', 'id'), 'key', 'value')
+      await first.close()
+      const stores = machine.start()
+      machine.isUnreadable = moment === 'open'
+      let store = await stores.open('task', 'id')
+      if (moment === 'read') {
+        machine.isUnreadable = true
+        assert.throws(() => contentOf(store), { code: 'disk-failed' })
+        await stores.close()
+        machine.isUnreadable = false
+        store = await machine.start().open('task', 'id')
+      }
+      assert.equal(store.offset, 0)
+      machine.isUnreadable = false
+    }
   })
 })
 

@@ -98,6 +98,7 @@ export class Stores implements StateStores {
         this.#saving = undefined
       })
       if (bytes < pendingBytesMax) return
+      assert(this.#saving !== undefined, 'a writer that waits for room waits for a save')
       await this.#saving
     }
   }
@@ -117,8 +118,8 @@ export class Stores implements StateStores {
     this.#open.delete(name)
     this.#unused.set(name, this.#time.monotonicMs())
     await store.close()
-    // If it stays, the damage is found again.
-    if (store.failure instanceof Damage) await this.#remove(name).catch(() => undefined)
+    // If it stays, the fault is found again.
+    if (store.isInDoubt) await this.#remove(name).catch(() => undefined)
   }
 
   async #remove(name: string): Promise<void> {

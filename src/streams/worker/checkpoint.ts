@@ -4,7 +4,7 @@ import type { Store } from '../task/index.ts'
 
 /** The key of the checkpoint in a changelog and in a store. The keys of tasks begin with a letter. */
 export const checkpointKey: Uint8Array = Uint8Array.of(0xff)
-/** Compaction keeps a tombstone this long. */
+/** Compaction keeps a tombstone this long, unless an operator has changed that. */
 export const tombstoneMs = 86_400_000
 const format = 1
 const ownersMax = 4
@@ -71,9 +71,14 @@ export function nextOwners(last: Checkpoint | undefined, worker: string): Checkp
 /**
  * Whether the rest of the changelog turns a store at `local` into the state at `committed`. Not if the cluster was restored
  * from a backup and has another history since, or if compaction may have removed tombstones that the store has not seen.
+ * It keeps them for `keptMs`.
  */
-export function leadsTo(local: Checkpoint, committed: Checkpoint, nowMs: number): boolean {
+export function leadsTo(
+  local: Checkpoint,
+  committed: Checkpoint,
+  { nowMs, keptMs }: { readonly nowMs: number; readonly keptMs: number },
+): boolean {
   const [[worker, commit]] = local.owners
   const isEarlier = committed.owners.some(([other, last]) => other === worker && commit <= last)
-  return isEarlier && (commit === commitOf(committed) || nowMs - local.atMs < tombstoneMs / 2)
+  return isEarlier && (commit === commitOf(committed) || nowMs - local.atMs < keptMs / 2)
 }

@@ -7,7 +7,7 @@ import {
   topicConfiguration,
 } from '../../kafka/client/index.ts'
 import type { Plan, Stage } from '../plan/index.ts'
-import { type Checkpoint, checkpointOfRecord, readCheckpoint } from './checkpoint.ts'
+import { type Checkpoint, checkpointOfRecord, readCheckpoint, tombstoneMs } from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
 import { isForeign, isSourceOrOutput, queryTopics, settingsOf } from './ownership.ts'
 import { lastRecords, type Reading } from './scan.ts'
@@ -25,6 +25,8 @@ export interface Layout {
   /** The inputs and changelogs of all stages, and the topics for queries. */
   readonly topics: ReadonlyMap<string, ClusterTopic>
   readonly hasQueryTopics: boolean
+  /** The least time for which a changelog keeps its tombstones. */
+  readonly tombstonesKeptMs: number
   /** Changes with the program and with the partition counts. */
   readonly fingerprint: string
 }
@@ -52,6 +54,7 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
   if (earlier?.program.startsWith(signature) === false)
     throw changedProgram(plan, 'its operators have changed')
 
+  let tombstonesKeptMs = tombstoneMs
   const internal = async (name: string, partitions: number, kind: 'shuffle' | 'changelog') => {
     if (isSourceOrOutput(plan, name)) throw takenName(plan, name, 'is also one of its sources or outputs')
     const configuration = settingsOf(kind)
@@ -64,7 +67,17 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
     const topic = present(found, 'a topic was found')
     if (earlier === undefined && (await isForeign(reading, topic, kind)))
       throw takenName(plan, name, 'has records that no worker has written')
-    await checkPolicy(client, name, configuration.get('cleanup.policy'))
+    const actual = await onceKnown(client, () => topicConfiguration(client, name))
+    const settingOf = (setting: string): string | undefined =>
+      actual.find((each) => each.name === setting)?.value
+    const [policy, wanted] = [settingOf('cleanup.policy'), configuration.get('cleanup.policy')]
+    if (policy !== wanted)
+      throw new QuorateError(
+        'invalid-argument',
+        `topic ${name} needs cleanup.policy=${wanted}, not ${policy}`,
+      )
+    if (kind === 'changelog')
+      tombstonesKeptMs = Math.min(tombstonesKeptMs, Number(settingOf('delete.retention.ms') ?? tombstoneMs))
     return topic
   }
   const prepareStage = async (stage: Stage) => {
@@ -95,6 +108,7 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
     tasks: stages.flatMap(({ tasks }) => tasks),
     topics: new Map(topics.map((topic) => [topic.name, topic])),
     hasQueryTopics: forQueries.length > 0,
+    tombstonesKeptMs,
     fingerprint,
   }
 }
@@ -155,16 +169,14 @@ export function changedProgram({ name }: Plan, cause: string): QuorateError {
   return new QuorateError('invalid-argument', `program ${name} cannot continue: ${cause}; ${advice}`)
 }
 
+export function lostChangelog(plan: Plan, { stage, partition }: TaskPlace): QuorateError {
+  const { message } = changedProgram(plan, `partition ${partition} of ${stage.changelog} has lost records`)
+  return new QuorateError('data-damaged', message)
+}
+
 function takenName({ name }: Plan, topic: string, cause: string): QuorateError {
   const text = `program ${name} needs the topic ${topic} for itself, but that ${cause}`
   return new QuorateError('invalid-argument', `${text}; give the program or the operator another name`)
-}
-
-async function checkPolicy(client: KafkaClient, topic: string, wanted: string | undefined): Promise<void> {
-  const configuration = await onceKnown(client, () => topicConfiguration(client, topic))
-  const policy = configuration.find(({ name }) => name === 'cleanup.policy')?.value
-  if (policy !== wanted)
-    throw new QuorateError('invalid-argument', `topic ${topic} needs cleanup.policy=${wanted}, not ${policy}`)
 }
 
 function hashOf(text: string): string {

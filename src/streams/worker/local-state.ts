@@ -1,5 +1,5 @@
 import { sleep } from '../../base/io/index.ts'
-import { present, QuorateError } from '../../base/util/index.ts'
+import { present } from '../../base/util/index.ts'
 import {
   type CommittedPosition,
   committedOffsets,
@@ -15,7 +15,7 @@ import type { StateStore } from '../state/index.ts'
 import type { Holdings } from './assignment.ts'
 import { type Checkpoint, checkpointIn, commitOf, leadsTo, readCheckpoint } from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
-import { changedProgram, type Layout, type TaskPlace, topicIn } from './layout.ts'
+import { changedProgram, type Layout, lostChangelog, type TaskPlace, topicIn } from './layout.ts'
 
 /** A task whose store has all that was committed for it. */
 export interface Restored {
@@ -102,7 +102,9 @@ export class LocalState {
     this.#open.set(name, store)
     const local = checkpointIn(store)
     const isUseful =
-      local !== undefined && committed !== undefined && leadsTo(local, committed, link.time.wallMs())
+      local !== undefined &&
+      committed !== undefined &&
+      leadsTo(local, committed, { nowMs: link.time.wallMs(), keptMs: this.#layout.tombstonesKeptMs })
     if (store.offset > 0 && !isUseful && !this.#partial.has(name)) {
       this.#open.delete(name)
       await stores.remove(name)
@@ -146,7 +148,7 @@ export class LocalState {
       if (event === undefined) return
       if (event.kind === 'unreadable') throw event.error
       if (event.kind === 'out-of-range' && (await isMissing(client, event.position)))
-        throw this.#lost(taskAt(event.position).place)
+        throw lostChangelog(this.#settings.plan, taskAt(event.position).place)
       if (event.kind === 'records') await applyBatch(event.records, taskAt(event.records).store)
     }
   }
@@ -158,7 +160,7 @@ export class LocalState {
     this.#partial.delete(place.name)
     const inGroup = readCheckpoint(committed?.metadata)
     const task = { place, store, checkpoint, isInGroup: inGroup !== undefined }
-    if (commitOf(checkpoint) < commitOf(inGroup)) throw this.#lost(place)
+    if (commitOf(checkpoint) < commitOf(inGroup)) throw lostChangelog(plan, place)
     if (checkpoint === undefined)
       return { ...task, offset: committed?.offset ?? (await this.#firstOffset(client, place)) }
     if (checkpoint.program !== this.#layout.fingerprint)
@@ -177,14 +179,6 @@ export class LocalState {
     if (bounds !== undefined) return bounds.rangeOf(place.topic, place.partition).start
     const [first = 0] = await findOffsets(client, [place], offsetAt.start)
     return first
-  }
-
-  #lost({ stage, partition }: TaskPlace): QuorateError {
-    const { message } = changedProgram(
-      this.#settings.plan,
-      `partition ${partition} of ${stage.changelog} has lost records`,
-    )
-    return new QuorateError('data-damaged', message)
   }
 }
 

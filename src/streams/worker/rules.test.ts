@@ -62,13 +62,14 @@ function after(last: Checkpoint | undefined, workers: string): Checkpoint {
 
 test('a store is used only if the committed history continues it', () => {
   const local = after(undefined, 'aab')
-  assert.ok(leadsTo(local, after(local, 'bcca'), 0))
-  assert.ok(leadsTo(local, local, 10 * tombstoneMs))
-  assert.ok(!leadsTo(local, after(local, 'c'), tombstoneMs), 'tombstones may be gone')
-  assert.ok(!leadsTo(local, after(undefined, 'aa'), 0), 'a backup is from before it')
-  assert.ok(!leadsTo(local, after(undefined, 'aacccc'), 0), 'others have gone on from that backup')
+  const at = (nowMs: number) => ({ nowMs, keptMs: tombstoneMs })
+  assert.ok(leadsTo(local, after(local, 'bcca'), at(0)))
+  assert.ok(leadsTo(local, local, at(10 * tombstoneMs)))
+  assert.ok(!leadsTo(local, after(local, 'c'), at(tombstoneMs)), 'tombstones may be gone')
+  assert.ok(!leadsTo(local, after(undefined, 'aa'), at(0)), 'a backup is from before it')
+  assert.ok(!leadsTo(local, after(undefined, 'aacccc'), at(0)), 'others have gone on from that backup')
   assert.ok(
-    !leadsTo(after(local, 'b'), after(local, 'cccc'), 0),
+    !leadsTo(after(local, 'b'), after(local, 'cccc'), at(0)),
     'the backup has only some commits of its worker',
   )
 })

@@ -1,5 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
-import { utf8Encode } from '../../base/util/index.ts'
+import { assert, utf8Encode } from '../../base/util/index.ts'
 import {
   type CommittedPosition,
   costOf,
@@ -8,9 +8,16 @@ import {
 } from '../../kafka/client/index.ts'
 import type { StateStore } from '../state/index.ts'
 import { createTask, type StateChange, type Task, type TaskOutput } from '../task/index.ts'
-import { type Checkpoint, checkpointKey, nextOwners, writeCheckpoint } from './checkpoint.ts'
+import {
+  type Checkpoint,
+  checkpointIn,
+  checkpointKey,
+  commitOf,
+  nextOwners,
+  writeCheckpoint,
+} from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
-import { type Layout, type TaskPlace, topicIn } from './layout.ts'
+import { type Layout, lostChangelog, type TaskPlace, topicIn } from './layout.ts'
 import type { Restored } from './local-state.ts'
 import { Uncommitted } from './uncommitted.ts'
 
@@ -176,6 +183,11 @@ export class Runner {
     const { outputs, bytes, checkpoint } = this.#drained
     const { topic, partition } = this.place
     const metadata = writeCheckpoint(checkpoint)
+    assert(checkpoint.offset >= (this.#last?.offset ?? 0), 'a task never commits a record of its input twice')
+    assert(
+      commitOf(checkpoint) === commitOf(checkpointIn(this.store)) + 1,
+      'a commit follows the last one in the store',
+    )
     this.#drained = undefined
     this.#last = checkpoint
     this.#host.backlog.addWaiting(-bytes)
@@ -185,8 +197,10 @@ export class Runner {
     }
   }
 
-  /** `changelogOffset` lies behind the last record of the contribution. */
+  /** `changelogOffset` lies behind the last record of the contribution. Error `data-damaged`. */
   committed({ outputs, checkpoint }: Contribution, changelogOffset: number): void {
+    // The changelog has been cut short, so the next restore from it would lack changes that this store has.
+    if (changelogOffset <= this.store.offset) throw lostChangelog(this.#host.settings.plan, this.place)
     this.store.apply([...outputs.flatMap(({ changes }) => changes), checkpoint], changelogOffset)
     for (const { changes } of outputs) this.#state.committed(changes)
   }

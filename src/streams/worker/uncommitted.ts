@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, QuorateError } from '../../base/util/index.ts'
+import { assert, compareBytes, concatBytes, QuorateError } from '../../base/util/index.ts'
 import { OrderedEntries } from '../../replication/tables/index.ts'
 import type { StateChange, Store, StoreEntry } from '../task/index.ts'
 
@@ -22,6 +22,7 @@ export class Uncommitted implements Store {
 
   /** The store now has the oldest changes that were added. */
   committed(changes: readonly StateChange[]): void {
+    assert(this.#count > 0, 'only changes that were added are committed')
     if (--this.#count === 0) this.#changes.clear()
     else
       for (const change of changes)
