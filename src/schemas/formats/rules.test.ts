@@ -254,6 +254,13 @@ test('Protobuf: every file that Confluent has built in can be imported', () => {
   assert.partialDeepStrictEqual(roundTrip(api, { m: { request_type_url: 'r', options } }), { m: { options } })
 })
 
+test('Protobuf: a range of extensions may have options', () => {
+  const schema = proto(
+    'message A { extensions 5 to 9 [declaration = { number: 5 }, verification = DECLARATION]; }',
+  )
+  assert.match(schema.canonical, /extensions 5 to 9;/)
+})
+
 test('Protobuf: which changes a reader can read', () => {
   const of = (fields: string): string => `syntax = "proto3"; message Order { ${fields} }`
   const old = (fields: string): string => `message Order { ${fields} }`
@@ -385,6 +392,33 @@ test('JSON Schema: which changes a reader can read', (t) => {
     ],
     [when({ maxLength: 5 }), when({ maxLength: 6 })],
     [text, when({ maxLength: 5 }), /cannot decide.*"if"/],
+  ])
+})
+
+test('JSON Schema: alternatives may change where no old value comes to fit two of them', () => {
+  const text = { type: 'string' }
+  const [iban, card, cardAndHolder] = [
+    closed({ iban: text }),
+    closed({ card: text }),
+    closed({ card: text, holder: text }),
+  ]
+  const tree = (more: object): object => ({ oneOf: [iban, closed({ next: { $ref: '#' }, ...more })] })
+  const impossible = [closed({}), { required: ['a'] }]
+  checkChanges<unknown>(json, [
+    // Only {} fits two of these, and it was refused before.
+    [{ oneOf: [iban, card] }, { oneOf: [iban, cardAndHolder] }],
+    [{ oneOf: [iban, card] }, { oneOf: [closed({ cash: text }), card, iban] }],
+    [
+      { oneOf: [iban, { anyOf: [card] }] },
+      { oneOf: [iban, { anyOf: [card, { required: ['cash'], type: 'object' }] }] },
+    ],
+    [{ oneOf: [iban, { oneOf: [card] }] }, { oneOf: [iban, { oneOf: [cardAndHolder] }] }],
+    [tree({}), tree({ card: text })],
+    [{ ...iban, not: card }, { not: cardAndHolder }],
+    [{ anyOf: [{ allOf: impossible, type: 'object' }, text] }, text],
+    [{ oneOf: [iban, card] }, { oneOf: [iban, closed({ card: text, iban: text })] }, /several alternatives/],
+    [{ oneOf: [iban] }, { oneOf: [iban, card] }, /several alternatives/],
+    [{ anyOf: [iban, card] }, { oneOf: [iban, card] }, /several alternatives/],
   ])
 })
 

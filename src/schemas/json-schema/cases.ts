@@ -114,15 +114,16 @@ export class Cases {
 
   /** True only if no value of the case satisfies `rule`. */
   areDisjoint(one: Case, rule: Rule): boolean {
-    return this.every([rule], (both) => this.#isEmpty(both, 0), one.rules, [one.type])
+    return this.every([rule], (both) => this.isEmpty(both), one.rules, [one.type])
   }
 
   /** True only if no value satisfies all the rules. */
   areContradictory(rules: readonly Rule[], level = 0): boolean {
-    return this.every(rules, (one) => this.#isEmpty(one, level))
+    return this.every(rules, (one) => this.isEmpty(one, level))
   }
 
-  #isEmpty(one: Case, level: number): boolean {
+  /** True only if the case has no value. */
+  isEmpty(one: Case, level = 0): boolean {
     const { type, rules } = one
     if (type === 'integer' || type === 'fraction') {
       const [low, high] = [lowerEnd(one), upperEnd(one)]

@@ -24,6 +24,7 @@ class Comparison {
   readonly #results = new Map<string, readonly string[]>()
   /** The pairs without a gap, in order. Each may rest on the assumption that an unfinished one before it has none. */
   readonly #passed: string[] = []
+  readonly #proving = new Set<Rule>()
 
   readonly #sameness: Sameness
   /** A reader fills in the default of a required property. A rule that only tests a value, as in "not", does not. */
@@ -50,7 +51,8 @@ class Comparison {
     const gaps = new Set<string>()
     if (!writers.some((writer) => this.#sameness.holds(reader, writer))) {
       this.#cases.every(writers, (one) => {
-        for (const gap of this.#caseGaps(reader, one)) gaps.add(gap)
+        const found = this.#caseGaps(reader, one)
+        if (found.length > 0 && !this.#cases.isEmpty(one)) for (const gap of found) gaps.add(gap)
         // One type that is wrong says enough.
         return gaps.size === 0
       })
@@ -180,7 +182,20 @@ class Comparison {
       ...(excluded?.branches.filter((_, i) => i !== excluded.but) ?? []),
     ])
     this.#walk.spend(forbidden.length / 4)
-    return forbidden.some((other) => this.#strict.#covers(other, [rule, ofType[one.type]]))
+    if (forbidden.some((other) => this.#strict.#covers(other, [rule, ofType[one.type]]))) return true
+    // The rule may allow more than the forbidden ones, as long as the values of the case that fit it are among those.
+    const isForbidden = (both: Case): boolean =>
+      this.#cases.isEmpty(both) || forbidden.some((other) => this.#strict.#coversCase(other, both))
+    return forbidden.length > 0 && this.#cases.every([rule], isForbidden, one.rules, [one.type])
+  }
+
+  /** The case still says that `forbidden` is forbidden, so the proof could come back here without end. */
+  #coversCase(forbidden: Rule, one: Case): boolean {
+    if (this.#proving.has(forbidden)) return false
+    this.#proving.add(forbidden)
+    const gaps = this.#caseGaps(forbidden, one)
+    this.#proving.delete(forbidden)
+    return gaps.length === 0
   }
 
   #unionGaps({ union }: Rule, one: Case): string[] {

@@ -73,10 +73,11 @@ export function prepare(source: string): Prepared {
       statement.push(first)
       emit(`message ${standIn}`)
     } else if (token === '[') {
-      const list = [mask(input.option())]
-      while (input.skip(',')) list.push(mask(input.option()))
+      const list = [input.option()]
+      while (input.skip(',')) list.push(input.option())
       input.expect(']')
-      emit(`[${list.join(', ')}]`)
+      // The options of a range of extensions are left out. Only protoc reads them, and descriptor.proto has some.
+      if (statement[0] !== 'extensions' || statement.includes('=')) emit(`[${list.map(mask).join(', ')}]`)
     } else {
       if (token === '__proto__') input.fail('the name __proto__ is not supported')
       if (token === '{' && statement.includes('=')) input.fail('groups are not supported; use a message')

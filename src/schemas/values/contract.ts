@@ -25,7 +25,7 @@ export interface SchemaSource {
 /** A valid schema. Its methods take bounded work, and throw `invalid-argument`. */
 export interface Schema {
   readonly type: SchemaType
-  /** The same for texts that differ only in layout. It loses nothing but comments. */
+  /** The same for texts that differ only in layout. It loses nothing that concerns a reader. */
   readonly canonical: string
   /** Also the same for texts that differ in an order or a spelling without meaning. */
   normalized(): string
