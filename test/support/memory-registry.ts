@@ -1,17 +1,30 @@
 // The rules of the schema registry on entries in memory, with the real parsers.
 import assert from 'node:assert/strict'
 import { EntrySet } from '../../src/cluster/feed/entry-set.ts'
-import { type Caller, type Outcome, type RegistryRequest, respond } from '../../src/schemas/registry/index.ts'
+import {
+  type Answer,
+  type Caller,
+  type Inquiry,
+  type Outcome,
+  type RegistryRequest,
+  respond,
+} from '../../src/schemas/registry/index.ts'
 import { answer } from '../../src/server/schema-registry/answers.ts'
 
 export const root: Caller = { user: 'root', allows: () => true }
 
 export class MemoryRegistry {
   readonly catalog: EntrySet = new EntrySet()
+  /** How often a node would have interrupted the rules for questions. */
+  roundCount = 0
   #version = 0
 
   decide(request: RegistryRequest, caller: Caller = root): Outcome {
-    return respond(request, { catalog: this.catalog, caller, ask: (_, question) => answer(question()) })
+    const askAll = (inquiries: readonly Inquiry[]): Answer[] => {
+      this.roundCount++
+      return inquiries.map(({ question }) => answer(question()))
+    }
+    return respond(request, { catalog: this.catalog, caller, askAll })
   }
 
   call(request: RegistryRequest, caller: Caller = root): { status: number; body: string } {

@@ -70,6 +70,19 @@ test('two registrations that were decided on the same state exclude each other',
   assert.deepEqual([other?.name, other?.expected], ['schemas/head', 1])
 })
 
+test('a transitive check reaches the oldest of many versions, and interrupts the rules only a few times', () => {
+  const registry = new MemoryRegistry()
+  const setLevel = (compatibility: string): unknown =>
+    registry.call({ method: 'PUT', path: '/config', body: JSON.stringify({ compatibility }) })
+  setLevel('NONE')
+  post(registry, 's', record('R', 'a:string'))
+  for (let n = 100; n < 199; n++) post(registry, 's', record('R', `f${n}:int=0`))
+  setLevel('BACKWARD_TRANSITIVE')
+  registry.roundCount = 0
+  assert.match(post(registry, 's', record('R', 'a:long=100')).body, /40901.*cannot read version 1:/)
+  assert.ok(registry.roundCount <= 10, `${registry.roundCount} rounds`)
+})
+
 test('a body of brackets, and a schema that is nested too deeply, are refused', () => {
   const registry = new MemoryRegistry()
   const brackets = registry.call({ method: 'POST', path: '/subjects/a/versions', body: '['.repeat(2e6) })

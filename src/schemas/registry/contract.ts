@@ -49,11 +49,15 @@ export interface Caller {
 export interface Surroundings {
   readonly catalog: Entries
   readonly caller: Caller
-  /**
-   * Within one request, equal keys stand for equal questions. It may throw to interrupt the rules, and run them again when it has
-   * the answer. So each run sees one state. `question` may be called later.
-   */
-  ask(key: string, question: () => Question): Answer
+  /** It may throw to interrupt the rules, and run them again when it has the answers. So each run sees one state. */
+  askAll(inquiries: readonly Inquiry[]): Answer[]
+}
+
+export interface Inquiry {
+  /** Within one request, equal keys stand for equal questions. */
+  readonly key: string
+  /** It may be called later. */
+  question(): Question
 }
 
 export interface Identification {

@@ -1,5 +1,6 @@
 // Requests that bring a schema: to register it, to look it up, or to check its compatibility.
 import { present } from '../../base/util/index.ts'
+import type { Inquiry } from './contract.ts'
 import { canonicalOf, findRespelled, findSame, type Identified, identify, missing } from './identity.ts'
 import { importVersion } from './import.ts'
 import { requirePermission } from './permissions.ts'
@@ -9,6 +10,12 @@ import { describeVersion, type Resolved, resolve } from './schemas.ts'
 import { requireWritable, settingsFor } from './settings.ts'
 import type { Schema, Store, Version } from './store.ts'
 import { addVersion, findVersion, liveVersions, requireVersion, versionsOf } from './subjects.ts'
+
+/** One direction of the comparison with an earlier version. */
+interface Check extends Inquiry {
+  readonly version: number
+  readonly title: string
+}
 
 export function register(call: Call, subject: string): object {
   const { store, caller } = call
@@ -122,24 +129,40 @@ function incompatibilities(
   const level = settingsFor(store, subject).compatibility
   if (level === 'NONE') return []
   const added = resolve(store, schema)
-  for (const { id, version } of earlier.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()) {
+  const checksOf = ({ id, version }: Version): Check[] => {
     const old = resolve(store, store.schema(id))
-    const backward = level.startsWith('FORWARD') ? [] : whyCannotRead(call, added, old)
-    const forward = level.startsWith('BACKWARD') ? [] : whyCannotRead(call, old, added)
-    const reasons = [
-      ...backward.map((reason) => `${level}: the new schema cannot read version ${version}: ${reason}`),
-      ...forward.map((reason) => `${level}: version ${version} cannot read the new schema: ${reason}`),
-    ]
-    if (reasons.length > 0) return reasons
+    const backward = {
+      ...comparison(added, old),
+      version,
+      title: `the new schema cannot read version ${version}`,
+    }
+    const forward = {
+      ...comparison(old, added),
+      version,
+      title: `version ${version} cannot read the new schema`,
+    }
+    return level.startsWith('FULL') ? [backward, forward] : [level.startsWith('FORWARD') ? forward : backward]
+  }
+  const versions = earlier.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()
+  // The rules run again after each round, so the rounds double. One for each version would take quadratic time.
+  for (let start = 0; start < versions.length; start = 2 * start + 1) {
+    const checks = versions.slice(start, 2 * start + 1).flatMap(checksOf)
+    const answers = call.askAll(checks)
+    const found = checks.flatMap(({ version, title }, i) =>
+      present(answers[i]?.reasons, 'the answer has reasons').map((reason) => ({
+        version,
+        text: `${level}: ${title}: ${reason}`,
+      })),
+    )
+    if (found.length > 0)
+      return found.filter(({ version }) => version === found[0]?.version).map(({ text }) => text)
   }
   return []
 }
 
-function whyCannotRead(call: Call, reader: Resolved, writer: Resolved): readonly string[] {
-  const { reasons } = call.ask(`compare ${reader.key} ${writer.key}`, () => ({
-    kind: 'compare',
-    reader: reader.source(),
-    writer: writer.source(),
-  }))
-  return present(reasons, 'the answer has reasons')
+function comparison(reader: Resolved, writer: Resolved): Inquiry {
+  return {
+    key: `compare ${reader.key} ${writer.key}`,
+    question: () => ({ kind: 'compare', reader: reader.source(), writer: writer.source() }),
+  }
 }

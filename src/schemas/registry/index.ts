@@ -29,6 +29,7 @@
 export type {
   Answer,
   Caller,
+  Inquiry,
   Outcome,
   Question,
   RegistryReply,

@@ -1,3 +1,4 @@
+import { present } from '../../base/util/index.ts'
 import type { Outcome, RegistryRequest, Surroundings } from './contract.ts'
 import { checkCompatibility, lookUp, register } from './evolution.ts'
 import { errorCodes, Refusal, unsupported } from './refusal.ts'
@@ -56,8 +57,8 @@ const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   'mode/*': { GET: onScope(getMode), PUT: onScope(setMode), DELETE: onScope(deleteMode) },
 }
 
-/** Throws only what `ask` throws, unless that is a `Refusal`. */
-export function respond(request: RegistryRequest, { catalog, caller, ask }: Surroundings): Outcome {
+/** Throws only what `askAll` throws, unless that is a `Refusal`. */
+export function respond(request: RegistryRequest, { catalog, caller, askAll }: Surroundings): Outcome {
   try {
     const { segments, query } = splitPath(request.path)
     const { handler, named } = findRoute(request.method === 'HEAD' ? 'GET' : request.method, segments)
@@ -66,7 +67,9 @@ export function respond(request: RegistryRequest, { catalog, caller, ask }: Surr
     if (query.get('format') === 'logical') throw unsupported('format=logical')
     const store = new Store(catalog)
     const [first = '', second = ''] = named
-    const body = handler({ store, caller, ask, query, request }, first, second)
+    const ask: Call['ask'] = (key, question) =>
+      present(askAll([{ key, question }])[0], 'each question has its answer')
+    const body = handler({ store, caller, ask, askAll, query, request }, first, second)
     return { reply: { status: 200, body }, changes: store.finish() }
   } catch (error) {
     if (!(error instanceof Refusal)) throw error

@@ -6,6 +6,7 @@ import {
   type Answer,
   type Caller,
   errorCodes,
+  type Inquiry,
   type Outcome,
   type Question,
   Refusal,
@@ -37,14 +38,12 @@ const requestMsMax = 30_000
 const waitingMax = 1_000
 
 /** Interrupts the rules. */
-class OpenQuestion extends Error {
-  readonly key: string
-  readonly question: () => Question
+class OpenQuestions extends Error {
+  readonly inquiries: readonly Inquiry[]
 
-  constructor(key: string, question: () => Question) {
+  constructor(inquiries: readonly Inquiry[]) {
     super()
-    this.key = key
-    this.question = question
+    this.inquiries = inquiries
   }
 }
 
@@ -79,21 +78,23 @@ export class Registry {
 
   async #decide({ request, caller, answers, leftMs }: Task): Promise<Outcome & { accessVersion: number }> {
     const { catalog, accessVersion, answer } = this.#options
-    const ask = (key: string, question: () => Question): Answer => {
-      const known = answers.get(key)
-      if (known === undefined) throw new OpenQuestion(key, question)
-      return known
+    const askAll = (inquiries: readonly Inquiry[]): Answer[] => {
+      const open = inquiries.filter(({ key }) => !answers.has(key))
+      if (open.length > 0) throw new OpenQuestions(open)
+      return inquiries.flatMap(({ key }) => answers.get(key) ?? [])
     }
     for (;;) {
       try {
-        return { ...respond(request, { catalog, caller, ask }), accessVersion: accessVersion() }
+        return { ...respond(request, { catalog, caller, askAll }), accessVersion: accessVersion() }
       } catch (error) {
-        if (!(error instanceof OpenQuestion)) throw error
-        const inTurn = (): Promise<Answer> => {
-          leftMs()
-          return answer(error.question())
+        if (!(error instanceof OpenQuestions)) throw error
+        for (const { key, question } of error.inquiries) {
+          const inTurn = (): Promise<Answer> => {
+            leftMs()
+            return answer(question())
+          }
+          answers.set(key, await this.#questions.run(inTurn))
         }
-        answers.set(error.key, await this.#questions.run(inTurn))
       }
     }
   }
