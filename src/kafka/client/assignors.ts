@@ -1,6 +1,7 @@
 import type { JoinGroupResponseMember } from '../codec/index.ts'
-import type { ClusterTopic, TopicPartition } from './client.ts'
+import type { TopicPartition } from './client.ts'
 import { readSubscription } from './consumer-protocol.ts'
+import type { ClusterTopic } from './known-topics.ts'
 
 /** Returns the partitions of each member. */
 type Assignor = (

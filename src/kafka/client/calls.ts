@@ -189,6 +189,7 @@ interface Calls {
   readonly metadata: KafkaCall<MetadataRequest, MetadataResponse>
   readonly produce: KafkaCall<ProduceRequest, ProduceResponse>
   readonly fetch: KafkaCall<FetchRequest, FetchResponse>
+  readonly fetchById: KafkaCall<FetchRequest, FetchResponse>
   readonly listOffsets: KafkaCall<ListOffsetsRequest, ListOffsetsResponse>
   readonly initProducerId: KafkaCall<InitProducerIdRequest, InitProducerIdResponse>
   readonly produceInTransaction: KafkaCall<ProduceRequest, ProduceResponse>
@@ -239,6 +240,8 @@ export const calls: Calls = {
   metadata: call(apiKeys.metadata, writeMetadataRequest, readMetadataResponse),
   produce: call(apiKeys.produce, writeProduceRequest, readProduceResponse, 12),
   fetch: call(apiKeys.fetch, writeFetchRequest, readFetchResponse, 12),
+  // With a server that lacks version 13, it falls back to the names.
+  fetchById: call(apiKeys.fetch, writeFetchRequest, readFetchResponse, 13),
   listOffsets: call(apiKeys.listOffsets, writeListOffsetsRequest, readListOffsetsResponse),
   initProducerId: call(apiKeys.initProducerId, writeInitProducerIdRequest, readInitProducerIdResponse, 5),
   // Later versions belong to the second protocol for transactions (KIP-890), which servers before Kafka 4.0 lack.

@@ -259,7 +259,7 @@ test('the members of a group get adjacent partitions of the topics that they wan
     ...{ memberId, groupInstanceId: undefined },
     metadata: writeSubscription(topics),
   })
-  const place = { leader: 1, replicas: [1], inSync: [1] }
+  const place = { leader: 1, leaderEpoch: 0, replicas: [1], inSync: [1] }
   const topics = [
     { name: 'orders', id: '1', isInternal: false, partitions: [place, place, place, place] },
     { name: 'bills', id: '2', isInternal: false, partitions: [place] },

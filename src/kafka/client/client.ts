@@ -1,9 +1,11 @@
 import { type Address, sleep } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { apiKeys, type MetadataResponseTopic, zeroUuid } from '../codec/index.ts'
+import { apiKeys, errorCodes } from '../codec/index.ts'
 import { BrokerConnection, type ConnectionOptions } from './broker-connection.ts'
 import { calls, type KafkaCall } from './calls.ts'
-import { check, isRetriableError, refusalOf } from './refusals.ts'
+import { type ClusterTopic, KnownTopics, type TopicView } from './known-topics.ts'
+import { type BrokerReport, hasLeaders, metadataRequest, reportOf } from './metadata.ts'
+import { check, isRetriableError, leaderFailure } from './refusals.ts'
 
 export interface KafkaClientOptions extends ConnectionOptions {
   /** The bootstrap brokers. The servers then say where the others are. */
@@ -19,20 +21,11 @@ export interface TopicPartition {
   readonly partition: number
 }
 
-export interface PartitionPlace {
-  /** Undefined while there is none. */
-  readonly leader: number | undefined
-  readonly replicas: readonly number[]
-  readonly inSync: readonly number[]
-}
-
-export interface ClusterTopic {
-  readonly name: string
-  /** 32 hex digits. */
-  readonly id: string
-  readonly isInternal: boolean
-  /** By partition. */
-  readonly partitions: readonly PartitionPlace[]
+/** What a client shares with its forks. */
+interface Knowledge {
+  readonly topics: KnownTopics
+  /** By node id, also of brokers that a later report has left out. The one that was named last is last. */
+  readonly addresses: Map<number, Address>
 }
 
 const backoffMsMin = 50
@@ -41,6 +34,8 @@ const backoffMsMax = 1_000
 const responseMsMax = 10_000
 /** Servers that demand a login close the connections of other clients silently. A restart can look like that, too. */
 const refusedMax = 3
+/** A survey asks this many brokers at once, and waits this long for the silent ones among them. */
+const survey = { brokersMax: 5, waitMs: 500 } as const
 
 /** A request with an unknown outcome must not be retried: the second response would mislead. */
 const refusedCodes = ['not-leader', 'no-leader', 'overloaded'] as const
@@ -58,7 +53,8 @@ const lanes: ReadonlyMap<number, string> = new Map([
 export class KafkaClient {
   readonly #options: KafkaClientOptions
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
-  /** By node id. Empty before the first response. */
+  #known: Knowledge = { topics: new KnownTopics(), addresses: new Map() }
+  /** Those of the last report, by node id. Empty before the first one. */
   #brokers: ReadonlyMap<number, Address> = new Map()
   /** Topics whose leaders are probably still the same. */
   readonly #topics = new Map<string, ClusterTopic>()
@@ -69,6 +65,7 @@ export class KafkaClient {
   /** The last result of `findBrokers`. */
   #found: readonly Address[] = []
   #isFinding = false
+  #surveyedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
   /** Connections that servers closed before their first response. */
   #refusedCount = 0
@@ -94,6 +91,7 @@ export class KafkaClient {
   /** A client of the same cluster with connections of its own, for a caller whose requests wait long. It is closed separately. */
   fork(): KafkaClient {
     const forked = new KafkaClient(this.#options)
+    forked.#known = this.#known
     forked.#brokers = this.#brokers
     forked.#lastResponder = this.#lastResponder
     forked.#isServed = this.#isServed
@@ -111,21 +109,106 @@ export class KafkaClient {
     }
   }
 
-  /** The topics with these names, or all. Error: `topic-not-found`. */
-  topics(names?: readonly string[]): Promise<readonly ClusterTopic[]> {
+  /**
+   * The topics with these names, or all, never in an earlier state than this client or one of its forks has seen. A caller that
+   * misses a partition asks `several` brokers before it gives up. Error: `topic-not-found`.
+   */
+  topics(names?: readonly string[], asked: 'one' | 'several' = 'one'): Promise<readonly ClusterTopic[]> {
     return this.retry(async () => {
-      const wanted = names?.map((name) => ({ topicId: zeroUuid, name }))
-      const { brokers, topics } = await this.callAny(calls.metadata, {
-        topics: wanted,
-        allowAutoTopicCreation: false,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      })
-      this.#brokers = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
-      const found = topics.map(clusterTopic).sort((left, right) => (left.name < right.name ? -1 : 1))
-      for (const topic of found) this.#topics.set(topic.name, topic)
-      return found
+      const known = this.#known.topics
+      const report = reportOf(await this.callAny(calls.metadata, metadataRequest(names)))
+      known.enter(report.clusterId)
+      this.#setBrokers(report.brokers)
+      const views = [...report.topics]
+      const nowMs = this.time.monotonicMs()
+      const needsVote =
+        asked === 'several' || views.some(([name, view]) => known.needsVote(name, view, nowMs))
+      const surveyed = needsVote ? await this.#survey(names) : []
+      // A broker that is cut off responds for ever, and knows no leaders. Usually there is only an election, so nobody waits.
+      const isSuspect = views.some(
+        ([name, view]) => known.idOf(name) !== undefined && !this.#isUseful(name, view),
+      )
+      if (!needsVote && isSuspect) this.#surveyAside(names)
+      const found = this.#learn(report.topics.keys(), surveyed.length > 0 ? surveyed : [report])
+      const missing = names?.find((name) => report.topics.has(name) && !found.has(name))
+      if (missing !== undefined) throw new QuorateError('topic-not-found', `there is no topic ${missing}`)
+      return [...found.values()].sort((left, right) => (left.name < right.name ? -1 : 1))
     })
+  }
+
+  /** The id under which this client has last seen a topic. */
+  topicId(name: string): string | undefined {
+    return this.#known.topics.idOf(name)
+  }
+
+  /** The topic with this id is certainly deleted, whatever a broker still says. */
+  retireTopic(name: string, id: string | undefined): void {
+    this.#known.topics.retire(name, id)
+    this.#topics.delete(name)
+  }
+
+  /** Returns the newest state of those topics that exist. */
+  #learn(names: Iterable<string>, reports: readonly BrokerReport[]): ReadonlyMap<string, ClusterTopic> {
+    const found = new Map<string, ClusterTopic>()
+    for (const name of names) {
+      const views = reports.map(({ topics }) => topics.get(name))
+      const topic = this.#known.topics.learn(name, views, this.time.monotonicMs())
+      if (topic === undefined) this.#topics.delete(name)
+      else found.set(name, topic)
+    }
+    for (const [name, topic] of found) this.#topics.set(name, topic)
+    return found
+  }
+
+  #setBrokers(brokers: ReadonlyMap<number, Address>): void {
+    const { addresses } = this.#known
+    this.#brokers = brokers
+    for (const [id, address] of brokers) {
+      addresses.delete(id)
+      addresses.set(id, address)
+    }
+  }
+
+  #isUseful(name: string, view: TopicView): boolean {
+    return this.#known.topics.isUpToDate(name, view) && hasLeaders(view)
+  }
+
+  /** Asks several brokers at once, and returns the reports that come in time. The best informed broker is then asked first. */
+  async #survey(names: readonly string[] | undefined): Promise<readonly BrokerReport[]> {
+    const reports: (BrokerReport & { readonly address: Address })[] = []
+    const ask = async (address: Address): Promise<void> => {
+      try {
+        const report = reportOf(await this.#callAt(address, calls.metadata, metadataRequest(names)))
+        // The address of a broker that has left may belong to another cluster by now.
+        if (report.clusterId === this.#known.topics.clusterId) reports.push({ ...report, address })
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+      }
+    }
+    const addresses = [...this.#known.addresses.values()].slice(-survey.brokersMax)
+    const late = Promise.withResolvers<void>()
+    const timer = this.time.startTimer(survey.waitMs, late.resolve)
+    await Promise.race([Promise.all(addresses.map(ask)), late.promise])
+    timer.cancel()
+    const gapsOf = ({ topics }: BrokerReport): number =>
+      [...topics].filter(([name, view]) => !this.#isUseful(name, view)).length
+    const ranked = reports.toSorted(
+      (left, right) => right.brokers.size - left.brokers.size || gapsOf(left) - gapsOf(right),
+    )
+    const [best] = ranked
+    if (best !== undefined) {
+      this.#lastResponder = best.address
+      this.#setBrokers(best.brokers)
+    }
+    return ranked
+  }
+
+  /** Looks for a better broker than the one that is asked first, without holding up a call. */
+  #surveyAside(names: readonly string[] | undefined): void {
+    const nowMs = this.time.monotonicMs()
+    if (this.#known.addresses.size < 2 || nowMs - this.#surveyedMs < survey.waitMs) return
+    this.#surveyedMs = nowMs
+    void this.#survey(names ?? [])
   }
 
   /** Node ids of all servers, after `topics` was called. */
@@ -143,8 +226,9 @@ export class KafkaClient {
   async coordinator(key: string, kind: 'group' | 'transaction' = 'group'): Promise<number> {
     const request = { key, keyType: kind === 'group' ? 0 : 1, coordinatorKeys: [] }
     const { errorCode, errorMessage, nodeId, host, port } = await this.callAny(calls.findCoordinator, request)
+    if (errorCode !== errorCodes.none) this.#surveyAside([])
     check(errorCode, `coordinator of ${kind} ${key}`, errorMessage)
-    this.#brokers = new Map([...this.#brokers, [nodeId, { host, port }]])
+    this.#setBrokers(new Map([...this.#brokers, [nodeId, { host, port }]]))
     return nodeId
   }
 
@@ -173,7 +257,7 @@ export class KafkaClient {
       let failure: QuorateError | undefined
       for (const { item, result } of (await Promise.all(requested)).flat()) {
         if (!(result instanceof QuorateError)) responses.set(item, result as Response)
-        else if (failure === undefined || failure.retriable) failure = result
+        else if (failure === undefined || failure.retriable) failure = leaderFailure(result)
       }
       if (failure === undefined) return
       this.forgetLeaders()
@@ -195,7 +279,9 @@ export class KafkaClient {
     const cached = [...names].flatMap((name) => this.#topics.get(name) ?? [])
     // The cache loses a topic when one of its partitions has no leader.
     const found = cached.length === names.size ? cached : await this.topics([...names])
-    const known = new Map(found.map((topic) => [topic.name, topic]))
+    let known = byName(found)
+    if (items.some(({ topic, partition }) => known.get(topic)?.partitions[partition] === undefined))
+      known = byName(await this.topics([...names], 'several'))
     const byLeader = new Map<number | undefined, Item[]>()
     for (const item of items) {
       const { topic, partition } = item
@@ -217,7 +303,7 @@ export class KafkaClient {
     request: Request,
     responseMs: number = this.#responseMs,
   ): Promise<Response> {
-    const address = this.#brokers.get(broker)
+    const address = this.#known.addresses.get(broker)
     if (address === undefined) throw new QuorateError('no-leader', `node ${broker} is not in the cluster`)
     return await this.#callAt(address, call, request, responseMs)
   }
@@ -280,6 +366,7 @@ export class KafkaClient {
         if (this.#isClosed || isUnknown || isLate || !isRetriable(error)) throw error
         // After a planned change of the leader, the new one is usually there already.
         if (isFirst && isQuorateError(error, 'not-leader')) continue
+        if (!isFirst) this.#surveyAside([])
       }
       await sleep(time, backoffMs)
       backoffMs = Math.min(2 * backoffMs, backoffMsMax)
@@ -332,6 +419,10 @@ function nameOf({ host, port }: Address): string {
   return `${host}:${port}`
 }
 
+function byName(topics: readonly ClusterTopic[]): ReadonlyMap<string, ClusterTopic> {
+  return new Map(topics.map((topic) => [topic.name, topic]))
+}
+
 function noLeader(items: readonly TopicPartition[]): readonly QuorateError[] {
   return items.map(
     ({ topic, partition }) =>
@@ -342,25 +433,4 @@ function noLeader(items: readonly TopicPartition[]): readonly QuorateError[] {
 function ownError(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error
   throw error
-}
-
-function clusterTopic({
-  errorCode,
-  name = '',
-  topicId: id,
-  isInternal,
-  partitions,
-}: MetadataResponseTopic): ClusterTopic {
-  // A topic without a leader is complete otherwise; the partitions say which ones lack it.
-  const refusal = refusalOf(errorCode, `topic ${name}`)
-  if (refusal?.code === 'topic-not-found') throw new QuorateError(refusal.code, `there is no topic ${name}`)
-  if (refusal?.code === 'permission-denied')
-    throw new QuorateError(refusal.code, `no permission to see the topic ${name}`)
-  if (refusal !== undefined && refusal.code !== 'no-leader') throw refusal
-  const places: PartitionPlace[] = []
-  for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions) {
-    const leader = leaderId < 0 ? undefined : leaderId
-    places[partitionIndex] = { leader, replicas: replicaNodes, inSync: isrNodes }
-  }
-  return { name, id, isInternal, partitions: places }
 }

@@ -1,11 +1,13 @@
 import { sleep, type Timer } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import type { ClusterTopic, KafkaClient, TopicPartition } from './client.ts'
+import type { KafkaClient, TopicPartition } from './client.ts'
 import { type Generation, GroupMember, type MemberOptions } from './group-member.ts'
 import { commitOffsets, committedOffsets, type GroupOffsets } from './groups.ts'
+import type { ClusterTopic } from './known-topics.ts'
 import { Progress } from './progress.ts'
 import type { ReceivedRecord } from './received-batch.ts'
 import { keyOf, type Position, type ReadEvent, type ReadOptions, RecordReader } from './record-reader.ts'
+import { isRetriableError } from './refusals.ts'
 import { positionsAt, type Start } from './start-positions.ts'
 import { findOffsets, offsetAt } from './topics.ts'
 
@@ -241,7 +243,8 @@ export class Consumer {
       ...(await positionsAt(this.#client, old, start, isUncommittedRead !== true)),
       ...(await positionsAt(this.#client, fresh.filter(isAdded), { timestamp: offsetAt.start })),
     ])
-    const reader = new RecordReader(this.#client, progress.positions, this.#options)
+    const topicIds = new Map(this.#topics.map(({ name, id }) => [name, id]))
+    const reader = new RecordReader(this.#client, progress.positions, { ...this.#options, topicIds })
     const assignment = { generation, reader, progress, isOver: false, isGivenUp: false }
     // The next owner must not look for "the end" again, and leave out what has arrived in between.
     if (generation !== undefined) await progress.commit((all) => this.#store(this.#offsets(assignment, all)))
@@ -369,11 +372,29 @@ export class Consumer {
     if (error.code === 'topic-not-found') {
       const nowMs = time.monotonicMs()
       if (nowMs - this.#unknownSinceMs > 4 * watchIntervalMs) this.#unknownSinceMs = nowMs
-      if (nowMs - this.#unknownSinceMs > unknownTopicMsMax) throw error
+      if (
+        nowMs - this.#unknownSinceMs > unknownTopicMsMax &&
+        (await this.#hasLostTopic()) &&
+        !this.#isStopped
+      )
+        throw error
       this.#client.forgetLeaders()
     } else if (error.retriable || error.code === 'outcome-unknown') this.#options.stalled(error)
     else if (error.code !== 'session-expired') throw error
     await sleep(time, retryMs)
+  }
+
+  /** Otherwise only one broker lags, such as the coordinator. False while the brokers cannot be asked. */
+  async #hasLostTopic(): Promise<boolean> {
+    const { topics: names, partition = 0 } = this.#options
+    try {
+      const topics = await this.#client.topics(names, 'several')
+      return topics.some(
+        ({ id, partitions }, i) => id !== this.#topics[i]?.id || partition >= partitions.length,
+      )
+    } catch (error) {
+      return !isRetriableError(error)
+    }
   }
 }
 

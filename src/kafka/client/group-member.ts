@@ -3,7 +3,7 @@ import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { errorCodes, type JoinGroupResponse } from '../codec/index.ts'
 import { assignors } from './assignors.ts'
 import { calls } from './calls.ts'
-import type { ClusterTopic, KafkaClient, TopicPartition } from './client.ts'
+import type { KafkaClient, TopicPartition } from './client.ts'
 import {
   readAssignment,
   readSubscription,
@@ -12,6 +12,7 @@ import {
   writeSubscription,
 } from './consumer-protocol.ts'
 import { type Committer, rejoinCodes } from './groups.ts'
+import type { ClusterTopic } from './known-topics.ts'
 import { check, isRetriableError } from './refusals.ts'
 
 /** The assignment of a member until the next rebalance. */

@@ -9,11 +9,14 @@
  * 3. `RecordReader` returns the records of a partition in their order, without gaps and without those of aborted transactions.
  * 4. `Consumer` commits only what its caller has finished, and reports each record that it leaves out. It gives up partitions
  *    only when the caller asks for the next event, so a transaction can still commit their offsets.
+ * 5. A broker that lags moves no client back to fewer partitions, an earlier leader or a replaced topic. Invariant 2 does not
+ *    rest on this: `Publisher` never uses a sequence number twice, whatever the metadata says.
  *
  * Files in reading order: `calls` (requests that the client knows), `refusals` (errors in responses), `broker-connection`,
- * `login`, `client` (leaders, retries), `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`,
- * `transactional-producer`; `received-batch`, `record-reader`, `groups`; `assignors`, `group-member`, `progress`,
- * `start-positions` and `consumer`; `share-session`, `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
+ * `login`, `metadata` (the report of one broker), `known-topics` (the newest of all reports), `client` (leaders, retries),
+ * `topics`, `acls`, `outgoing-batch`, `send-queue`, `publisher`, `producer`, `transactional-producer`; `received-batch`,
+ * `record-reader`, `groups`; `assignors`, `group-member`, `progress`, `start-positions` and `consumer`; `share-session`,
+ * `share-locks`, `share-consumer`, `share-groups`; `delete-records`.
  *
  * The caller supplies TLS with its network, SCRAM as a `ClientLogin`, and compression (`kafka/compression`).
  *
@@ -21,7 +24,7 @@
  * KIP-447 (stable offsets).
  */
 export { type AccessRule, accessRules, createAccessRule, deleteAccessRule } from './acls.ts'
-export { type ClusterTopic, KafkaClient, type TopicPartition } from './client.ts'
+export { KafkaClient, type TopicPartition } from './client.ts'
 export { Consumer, type ConsumerEvent } from './consumer.ts'
 export { deleteRecords } from './delete-records.ts'
 export { type Generation, GroupMember } from './group-member.ts'
@@ -38,6 +41,7 @@ export {
   type Lag,
   listGroups,
 } from './groups.ts'
+export type { ClusterTopic } from './known-topics.ts'
 export { type ClientLogin, delegatedLogin, passwordLogin, tokenLogin } from './login.ts'
 export {
   copyOf,

@@ -3,7 +3,8 @@ import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type ProduceResponse, partitionOfKey } from '../codec/index.ts'
 import type { RecordCompression } from '../compression/index.ts'
 import { calls } from './calls.ts'
-import type { ClusterTopic, KafkaClient } from './client.ts'
+import type { KafkaClient } from './client.ts'
+import type { ClusterTopic } from './known-topics.ts'
 import {
   copyOf,
   costOf,
@@ -57,7 +58,13 @@ interface Unplaced {
 
 interface TopicState {
   readonly name: string
+  /**
+   * By partition. A queue is never dropped, also if its partition is: a new one would number its batches from 0 again, and a
+   * partition that still knows these numbers would acknowledge the batches as repetitions, without storing them.
+   */
   readonly queues: SendQueue[]
+  /** 0 until the topic is found. */
+  partitionCount: number
   unplaced: Unplaced[]
   /** The partition of records without a key. It changes with each batch. */
   keyless: number
@@ -125,7 +132,7 @@ export class Publisher {
         `${bufferBytes.max} bytes of records wait to be sent; await some of them`,
       )
     const topic = this.#topics.get(delivery.topic) ?? this.#newTopic(delivery.topic)
-    if (topic.unplaced.length === 0 && (record.partition ?? 0) < topic.queues.length)
+    if (topic.unplaced.length === 0 && (record.partition ?? 0) < topic.partitionCount)
       this.#place(topic, delivery, record, receipt, undefined)
     else {
       const copy = copyOf(record, this.#time.wallMs())
@@ -165,7 +172,7 @@ export class Publisher {
       problem: undefined,
       missingSinceMs: undefined,
     }
-    const topic = { name, queues: [], unplaced: [], keyless: 0, ...lookUp }
+    const topic = { name, queues: [], partitionCount: 0, unplaced: [], keyless: 0, ...lookUp }
     this.#topics.set(name, topic)
     return topic
   }
@@ -178,7 +185,7 @@ export class Publisher {
     addedMs: number | undefined,
   ): void {
     const { queues } = topic
-    const { key, partition = key && partitionOfKey(key, queues.length) } = record
+    const { key, partition = key && partitionOfKey(key, topic.partitionCount) } = record
     const size = sizeOf(record)
     let queue = queues[partition ?? topic.keyless] as SendQueue
     if (!queue.makeRoom(delivery, size)) {
@@ -209,7 +216,10 @@ export class Publisher {
     try {
       const client = await this.#options.client()
       this.#client = client
-      const [found] = await client.topics([topic.name])
+      const isMissed = (count = 0): boolean =>
+        topic.unplaced.some(({ record }) => (record.partition ?? 0) >= count)
+      let [found] = await client.topics([topic.name])
+      if (isMissed(found?.partitions.length)) [found] = await client.topics([topic.name], 'several')
       if (found === undefined || found.partitions.length === 0)
         throw new QuorateError('no-leader', `topic ${topic.name} has no partitions yet`)
       if (this.#owner.producer === undefined) {
@@ -236,8 +246,9 @@ export class Publisher {
     if (queues.length === 0) topic.keyless = (this.#owner.producer?.producerId ?? 0) % partitions.length
     while (queues.length < partitions.length) queues.push(new SendQueue(this.#owner, name, queues.length))
     // The topic was deleted, and created with fewer partitions.
-    for (const queue of queues.splice(partitions.length)) queue.failAll(noPartition(topic, queue.partition))
-    topic.keyless %= queues.length
+    for (const queue of queues.slice(partitions.length)) queue.failAll(noPartition(topic, queue.partition))
+    topic.partitionCount = partitions.length
+    topic.keyless %= partitions.length
     for (const queue of queues) {
       queue.leader = partitions[queue.partition]?.leader
       if (queue.leader !== undefined) continue
@@ -246,7 +257,7 @@ export class Publisher {
     }
     for (const { delivery, record, receipt, addedMs } of this.#takeUnplaced(topic)) {
       const { partition = 0 } = record
-      if (partition < queues.length) this.#place(topic, delivery, record, receipt, addedMs)
+      if (partition < partitions.length) this.#place(topic, delivery, record, receipt, addedMs)
       else receipt.failed(noPartition(topic, partition))
     }
   }
@@ -392,9 +403,9 @@ export function newProducer(client: KafkaClient, topic: string): Promise<Produce
 
 /** The next partition that has a leader, if any has. */
 function nextKeyless(topic: TopicState): SendQueue {
-  const { queues } = topic
-  for (let left = queues.length; left > 0; left--) {
-    topic.keyless = (topic.keyless + 1) % queues.length
+  const { queues, partitionCount } = topic
+  for (let left = partitionCount; left > 0; left--) {
+    topic.keyless = (topic.keyless + 1) % partitionCount
     if (queues[topic.keyless]?.leader !== undefined) break
   }
   return queues[topic.keyless] as SendQueue

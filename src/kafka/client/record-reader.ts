@@ -16,7 +16,7 @@ import { AbortedTransactions } from './aborted-transactions.ts'
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
 import { type Decompress, expand, ReceivedBatch, type ReceivedRecord } from './received-batch.ts'
-import { refusalOf } from './refusals.ts'
+import { leaderFailure, refusalOf } from './refusals.ts'
 import { byTopic } from './topics.ts'
 
 export interface Position extends TopicPartition {
@@ -35,6 +35,8 @@ export interface ReadOptions {
    * they were sent. Each server may exceed its share by one batch.
    */
   readonly prefetchBytes?: number | undefined
+  /** By name: the topics that the positions belong to. Default: those that the client knows at the first request. */
+  readonly topicIds?: ReadonlyMap<string, string>
   /** Also returns the records of open and aborted transactions. */
   readonly isUncommittedRead?: boolean | undefined
   /** Called for a batch that is damaged. The caller should then stop the reader. Without this method, `read` throws the error. */
@@ -111,12 +113,16 @@ interface Fetched {
 /**
  * Reads partitions from given offsets on, and then waits for new records. It asks each leader for all its partitions at once, and
  * has at most one response of each that the caller has not taken yet. Records of aborted transactions are left out.
+ *
+ * It asks for topics by id. Its offsets mean nothing in an earlier or later topic of the same name, which a leader may have.
  */
 export class RecordReader {
   readonly #client: KafkaClient
   readonly #options: ReadOptions
   readonly #places: readonly Place[]
   readonly #responses = new Map<number, Promise<Fetched>>()
+  /** By name, from the first look-up on. */
+  readonly #topicIds: Map<string, string>
   /** A new one for each response: a promise that stays open keeps some memory for every `Promise.race` with it. */
   #woken = Promise.withResolvers<undefined>()
   #isStopped = false
@@ -128,6 +134,7 @@ export class RecordReader {
   constructor(client: KafkaClient, positions: readonly Position[], options: ReadOptions) {
     this.#client = client
     this.#options = options
+    this.#topicIds = new Map(options.topicIds)
     this.#places = positions.map(({ topic, partition, offset }) => ({
       ...{ topic, partition, offset },
       isPaused: false,
@@ -218,7 +225,9 @@ export class RecordReader {
     const isIdle = ({ isRequested, isPaused }: Place): boolean => !isRequested && !isPaused
     const idle = this.#places.filter(isIdle)
     if (idle.length === 0) return
-    for (const [broker, theirs] of await this.#client.byLeader(idle)) {
+    const byLeader = await this.#client.byLeader(idle)
+    for (const topic of new Set(idle.map((place) => place.topic))) this.#checkId(topic)
+    for (const [broker, theirs] of byLeader) {
       const places = theirs.filter(isIdle)
       // A partition without a leader waits, and so does one whose leader still has a request.
       if (broker === undefined || this.#responses.has(broker) || this.#isStopped) continue
@@ -227,6 +236,14 @@ export class RecordReader {
     const first = idle.find(isIdle)
     if (this.#responses.size === 0 && first !== undefined)
       throw new QuorateError('no-leader', `partition ${first.partition} of ${first.topic} has no leader`)
+  }
+
+  #checkId(topic: string): void {
+    const id = this.#client.topicId(topic)
+    if (id === undefined) return
+    if (id !== (this.#topicIds.get(topic) ?? id))
+      throw new QuorateError('topic-not-found', `topic ${topic} was deleted and created again`)
+    this.#topicIds.set(topic, id)
   }
 
   /** Returns the first refusal in the response. Without one, the server can prepare the next while the caller has this one. */
@@ -264,7 +281,7 @@ export class RecordReader {
     places.push(...places.splice(0, turn % places.length))
     const topics = byTopic(places).map(([topic, theirs]) => ({
       topic,
-      topicId: zeroUuid,
+      topicId: this.#topicIds.get(topic) ?? zeroUuid,
       partitions: theirs.map((place) => ({
         partition: place.partition,
         currentLeaderEpoch: -1,
@@ -283,10 +300,13 @@ export class RecordReader {
       maxBytes: Math.min(responseBytesMax, Math.ceil((prefetchBytes ?? Number.POSITIVE_INFINITY) / shares)),
     }
     try {
-      const { errorCode, responses } = await this.#client.callBroker(broker, calls.fetch, request)
+      const names = new Map(topics.map(({ topic, topicId }) => [topicId, topic]))
+      const call = names.has(zeroUuid) ? calls.fetch : calls.fetchById
+      const { errorCode, responses } = await this.#client.callBroker(broker, call, request)
       const asked = new Map([...offsets].map(([place, offset]) => [keyOf(place), { place, offset }]))
-      const parts = responses.flatMap(({ topic, partitions }) =>
+      const parts = responses.flatMap(({ topic: name, topicId, partitions }) =>
         partitions.flatMap((result) => {
+          const topic = name || (names.get(topicId) ?? '')
           const wanted = asked.get(keyOf({ topic, partition: result.partitionIndex }))
           return wanted === undefined ? [] : [{ ...wanted, result, batches: splitBatches(bytesOf(result)) }]
         }),
@@ -378,5 +398,6 @@ function checkBatch(batch: Uint8Array, { topic, partition, offset }: Position): 
 
 function refusalOfPart({ place, result: { errorCode } }: Part): QuorateError | undefined {
   if (errorCode === errorCodes.none || errorCode === errorCodes.offsetOutOfRange) return undefined
-  return refusalOf(errorCode, `partition ${place.partition} of ${place.topic}`)
+  const refusal = refusalOf(errorCode, `partition ${place.partition} of ${place.topic}`)
+  return refusal && leaderFailure(refusal)
 }

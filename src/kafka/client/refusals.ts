@@ -14,6 +14,7 @@ const refusals: readonly (readonly [Refusal, ErrorCode])[] = [
   ['offsetOutOfRange', 'offset-out-of-range'],
   ['corruptMessage', 'connection-lost'],
   ['unknownTopicOrPartition', 'topic-not-found'],
+  ['unknownTopicId', 'topic-not-found'],
   ['topicAlreadyExists', 'topic-exists'],
   ['leaderNotAvailable', 'no-leader'],
   ['brokerNotAvailable', 'no-leader'],
@@ -66,4 +67,10 @@ function wordsOf(name: string): string {
 /** Whether another node may do what this one did not. */
 export function isRetriableError(error: unknown): error is QuorateError {
   return isQuorateError(error) && error.retriable
+}
+
+/** A leader may learn of a topic or a partition later than its client. Whether they exist is up to the next look-up. */
+export function leaderFailure(error: QuorateError): QuorateError {
+  if (error.code !== 'topic-not-found') return error
+  return new QuorateError('not-leader', error.message, { cause: error })
 }

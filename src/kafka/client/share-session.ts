@@ -8,7 +8,8 @@ import {
   splitBatches,
 } from '../codec/index.ts'
 import { calls } from './calls.ts'
-import type { ClusterTopic, KafkaClient } from './client.ts'
+import type { KafkaClient } from './client.ts'
+import type { ClusterTopic } from './known-topics.ts'
 import { expand, ReceivedBatch, type ReceivedRecord } from './received-batch.ts'
 import type { ReadOptions } from './record-reader.ts'
 import { refusalOf } from './refusals.ts'

@@ -33,10 +33,12 @@ export async function createTopic(client: KafkaClient, topic: NewTopic): Promise
   const configs = [...configuration].map(([key, value]) => ({ name: key, value }))
   const wanted = { name, numPartitions: partitions, replicationFactor: replicas, assignments: [], configs }
   const request = { topics: [wanted], timeoutMs: client.timeoutMs, validateOnly: false }
+  const formerId = client.topicId(name)
   const doubt = await change(client, calls.createTopics, request, ({ topics }) => {
     for (const { errorCode, errorMessage } of topics) check(errorCode, `topic ${name}`, errorMessage)
   })
   if (doubt !== undefined && doubt.code !== 'topic-exists') throw doubt
+  if (doubt === undefined) client.retireTopic(name, formerId)
   // The other servers learn of it a little later, and elect leaders.
   await client.retry(async () => {
     const [created] = await client.topics([name]).catch((error: unknown) => {
@@ -53,6 +55,7 @@ export async function createTopic(client: KafkaClient, topic: NewTopic): Promise
 
 export async function deleteTopic(client: KafkaClient, name: string): Promise<void> {
   const request = { topics: [], topicNames: [name], timeoutMs: client.timeoutMs }
+  const id = client.topicId(name)
   const doubt = await change(client, calls.deleteTopics, request, ({ responses }) => {
     for (const { errorCode, errorMessage } of responses) {
       if (errorCode === errorCodes.unknownTopicOrPartition)
@@ -61,6 +64,7 @@ export async function deleteTopic(client: KafkaClient, name: string): Promise<vo
     }
   })
   if (doubt !== undefined && doubt.code !== 'topic-not-found') throw doubt
+  if (doubt === undefined) client.retireTopic(name, id)
 }
 
 /** `count` is the new number of partitions. */
@@ -70,7 +74,8 @@ export async function setPartitionCount(client: KafkaClient, name: string, count
   const doubt = await change(client, calls.createPartitions, request, ({ results }) => {
     for (const { errorCode, errorMessage } of results) check(errorCode, `topic ${name}`, errorMessage)
   })
-  if (doubt !== undefined && (await client.topics([name]))[0]?.partitions.length !== count) throw doubt
+  if (doubt !== undefined && (await client.topics([name], 'several'))[0]?.partitions.length !== count)
+    throw doubt
 }
 
 /**

@@ -167,9 +167,12 @@ export class TransactionalProducer {
         known !== undefined && nowMs - known.atMs < metadataAgeMsMax && (record.partition ?? 0) < known.count
       )
     }
-    const unknown = new Set(records.filter((each) => !isKnown(each)).map(({ delivery }) => delivery.topic))
-    for (const { name, partitions } of unknown.size === 0 ? [] : await this.#client.topics([...unknown]))
-      counts.set(name, { count: partitions.length, atMs: nowMs })
+    for (const asked of ['one', 'several'] as const) {
+      const unknown = new Set(records.filter((each) => !isKnown(each)).map(({ delivery }) => delivery.topic))
+      if (unknown.size === 0) break
+      for (const { name, partitions } of await this.#client.topics([...unknown], asked))
+        counts.set(name, { count: partitions.length, atMs: nowMs })
+    }
     const keyless = this.#count++ + (this.#session?.producer.producerId ?? 0)
     return records.map(({ delivery, record }) => {
       const { topic } = delivery

@@ -102,7 +102,7 @@ export class Delivery {
       this.#stopping = Promise.withResolvers()
       try {
         // Joining takes as long as the slowest of the other members.
-        const generation = await Promise.race([member.join(), this.#stopping.promise])
+        const generation = await Promise.race([this.#join(member), this.#stopping.promise])
         if (generation !== undefined) await this.#deliver(generation)
       } catch (error) {
         if (this.#isStopped) break
@@ -112,6 +112,13 @@ export class Delivery {
       }
     }
     await within(time, endGraceMs, member.leave()).catch(() => undefined)
+  }
+
+  /** Nothing divides the group anew for a partition that this member leaves out, so its client must know them all first. */
+  async #join(member: GroupMember): Promise<Generation> {
+    const { topic, partitionCount } = this.#plan
+    await this.#client.byLeader([{ topic, partition: partitionCount - 1 }])
+    return await member.join()
   }
 
   /** Delivers until the group is divided anew. */

@@ -8,7 +8,8 @@ import { MemoryNetwork } from '../../../test/support/kafka/memory-network.ts'
 import { type Address, silentLogger, type Time } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { latin1FromBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
-import { committedOffsets, createTopic, KafkaClient, Producer } from '../client/index.ts'
+import { type RelayFaults, throughRelay } from '../../testing/simulator/index.ts'
+import { committedOffsets, createTopic, KafkaClient, Producer, setPartitionCount } from '../client/index.ts'
 import { compressionCodec, writeBatch } from '../codec/index.ts'
 import { createKafkaServer, groupSettingOf } from '../server/index.ts'
 import { type EndpointClient, type EndpointRequest, type EndpointResponse, Webhooks } from './index.ts'
@@ -97,9 +98,10 @@ async function startCluster(t: TestContext, speed = 1) {
     forbidden,
     refusals,
     requests: server.counts.requests,
-    startNode() {
+    startNode(faults: RelayFaults = {}) {
       const node = new Webhooks({
-        ...{ network, time, entropy, endpoints, hmac },
+        ...{ time, entropy, endpoints, hmac },
+        network: throughRelay(network, { time, earlier: new Map(), faults }),
         logger: silentLogger,
         brokers: [address],
         allowedNetworks: [],
@@ -156,6 +158,23 @@ async function committed(client: KafkaClient, problem: string): Promise<void> {
 
 // Most of their time is waiting.
 suite('webhooks', { concurrency: true }, () => {
+  test('a new partition is delivered although the broker at first reports the topic without it', async (t) => {
+    const cluster = await startCluster(t)
+    const { endpoints, client } = cluster
+    await cluster.createTopic(1)
+    await cluster.createWebhook('a', 'https://a.example/')
+    let staleLeft = 0
+    const node = cluster.startNode({ stale: (_, [first]) => (staleLeft-- > 0 ? first : undefined) })
+    await cluster.produce('a0')
+    await endpoints.until((received) => received.length === 1)
+    await setPartitionCount(client, 'orders', 2)
+    // The member also looks for its coordinator, to commit, to leave and to join.
+    staleLeft = 4
+    node.update()
+    await cluster.produce('a1', 'b1', 'c1', 'd1')
+    await endpoints.until((received) => new Set(received.map(({ body }) => body)).size === 5)
+  })
+
   test('failed events are retried with the same id, in order, by one node at a time', async (t) => {
     const cluster = await startCluster(t)
     const { endpoints } = cluster

@@ -59,7 +59,7 @@ test('a mistake in a request is refused with its place', () => {
 })
 
 test('next fits only the topic and the partition that it comes from', () => {
-  const place = { leader: 1, replicas: [], inSync: [] }
+  const place = { leader: 1, leaderEpoch: 0, replicas: [], inSync: [] }
   const topic = { name: 't', id: '1'.repeat(32), isInternal: false, partitions: [place, place] }
   const next = cursorOf(topic, undefined, new Map().set(1, 5).set(0, 7))
   assert.deepEqual([...offsetsOf(topic, undefined, next)].flat(), [1, 5, 0, 7])

@@ -55,6 +55,7 @@
  * memory and disk. Kafka clients do not log in.
  */
 
+export { type EarlierResponses, type RelayFaults, throughRelay } from './broker-relay.ts'
 export { checkKv, type KvHistory } from './check-kv.ts'
 export { checkLeases, type LeasePeace, type LeaseRecord, recordLease } from './check-lease.ts'
 export {
