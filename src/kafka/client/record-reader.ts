@@ -121,7 +121,6 @@ export class RecordReader {
   readonly #options: ReadOptions
   readonly #places: readonly Place[]
   readonly #responses = new Map<number, Promise<Fetched>>()
-  /** By name, from the first look-up on. */
   readonly #topicIds: Map<string, string>
   /** A new one for each response: a promise that stays open keeps some memory for every `Promise.race` with it. */
   #woken = Promise.withResolvers<undefined>()
@@ -145,6 +144,11 @@ export class RecordReader {
   /** The next positions to read: after everything that was returned. */
   get positions(): readonly Position[] {
     return this.#places
+  }
+
+  /** By name, from the first request on. */
+  get topicIds(): ReadonlyMap<string, string> {
+    return this.#topicIds
   }
 
   /** `read` and `events` then end. */

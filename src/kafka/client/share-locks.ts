@@ -4,6 +4,7 @@ import type { DeliveredRecord, Place, ShareSession } from './share-session.ts'
 
 /** A record that no other member gets while this one has its lock. */
 export interface HeldRecord extends DeliveredRecord {
+  readonly topicId: string
   /** Aborted when the member learns that it has lost the lock, or could not renew it in time. */
   readonly lost: AbortSignal
   /** `release` gives it to another member. Resolves with false unless the server has confirmed this; never rejects. */
@@ -63,7 +64,7 @@ export class ShareLocks {
         lock.outcome = { type, stored }
         void this.#sendOutcome(lock)
       })
-    return { ...record, lost: lock.lost.signal, acknowledge }
+    return { ...record, topicId: session.topic.id, lost: lock.lost.signal, acknowledge }
   }
 
   end(cause: QuorateError): void {

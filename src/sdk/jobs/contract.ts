@@ -40,7 +40,7 @@ export interface AddJobOptions extends Pick<CallOptions, 'signal'> {
 }
 
 export interface Job<Data> {
-  /** The same in each run. Use it to make the handler idempotent. */
+  /** The same in each run, and no other job of any queue has it. Use it to make the handler idempotent. */
   readonly id: string
   readonly data: Data
   /** 1, plus the number of runs that have thrown. */

@@ -1,5 +1,5 @@
 import { copyBytes, emptyBytes, hexFromBytes, QuorateError } from '../../base/util/index.ts'
-import { deleteRecords, type ReceivedRecord } from '../../kafka/client/index.ts'
+import { deleteRecords } from '../../kafka/client/index.ts'
 import {
   abortSignal,
   bytes,
@@ -21,8 +21,8 @@ import type {
   JobWorker,
   WorkOptions,
 } from './contract.ts'
-import { type Move, moveOf, newState, stateOf } from './rules.ts'
-import { JobStore } from './store.ts'
+import { type Move, moveOf, newState, withId } from './rules.ts'
+import { type DeadJob, JobStore } from './store.ts'
 import { Worker } from './worker.ts'
 
 /** With its headers and an error, a job still fits into a record of 1 MB. */
@@ -116,14 +116,14 @@ export class OpenJobs<Data> implements Jobs<Data> {
     for (;;) {
       const { value: page } = await this.#store.run(signal, () => pages.next())
       if (page === undefined) return
-      for (const record of page.records) yield this.#letterOf(record)
+      for (const job of page.jobs) yield this.#letterOf(job)
     }
   }
 
   retryDeadLetters(options?: DeadLetterOptions<Data>): Promise<number> {
     const { time } = this.#store.link
-    return this.#removeDeadLetters('retryDeadLetters', options, (record) => [
-      moveOf(record, newState(stateOf(record).id, 0), time.wallMs()),
+    return this.#removeDeadLetters('retryDeadLetters', options, ({ record, state }) => [
+      moveOf(record, newState(state.id, 0), time.wallMs()),
     ])
   }
 
@@ -135,7 +135,7 @@ export class OpenJobs<Data> implements Jobs<Data> {
   async #removeDeadLetters(
     call: string,
     options: DeadLetterOptions<Data> | undefined,
-    movesOf: (record: ReceivedRecord) => readonly Move[],
+    movesOf: (job: DeadJob) => readonly Move[],
   ): Promise<number> {
     const { where, signal } = readFields(call, options, {
       where: optional(callable<(letter: DeadLetter<Data>) => boolean>),
@@ -143,13 +143,13 @@ export class OpenJobs<Data> implements Jobs<Data> {
     })
     return await this.#store.run(signal, async (client) => {
       let removedCount = 0
-      for await (const { records, topic, partition, end } of this.#store.deadPages(client)) {
+      for await (const { jobs, topic, partition, end } of this.#store.deadPages(client)) {
         if (signal?.aborted === true) break
-        const moves = records.flatMap((record): readonly Move[] => {
-          if (where !== undefined && !isSelected(call, where(this.#letterOf(record))))
-            return [{ to: 'dead', record }]
+        const moves = jobs.flatMap((job): readonly Move[] => {
+          if (where !== undefined && !isSelected(call, where(this.#letterOf(job))))
+            return [{ to: 'dead', record: withId(job.record, job.state.id) }]
           removedCount++
-          return movesOf(record)
+          return movesOf(job)
         })
         await Promise.all(moves.map((move) => this.#store.write(move)))
         await deleteRecords(client, [{ topic, partition, offset: end }])
@@ -158,8 +158,8 @@ export class OpenJobs<Data> implements Jobs<Data> {
     })
   }
 
-  #letterOf(record: ReceivedRecord): DeadLetter<Data> {
-    const { id, error, failures: attempts } = stateOf(record)
+  #letterOf({ record, state }: DeadJob): DeadLetter<Data> {
+    const { id, error, failures: attempts } = state
     const letter = {
       id,
       bytes: copyBytes(record.value ?? emptyBytes),

@@ -14,11 +14,12 @@ import {
 } from './rules.ts'
 
 const nowMs = 1_700_000_000_000
+const queue = { topic: 'mail.jobs', topicId: 'a1' }
 const policy = { attempts: 5, backoffMs: 1_000, backoffMsMax: 5_000, interruptions: 6 }
 
 function stored({ partition = 0, record }: Omit<Move, 'to'>): StoredJob {
   const { key, value, headers = [], timestamp = 0 } = record
-  return { key, value, headers, timestamp, partition, offset: 7 }
+  return { key, value, headers, timestamp, partition, offset: 7, ...queue }
 }
 
 test('a delayed job reaches the queue exactly at its time, in few steps', () => {
@@ -51,10 +52,34 @@ test('any record is a job, and keeps its key, its headers and its id', () => {
     { key: 'job.due', value: utf8Encode('soon') },
   ]
   const record = stored({ partition: 2, record: { key: utf8Encode('k'), headers } })
-  assert.deepEqual(stateOf(record), newState('2-7', 0))
+  assert.deepEqual(stateOf(record), newState('a1-2-7-0', 0))
   const dead = moveOf(record, { ...stateOf(record), error: 'é'.repeat(5_000) }, nowMs)
   assert.deepEqual([dead.to, dead.record.key, dead.record.headers?.[0]], ['dead', record.key, headers[0]])
-  assert.deepEqual(stateOf(stored(dead)), { ...newState('2-7', 0), error: 'é'.repeat(1_000) })
+  assert.deepEqual(stateOf(stored(dead)), { ...newState('a1-2-7-0', 0), error: 'é'.repeat(1_000) })
+})
+
+function withHeaders(headers: Readonly<Record<string, string>>): StoredJob {
+  const list = Object.entries(headers).map(([key, value]) => ({ key, value: utf8Encode(value) }))
+  return stored({ record: { headers: list } })
+}
+
+test('jobs without an id get different ones in other topics and places, and with other data', () => {
+  const job = withHeaders({})
+  const others = [{}, { topicId: 'b2' }, { partition: 1 }, { offset: 8 }, { value: utf8Encode('1') }]
+  assert.equal(new Set(others.map((other) => stateOf({ ...job, ...other }).id)).size, others.length)
+  assert.equal(stateOf(withHeaders({ 'job.id': '' })).id, stateOf(job).id)
+})
+
+test('a job that an earlier release has retried keeps its short id', () => {
+  assert.equal(stateOf(withHeaders({ 'job.id': '0-0', 'job.failures': '1' })).id, '0-0')
+})
+
+test('a dead letter of the server has the id of its job, but one from another topic is a job of its own', () => {
+  const from = (topic: string): StoredJob =>
+    withHeaders({ '__dlq.errors.topic': topic, '__dlq.errors.partition': '0', '__dlq.errors.offset': '3' })
+  const letter = { ...from('mail.jobs'), topic: 'mail.jobs.dead', topicId: 'd4' }
+  assert.equal(stateOf(letter, queue).id, stateOf({ ...withHeaders({}), offset: 3 }).id)
+  assert.equal(stateOf(from('orders')).id, stateOf(withHeaders({})).id)
 })
 
 test('the wait doubles up to its limit, and the last failure makes a dead letter, also without a message', () => {

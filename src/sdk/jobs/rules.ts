@@ -1,5 +1,5 @@
 /** What a record says about its job, and where the job goes next. No I/O: the time is an argument. */
-import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { crc32c, emptyBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { KafkaRecord, NewRecord } from '../../kafka/codec/index.ts'
 
 /** Partition `level` of the delayed jobs keeps each record for `firstLevelMs * 2 ** level`: the last one for 12 days. */
@@ -40,29 +40,51 @@ export interface Move {
   readonly record: NewRecord
 }
 
-export type StoredJob = KafkaRecord & { readonly partition: number }
+/** The id tells a topic from those of the same name in other clusters, and from earlier ones. */
+export interface JobTopic {
+  readonly topic: string
+  readonly topicId: string
+}
+
+export type StoredJob = KafkaRecord & JobTopic & { readonly partition: number }
 
 export function newState(id: string, dueMs: number): JobState {
   return { id, dueMs, failures: 0, interruptions: 0, error: '' }
 }
 
-export function stateOf({ headers, partition, offset }: StoredJob): JobState {
-  const text = (name: string): string | undefined => {
-    const value = headers.findLast(({ key }) => key === name)?.value
-    return value === undefined ? undefined : utf8Decode(value)
-  }
+/** `queue` is the topic of the ready jobs. It is needed for dead letters that the server has copied from there. */
+export function stateOf(record: StoredJob, queue: JobTopic = record): JobState {
+  const text = (name: string): string | undefined => headerOf(record, name)
   const number = (name: string): number => {
     const found = Number(text(name))
     return Number.isFinite(found) && found > 0 ? Math.ceil(found) : 0
   }
-  const place = `${text(`${serverPrefix}partition`) ?? partition}-${text(`${serverPrefix}offset`) ?? offset}`
   return {
-    id: text(names.id) ?? place,
+    id: text(names.id) || derivedId(record, queue),
     dueMs: number(names.dueMs),
     failures: number(names.failures),
     interruptions: number(names.interruptions),
     error: text(names.error) ?? text(`${serverPrefix}message`) ?? '',
   }
+}
+
+/**
+ * The id of a job that was written without one, for example by a transaction. Every worker derives the same from the place of
+ * its first record, and later records have it in a header. A cluster that is restored from a backup keeps its topic ids and uses
+ * offsets again, so the id also has a checksum of the data.
+ */
+function derivedId(record: StoredJob, queue: JobTopic): string {
+  const origin = (field: string): string | undefined => headerOf(record, `${serverPrefix}${field}`)
+  const place =
+    origin('topic') === queue.topic
+      ? [queue.topicId, origin('partition'), origin('offset')]
+      : [record.topicId, record.partition, record.offset]
+  return [...place, crc32c(record.value ?? emptyBytes).toString(16)].join('-')
+}
+
+function headerOf({ headers }: KafkaRecord, name: string): string | undefined {
+  const value = headers.findLast(({ key }) => key === name)?.value
+  return value === undefined ? undefined : utf8Decode(value)
 }
 
 /**
@@ -83,6 +105,12 @@ export function moveOf({ key, value, headers = [] }: NewRecord, state: JobState,
   if (to !== 'delayed') return { to, record }
   const level = Math.floor(Math.log2(leftMs / firstLevelMs))
   return { to, partition: Math.min(Math.max(level, 0), levelCount - 1), record }
+}
+
+/** The same record for another place, from which its id could no longer be derived. */
+export function withId({ key, value, headers, timestamp }: KafkaRecord, id: string): NewRecord {
+  const others = headers.filter(({ key: name }) => name !== names.id)
+  return { key, value, timestamp, headers: [...others, { key: names.id, value: utf8Encode(id) }] }
 }
 
 /** When a delayed record leaves its level. Records of one level leave in their order, so none waits for another. */

@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import {
   configureGroup,
   configureTopic,
@@ -10,14 +10,14 @@ import {
   type KafkaClient,
   offsetAt,
   type Position,
-  type ReceivedRecord,
   RecordReader,
   type TopicPartition,
+  topicConfiguration,
 } from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
 import type { JobCounts } from './contract.ts'
-import { levelCount, type Move } from './rules.ts'
+import { type JobState, levelCount, type Move, type StoredJob, stateOf } from './rules.ts'
 
 /** A worker gets the whole batch with each of its jobs. */
 const batchBytesMax = 16 * 1024
@@ -34,9 +34,18 @@ const topicSettings: ReadonlyMap<string, string> = new Map([
 const fromStart = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' }
 
 export interface Page {
-  readonly records: readonly ReceivedRecord[]
+  readonly records: readonly StoredJob[]
   /** The offset of the next page. */
   readonly end: number
+}
+
+export interface DeadJob {
+  readonly record: StoredJob
+  readonly state: JobState
+}
+
+export interface DeadPage extends TopicPartition, Pick<Page, 'end'> {
+  readonly jobs: readonly DeadJob[]
 }
 
 /** The three topics of a queue, and the share groups of the same names that read two of them. */
@@ -83,6 +92,7 @@ export class JobStore {
       await client.byLeader([ready, delayed, dead].map((topic) => ({ topic, partition: 0 })))
     } catch (error) {
       if (!isQuorateError(error, 'topic-not-found')) throw error
+      for (const name of [ready, dead, delayed]) await refuseTable(client, name)
       await this.configureGroups(client)
       for (const name of [ready, dead, delayed]) await create(client, name, name === delayed ? levelCount : 1)
     }
@@ -145,10 +155,11 @@ export class JobStore {
   async read(client: KafkaClient, from: Position): Promise<Page> {
     const { decompress } = this.link.compression
     const reader = new RecordReader(client, [from], { decompress, partitionBytesMax: pageBytesMax })
-    const batches: (readonly ReceivedRecord[])[] = []
+    const batches: (readonly StoredJob[])[] = []
     let end = from.offset
     for await (const records of reader.read()) {
-      batches.push(records)
+      const topicId = present(reader.topicIds.get(from.topic), 'a reader knows the topic that it has read')
+      batches.push(records.map((record) => ({ ...record, topicId })))
       end = reader.positions[0]?.offset ?? end
       if (records.length === 0 && end > from.offset) break
     }
@@ -159,7 +170,11 @@ export class JobStore {
    * The dead letters that exist at the start of the call. The caller may delete a page before it takes the next. Error
    * `offset-out-of-range` if another call may have moved unread ones to the end.
    */
-  async *deadPages(client: KafkaClient): AsyncGenerator<Page & TopicPartition, void, undefined> {
+  async *deadPages(client: KafkaClient): AsyncGenerator<DeadPage, void, undefined> {
+    const { name: topic, id: topicId } = present(
+      (await client.topics([this.topics.ready]))[0],
+      'a topic was found',
+    )
     const places = await partitionsOf(client, this.topics.dead)
     const starts = await findOffsets(client, places, offsetAt.start)
     const ends = await findOffsets(client, places, offsetAt.end)
@@ -173,7 +188,10 @@ export class JobStore {
           throw new QuorateError(error.code, 'another call has removed dead letters meanwhile; begin again')
         })
         offset = Math.min(page.end, end)
-        yield { ...place, records: page.records.filter((record) => record.offset < end), end: offset }
+        const jobs = page.records
+          .filter((record) => record.offset < end)
+          .map((record) => ({ record, state: stateOf(record, { topic, topicId }) }))
+        yield { ...place, jobs, end: offset }
       }
     }
   }
@@ -207,6 +225,23 @@ export class JobStore {
       }, 0)
     return { pending: countIn(ready), delayed: countIn(delayed), dead: countIn(dead) }
   }
+}
+
+/**
+ * A queue takes over topics that have its names, and its workers delete their records. A compacted one is somebody's table, which
+ * no producer of jobs has created on the way. Error `invalid-argument`.
+ */
+async function refuseTable(client: KafkaClient, name: string): Promise<void> {
+  try {
+    await client.topics([name])
+    const policy = (await topicConfiguration(client, name)).find((each) => each.name === 'cleanup.policy')
+    if (policy?.isOwn !== true || !policy.value?.includes('compact')) return
+  } catch (error) {
+    if (isQuorateError(error, 'topic-not-found')) return
+    throw error
+  }
+  const text = `the topic ${name} is compacted, and a queue would delete its records; give the queue another name`
+  throw new QuorateError('invalid-argument', text)
 }
 
 /** A topic that a producer has created on the way would lose jobs to its retention. */

@@ -6,7 +6,7 @@ import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { emptyBytes, present } from '../../base/util/index.ts'
 import { findOffsets, offsetAt, ShareConsumer, setPartitionCount } from '../../kafka/client/index.ts'
-import type { DeadLetter, Job, JobCounts, Jobs } from './index.ts'
+import { type DeadLetter, type Job, type JobCounts, type Jobs, OpenJobs } from './index.ts'
 
 const dayMs = 86_400_000
 const forever = new Promise<never>(() => undefined)
@@ -188,6 +188,47 @@ test('a job that throws is retried with growing waits; dead letters can be read,
   )
   assert.equal(await story.complete(jobs.deleteDeadLetters()), 2)
   assert.deepEqual(await story.deadLetters(), [])
+})
+
+test('a record without an id has one that no other queue has, in each attempt and as a dead letter', async () => {
+  const story = await Story.start<number>(1)
+  const { adder } = story
+  const runs: string[][] = []
+  for (const jobs of [adder.jobs, new OpenJobs<number>(adder.link, 'refunds')]) {
+    const ids: string[] = []
+    runs.push(ids)
+    const fail = ({ id }: Job<number>): never => {
+      ids.push(id)
+      throw new Error('planned')
+    }
+    await story.complete(jobs.work(fail, { attempts: 2, backoffMs: 0 }))
+    await story.complete(adder.topic(jobs.topic).publish(1))
+  }
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 1 })
+  await story.cluster.until(() => runs.flat().length === 4, 'both jobs have failed twice')
+  const [[id] = [], [other] = []] = runs
+  assert.notEqual(id, other)
+  assert.deepEqual(runs, [
+    [id, id],
+    [other, other],
+  ])
+  await story.complete(adder.topic('mail.jobs.dead').publish(2))
+  const idsOfLetters = async (): Promise<string[]> => (await story.deadLetters()).map((letter) => letter.id)
+  const before = await idsOfLetters()
+  assert.equal(before[0], id)
+  await story.complete(adder.jobs.deleteDeadLetters({ where: () => false }))
+  assert.deepEqual(await idsOfLetters(), before)
+})
+
+test('a queue does not take over a compacted topic that has one of its names', async () => {
+  const story = await Story.start<number>(1)
+  const { adder } = story
+  await story.complete(adder.topic('mail.jobs').create({ settings: { 'cleanup.policy': 'compact' } }))
+  for (const call of [() => adder.jobs.add(1), () => adder.jobs.work(() => undefined)])
+    await assert.rejects(story.complete<unknown>(call()), {
+      code: 'invalid-argument',
+      message: /mail.jobs is compacted/,
+    })
 })
 
 test('a reader of dead letters is told when a removal has moved the rest', async (t) => {
