@@ -4,6 +4,8 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 export class SilentProxy {
   /** "host:port" of this proxy. */
   readonly endpoint: string
+  /** A connection is cut when it has brought the client this many bytes. */
+  cutsAfterBytes: number = Number.POSITIVE_INFINITY
   readonly #sockets: Set<Socket>
   readonly #server: Server
 
@@ -28,11 +30,15 @@ export class SilentProxy {
         })
       }
       pair[0].pipe(pair[1]).pipe(pair[0])
+      pair[1].on('data', () => {
+        if (pair[1].bytesRead >= proxy.cutsAfterBytes) client.destroy()
+      })
     })
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
     const address = server.address()
     if (typeof address !== 'object' || address === null) throw new Error('the proxy has no port')
-    return new SilentProxy(`127.0.0.1:${address.port}`, server, sockets)
+    const proxy = new SilentProxy(`127.0.0.1:${address.port}`, server, sockets)
+    return proxy
   }
 
   get isUsed(): boolean {

@@ -1,8 +1,7 @@
 // Programs notice as little as possible when connections and members fail, and never get a wrong result.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import test, { type TestContext } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../test/support/ports.ts'
 import { SilentProxy } from '../../../test/support/silent-proxy.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
@@ -40,11 +39,13 @@ test('reads go on while members fail, and each write is done once or reports an 
   let isOver = false
   let done = 0
   let unknown = 0
+  const progress = new EventEmitter()
   const write = async (key: string): Promise<void> => {
     while (!isOver) {
       try {
         await client.put(key, 'x')
         done++
+        progress.emit('written')
       } catch (error) {
         if (!isQuorateError(error, 'outcome-unknown')) throw error
         unknown++
@@ -52,18 +53,20 @@ test('reads go on while members fail, and each write is done once or reports an 
     }
   }
   const read = async (): Promise<void> => {
-    while (!isOver) assert.ok(await client.get('/first'))
+    for (; !isOver; progress.emit('read')) assert.ok(await client.get('/first'))
   }
   const work = [...Array.from({ length: 5 }, (_, i) => write(`/writes/${i}`)), read(), read()]
-  for (let i = 0; i < 20; i++) {
-    await sleep(20)
-    for (const proxy of proxies) proxy.cut()
+  const cut = async (): Promise<void> => {
+    // At least one cut has to meet a write that is under way.
+    for (let cuts = 0; cuts < 20 || unknown === 0; cuts++) {
+      for (const event of ['written', 'read', 'written']) await once(progress, event)
+      for (const proxy of proxies) proxy.cut()
+    }
+    isOver = true
   }
-  isOver = true
-  await Promise.all(work)
+  await Promise.all([...work, cut()])
   const versions = (await node.list('/writes/')).reduce((sum, { version }) => sum + version, 0)
   assert.ok(versions >= done && versions <= done + unknown, `${versions} of ${done} and ${unknown}`)
-  assert.ok(unknown > 0, 'some connections were cut while a write was under way')
 })
 
 test('a watch continues after each lost connection without a gap, and leaves no watcher behind', async (t) => {
@@ -72,18 +75,22 @@ test('a watch continues after each lost connection without a gap, and leaves no 
   const last = 300
   const watches = Array.from({ length: 20 }, () => client.watch('/count'))
   await client.get('/first')
+  const progress = new EventEmitter()
   const read = async (events: AsyncIterable<{ pair: { value: Uint8Array } }>): Promise<void> => {
     let expected = 1
     for await (const { pair } of events) {
       assert.equal(numberOf(pair.value), expected++)
+      progress.emit(`${expected - 1}`)
       if (expected > last) return
     }
   }
   const readers = watches.map(read)
   for (let i = 1; i <= last; i++) {
+    // Between two cuts, a watch has to be back.
+    const isSeen = i % 10 === 5 && Promise.race([once(progress, `${i}`), ...readers])
     await node.put('/count', String(i))
+    await isSeen
     if (i % 10 === 0) for (const proxy of proxies) proxy.cut()
-    if (i % 10 === 5) await sleep(5)
   }
   await Promise.all(readers)
   await client.get('/first')
@@ -99,17 +106,10 @@ test('a large transaction arrives in parts, and each change once although connec
   const { revision } = await node.transaction(change)
   const revisionCount = 50
   for (let i = 0; i < revisionCount; i++) await node.transaction(change)
-  let isOver = false
-  let cuts = 0
-  const cut = async (): Promise<void> => {
-    for (; !isOver; cuts++) {
-      for (const proxy of proxies) proxy.cut()
-      await sleep(20 + 5 * (cuts % 7))
-    }
-  }
-  const cutting = cut()
   const expected = Array.from({ length: revisionCount * names.length }, (_, i) => names[i % names.length])
   const seen: string[] = []
+  // A revision has 40 kB with its previous values, so the cuts fall at different places in it, and each connection completes one.
+  for (const proxy of proxies) proxy.cutsAfterBytes = 110_000
   for await (const { pair } of client.watch('/many/', {
     prefix: true,
     previous: true,
@@ -118,8 +118,6 @@ test('a large transaction arrives in parts, and each change once although connec
     seen.push(new TextDecoder().decode(pair.key))
     if (seen.length === expected.length) break
   }
-  isOver = true
-  await cutting
   assert.deepEqual(seen, expected)
 })
 
