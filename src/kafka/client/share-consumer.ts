@@ -12,6 +12,8 @@ export interface ShareConsumerOptions extends ShareOptions {
   readonly topic: string
   /** Renews locks until their records are acknowledged. Otherwise a member that hangs loses them. */
   readonly renews?: boolean
+  /** The group's `share.redelivery.delay.ms`. With it, `lost` is aborted in time also if the leader changes unnoticed. */
+  readonly redeliveryMs?: number | undefined
 }
 
 const waitMs = 500
@@ -54,7 +56,11 @@ export class ShareConsumer {
   constructor(client: KafkaClient, options: ShareConsumerOptions) {
     this.#client = client
     this.#options = options
-    this.#locks = new ShareLocks(client.time, options.renews ? (failed) => this.#reopen(failed) : undefined)
+    this.#locks = new ShareLocks(
+      client.time,
+      options.renews ? (failed) => this.#reopen(failed) : undefined,
+      options.redeliveryMs,
+    )
   }
 
   /** Whether `poll` may return records without asking for more. */
@@ -111,7 +117,9 @@ export class ShareConsumer {
       this.#failure = undefined
       throw failure
     }
-    return this.#arrived.splice(0).filter(({ lost }) => !lost.aborted)
+    const arrived = this.#arrived.splice(0)
+    for (const record of arrived) if (record.lost.aborted) void record.acknowledge('release')
+    return arrived.filter(({ lost }) => !lost.aborted)
   }
 
   /** Others get the records that were not acknowledged. */

@@ -5,7 +5,7 @@ import type { DeliveredRecord, Place, ShareSession } from './share-session.ts'
 /** A record that no other member gets while this one has its lock. */
 export interface HeldRecord extends DeliveredRecord {
   readonly topicId: string
-  /** Aborted when the member learns that it has lost the lock, or could not renew it in time. */
+  /** Aborted when another member may get the record: the lock is lost, or was not renewed in time. */
   readonly lost: AbortSignal
   /** `release` gives it to another member. Resolves with false unless the server has confirmed this; never rejects. */
   acknowledge(type: 'accept' | 'release'): Promise<boolean>
@@ -28,22 +28,32 @@ interface Lock extends Place {
 const tickMs = 250
 /** A renewal writes nothing, and it is how a busy member learns that the leader has changed. So it is frequent. */
 const renewalMsMax = 1_000
+/** The part of a redelivery delay that a member relies on. Its clock may be slower than the server's. */
+const redeliveryShare = 0.9
+/** A program that has stalled for this long has had no chance to renew its locks. It gets as long again to do that. */
+const stallMs = 2_000
 
 /**
  * The locks of a member of a share group, until their acknowledgements are stored. A lock outlives its session: the member renews
  * it at the next leader, which Quorate allows while the record waits for its redelivery.
+ *
+ * That wait can begin right after any renewal, and a member that is cut off does not hear of it. So a record is safe only for the
+ * delay of a redelivery, also if the lock lasts longer.
  */
 export class ShareLocks {
   readonly #time: Time
   readonly #reopen: Reopen | undefined
+  readonly #redeliveryMs: number
   readonly #locks = new Map<string, Lock>()
   #timer: Timer | undefined
+  #stalledMs = Number.NEGATIVE_INFINITY
   #end: QuorateError | undefined
 
   /** Without `reopen`, no lock is renewed. */
-  constructor(time: Time, reopen: Reopen | undefined) {
+  constructor(time: Time, reopen: Reopen | undefined, redeliveryMs: number = Number.POSITIVE_INFINITY) {
     this.#time = time
     this.#reopen = reopen
+    this.#redeliveryMs = redeliveryMs
   }
 
   /** `sinceMs` is when the fetch was sent. */
@@ -91,25 +101,32 @@ export class ShareLocks {
   #lose(lock: Lock, cause: QuorateError): void {
     if (!this.#has(lock)) return
     this.#locks.delete(keyOf(lock))
-    const text = `the lock was lost, and another consumer may have the record: ${cause.message}`
-    if (lock.outcome === undefined) lock.lost.abort(new QuorateError('lease-not-found', text, { cause }))
+    if (lock.outcome === undefined) abort(lock, cause)
     else lock.outcome.stored(false)
   }
 
   #schedule(): void {
     if (this.#locks.size === 0 || this.#timer !== undefined) return
     const [first] = this.#locks.values()
+    const startMs = this.#time.monotonicMs()
     this.#timer = this.#time.startTimer(Math.min(tickMs, (first?.session.lockMs ?? 0) / 4), () => {
       this.#timer = undefined
-      this.#tick(this.#time.monotonicMs())
+      const nowMs = this.#time.monotonicMs()
+      if (nowMs - startMs > stallMs) this.#stalledMs = nowMs
+      this.#tick(nowMs)
       this.#schedule()
     })
   }
 
   #tick(nowMs: number): void {
-    for (const lock of this.#locks.values())
-      if (lock.sinceMs + lock.session.lockMs <= nowMs + Math.min(tickMs, lock.session.lockMs / 4))
-        this.#lose(lock, lock.session.failure ?? new QuorateError('timeout', 'it was not renewed in time'))
+    for (const lock of this.#locks.values()) {
+      const { lockMs } = lock.session
+      const ageMs = nowMs - lock.sinceMs + Math.min(tickMs, lockMs / 4)
+      const isAtRisk = ageMs >= redeliveryShare * this.#redeliveryMs && nowMs - this.#stalledMs >= stallMs
+      if (ageMs >= lockMs) this.#lose(lock, whyNotRenewed(lock))
+      // The renewals go on. If one succeeds, work that was finished all the same is not repeated.
+      else if (isAtRisk && lock.outcome === undefined) abort(lock, whyNotRenewed(lock))
+    }
     if (this.#reopen === undefined) return
     const idle = [...this.#locks.values()].filter(({ isSending, isRenewing }) => !isSending && !isRenewing)
     for (const [session, locks] of Map.groupBy(idle, (lock) => lock.session)) {
@@ -152,6 +169,15 @@ export class ShareLocks {
     } else
       for (const lock of refused) this.#lose(lock, new QuorateError('timeout', 'its renewal was refused'))
   }
+}
+
+function abort({ lost }: Lock, cause: QuorateError): void {
+  const text = `the lock was lost, and another consumer may have the record: ${cause.message}`
+  lost.abort(new QuorateError('lease-not-found', text, { cause }))
+}
+
+function whyNotRenewed({ session }: Lock): QuorateError {
+  return session.failure ?? new QuorateError('timeout', 'it was not renewed in time')
 }
 
 function keyOf({ partition, offset }: Place): string {

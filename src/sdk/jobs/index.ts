@@ -7,6 +7,7 @@
  * 2. A record runs at most once. A retry, or a delivery after a crash, writes a new record with the counts in its headers.
  *    So a job that waits holds no place in the share group, and uses none of its deliveries.
  * 3. A change of the leader interrupts no job. The groups delay a redelivery, and meanwhile the worker renews its locks.
+ *    If it cannot, it aborts the signal of the job before that delay is over.
  * 4. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
  *
  * Delays: a partition can be read only in order, so one topic for all delays would make a job wait behind a later one. Each

@@ -44,7 +44,13 @@ export class Member {
   readonly report: (error: unknown) => void
   readonly #failures: Failures
 
-  constructor(link: KafkaLink, shared: KafkaClient, topic: string, report: (error: unknown) => void) {
+  constructor(
+    link: KafkaLink,
+    shared: KafkaClient,
+    topic: string,
+    report: (error: unknown) => void,
+    redeliveryMs?: number,
+  ) {
     const random = new Uint8Array(16)
     link.entropy.fill(random)
     // Kafka wants an id in this form.
@@ -53,7 +59,7 @@ export class Member {
     this.client = shared.fork()
     this.consumer = new ShareConsumer(this.client, {
       ...{ group: topic, topic, memberId, decompress },
-      ...{ bytesMax: responseBytesMax, renews: true },
+      ...{ bytesMax: responseBytesMax, renews: true, redeliveryMs },
     })
     this.report = report
     this.#failures = new Failures(this.client, report)

@@ -23,6 +23,8 @@ import { type JobState, levelCount, type Move, type StoredJob, stateOf } from '.
 const batchBytesMax = 16 * 1024
 const writeTimeoutMs = 60_000
 const pageBytesMax = 256 * 1024
+/** The time in which a worker renews its locks at a new leader. It waits ten seconds for a silent one. */
+export const redeliveryMs = 15_000
 
 /** Nothing expires: workers delete what is done, which frees whole segments. */
 const topicSettings: ReadonlyMap<string, string> = new Map([
@@ -108,8 +110,7 @@ export class JobStore {
         'errors.deadletterqueue.topic.name': dead,
         'errors.deadletterqueue.copy.record.enable': 'true',
         'share.partition.max.record.locks': '10000',
-        // The time in which a worker renews its locks at a new leader. It waits ten seconds for a silent one.
-        'share.redelivery.delay.ms': '15000',
+        'share.redelivery.delay.ms': `${redeliveryMs}`,
         // Only for a record that no worker manages to write back.
         'share.delivery.count.limit': '20',
       },

@@ -424,6 +424,49 @@ test('a long job keeps its lock; cut off from the cluster, its signal aborts bef
   assert.deepEqual(events, ['first runs', 'first: lease-not-found', 'second runs'])
 })
 
+test('a worker that is cut off while the leader changes aborts its job before another worker gets it', async () => {
+  const story = await Story.start<string>(1)
+  const events: string[] = []
+  await story.worker('first', ({ signal }) => {
+    signal.addEventListener('abort', () => events.push('first aborts'))
+    events.push('first runs')
+    return forever
+  })
+  await story.add(['long'])
+  await story.cluster.until(() => events.length === 1, 'the job runs')
+  story.cluster.network.partition(['first'], ['n1'], 'both')
+  story.cluster.crash(story.cluster.nodeOf(1))
+  await story.cluster.startAll()
+  await story.worker('second', () => events.push('second runs'))
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+  assert.deepEqual(events, ['first runs', 'first aborts', 'second runs'])
+})
+
+test('a stall or an outage within the lock repeats no job, and the stall does not abort it', async () => {
+  const story = await Story.start<string>(1)
+  const { cluster } = story
+  const signals: AbortSignal[] = []
+  const finished = Promise.withResolvers<void>()
+  const { program } = await story.worker('w', ({ signal }) => {
+    signals.push(signal)
+    return finished.promise
+  })
+  await story.add(['long'])
+  await cluster.until(() => signals.length === 1, 'the job runs')
+  program.machine.pause()
+  await cluster.pass(20_000)
+  program.machine.resume()
+  await cluster.pass(5_000)
+  assert.equal(signals[0]?.aborted, false)
+  const node = cluster.nodeOf(1)
+  cluster.crash(node)
+  await cluster.pass(18_000)
+  await cluster.startAll()
+  finished.resolve()
+  await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
+  assert.equal(signals.length, 1)
+})
+
 test('stop waits for running jobs and takes no new ones; a job that takes too long returns unharmed', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.start<string>(1)

@@ -14,7 +14,7 @@ import {
   runsOnItsOwn,
   stateOf,
 } from './rules.ts'
-import type { JobStore } from './store.ts'
+import { type JobStore, redeliveryMs } from './store.ts'
 
 const trimEveryMs = 30_000
 /** After the handlers, `stop` gives this time to the last writes and acknowledgements. Then the locks are left to expire. */
@@ -51,7 +51,7 @@ export class Worker<Data> {
     const report = (error: unknown): void => this.#report(error, undefined)
     this.#store = store
     this.#settings = settings
-    this.#ready = new Member(store.link, client, store.topics.ready, report)
+    this.#ready = new Member(store.link, client, store.topics.ready, report, redeliveryMs)
     this.#delayed = new Member(store.link, client, store.topics.delayed, report)
     this.#writeFailures = new Failures(client, report)
   }
