@@ -150,6 +150,17 @@ test('no any, default export, export *, enum, namespace, silenced check or asser
   assert.deepEqual(errors, [])
 })
 
+test('commands write only through terminal.ts, which keeps the text of users from controlling a terminal', () => {
+  const rules = [{ name: 'direct output', pattern: /\b(?:std(?:out|err)\.write|console\.\w+)\(/g }]
+  const commands = sourceFiles.filter(
+    (path) => path.startsWith('src/cli/') && path !== 'src/cli/shared/terminal.ts',
+  )
+  assert.deepEqual(
+    commands.flatMap((path) => violations(path, maskedOf(path), rules)),
+    [],
+  )
+})
+
 test('only test files use support/slow.ts, by which `run-tests.ts --slow` finds what it must run', () => {
   const importsSlow = (path: string): boolean =>
     /from '[^']*\/support\/slow\.ts'|from '\.\/slow\.ts'/.test(textOf(path))

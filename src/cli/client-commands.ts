@@ -30,6 +30,7 @@ import { endWithError } from './report-error.ts'
 import { runHelp } from './run/help.ts'
 import { runProgram } from './run/run.ts'
 import { ClientArguments, type Flags } from './shared/client-arguments.ts'
+import { print, whenPrinted } from './shared/terminal.ts'
 import * as acl from './topics/acl.ts'
 import { runConsume } from './topics/consume.ts'
 import * as group from './topics/group.ts'
@@ -158,7 +159,7 @@ export async function runClientCommand(args: readonly string[]): Promise<void> {
     endWithError(isAnonymous ? new QuorateError(error.code, `${error.message}; log in with --user`) : error)
   }
   // Flush the output before the exit.
-  process.stdout.write('', () => process.exit())
+  whenPrinted(() => process.exit())
 }
 
 async function run(args: readonly string[]): Promise<void> {
@@ -167,12 +168,12 @@ async function run(args: readonly string[]): Promise<void> {
   // The arguments after `--` belong to the command that `quorate lock` runs.
   const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
   if (own.some((arg) => arg === '--help' || arg === '-h')) {
-    process.stdout.write(help)
+    print(help)
     return
   }
   if (first === 'completion') {
     const servers = [['', helpText()] as const, ['cluster', clusterHelpText()] as const]
-    process.stdout.write(completionScript(second, new Map([...servers, ...helpTexts])))
+    print(completionScript(second, new Map([...servers, ...helpTexts])))
     return
   }
   const runBackupCommand = backupCommands.get(first)

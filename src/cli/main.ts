@@ -5,6 +5,7 @@ import { clusterHelpText, helpText, versionText } from './help.ts'
 import { runCluster } from './node/cluster.ts'
 import { runServe } from './node/serve.ts'
 import { endWithError } from './report-error.ts'
+import { print } from './shared/terminal.ts'
 
 async function run(args: readonly string[]): Promise<void> {
   const [first = '', ...rest] = args
@@ -14,12 +15,12 @@ async function run(args: readonly string[]): Promise<void> {
   } else if (first === 'help' && clientCommands.includes(rest[0] ?? '')) await run([...rest, '--help'])
   else if (first === 'help' || args.some((arg) => ['-h', '-help', '--help'].includes(arg))) {
     const isAboutCluster = first === 'cluster' || (first === 'help' && rest[0] === 'cluster')
-    process.stdout.write(isAboutCluster ? clusterHelpText() : helpText())
+    print(isAboutCluster ? clusterHelpText() : helpText())
   } else if (
     ['-v', 'version'].includes(first) ||
     args.some((arg) => ['-version', '--version'].includes(arg))
   ) {
-    process.stdout.write(versionText())
+    print(versionText())
   } else if (first === 'cluster') await runCluster(rest)
   else await runServe(first === 'serve' ? rest : args)
 }

@@ -1,10 +1,11 @@
 import { inspect } from 'node:util'
 import { isQuorateError } from '../base/util/index.ts'
 import { exitCodeOf } from './exit-codes.ts'
+import { printMessage } from './shared/terminal.ts'
 
 /** Prints the error and ends the process with its exit code. */
 export function endWithError(error: unknown): never {
-  process.stderr.write(`quorate: ${isExpected(error) ? error.message : inspect(error)}\n`)
+  printMessage(`quorate: ${isExpected(error) ? error.message : inspect(error)}\n`)
   process.exit(exitCodeOf(error))
 }
 

@@ -9,6 +9,7 @@ import { nodeArguments } from '../node/cluster.ts'
 import { readDataNodes } from '../node/data-nodes.ts'
 import { ClientArguments, connectionFlags } from '../shared/client-arguments.ts'
 import { printJson } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
 import { setAside } from './old-cluster.ts'
 import { checkRedis, type RedisParts, type RedisPaths, readRedis } from './redis-part.ts'
@@ -46,7 +47,7 @@ async function runSave(args: ClientArguments): Promise<void> {
   const directory = args.name('the directory')
   const manifest = await saveBackup(args, directory)
   if (args.isJson) printJson(manifest)
-  else print([`saved cluster ${manifest.cluster} in ${directory}`, ...contentLines(manifest)])
+  else printLines([`saved cluster ${manifest.cluster} in ${directory}`, ...contentLines(manifest)])
 }
 
 async function runStatus(args: ClientArguments): Promise<void> {
@@ -54,7 +55,7 @@ async function runStatus(args: ClientArguments): Promise<void> {
   const { manifest } = await checkBackup(directory)
   const title = `${directory} is a whole backup of cluster ${manifest.cluster} from ${manifest.savedAt}`
   if (args.isJson) printJson(manifest)
-  else print([title, ...contentLines(manifest)])
+  else printLines([title, ...contentLines(manifest)])
 }
 
 async function runRestore(args: ClientArguments): Promise<void> {
@@ -81,9 +82,9 @@ async function runRestore(args: ClientArguments): Promise<void> {
       return restoreMember({ args, config }, { backup, file, ...parts })
     })
   }
-  print([`restored cluster ${manifest.cluster} as of ${manifest.savedAt}`, ...contentLines(manifest)])
+  printLines([`restored cluster ${manifest.cluster} as of ${manifest.savedAt}`, ...contentLines(manifest)])
   if (redis.hasListsOrStreams && configs.some(({ initialCluster }) => initialCluster.length > 1))
-    print([
+    printLines([
       'The Redis data has lists or streams. Start the members with --redis-mode consistent, or they cannot change them.',
     ])
 }
@@ -95,7 +96,7 @@ async function reserveCluster(
   configs: readonly ServerConfig[],
 ): Promise<void> {
   const aside = args.has('replace') ? await setAside(directory, backup) : undefined
-  if (aside !== undefined) print([`moved the old data to ${aside}`])
+  if (aside !== undefined) printLines([`moved the old data to ${aside}`])
   try {
     // They would start with the new cluster.
     const [dataNode] = readDataNodes([`--data-dir=${directory}`], {}).dataNodes
@@ -163,6 +164,6 @@ function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
-function print(lines: readonly string[]): void {
-  process.stdout.write(`${lines.join('\n')}\n`)
+function printLines(lines: readonly string[]): void {
+  print(`${lines.join('\n')}\n`)
 }

@@ -15,6 +15,7 @@ import { beginRestore, restoreDirectory } from '../../replication/groups/index.t
 import type { ServerConfig } from '../../server/main/index.ts'
 import type { ClientArguments, Flags } from '../shared/client-arguments.ts'
 import { rootCredentials } from '../shared/passwords.ts'
+import { print } from '../shared/terminal.ts'
 import type { BackupFile } from './snapshot-file.ts'
 import { checkOrder, restoredGroups } from './topics-part.ts'
 
@@ -112,7 +113,7 @@ export async function restoreMember(
       groups: otherGroups(parts, dataDirectory),
     })
     const member = `member "${name}" of the new cluster ${formatId(clusterId)}`
-    process.stdout.write(`restored revision ${state.revision} into ${dataDirectory}, for ${member}\n`)
+    print(`restored revision ${state.revision} into ${dataDirectory}, for ${member}\n`)
   } finally {
     await lock.release()
   }

@@ -7,6 +7,7 @@ import { viewOf } from '../inspect/status.ts'
 import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 import { passwordWarning } from './keys-part.ts'
 import { hasManifest } from './manifest.ts'
 import { memberArguments, restoreFlags, restoreMember } from './restore-member.ts'
@@ -60,7 +61,7 @@ async function runSave(args: ClientArguments): Promise<void> {
       )
       if (warning !== undefined) lines.push(warning)
     })
-    process.stdout.write(`${lines.join('\n')}\n`)
+    print(`${lines.join('\n')}\n`)
   } finally {
     client.close()
   }
@@ -95,9 +96,9 @@ async function runRestore(args: ClientArguments): Promise<void> {
   await withBackup(path, args.has('skip-hash-check') ? 'never' : 'required', async (backup, file) => {
     await restoreMember({ args, config }, { backup, file, topics })
     if (args.has('skip-hash-check') && !file.hasChecksum && backup.appliedIndex > 0)
-      process.stdout.write(`${withoutLogText(backup.appliedIndex)}\n`)
+      print(`${withoutLogText(backup.appliedIndex)}\n`)
   })
-  process.stdout.write(
+  print(
     `A snapshot has no ${topics === undefined ? 'topics and no ' : ''}Redis data, so none was restored.\n`,
   )
 }

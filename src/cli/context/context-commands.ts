@@ -17,6 +17,7 @@ import {
 } from '../shared/contexts.ts'
 import { printJson, printLine, printTable } from '../shared/output.ts'
 import { addressVariables } from '../shared/target.ts'
+import { printMessage } from '../shared/terminal.ts'
 import { askForPassword } from '../shared/typed-password.ts'
 import { brokersOf, mechanismOf } from '../topics/kafka-client.ts'
 
@@ -170,7 +171,6 @@ async function writePrivately(path: string, text: string): Promise<void> {
 
 function warnOfVariables(): void {
   for (const name of ['QUORATE_CONTEXT', ...addressVariables.map(([, variable]) => variable)]) {
-    if (process.env[name])
-      process.stderr.write(`quorate: ${name} is set, and wins over the current context\n`)
+    if (process.env[name]) printMessage(`quorate: ${name} is set, and wins over the current context\n`)
   }
 }

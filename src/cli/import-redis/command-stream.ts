@@ -1,5 +1,6 @@
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { Progress } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 import type { Follower } from './follower.ts'
 import type { Replica } from './replica.ts'
 import type { Spool } from './spool.ts'
@@ -53,7 +54,7 @@ export class CommandStream {
         if (!hasCaughtUp && bytes.length < caughtUpBytes) {
           hasCaughtUp = true
           progress.end()
-          process.stdout.write(instructions)
+          print(instructions)
           progress = new Progress(show)
         }
         if (bytes.length === 0) await this.#nextEvent()

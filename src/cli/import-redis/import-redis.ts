@@ -18,6 +18,7 @@ import type { ClientArguments } from '../shared/client-arguments.ts'
 import { onStop, Progress } from '../shared/output.ts'
 import { findRedis, isRedisUrl, redisAddress } from '../shared/redis-address.ts'
 import type { RedisAddress } from '../shared/redis-connection.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 import { CommandStream } from './command-stream.ts'
 import { FileCopy } from './file-copy.ts'
 import { Follower } from './follower.ts'
@@ -106,7 +107,7 @@ async function copyFile(job: Import, file: RdbFile, heldTtls: HeldTtls | undefin
   survey.end()
   if (!hasChecksum && heldTtls === undefined && !args.has('skip-hash-check'))
     throw new QuorateError('data-damaged', `${file.name} has no checksum: --skip-hash-check accepts it`)
-  for (const note of survey.notes) print(note)
+  for (const note of survey.notes) say(note)
   if (args.has('continue')) target.add(0, ['FLUSHALL'])
   const copy = new FileCopy({ target, survey, heldTtls, replaces: args.has('merge') })
   await showing(() => `${file.percent} % copied, ${copy.copiedCount} keys`, file.read(copy, stop))
@@ -114,7 +115,7 @@ async function copyFile(job: Import, file: RdbFile, heldTtls: HeldTtls | undefin
   await target.drain()
   const libraries = copy.libraryCount > 0 ? ` and ${copy.libraryCount} libraries of functions` : ''
   const expired = copy.expiredCount > 0 ? ` ${copy.expiredCount} more had expired.` : ''
-  print(`All ${copy.copiedCount} keys${libraries} are copied.${expired}`)
+  say(`All ${copy.copiedCount} keys${libraries} are copied.${expired}`)
   return survey.streamDatabase
 }
 
@@ -136,7 +137,7 @@ async function follow(job: Import, source: RedisAddress, targetAddress: RedisAdd
     const database = await copyFile(job, data, heldTtls)
     const isMerging = args.has('merge')
     const follower = new Follower({ target, abilities, heldTtls, isMerging, offset, database })
-    print(await stream.copy(follower, target, { stop, timeoutMs: source.timeoutMs }))
+    say(await stream.copy(follower, target, { stop, timeoutMs: source.timeoutMs }))
   } finally {
     replica.close()
     await Promise.all([file.close(), spooled.close()])
@@ -156,7 +157,7 @@ async function endHolding(
     await restoreTtls(ttls, address, abilities)
     process.off('exit', warnOfHeldTtls)
   } catch (error) {
-    process.stderr.write(`quorate: ${messageOf(error)}\n`)
+    printMessage(`quorate: ${messageOf(error)}\n`)
     process.exitCode = exitCode.failed
   }
 }
@@ -166,12 +167,12 @@ async function restoreTtls(ttls: HeldTtls, address: RedisAddress, abilities: Abi
   await showing(() => 'restoring the TTLs', ttls.release(target, !abilities.isAlwaysWritable)).finally(() =>
     target.close(),
   )
-  print('The TTLs are those of the source.')
+  say('The TTLs are those of the source.')
 }
 
 /** Also after a second Ctrl-C. */
 function warnOfHeldTtls(): void {
-  process.stderr.write('TTLs at the target may still be too long: run "quorate import --restore-ttls".\n')
+  printMessage('TTLs at the target may still be too long: run "quorate import --restore-ttls".\n')
 }
 
 async function showing<Result>(text: () => string, work: Promise<Result>): Promise<Result> {
@@ -179,6 +180,6 @@ async function showing<Result>(text: () => string, work: Promise<Result>): Promi
   return work.finally(() => progress.end())
 }
 
-function print(line: string): void {
-  process.stdout.write(`${line}\n`)
+function say(line: string): void {
+  print(`${line}\n`)
 }

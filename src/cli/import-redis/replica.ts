@@ -8,6 +8,7 @@ import type { FileHandle } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import { type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
+import { printMessage } from '../shared/terminal.ts'
 import { type Spool, writeAt } from './spool.ts'
 
 /** Redis' `repl-timeout`. An idle source pings every 10 s. */
@@ -105,8 +106,7 @@ export class Replica {
         return await (this.#connection as RedisConnection).bytes(this.#silenceMs)
       } catch (error) {
         if (isQuorateError(error, 'cancelled')) throw error
-        if (this.isConnected && !this.#isClosed)
-          process.stderr.write(`${messageOf(error)}; connecting again\n`)
+        if (this.isConnected && !this.#isClosed) printMessage(`${messageOf(error)}; connecting again\n`)
         this.isConnected = false
         this.#connection?.close()
         await sleep(retryMs)
@@ -128,7 +128,7 @@ export class Replica {
     const [status, id = this.#id] = answer.split(' ')
     if (status !== '+CONTINUE') throw new QuorateError('connection-lost', answer)
     this.#id = id
-    process.stderr.write('The source continues where it stopped.\n')
+    printMessage('The source continues where it stopped.\n')
   }
 
   async #synchronize(offset: number): Promise<readonly [RedisConnection, answer: string]> {

@@ -6,6 +6,7 @@ import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
 import { ClientArguments, connectionFlags, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, findEndpoint } from '../shared/member-flags.ts'
 import { onStop, Progress } from '../shared/output.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 import { copyAccess } from './access-copy.ts'
 import { BackupSource } from './backup-source.ts'
 import { KeyCopy } from './key-copy.ts'
@@ -77,7 +78,7 @@ async function copyFrom(
   })
   try {
     if (!args.has('continue')) await copy.requireEmptyTarget()
-    for (const line of await copyAccess(source, target)) process.stdout.write(`${line}\n`)
+    for (const line of await copyAccess(source, target)) print(`${line}\n`)
     await copyKeys(copy)
   } catch (error) {
     if (!isStopping) throw error
@@ -92,9 +93,7 @@ async function copyFrom(
 async function copyOnce(copy: KeyCopy, file: BackupFile): Promise<void> {
   const revision = await copyAll(copy)
   file.requireUnchanged()
-  process.stdout.write(
-    `All ${copy.comparedKeys} keys are copied, as at revision ${revision} of the backup.\n`,
-  )
+  print(`All ${copy.comparedKeys} keys are copied, as at revision ${revision} of the backup.\n`)
 }
 
 async function copyAll(copy: KeyCopy): Promise<number> {
@@ -110,17 +109,15 @@ async function followChanges(copy: KeyCopy): Promise<void> {
   while (!copy.isFinished) {
     try {
       const revision = await copyAll(copy)
-      process.stdout.write(
+      print(
         `The keys are as at revision ${revision} of the source, and changes are copied as they happen.\n` +
           'To move: stop all writers of the source, press Ctrl-C, and start them with the addresses of the target.\n',
       )
       await copy.follow(revision)
-      process.stdout.write(`Everything up to revision ${copy.revision} is copied.\n`)
+      print(`Everything up to revision ${copy.revision} is copied.\n`)
     } catch (error) {
       if (!isCompacted(error)) throw error
-      process.stderr.write(
-        'The source has compacted what was still to be copied: comparing all keys again.\n',
-      )
+      printMessage('The source has compacted what was still to be copied: comparing all keys again.\n')
     }
   }
 }

@@ -7,6 +7,7 @@ import { type ClientArguments, invalid } from '../shared/client-arguments.ts'
 import { Progress } from '../shared/output.ts'
 import { clusterRegistry, sourceRegistry } from '../shared/registry-flags.ts'
 import { shownText } from '../shared/shown-text.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 
 const shownMax = 50
 
@@ -24,7 +25,7 @@ export async function runSchemaImport(args: ClientArguments): Promise<void> {
   const progress = new Progress(() => `${copied} versions copied`)
   const moved = await moveRegistry({ source, target, onCopied: () => copied++ }).finally(() => progress.end())
   if ('problems' in moved) {
-    process.stderr.write(linesOf(moved.problems))
+    printMessage(linesOf(moved.problems))
     const state =
       'The target stays in the mode IMPORT and takes no new schemas, so that none gets an id of old records'
     throw new QuorateError(
@@ -34,14 +35,12 @@ export async function runSchemaImport(args: ClientArguments): Promise<void> {
   }
   const { versionCount, subjectCount, mode, unreadable } = moved
   if (unreadable.length > 0)
-    process.stderr.write(
+    printMessage(
       `Quorate serves these schemas, but cannot decode or compare with them:\n${linesOf(unreadable)}`,
     )
-  process.stdout.write(`All ${versionCount} versions of ${subjectCount} subjects are copied and verified.\n`)
+  print(`All ${versionCount} versions of ${subjectCount} subjects are copied and verified.\n`)
   if (mode !== 'READWRITE')
-    process.stdout.write(
-      `The registry has the mode ${mode}, like the source. Set READWRITE to take new schemas.\n`,
-    )
+    print(`The registry has the mode ${mode}, like the source. Set READWRITE to take new schemas.\n`)
 }
 
 /** The texts have names and messages from another server. */

@@ -2,6 +2,7 @@ import type { LogEntry, LogResponse } from '../../etcd/codec/index.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { printJson } from '../shared/output.ts'
 import { bytesJson } from '../shared/record-json.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 
 const changesShown = 5
 /** Longer keys and values are cut in the table, but not in JSON. */
@@ -53,9 +54,7 @@ export class LogPrinter {
   }
 
   printGap(firstIndex: number): void {
-    process.stderr.write(
-      `quorate: the log begins with entry ${firstIndex}; a snapshot has replaced earlier ones\n`,
-    )
+    printMessage(`quorate: the log begins with entry ${firstIndex}; a snapshot has replaced earlier ones\n`)
   }
 }
 
@@ -63,7 +62,7 @@ export class LogPrinter {
 function printLine(cells: readonly string[]): void {
   const [index = '', term = '', time = '', kind = '', size = '', state = '', subject = ''] = cells
   const numbers = `${index.padStart(7)}  ${term.padStart(4)}  ${time.padEnd(20)}`
-  process.stdout.write(
+  print(
     `${numbers}  ${kind.padEnd(13)}  ${size.padStart(6)}  ${state.padEnd(9)}  ${subject}`
       .trimEnd()
       .concat('\n'),
@@ -71,7 +70,7 @@ function printLine(cells: readonly string[]): void {
 }
 
 function printNote(text: string): void {
-  process.stdout.write(`-- ${text} --\n`)
+  print(`-- ${text} --\n`)
 }
 
 function stateOf(index: number, { commitIndex, appliedIndex }: Marks): string {

@@ -9,6 +9,7 @@ import type { Flags } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { atFirstMember, callMember, findEndpoint, memberList } from '../shared/member-flags.ts'
 import { byName, printJson, printTable } from '../shared/output.ts'
+import { printMessage } from '../shared/terminal.ts'
 import { livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
@@ -62,7 +63,7 @@ async function runAdd(args: KeyArguments): Promise<void> {
     encodeExpectMemberRequest({ peerUrl }),
   )
   if (process.stderr.isTTY)
-    process.stderr.write(`That node may now start with --join, and gets no vote. ${voterAdvice}.\n`)
+    printMessage(`That node may now start with --join, and gets no vote. ${voterAdvice}.\n`)
 }
 
 async function runRemove(args: KeyArguments): Promise<void> {

@@ -3,6 +3,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { MoveView, NodeView, PlacementView } from '../../cluster/controller/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import { byName, printTable } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 import { placementView } from './placement-commands.ts'
 
 const mebibyte = 1024 * 1024
@@ -32,7 +33,7 @@ export function placementOf({ nodes, moves, isMeasured }: PlacementView, id: str
 
 export function printPlacement(view: PlacementView): void {
   const { nodes, moves, isMeasured } = view
-  process.stdout.write('\n')
+  print('\n')
   printTable(
     ['NAME', 'ROLES', 'ZONE', 'HOST', 'STATE', 'REPLICAS', 'LEADERS', 'MIB'],
     nodes
@@ -49,11 +50,11 @@ export function printPlacement(view: PlacementView): void {
       ]),
   )
   if (moves.length > 0) {
-    process.stdout.write('\n')
+    print('\n')
     printTable(['GROUP', 'FROM', 'TO', 'REASON', 'MIB', 'PROGRESS'], moveRows(view))
   }
   const notes = notesOn(view)
-  if (notes.length > 0) process.stdout.write(`\n${notes.join('\n')}\n`)
+  if (notes.length > 0) print(`\n${notes.join('\n')}\n`)
 }
 
 /** Moves that wait for the same reason share a row: a silent node has one for each of its groups. */

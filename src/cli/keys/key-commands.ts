@@ -1,10 +1,12 @@
-import { QuorateError, utf8Decode } from '../../base/util/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import type { KeyValue, WatchEvent } from '../../etcd/mvcc/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import { readInput } from '../shared/input-text.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
-import { onStop, printBytes, printJson } from '../shared/output.ts'
+import { onStop, printJson } from '../shared/output.ts'
 import { bytesJson } from '../shared/record-json.ts'
+import { shownValue } from '../shared/shown-text.ts'
+import { print, printBytes } from '../shared/terminal.ts'
 
 /** Keys that one call reads. */
 const pageKeys = 1_000
@@ -20,8 +22,8 @@ export async function runGet(client: Client, args: KeyArguments): Promise<void> 
   const pair = await client.get(requireKey(key), options)
   if (pair === undefined) throw new QuorateError('invalid-argument', `there is no key ${key}`)
   if (args.isJson) printJson(pairJson(pair))
-  else if (args.has('keys')) process.stdout.write(`${shownText(pair.key)}\n`)
-  else if (process.stdout.isTTY) process.stdout.write(`${shownValue(pair.value)}\n`)
+  else if (args.has('keys')) print(`${shownText(pair.key)}\n`)
+  else if (process.stdout.isTTY) print(`${shownValue(pair.value)}\n`)
   else await printBytes(pair.value)
 }
 
@@ -43,8 +45,8 @@ async function printPairs(
   for (;;) {
     for (const pair of page) {
       if (args.isJson) printJson(pairJson(pair, keysOnly))
-      else if (keysOnly) process.stdout.write(`${shownText(pair.key)}\n`)
-      else process.stdout.write(`${shownText(pair.key)}\t${shownText(pair.value)}\n`)
+      else if (keysOnly) print(`${shownText(pair.key)}\n`)
+      else print(`${shownText(pair.key)}\t${shownText(pair.value)}\n`)
     }
     left -= page.length
     const last = page.at(-1)
@@ -82,7 +84,7 @@ export async function runDelete(client: Client, args: KeyArguments): Promise<voi
   const { timeoutMs } = args
   const { deleted, revision } = await client.delete(key, { prefix: args.has('prefix'), timeoutMs })
   if (args.isJson) printJson({ deleted, revision })
-  else process.stdout.write(`${deleted} ${deleted === 1 ? 'key' : 'keys'} deleted\n`)
+  else print(`${deleted} ${deleted === 1 ? 'key' : 'keys'} deleted\n`)
 }
 
 /** Prints changes as they happen, until the user stops it. */
@@ -96,7 +98,7 @@ export async function runWatch(client: Client, args: KeyArguments): Promise<void
   let left = args.count('count', 1) ?? Number.POSITIVE_INFINITY
   for await (const event of events) {
     if (args.isJson) printJson({ kind: event.kind, ...pairJson(event.pair, event.kind === 'delete') })
-    else process.stdout.write(lineOf(event))
+    else print(lineOf(event))
     left--
     if (left === 0) break
   }
@@ -110,17 +112,6 @@ function lineOf({ kind, pair }: WatchEvent): string {
 function requireKey(key: string | undefined): string {
   if (key) return key
   throw new QuorateError('flag-invalid', 'the key is missing')
-}
-
-/** Keeps line breaks, because a value may be a whole document. */
-function shownValue(value: Uint8Array): string {
-  const text = utf8Decode(value)
-  return text === undefined
-    ? shownText(value)
-    : text
-        .split('\n')
-        .map((line) => shownText(Buffer.from(line)))
-        .join('\n')
 }
 
 /** With the same fields as the records of `quorate consume`. */

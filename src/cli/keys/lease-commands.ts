@@ -5,7 +5,8 @@ import type { Client } from '../../sdk/recipes/index.ts'
 import { wholeSeconds } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { callMember, findEndpoint } from '../shared/member-flags.ts'
-import { onStop, printJson, printTable } from '../shared/output.ts'
+import { onStop, printJson, printLine, printTable } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 
 const renewalsPerTtl = 3
 
@@ -16,7 +17,7 @@ export async function runGrant(client: Client, args: KeyArguments): Promise<void
   const ttlSeconds = wholeSeconds('the TTL of the lease', text)
   const id = hexId(await client.grantLease(ttlSeconds, callOptions(args)))
   if (args.isJson) printJson({ id, ttlSeconds })
-  else process.stdout.write(`${id}\n`)
+  else print(`${id}\n`)
 }
 
 export async function runRevoke(client: Client, args: KeyArguments): Promise<void> {
@@ -33,7 +34,7 @@ export async function runKeep(client: Client, args: KeyArguments): Promise<void>
   while (!stop.signal.aborted) {
     const { ttlSeconds } = await client.renewLease(id, callOptions(args))
     if (args.isJson) printJson({ id: hexId(id), ttlSeconds })
-    else process.stdout.write(`${hexId(id)} renewed for ${ttlSeconds} s\n`)
+    else print(`${hexId(id)} renewed for ${ttlSeconds} s\n`)
     if (args.has('once')) return
     await wait((ttlSeconds * 1_000) / renewalsPerTtl, stop.signal)
   }
@@ -59,8 +60,8 @@ export async function runShow(client: Client, args: KeyArguments): Promise<void>
     printJson({ id: hexId(id), ttlSeconds, remainingSeconds, keys })
     return
   }
-  process.stdout.write(`lease ${hexId(id)}: ends in ${remainingSeconds} of ${ttlSeconds} s\n`)
-  for (const key of keys) process.stdout.write(`  ${key}\n`)
+  print(`lease ${hexId(id)}: ends in ${remainingSeconds} of ${ttlSeconds} s\n`)
+  for (const key of keys) printLine(`  ${key}`)
 }
 
 export async function runList(client: Client, args: KeyArguments): Promise<void> {

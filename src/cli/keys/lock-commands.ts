@@ -6,6 +6,7 @@ import type { Client, Lock } from '../../sdk/recipes/index.ts'
 import { wholeSeconds } from '../shared/client-arguments.ts'
 import { type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printJson } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 
 /** The exit code of a shell for a command that a signal has ended. */
 const signalExitCode = 128
@@ -29,7 +30,7 @@ export async function runElect(client: Client, args: KeyArguments): Promise<void
   if (leader === undefined) throw new QuorateError('invalid-argument', `nobody leads ${name}`)
   const text = process.stdout.isTTY ? shownText(Buffer.from(leader.value)) : leader.value
   if (args.isJson) printJson(leader)
-  else process.stdout.write(`${text}\n`)
+  else print(`${text}\n`)
 }
 
 interface Wanted {
@@ -57,7 +58,7 @@ async function own(
   const [program, ...rest] = command
   if (program === undefined) {
     if (args.isJson) printJson({ fencingToken: lock.fencingToken })
-    else process.stdout.write(`${what}, fencing token ${lock.fencingToken}\n`)
+    else print(`${what}, fencing token ${lock.fencingToken}\n`)
     await abortOf(AbortSignal.any([lock.signal, stop.signal]))
   } else await runWith(lock, stop.signal, program, rest)
   if (!stop.signal.aborted && lock.signal.aborted) throw lock.signal.reason

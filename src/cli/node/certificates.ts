@@ -7,6 +7,7 @@ import { domainToASCII } from 'node:url'
 import { createCertificate, type KeyPair } from '../../base/platform/index.ts'
 import { messageOf } from '../../base/util/index.ts'
 import { ClientArguments, invalid } from '../shared/client-arguments.ts'
+import { print } from '../shared/terminal.ts'
 
 const dayMs = 86_400_000
 const authorityDays = 3_650
@@ -57,7 +58,7 @@ export async function runCertificates(words: readonly string[]): Promise<void> {
       validUntil,
     })
     writeFiles(home, { 'ca.key': created.key, 'ca.crt': created.certificate })
-    process.stdout.write(`created an authority in ${home}; keep ca.key away from the nodes\n`)
+    print(`created an authority in ${home}; keep ca.key away from the nodes\n`)
   }
   const authority = readAuthority(home)
   const validUntil = new Date(Math.min(nowMs + days * dayMs, authority.endMs))
@@ -72,9 +73,7 @@ export async function runCertificates(words: readonly string[]): Promise<void> {
   })
   writeFiles(directory, { 'ca.crt': authority.certificate, 'tls.key': own.key, 'tls.crt': own.certificate })
   const until = validUntil.toISOString().slice(0, 10)
-  process.stdout.write(
-    `created a certificate in ${directory} for ${hosts.join(', ')}, valid until ${until}\n`,
-  )
+  print(`created a certificate in ${directory} for ${hosts.join(', ')}, valid until ${until}\n`)
 }
 
 /** An IP address, or a name in ASCII that may begin with `*.`. */

@@ -14,6 +14,7 @@ import {
 } from '../../server/main/index.ts'
 import { exitCode, isRestartable } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
+import { print } from '../shared/terminal.ts'
 import { ClusterLog } from './cluster-log.ts'
 import { type DataNodes, dataNodeUrl, readDataNodes } from './data-nodes.ts'
 
@@ -129,7 +130,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
     isStopping = true
     // Nodes warn that nobody takes over from them.
     if (log !== undefined) log.level = 'error'
-    print('stopping ...')
+    say('stopping ...')
     Promise.all(nodes.map((node) => node.stop())).then(
       () => process.exit(exitCode.ok),
       () => process.exit(exitCode.failed),
@@ -137,7 +138,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   })
   const more =
     dataNodes.length === 0 ? '' : ` and the data nodes ${dataNodes.map(({ name }) => name).join(', ')}`
-  print(`starting three nodes${more}, data in ${dataDirectory}, logs in ${join(dataDirectory, '*.log')}`)
+  say(`starting three nodes${more}, data in ${dataDirectory}, logs in ${join(dataDirectory, '*.log')}`)
   // A new data node needs the voters.
   for (const step of [nodes.slice(0, names.length), nodes.slice(names.length)]) {
     for (const node of step) node.start()
@@ -145,7 +146,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
     if (isStopping) return
   }
   const serving = plans.filter((_, i) => !nodes[i]?.hasFailed)
-  print(welcome(serving, plans, silentUrls))
+  say(welcome(serving, plans, silentUrls))
   if (log !== undefined) log.level = 'debug'
 }
 
@@ -326,8 +327,8 @@ function welcome(
 ${kafkaExample}${redisExample}  ${advice}`
 }
 
-function print(text: string): void {
-  process.stdout.write(`quorate cluster: ${text}\n`)
+function say(text: string): void {
+  print(`quorate cluster: ${text}\n`)
 }
 
 class SupervisedNode {
@@ -379,7 +380,7 @@ class SupervisedNode {
       stream?.on('data', (text: string) => this.#write(text))
       if (this.#shownLog !== undefined) stream?.on('data', this.#shownLog.reader(name))
     }
-    child.on('error', (error) => print(`${name} could not be started: ${error.message}`))
+    child.on('error', (error) => say(`${name} could not be started: ${error.message}`))
     // Use `close`, not `exit`: it comes after the last output of the node.
     child.on('close', (code, signal) => this.#exited(code, signal, performance.now() - startedMs))
     // The node sends this message when it serves. A successful connection would prove nothing: another process may own the port.
@@ -407,14 +408,14 @@ class SupervisedNode {
     if (signal === null && !isRestartable(code)) {
       this.hasFailed = true
       this.exitCode = code ?? undefined
-      print(`${name} ${how} and will not be restarted: ${lastLine}`)
+      say(`${name} ${how} and will not be restarted: ${lastLine}`)
       this.#settle()
       this.#onFailed()
       return
     }
     if (ranMs > healthyMs) this.#backoffMs = backoffMsMin
     const why = signal === null ? ` (${lastLine})` : ''
-    print(`${name} ${how}${why}; restarting it in ${this.#backoffMs} ms`)
+    say(`${name} ${how}${why}; restarting it in ${this.#backoffMs} ms`)
     setTimeout(() => {
       if (!this.#isStopping) this.start()
     }, this.#backoffMs)
@@ -423,7 +424,7 @@ class SupervisedNode {
 
   #serves(pid: number | undefined): void {
     const { name, clientUrl } = this.#plan
-    print(`${name} ${this.#isReadyShown ? 'is back' : 'serves'} on ${clientUrl} (pid ${pid})`)
+    say(`${name} ${this.#isReadyShown ? 'is back' : 'serves'} on ${clientUrl} (pid ${pid})`)
     this.#isReadyShown = true
     this.#settle()
   }

@@ -10,6 +10,7 @@ import {
 } from '../../server/main/index.ts'
 import { exitCode, exitCodeOf } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 import { connectServiceManager } from './service-manager.ts'
 
 const stopTimeoutMs = 8_000
@@ -24,7 +25,7 @@ export async function runServe(args: readonly string[]): Promise<void> {
   let server: Server | undefined
   let isStopping = false
   const fail = (error: unknown): void => {
-    process.stderr.write(`quorate: ${messageOf(error)}\n`)
+    printMessage(`quorate: ${messageOf(error)}\n`)
     process.exit(exitCodeOf(error))
   }
   const stop = (timeoutMs: number): void => {
@@ -51,7 +52,7 @@ export async function runServe(args: readonly string[]): Promise<void> {
     ({ host, port, socketPath }) => socketPath ?? `${isIPv6(host) ? `[${host}]` : host}:${port}`,
   )
   const status = `ready to serve client requests on ${where.join(', ')}`
-  process.stdout.write(`quorate: ${status}\n`)
+  print(`quorate: ${status}\n`)
   serviceManager.serving(status)
   process.send?.('serving')
 }

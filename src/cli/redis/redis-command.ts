@@ -6,10 +6,11 @@ import { exitCode } from '../exit-codes.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
 import { connectionHelp } from '../shared/connection-help.ts'
 import { linesOf, readInput } from '../shared/input-text.ts'
-import { onStop, printBytes, printJson } from '../shared/output.ts'
+import { onStop, printJson } from '../shared/output.ts'
 import { findRedis } from '../shared/redis-address.ts'
 import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
 import { shownText } from '../shared/shown-text.ts'
+import { printBytes, printMessage, whenPrinted } from '../shared/terminal.ts'
 import { bytesOf, errorText, isList, replyJson, replyLines } from './reply-text.ts'
 
 export const redisHelp: string = `Runs commands of Redis.
@@ -89,7 +90,7 @@ async function runLines(session: Session): Promise<void> {
       if (!isQuorateError(error)) throw error
       if (!isTyped) throw new QuorateError(error.code, `line ${number}: ${error.message}`)
       if (error.code !== 'invalid-argument') throw error
-      process.stderr.write(`(error) ${error.message}\n`)
+      printMessage(`(error) ${error.message}\n`)
     }
   }
 }
@@ -192,7 +193,7 @@ class Session {
   }
 
   async #printUntilStopped(): Promise<never> {
-    onStop(() => process.stdout.write('', () => process.exit(exitCode.ok)))
+    onStop(() => whenPrinted(() => process.exit(exitCode.ok)))
     for (;;) await this.#print(await this.#connection.next(Number.POSITIVE_INFINITY))
   }
 

@@ -3,6 +3,7 @@ import type { BatchProgress, BatchResult } from '../../streams/batch/index.ts'
 import { exitCode } from '../exit-codes.ts'
 import { Progress, printResult } from '../shared/output.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
+import { replaceMessage } from '../shared/terminal.ts'
 import { openKafkaClient } from '../topics/kafka-client.ts'
 import { checkFile } from './program-file.ts'
 import { RunArguments } from './run-arguments.ts'
@@ -139,5 +140,5 @@ function counted(count: number, noun: string): string {
 
 /** It replaces the line of progress. */
 function say(text: string): void {
-  process.stderr.write(`${process.stderr.isTTY ? '\r\x1b[K' : ''}quorate: ${text}\n`)
+  replaceMessage(`quorate: ${text}\n`)
 }

@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 import { exitCode } from '../exit-codes.ts'
-import { shownText } from './shown-text.ts'
+import { shownJson, shownText } from './shown-text.ts'
 import { onStopRequest } from './stop-requests.ts'
+import { print, printMessage, replaceMessage } from './terminal.ts'
 
 const progressMs = 200
 
@@ -24,7 +25,7 @@ export function printTable(titles: readonly string[], rows: readonly (readonly C
       const width = widths[column] ?? 0
       return isNumber[column] === true ? text.padStart(width) : text.padEnd(width)
     })
-    process.stdout.write(`${cells.join('  ').trimEnd()}\n`)
+    print(`${cells.join('  ').trimEnd()}\n`)
   }
 }
 
@@ -35,7 +36,7 @@ export function byName(one: { readonly name: string }, other: { readonly name: s
 
 /** Control characters are written out, because the line may have names from other clients. */
 export function printLine(text: string): void {
-  process.stdout.write(`${shownText(Buffer.from(text))}\n`)
+  print(`${shownText(Buffer.from(text))}\n`)
 }
 
 /** Prints what a command has done, as a line or as JSON. */
@@ -46,17 +47,7 @@ export function printResult({ isJson }: { readonly isJson: boolean }, text: stri
 
 /** Prints one JSON value on a line of its own. */
 export function printJson(value: unknown): void {
-  // JSON allows control characters from 7f to 9f in its strings, and some terminals obey them.
-  const text = JSON.stringify(value).replace(/\p{Cc}/gu, (sign) => `\\u00${sign.charCodeAt(0).toString(16)}`)
-  process.stdout.write(`${text}\n`)
-}
-
-/** Resolves when the reader of the output has taken the bytes, or when it has gone. */
-export async function printBytes(bytes: Uint8Array): Promise<void> {
-  if (bytes.length === 0) return
-  await new Promise<void>((resolve) => {
-    process.stdout.write(bytes, () => resolve())
-  })
+  print(`${shownJson(value)}\n`)
 }
 
 /** Calls `stop` on Ctrl-C, or when the output is closed. A second Ctrl-C exits at once. */
@@ -109,11 +100,12 @@ export class Progress {
     clearInterval(this.#timer)
     if (this.#timer === undefined) return
     this.#show()
-    process.stderr.write('\n')
+    printMessage('\n')
   }
 
   #show(): void {
-    process.stderr.write(`${this.#shownMs === undefined ? '' : '\r\x1b[K'}${this.#text()}`)
+    if (this.#shownMs === undefined) printMessage(this.#text())
+    else replaceMessage(this.#text())
     this.#shownMs = performance.now()
   }
 }

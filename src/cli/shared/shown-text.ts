@@ -1,11 +1,25 @@
 import { utf8Decode } from '../../base/util/index.ts'
 
-/** Escapes control characters and invalid UTF-8, so that data cannot manipulate the terminal. */
+/** Escapes control characters and invalid UTF-8, so that data cannot manipulate the terminal. The result is one line. */
 export function shownText(bytes: Uint8Array): string {
   const text = utf8Decode(bytes)
   if (text === undefined) return `0x${Buffer.from(bytes).toString('hex')}`
-  return text.replaceAll(/\p{Cc}|\p{Cf}/gu, (sign) => {
-    const code = sign.codePointAt(0) ?? 0
-    return code === 0x0a ? '\\n' : code === 0x09 ? '\\t' : `\\u{${code.toString(16)}}`
-  })
+  return shownLines(text).replaceAll('\n', '\\n').replaceAll('\t', '\\t')
+}
+
+/** Like `shownText`, but keeps line breaks, because a value may be a whole document. */
+export function shownValue(bytes: Uint8Array): string {
+  const text = utf8Decode(bytes)
+  return text === undefined ? shownText(bytes) : shownLines(text).replaceAll('\t', '\\t')
+}
+
+/** Escapes control characters, except for line feeds and tabs, and what is invisible or changes the direction of text. */
+export function shownLines(text: string): string {
+  return text.replaceAll(/[^\P{Cc}\n\t]|\p{Cf}/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`)
+}
+
+/** JSON with its own escapes for what `shownLines` would escape. `JSON.stringify` leaves those from 7f on as they are. */
+export function shownJson(value: unknown): string {
+  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return JSON.stringify(value).replaceAll(/\p{Cc}|\p{Cf}/gu, (sign) => sign.split('').map(escaped).join(''))
 }

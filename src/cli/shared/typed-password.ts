@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { linesOf } from './input-text.ts'
+import { printMessage } from './terminal.ts'
 
 /**
  * A password from a terminal, which asks twice and shows nothing, or else the first line of standard input. Errors:
@@ -26,9 +27,9 @@ async function typedTwice(prompt: string): Promise<string> {
   const terminal = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 })
   const lines = terminal[Symbol.asyncIterator]()
   const ask = async (text: string): Promise<string> => {
-    process.stderr.write(text)
+    printMessage(text)
     const { done, value } = await lines.next()
-    process.stderr.write('\n')
+    printMessage('\n')
     if (done) throw new QuorateError('cancelled', 'nothing was changed')
     return value
   }

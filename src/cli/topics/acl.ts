@@ -9,6 +9,7 @@ import {
 import { aclNumbers } from '../../kafka/codec/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 
 /** The only name of the cluster among the resources. */
 const clusterName = 'kafka-cluster'
@@ -41,7 +42,7 @@ export async function runDeny(client: KafkaClient, args: ClientArguments): Promi
 async function create(client: KafkaClient, args: ClientArguments, rule: AccessRule): Promise<void> {
   await createAccessRule(client, rule)
   if (args.isJson) printJson(rule)
-  else process.stdout.write(`${textOf(rule)}\n`)
+  else print(`${textOf(rule)}\n`)
 }
 
 export async function runRemove(client: KafkaClient, args: ClientArguments): Promise<void> {
@@ -50,7 +51,7 @@ export async function runRemove(client: KafkaClient, args: ClientArguments): Pro
   if (!(await deleteAccessRule(client, rule)))
     throw new QuorateError('invalid-argument', `there is no rule "${textOf(rule)}"`)
   if (args.isJson) printJson({ ...rule, isDeleted: true })
-  else process.stdout.write(`removed: ${textOf(rule)}\n`)
+  else print(`removed: ${textOf(rule)}\n`)
 }
 
 function ruleFrom(

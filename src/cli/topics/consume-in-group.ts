@@ -1,5 +1,6 @@
 import { Consumer, type KafkaClient, type Start } from '../../kafka/client/index.ts'
 import { onStop } from '../shared/output.ts'
+import { printMessage } from '../shared/terminal.ts'
 import { decompress } from './decompress.ts'
 import type { RecordPrinter } from './record-printer.ts'
 
@@ -17,7 +18,7 @@ export interface GroupConsumer {
  * printed.
  */
 export async function consumeInGroup({ client, group, topic, start, printer }: GroupConsumer): Promise<void> {
-  const warn = (text: string): void => void process.stderr.write(`quorate: ${text}\n`)
+  const warn = (text: string): void => printMessage(`quorate: ${text}\n`)
   const stalled = (error: Error): never => {
     throw error
   }

@@ -17,6 +17,7 @@ import {
 } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
+import { print } from '../shared/terminal.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { shareLags, totalLags } from './group-lags.ts'
 import { settingsOf } from './settings.ts'
@@ -62,7 +63,7 @@ export async function runDescribe(client: KafkaClient, args: ClientArguments): P
     printJson({ name, state: group.state, members: group.members, partitions: shown })
     return
   }
-  process.stdout.write(`group ${name}: ${group.state}, ${group.members.length} members\n`)
+  print(`group ${name}: ${group.state}, ${group.members.length} members\n`)
   printTable(
     ['TOPIC', 'PARTITION', 'COMMITTED', 'END', 'LAG', 'SECONDS', 'MEMBER'],
     rows.map(({ topic, partition, committed, end, records, seconds, member }) => [
@@ -80,7 +81,7 @@ async function printShareGroup(client: KafkaClient, group: ShareGroup, isJson: b
     return
   }
   const { name, state, members } = group
-  process.stdout.write(`share group ${name}: ${state}, ${members.length} members\n`)
+  print(`share group ${name}: ${state}, ${members.length} members\n`)
   printTable(['TOPIC', 'PARTITION', 'START', 'LAG'], partitions.map(Object.values))
 }
 
@@ -121,16 +122,14 @@ export async function runConfigure(client: KafkaClient, args: ClientArguments): 
     .map((setting) => [setting.name, setting.value ?? null] as const)
   if (args.isJson) printJson({ name, configuration: Object.fromEntries(own) })
   else
-    process.stdout.write(
-      [`group ${name}`, ...own.map(([key, value]) => `  ${key}=${value ?? '(secret)'}`), ''].join('\n'),
-    )
+    print([`group ${name}`, ...own.map(([key, value]) => `  ${key}=${value ?? '(secret)'}`), ''].join('\n'))
 }
 
 export async function runDelete(client: KafkaClient, args: ClientArguments): Promise<void> {
   const name = args.name('the group')
   await deleteGroup(client, name)
   if (args.isJson) printJson({ name, isDeleted: true })
-  else process.stdout.write(`deleted group ${name}\n`)
+  else print(`deleted group ${name}\n`)
 }
 
 function nameOf({ topic, partition }: Pick<Lag, 'topic' | 'partition'>): string {

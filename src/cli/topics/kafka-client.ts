@@ -5,6 +5,7 @@ import { type ClientLogin, KafkaClient, passwordLogin, tokenLogin } from '../../
 import { scramLogin } from '../../sdk/messaging/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { servedAddresses } from '../shared/served-addresses.ts'
+import { printMessage } from '../shared/terminal.ts'
 
 export const defaultBrokers = '127.0.0.1:9092'
 const defaultPort = 9092
@@ -55,7 +56,7 @@ async function findBrokers(
       throw error.code === 'unimplemented'
         ? new QuorateError(error.code, `${error.message}; give --brokers`)
         : error
-    process.stderr.write(`quorate: using ${defaultBrokers}, because ${servers.variable} tells no brokers\n`)
+    printMessage(`quorate: using ${defaultBrokers}, because ${servers.variable} tells no brokers\n`)
     return named(defaultBrokers)
   }
 }

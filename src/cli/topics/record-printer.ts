@@ -1,8 +1,10 @@
 import type { Time } from '../../base/io/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { Progress, printBytes } from '../shared/output.ts'
+import { Progress } from '../shared/output.ts'
 import { recordJson } from '../shared/record-json.ts'
+import { shownJson, shownText, shownValue } from '../shared/shown-text.ts'
+import { printBytes } from '../shared/terminal.ts'
 import { recordDecoder } from './schema-registry.ts'
 
 const lineFeed = Buffer.from('\n')
@@ -52,10 +54,15 @@ export class RecordPrinter {
   }
 }
 
-/** Values, or keys and values, as they are; or JSON. */
+/** Values, or keys and values; or JSON. A pipe gets the exact bytes, and a terminal gets them as from `quorate get`. */
 function printer(args: ClientArguments): (record: ReceivedRecord) => readonly Uint8Array[] {
-  if (args.isJson) return (record) => [Buffer.from(JSON.stringify(recordJson(record))), lineFeed]
+  const { isTTY } = process.stdout
+  const json = isTTY ? shownJson : JSON.stringify
+  if (args.isJson) return (record) => [Buffer.from(json(recordJson(record))), lineFeed]
   const none = new Uint8Array(0)
-  if (args.has('keys')) return ({ key = none, value = none }) => [key, tab, value, lineFeed]
-  return ({ value = none }) => [value, lineFeed]
+  const shown = (bytes: Uint8Array, show: typeof shownText): Uint8Array =>
+    isTTY ? Buffer.from(show(bytes)) : bytes
+  if (args.has('keys'))
+    return ({ key = none, value = none }) => [shown(key, shownText), tab, shown(value, shownText), lineFeed]
+  return ({ value = none }) => [shown(value, shownValue), lineFeed]
 }

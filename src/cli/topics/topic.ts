@@ -12,6 +12,7 @@ import {
 } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printLine, printTable } from '../shared/output.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { settingsOf } from './settings.ts'
 
@@ -36,7 +37,7 @@ export async function runCreate(client: KafkaClient, args: ClientArguments): Pro
     configuration: settingsOf(args.texts('config')),
   })
   if (outcome === 'found')
-    process.stderr.write('quorate: a response was lost, and the topic exists now; check its settings\n')
+    printMessage('quorate: a response was lost, and the topic exists now; check its settings\n')
   await describe(client, args, name)
 }
 
@@ -48,7 +49,7 @@ export async function runDelete(client: KafkaClient, args: ClientArguments): Pro
   const name = args.name('the topic')
   await deleteTopic(client, name)
   if (args.isJson) printJson({ name, isDeleted: true })
-  else process.stdout.write(`deleted topic ${name}\n`)
+  else print(`deleted topic ${name}\n`)
 }
 
 export async function runConfigure(client: KafkaClient, args: ClientArguments): Promise<void> {
@@ -80,8 +81,8 @@ async function describe(client: KafkaClient, args: ClientArguments, name: string
     printJson({ name, configuration, partitions })
     return
   }
-  process.stdout.write(`topic ${name}\n`)
-  for (const setting of own) process.stdout.write(`  ${setting.name}=${setting.value}\n`)
+  print(`topic ${name}\n`)
+  for (const setting of own) printLine(`  ${setting.name}=${setting.value}`)
   printTable(
     ['PARTITION', 'LEADER', 'START', 'END', 'REPLICAS', 'IN SYNC'],
     partitions.map(({ partition, leader, start, end, replicas, inSync }) => [

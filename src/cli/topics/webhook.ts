@@ -24,7 +24,8 @@ import {
   webhookNameProblem,
 } from '../../kafka/webhook-rules/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { printJson, printTable } from '../shared/output.ts'
+import { printJson, printLine, printTable } from '../shared/output.ts'
+import { print, printMessage } from '../shared/terminal.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { settingsOf } from './settings.ts'
 import { parseStart, partitionsOf } from './start-position.ts'
@@ -155,7 +156,7 @@ export async function runReplay(client: KafkaClient, args: ClientArguments): Pro
   const ends = partitions.map(({ end }) => end).join(',')
   if (count > 0) await configureGroup(client, name, new Map([['webhook.replay.ends', ends]]))
   if (args.isJson) printJson({ name, replayed: count })
-  else process.stdout.write(`dead letters of webhook ${name} that are delivered again: ${count}\n`)
+  else print(`dead letters of webhook ${name} that are delivered again: ${count}\n`)
 }
 
 /** The dead letters stay. */
@@ -164,7 +165,7 @@ export async function runDelete(client: KafkaClient, args: ClientArguments): Pro
   await webhookSettings(client, name)
   await remove(client, name)
   if (args.isJson) printJson({ name, isDeleted: true })
-  else process.stdout.write(`deleted webhook ${name}\n`)
+  else print(`deleted webhook ${name}\n`)
 }
 
 // ---- what several commands need --------------------------------------------------------------------------------
@@ -182,7 +183,7 @@ async function describe(
     // A webhook works without a permission for its dead letters, and its new secret is shown only here.
     partitionStates(client, deadLetters, deadLetters).catch((error: unknown) => {
       if (!isQuorateError(error, 'permission-denied')) throw error
-      process.stderr.write(`quorate: dead letters are not shown: ${error.message}\n`)
+      printMessage(`quorate: dead letters are not shown: ${error.message}\n`)
       return []
     }),
   ])
@@ -198,9 +199,9 @@ async function describe(
     })
     return
   }
-  process.stdout.write(`webhook ${name}: ${state}\n`)
-  for (const [setting, value] of configuration) process.stdout.write(`  ${setting}=${value ?? '(hidden)'}\n`)
-  if (newSecret !== undefined) process.stdout.write(`  the secret, which is not shown again: ${newSecret}\n`)
+  print(`webhook ${name}: ${state}\n`)
+  for (const [setting, value] of configuration) printLine(`  ${setting}=${value ?? '(hidden)'}`)
+  if (newSecret !== undefined) print(`  the secret, which is not shown again: ${newSecret}\n`)
   printTable(
     ['TOPIC', 'PARTITION', 'NEXT', 'END', 'LAG', 'FAILED', 'PROBLEM'],
     [...partitions, ...dead].map(Object.values),
@@ -323,5 +324,5 @@ function problemOf(flag: string, problem: string | undefined): string | undefine
 
 function printState(args: ClientArguments, name: string, state: string): void {
   if (args.isJson) printJson({ name, state })
-  else process.stdout.write(`webhook ${name}: ${state}\n`)
+  else print(`webhook ${name}: ${state}\n`)
 }
