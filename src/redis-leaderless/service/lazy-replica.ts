@@ -126,11 +126,7 @@ export class LazyReplica {
         isDraining: (id: NodeId) => this.#options.nodes.get(id)?.isDraining === true,
       }),
       isCutOff: redisSplitRule === 'keep-all' ? undefined : () => liveness.isCutOff,
-      // An initial member that has never started has no name yet, and sends no data either.
-      hasOldMembers: () =>
-        !isDataMember &&
-        (group.status().clusterVersion < redisClusterVersion ||
-          group.members().some(({ name, isLearner }) => name === '' && !isLearner)),
+      hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && !isDataMember,
       random: () => random.unit(),
       failed: (error) => {
         this.#logFailure(error)
