@@ -22,7 +22,7 @@ import {
 import { type BoltSource, BoltWriter } from '../bbolt/index.ts'
 import type { KeyValue } from '../codec/index.ts'
 import { type ConsistentCore, encodeCommand, everyKey, plainRange, type WriteCommand } from '../mvcc/index.ts'
-import { encodeRevision } from './etcd-schema.ts'
+import { encodeChange, encodeRevision } from './etcd-schema.ts'
 import { BackupContent, backupStatus, EtcdWriter, openBackup, restoredState } from './index.ts'
 import type { RestoreChanges } from './restored-state.ts'
 
@@ -281,6 +281,19 @@ test('revisions that etcd skipped count, although they have no key', () => {
   writer.endBucket()
   const head = writer.finish()
   assert.equal(restore(sourceOf(Buffer.concat([head, writer.take()]))).revision, 70)
+})
+
+test('a backup that lacks a change is refused, unless its history is given up', () => {
+  const writer = new BoltWriter()
+  writer.beginBucket(utf8Encode('key'))
+  const key = utf8Encode('k')
+  const record = { isPut: true, key, value: key, createRevision: 3, version: 1, lease: 0n }
+  writer.put(encodeRevision(3, 0), encodeChange({ kind: 'change', revision: 3, sub: 0, record }))
+  writer.endBucket()
+  const head = writer.finish()
+  const file = sourceOf(Buffer.concat([head, writer.take()]))
+  assert.throws(() => restoredState(openBackup(file), unchanged), /revision 2 is missing/)
+  assert.equal(restore(file, { ...unchanged, bumpRevision: 10 }).revision, 13)
 })
 
 test('a file that is no backup is refused with the reason', () => {

@@ -33,16 +33,19 @@ export function* itemsOfDatabase(
   }
   for (const entry of accessEntriesOf(file)) yield { kind: 'catalog', entry }
   let last = 1
+  let skipped = -1
   for (const { key, value } of file.pairs(bucketNames.keys)) {
     last = decodeRevision(key).revision
     const change = decodeChange(key, value)
-    if (change !== undefined) yield change
+    if (change === undefined) skipped = last
+    else yield change
   }
   const meta = metaOf(file)
   const compactions = [metaNames.compaction, metaNames.finishedCompaction]
     .map((name) => meta.get(name))
     .map((value) => (value === undefined ? -1 : decodeRevision(value).revision))
-  const compactRevision = Math.max(...compactions)
+  // Skipped revisions have no changes, so only a compaction can account for them.
+  const compactRevision = Math.max(skipped, ...compactions)
   // A compaction can remove the change of its own revision.
   return { revision: Math.max(last, compactRevision), compactRevision }
 }

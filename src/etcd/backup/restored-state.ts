@@ -8,7 +8,7 @@ import {
   userPrefix,
 } from '../../cluster/auth/index.ts'
 import { BoltReader, type BoltSource } from '../bbolt/index.ts'
-import { encodeStateItems, type StateItem } from '../mvcc/index.ts'
+import { encodeStateItems, RevisionGaps, type StateItem } from '../mvcc/index.ts'
 import { hasKnownPassword, isAccessEntry } from './access-buckets.ts'
 import { appliedIndexOf, hashOfDatabase, itemsOfDatabase, versionOfDatabase } from './etcd-reader.ts'
 import { isFirstFormat, itemsOfFirstFormat } from './first-format.ts'
@@ -116,9 +116,11 @@ export function restoredState(backup: Backup, changes: RestoreChanges): Restored
   let isAccessControlled = false
   let hasUsers = false
   let hasRootPassword: boolean | undefined
+  const gaps = new RevisionGaps()
   const items = backup.items()
   let next = items.next()
   for (; next.done !== true; next = items.next()) {
+    if (next.value.kind === 'change') gaps.add(next.value.revision, next.value.sub)
     if (next.value.kind !== 'catalog') continue
     const { name, value } = next.value.entry
     if (name === accessName) {
@@ -131,6 +133,7 @@ export function restoredState(backup: Backup, changes: RestoreChanges): Restored
   const revision = next.value.revision + bumpRevision
   const compactRevision = bumpRevision > 0 ? revision : next.value.compactRevision
   const head = { ...restoredPlace, digest, revision, compactRevision }
+  gaps.check(head)
   return {
     revision,
     isAccessControlled,

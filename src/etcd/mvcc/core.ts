@@ -44,6 +44,7 @@ import { checkOperation, choosePath, noOperationLimits, readBranch, validatePath
 import { checkRevision, rangeOf, readSingle } from './range.ts'
 import { defaultRangeCacheLimits, RangeCache, type RangeCacheLimits } from './range-cache.ts'
 import { freeLargeRows, restoredRows } from './restore.ts'
+import { RevisionGaps } from './revision-gaps.ts'
 import { StoreScrub } from './scrub.ts'
 import { defaultSessionLimits, type SessionLimits, Sessions, sessionRowsPrefix } from './sessions.ts'
 import { SnapshotDecoder, SnapshotEncoder, type SnapshotHead } from './snapshot.ts'
@@ -424,11 +425,12 @@ class Core implements ConsistentCore {
     this.#isDirty = true
     let installed: SnapshotHead | undefined
     const catalog: CatalogEntry[] = []
+    const gaps = new RevisionGaps()
     const decoder = new SnapshotDecoder({
       head: (head) => {
         installed = head
       },
-      ...restoredRows({ keys: this.#keys, leases: this.#leases, sessions: this.#sessions, catalog }),
+      ...restoredRows({ keys: this.#keys, leases: this.#leases, sessions: this.#sessions, catalog, gaps }),
     })
     const generation = this.#generation
     return {
@@ -441,6 +443,7 @@ class Core implements ConsistentCore {
         this.#assertGeneration(generation)
         decoder.finish()
         assert(installed !== undefined, 'a snapshot begins with its head')
+        gaps.check(installed)
         this.#applied.index = installed.appliedIndex
         this.#applied.term = installed.appliedTerm
         this.#applied.isRestoring = false

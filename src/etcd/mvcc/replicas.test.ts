@@ -22,6 +22,7 @@ import type {
 import { type ConsistentCore, createConsistentCore } from './core.ts'
 import { metaKey } from './meta-row.ts'
 import { plainRange } from './range.ts'
+import { revisionKey } from './rows.ts'
 
 interface Replica {
   readonly backend: MemoryBackend
@@ -300,6 +301,15 @@ test('a snapshot that is cut at any byte is refused', () => {
     }
   }
   assert.equal(refused, whole.length)
+})
+
+test('a store that has lost a record makes no snapshot', async () => {
+  const main = createReplica()
+  for (const key of ['a', 'b']) apply(main.core, encodeCommand({ session: undefined, write: put(key, '1') }))
+  flush(main)
+  await main.backend.commit([{ table: 'revisions', changes: [{ key: revisionKey(2, 0), value: undefined }] }])
+  const source = main.core.openSnapshot()
+  assert.throws(() => source.next(), { code: 'data-damaged' })
 })
 
 test('abandoned sessions expire and leave no rows, with equal digests on all replicas', () => {

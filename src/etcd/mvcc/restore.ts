@@ -5,6 +5,7 @@ import type { Batch } from '../../replication/tables/index.ts'
 import { decodeCatalogEntry } from './catalog.ts'
 import type { KeySpace } from './key-space.ts'
 import { decodeLease, type LeaseTable } from './lease-table.ts'
+import type { RevisionGaps } from './revision-gaps.ts'
 import { revisionOfKey, subOfKey } from './rows.ts'
 import type { Sessions } from './sessions.ts'
 import type { SnapshotRows } from './snapshot.ts'
@@ -15,10 +16,17 @@ export interface RestoredState {
   readonly sessions: Sessions
   /** Collects the entries, because the catalog is replaced at once. */
   readonly catalog: CatalogEntry[]
+  readonly gaps: RevisionGaps
 }
 
 /** Error `data-damaged`: a row comes twice. */
-export function restoredRows({ keys, leases, sessions, catalog }: RestoredState): Omit<SnapshotRows, 'head'> {
+export function restoredRows({
+  keys,
+  leases,
+  sessions,
+  catalog,
+  gaps,
+}: RestoredState): Omit<SnapshotRows, 'head'> {
   const add = (table: 'leases' | 'sessions', key: Uint8Array, value: Uint8Array): void => {
     if (keys.tables.get(table, key) !== undefined)
       throw new QuorateError('data-damaged', `a snapshot contains a row of ${table} twice`)
@@ -37,7 +45,11 @@ export function restoredRows({ keys, leases, sessions, catalog }: RestoredState)
       add('sessions', key, value)
       catalog.push(decodeCatalogEntry(key, value))
     },
-    revision: (key, value) => keys.restore(revisionOfKey(key), subOfKey(key), value),
+    revision: (key, value) => {
+      const [revision, sub] = [revisionOfKey(key), subOfKey(key)]
+      gaps.add(revision, sub)
+      keys.restore(revision, sub, value)
+    },
   }
 }
 

@@ -11,7 +11,8 @@ import type { KeyRange, Pair } from '../../replication/tables/index.ts'
 import { catalogRowKeySizeMax, catalogRowsPrefix } from './catalog.ts'
 import { leaseRowKeySize, leaseRowsPrefix } from './lease-table.ts'
 import { readRevision, writeRevision } from './meta-row.ts'
-import { recordSize, revisionKey, revisionKeySize } from './rows.ts'
+import { RevisionGaps } from './revision-gaps.ts'
+import { recordSize, revisionKey, revisionKeySize, revisionOfKey, subOfKey } from './rows.ts'
 import { responseRowKeySize, responseRowsPrefix, sessionRowKeySize, sessionRowsPrefix } from './sessions.ts'
 import { prefixRange, type StateTable, type Tables } from './tables.ts'
 
@@ -57,6 +58,8 @@ interface Section {
  */
 export class SnapshotEncoder {
   readonly #tables: Tables
+  readonly #head: SnapshotHead
+  readonly #gaps = new RevisionGaps()
   readonly #sections: Section[]
   readonly #out = new ByteWriter(2 * chunkSize)
   #sent = 0
@@ -69,6 +72,7 @@ export class SnapshotEncoder {
 
   constructor(tables: Tables, head: SnapshotHead) {
     this.#tables = tables
+    this.#head = head
     this.#sections = [
       prefixSection('leases', itemKind.lease, leaseRowsPrefix),
       prefixSection('sessions', itemKind.session, sessionRowsPrefix),
@@ -94,6 +98,7 @@ export class SnapshotEncoder {
     return compareBytes(key, this.#next) < 0
   }
 
+  /** Error `data-damaged`: the store has lost a record. */
   next(): Uint8Array | undefined {
     for (;;) {
       const waiting = this.#out.size - this.#sent
@@ -119,8 +124,10 @@ export class SnapshotEncoder {
     const mayChange = table !== 'revisions'
     let rows = 0
     const isOver = this.#tables.scan(table, range, (key, value) => {
-      if (!mayChange) this.#item(kind, key, value.subarray(0, recordSize(value)))
-      else if (!this.#before.has(rowName(table, key))) this.#item(kind, key, value)
+      if (!mayChange) {
+        this.#gaps.add(revisionOfKey(key), subOfKey(key))
+        this.#item(kind, key, value.subarray(0, recordSize(value)))
+      } else if (!this.#before.has(rowName(table, key))) this.#item(kind, key, value)
       if (++rows < rowsPerSlice && this.#out.size - this.#sent < chunkSize) return true
       this.#next = after(key)
       return false
@@ -132,6 +139,8 @@ export class SnapshotEncoder {
   }
 
   #finish(): void {
+    // A finished snapshot would release the log, which may have the only other copy of a lost record.
+    this.#gaps.check(this.#head)
     for (const { table, pair } of this.#before.values()) {
       if (pair === undefined) continue
       this.#item(kindOfRow(table, pair.key), pair.key, pair.value)

@@ -1,0 +1,34 @@
+import { QuorateError } from '../../base/util/index.ts'
+
+/** The revision of an empty store, which has no record. */
+const emptyRevision = 1
+
+/**
+ * Finds records that are missing in a snapshot or a backup. Every revision above the compaction has records, numbered from 0. A
+ * state without one of them would have an old value or lack a key, and its watchers would miss an event.
+ */
+export class RevisionGaps {
+  #revision = emptyRevision
+  #sub = 0
+  /** The highest revision that lacks a record. */
+  #missing = emptyRevision
+
+  /** Takes each record, in order. */
+  add(revision: number, sub: number): void {
+    const nextSub = revision === this.#revision ? this.#sub + 1 : 0
+    if (sub !== nextSub) this.#missing = revision
+    else if (revision > this.#revision + 1) this.#missing = revision - 1
+    this.#revision = revision
+    this.#sub = sub
+  }
+
+  /** Called after the last record. Error: `data-damaged`. */
+  check(state: { readonly revision: number; readonly compactRevision: number }): void {
+    const missing = this.#revision < state.revision ? state.revision : this.#missing
+    if (missing <= Math.max(state.compactRevision, emptyRevision)) return
+    throw new QuorateError(
+      'data-damaged',
+      `a change of revision ${missing} is missing, although it is not compacted`,
+    )
+  }
+}
