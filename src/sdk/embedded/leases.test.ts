@@ -17,7 +17,10 @@ async function open(t: TestContext): Promise<Quorate> {
 }
 
 /** A lease with 30 seconds. `endedCount` returns the number of calls of `ended`. */
-function hold(renew: () => Promise<unknown>): {
+function hold(
+  renew: () => Promise<unknown>,
+  expiresOnlyHere = false,
+): {
   lease: HeldLease
   time: ManualTime
   endedCount: () => number
@@ -30,6 +33,7 @@ function hold(renew: () => Promise<unknown>): {
     time,
     requestedMs: time.monotonicMs(),
     renew,
+    expiresOnlyHere: () => expiresOnlyHere,
     revoke: () => Promise.resolve(),
     ended: () => void count++,
   })
@@ -74,6 +78,24 @@ test('a program that was paused before it could read an answer renews its lease 
   await time.advance(60_000)
   answer.resolve()
   await settle()
+  await time.advance(1)
+  assert.equal(lease.signal.reason?.code, 'lease-not-found')
+})
+
+test('after a pause beyond its time, a lease is lost at once, unless only this process could have ended it', async (t) => {
+  for (const expiresOnlyHere of [false, true]) {
+    const { lease, time } = hold(() => new Promise(() => undefined), expiresOnlyHere)
+    const monotonicMs = time.monotonicMs.bind(time)
+    t.mock.method(time, 'monotonicMs', () => monotonicMs() + 60_000)
+    await time.advance(10_000)
+    assert.equal(lease.signal.aborted, !expiresOnlyHere)
+  }
+})
+
+test('a renewal without a response does not delay the loss of a lease', async () => {
+  const { lease, time } = hold(() => new Promise(() => undefined))
+  await time.advance(29_999)
+  assert.equal(lease.signal.aborted, false)
   await time.advance(1)
   assert.equal(lease.signal.reason?.code, 'lease-not-found')
 })

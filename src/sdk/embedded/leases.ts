@@ -6,7 +6,7 @@ import type { Lease } from '../api/index.ts'
 const renewalShare = 1 / 3
 /** Delay after a failed renewal. */
 const retryMs = 250
-/** Minimum timeout of a renewal. A program that was paused for too long may still have its lease and gets one more attempt. */
+/** Minimum timeout of a renewal. */
 const lateAttemptMs = 1_000
 
 export interface HeldLeaseOptions {
@@ -18,6 +18,11 @@ export interface HeldLeaseOptions {
   /** Error `lease-not-found`: the lease has ended. After any other error its state is unknown. */
   renew(timeoutMs: number): Promise<unknown>
   revoke: Lease['release']
+  /**
+   * Whether the lease can only expire in this process, whose clocks for leases stand still during a pause. It then gets one more
+   * attempt after its time has passed. Default: false.
+   */
+  expiresOnlyHere?(): boolean
   /** Called once, when renewal stops. */
   ended(): void
 }
@@ -70,14 +75,23 @@ export class HeldLease implements Lease {
   }
 
   #renewIn(delayMs: number): void {
+    this.#timer?.cancel()
     this.#timer = this.#options.time.startTimer(delayMs, () => void this.#renew())
   }
 
   async #renew(): Promise<void> {
-    const { time, renew } = this.#options
+    const { time, renew, expiresOnlyHere } = this.#options
     const startedMs = time.monotonicMs()
+    const leftMs = this.#heldUntilMs - startedMs
+    if (expiresOnlyHere?.() !== true) {
+      // Another node may have ended the lease, so the holder must not wait for a response beyond its time.
+      const expire = (): void =>
+        this.end(lostError(this.id, new QuorateError('timeout', 'its time has passed')))
+      if (leftMs <= 0) return expire()
+      this.#timer = time.startTimer(leftMs, expire)
+    }
     try {
-      await renew(Math.max(this.#heldUntilMs - startedMs, lateAttemptMs))
+      await renew(Math.max(leftMs, lateAttemptMs))
       this.#heldUntilMs = startedMs + 1000 * this.ttlSeconds
       if (!this.signal.aborted) this.#renewAfter(startedMs)
     } catch (error) {

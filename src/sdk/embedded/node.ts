@@ -254,9 +254,10 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     const requestedMs = time.monotonicMs()
     const granted = await this.#grant(wait, readLeaseSeconds(ttlSeconds, 'holdLease: ttlSeconds'))
     const renew = (timeoutMs: number): Promise<number> => this.#renew(granted.id, timeoutMs)
+    const expiresOnlyHere = (): boolean => this.#server.node.group.isOnlyVoter
     return this.#holdings.lease(
       granted.id,
-      (parts) => new HeldLease({ ...granted, ...parts, time, requestedMs, renew }),
+      (parts) => new HeldLease({ ...granted, ...parts, time, requestedMs, renew, expiresOnlyHere }),
     )
   }
 
