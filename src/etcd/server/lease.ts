@@ -56,6 +56,7 @@ async function grant(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise
   if (ttlSeconds > leaseTtlSecondsMax) {
     throw new QuorateError('lease-ttl-too-large', `${ttlSeconds} s, the limit is ${leaseTtlSecondsMax} s`)
   }
+  if (request.id !== 0n) await confirmFree(node, call, leaseId(request.id))
   for (let attempt = 1; ; attempt++) {
     const id = request.id === 0n ? randomLeaseId(node) : leaseId(request.id)
     try {
@@ -68,6 +69,20 @@ async function grant(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise
       if (!isTaken || attempt === idAttemptsMax) throw error
     }
   }
+}
+
+/**
+ * Resolves when the leader has applied the end of any earlier lease with this id. Until then it may find that lease expired, and
+ * its revoke, which names only the id, would follow the grant in the log. Error: `lease-exists`.
+ */
+async function confirmFree(node: EtcdNode, call: GrpcCall, id: LeaseId): Promise<void> {
+  const [seconds] = await askAboutLeases(node, 'remaining', [id], waitOptions(node, call)).catch(
+    (error: unknown) => {
+      // Nothing has been proposed yet.
+      throw isQuorateError(error, 'timeout') ? new QuorateError('leader-wait-timeout', error.message) : error
+    },
+  )
+  if (seconds !== undefined) throw new QuorateError('lease-exists', 'a lease with this id exists')
 }
 
 /** Like etcd, chooses positive ids only. */
