@@ -1,4 +1,5 @@
 import { emptyBytes, utf8Encode } from '../../base/util/index.ts'
+import type { Acl } from '../../cluster/auth/index.ts'
 import {
   decodeAuthenticateResponse,
   encodeAuthenticateRequest,
@@ -10,11 +11,16 @@ import {
   encodeDeleteRangeRequest,
   encodeRangeRequest,
 } from '../../etcd/codec/index.ts'
-import { rootPassword, rootToken } from './authenticator.ts'
+import { AccessChanges, retryAfterMs } from './access-changes.ts'
+import { rootPassword } from './authenticator.ts'
+import { checkAccess } from './check-access.ts'
 import type { ClientPaths } from './client-paths.ts'
 import type { SimulatedCluster } from './cluster.ts'
+import { Dismissals, guestRule, writerRole } from './dismissals.ts'
+import { GuestClients, guestsName } from './guest-clients.ts'
 import type { Violation } from './history.ts'
 import { deleteMessage, rangeMessage } from './messages.ts'
+import { topicName } from './topic-client.ts'
 
 const accessPromises = {
   refused: 'a client without permission is refused',
@@ -22,26 +28,41 @@ const accessPromises = {
   changes: 'a healed cluster changes users and permissions',
 } as const
 
-const retryAfterMs = 100
 const readAndWrite = 2
 const guest = { name: 'guest', password: 'welcome' }
+
+/** The topic load has no login. These rules let it go on. */
+const anonymousRules = (
+  [
+    ['topic', topicName],
+    ['group', '*'],
+    ['transactional-id', '*'],
+  ] as const
+).map(([resource, name]): Acl => ({ ...guestRule('ANONYMOUS', 'allow'), resource, name, operation: 'all' }))
 
 /**
  * Creates users and switches access control on, while load and faults continue. Then it grants and revokes the permission for one
  * key after the other. Between these changes a guest logs in, and reads or deletes that key at any server. The key never exists,
- * so the other checkers see nothing of this.
+ * so the other checkers see nothing of this. `Dismissals` runs beside it.
  */
 export class Administrator {
-  readonly violations: Violation[] = []
+  readonly #violations: Violation[] = []
   readonly #cluster: SimulatedCluster
   readonly #paths: ClientPaths
+  readonly #changes: AccessChanges
+  readonly #dismissals: Dismissals
   #running: Promise<void> = Promise.resolve()
-  /** Set when the load ends. The current round may last until then. */
-  #deadline = Number.POSITIVE_INFINITY
 
-  constructor(cluster: SimulatedCluster, paths: ClientPaths) {
+  constructor(cluster: SimulatedCluster, paths: ClientPaths, seed: number) {
+    const guests = new GuestClients(cluster, paths)
     this.#cluster = cluster
     this.#paths = paths
+    this.#changes = new AccessChanges(cluster, paths, guests)
+    this.#dismissals = new Dismissals(cluster, this.#changes, guests, seed)
+  }
+
+  get violations(): readonly Violation[] {
+    return [...this.#violations, ...checkAccess(this.#dismissals.history)]
   }
 
   start(): void {
@@ -50,34 +71,44 @@ export class Administrator {
 
   /** Resolves after the current round, so every run has a complete one. */
   async finish(deadline: number): Promise<void> {
-    this.#deadline = deadline
+    this.#changes.deadline = deadline
     await this.#running
-    if (this.#isLate) this.#report(accessPromises.changes, 'the administrator got no response in time')
-  }
-
-  get #isLate(): boolean {
-    return this.#cluster.scheduler.now >= this.#deadline
+    if (this.#changes.isLate)
+      this.#report(accessPromises.changes, 'the administrator got no response in time')
   }
 
   async #run(): Promise<void> {
-    const { scheduler } = this.#cluster
-    while (this.#paths.pickServer() === undefined && !this.#isLate) await scheduler.wait(retryAfterMs)
+    const { scheduler, topics } = this.#cluster
+    const changes = this.#changes
+    while (this.#paths.pickServer() === undefined && !changes.isLate) await scheduler.wait(retryAfterMs)
     if (this.#paths.pickServer()?.server?.unary === undefined) return
-    await this.#change('RoleAdd', encodeAuthNameRequest({ name: guest.name }), 'role-exists')
+    for (const name of [guest.name, writerRole])
+      await changes.call('RoleAdd', encodeAuthNameRequest({ name }), 'role-exists')
+    const perm = { permType: readAndWrite, key: utf8Encode(guestsName), rangeEnd: emptyBytes }
+    await changes.call(
+      'RoleGrantPermission',
+      encodeAuthRoleGrantPermissionRequest({ name: writerRole, perm }),
+    )
     for (const user of [{ name: 'root', password: rootPassword }, guest]) {
       const added = encodeAuthUserAddRequest({ ...user, options: undefined, hashedPassword: '' })
-      await this.#change('UserAdd', added, 'user-exists')
-      await this.#change(
+      await changes.call('UserAdd', added, 'user-exists')
+      await changes.call(
         'UserGrantRole',
         encodeAuthUserGrantRoleRequest({ user: user.name, role: user.name }),
       )
     }
+    if (topics !== undefined)
+      await changes.createRules(undefined, [...anonymousRules, guestRule('*', 'allow')])
     // While a member is away, the change is stored and not acknowledged. The log of group 0 enforces it for keys all the same.
-    await this.#change('AuthEnable', emptyBytes, 'own-words')
+    await changes.call('AuthEnable', emptyBytes, 'access-unconfirmed')
     this.#cluster.mark('access control on')
-    for (let round = 1; round === 1 || this.#deadline === Number.POSITIVE_INFINITY; round++) {
+    await Promise.all([this.#grantAndRevoke(), this.#dismissals.run()])
+  }
+
+  async #grantAndRevoke(): Promise<void> {
+    for (let round = 1; round === 1 || !this.#changes.isEnding; round++) {
       await this.#round(`guarded ${round}`, round % 2 === 0 ? 'Range' : 'DeleteRange')
-      await scheduler.wait(retryAfterMs)
+      await this.#cluster.scheduler.wait(retryAfterMs)
     }
   }
 
@@ -91,8 +122,9 @@ export class Administrator {
         : encodeDeleteRangeRequest(deleteMessage({ kind: 'delete', ...span }))
     const token = await this.#logIn()
     const expect = async (isAllowed: boolean, when: string, sent: string | undefined): Promise<void> => {
-      const result = await this.#paths.unary({ path: `/etcdserverpb.KV/${method}`, message, token: sent })
-      if (result === undefined || this.#isLate) return
+      const call = { path: `/etcdserverpb.KV/${method}`, message, token: sent }
+      const result = await this.#paths.unary(call, this.#paths.pickAnyServer())
+      if (result === undefined || this.#changes.isLate) return
       const isRefused =
         result.kind === 'failed' && ['permission-denied', 'user-name-empty'].includes(result.code)
       if (isAllowed && isRefused) this.#report(accessPromises.allowed, `${method} of ${key} ${when}`)
@@ -104,13 +136,13 @@ export class Administrator {
     await expect(false, 'before the grant', token)
     const interval = { key: utf8Encode(key), rangeEnd: emptyBytes }
     const perm = { permType: readAndWrite, ...interval }
-    const isFinal = await this.#change(
+    const { isFinal } = await this.#changes.call(
       'RoleGrantPermission',
       encodeAuthRoleGrantPermissionRequest({ name: guest.name, perm }),
     )
     await expect(true, 'after the grant', token)
     const revoked = encodeAuthRoleRevokePermissionRequest({ role: guest.name, ...interval })
-    await this.#change('RoleRevokePermission', revoked, 'permission-not-granted')
+    await this.#changes.call('RoleRevokePermission', revoked, 'permission-not-granted')
     if (isFinal) await expect(false, 'after the revocation', token)
   }
 
@@ -118,11 +150,12 @@ export class Administrator {
   async #logIn(): Promise<string | undefined> {
     const authenticate = (password: string): ReturnType<ClientPaths['unary']> => {
       const message = encodeAuthenticateRequest({ ...guest, password })
-      return this.#paths.unary({ path: '/etcdserverpb.Auth/Authenticate', message, token: undefined })
+      const call = { path: '/etcdserverpb.Auth/Authenticate', message, token: undefined }
+      return this.#paths.unary(call, this.#paths.pickAnyServer())
     }
     if ((await authenticate('wrong'))?.kind === 'answered')
       this.#report(accessPromises.refused, 'a wrong password')
-    while (!this.#isLate) {
+    while (!this.#changes.isLate) {
       const result = await authenticate(guest.password)
       if (result?.kind === 'answered') return decodeAuthenticateResponse(result.answer).token
       if (result?.code === 'auth-failed') this.#report(accessPromises.allowed, 'the right password')
@@ -131,26 +164,7 @@ export class Administrator {
     return undefined
   }
 
-  /**
-   * Retries a change until it succeeds, or fails with `doneCode` because an earlier attempt did. Returns false if an attempt has
-   * an unknown outcome: it may still take effect later.
-   */
-  async #change(method: string, message: Uint8Array, doneCode?: string): Promise<boolean> {
-    let isFinal = true
-    while (!this.#isLate) {
-      const result = await this.#paths.unary({
-        path: `/etcdserverpb.Auth/${method}`,
-        message,
-        token: rootToken,
-      })
-      if (result !== undefined && (result.kind === 'answered' || result.code === doneCode)) break
-      isFinal &&= result?.kind !== 'unknown'
-      await this.#cluster.scheduler.wait(retryAfterMs)
-    }
-    return isFinal
-  }
-
   #report(promise: string, facts: string): void {
-    this.violations.push({ promise, facts })
+    this.#violations.push({ promise, facts })
   }
 }

@@ -46,9 +46,11 @@ export class ClientPaths {
     return this.#carry(life, (server, terms) => server.execute(request, terms), timeoutMs)
   }
 
-  /** Calls a random server. Undefined if none runs, or if the servers of this run have no `unary`. */
-  async unary(call: UnaryCall): Promise<CallResult<Uint8Array> | undefined> {
-    const life = this.pickServer()
+  /** By default it calls a random member of the core. Undefined if none runs, or if the servers of this run have no `unary`. */
+  async unary(
+    call: UnaryCall,
+    life: ServerLife | undefined = this.pickServer(),
+  ): Promise<CallResult<Uint8Array> | undefined> {
     const unary = life?.server?.unary?.bind(life.server)
     return life && unary && this.#carry(life, (_, terms) => unary(call, terms))
   }

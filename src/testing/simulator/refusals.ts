@@ -50,6 +50,9 @@ const known: Readonly<Record<string, readonly [keyof typeof grpcStatus, string]>
   'etcdserver: permission denied': ['permissionDenied', 'permission-denied'],
   'etcdserver: user name is empty': ['invalidArgument', 'user-name-empty'],
   'etcdserver: user name already exists': ['failedPrecondition', 'user-exists'],
+  'etcdserver: user name not found': ['failedPrecondition', 'user-not-found'],
+  'etcdserver: role is not granted to the user': ['failedPrecondition', 'role-not-granted'],
+  'etcdserver: invalid auth token': ['unauthenticated', 'auth-token-invalid'],
   'etcdserver: role name already exists': ['failedPrecondition', 'role-exists'],
   'etcdserver: permission is not granted to the role': ['failedPrecondition', 'permission-not-granted'],
   'etcdserver: authentication is not enabled': ['failedPrecondition', 'auth-not-enabled'],
@@ -61,6 +64,7 @@ const known: Readonly<Record<string, readonly [keyof typeof grpcStatus, string]>
 /** Response to a retried numbered request whose first response is no longer stored. */
 const doneBefore = /^quorate: done before, at revision \d+ or earlier; its answer was too large to keep$/
 const doneBeforeCode = 'done-before'
+const unconfirmed = /^quorate: the change is stored, but these members have not confirmed it/
 /** Errors that etcd does not have. */
 const ownWords = /^quorate: /
 
@@ -87,5 +91,6 @@ function codeOf(status: GrpcStatus, text: string): string {
   const row = known[text]
   if (row !== undefined && grpcStatus[row[0]] === status) return row[1]
   if (doneBefore.test(text) && status === grpcStatus.failedPrecondition) return doneBeforeCode
+  if (unconfirmed.test(text) && status === grpcStatus.failedPrecondition) return 'access-unconfirmed'
   return row === undefined && ownWords.test(text) ? 'own-words' : `${unlistedCode} ${status} ${text}`
 }

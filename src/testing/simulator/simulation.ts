@@ -199,7 +199,7 @@ class Run {
     }
     const { topics, shared, placed } = this.#cluster
     const { users, dataMembers } = this.#cluster.options
-    if (users) this.#workloads.push(new Administrator(this.#cluster, this.#paths))
+    if (users) this.#workloads.push(new Administrator(this.#cluster, this.#paths, seed))
     if (options.lockClients) this.#workloads.push(new LockLoad(this.#cluster, seed, this.#recorder.calls))
     if (dataMembers || placed !== undefined) {
       this.#workloads.push(new DataMemberOperator(this.#cluster, this.#paths, this.#random.fork()))

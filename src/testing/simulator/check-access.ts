@@ -1,0 +1,40 @@
+import type { Violation } from './history.ts'
+
+export const forbiddenWritePromise = 'no write succeeds that an acknowledged change of permissions forbids'
+
+export type Protocol = 'etcd' | 'kafka' | 'redis'
+
+/** An acknowledged change after which nobody allows these writes again. */
+export interface Prohibition {
+  /** Undefined: clients without a login. */
+  readonly user: string | undefined
+  readonly protocols: readonly Protocol[]
+  readonly change: string
+  readonly acknowledgedAt: number
+}
+
+/** A write that a node has accepted. */
+export interface AcceptedWrite {
+  readonly user: string | undefined
+  readonly protocol: Protocol
+  readonly node: string
+  /** When the client began to send it. */
+  readonly sentAt: number
+}
+
+export interface AccessHistory {
+  readonly prohibitions: Prohibition[]
+  readonly writes: AcceptedWrite[]
+}
+
+/** A write that was sent before the acknowledgement may succeed. */
+export function checkAccess({ prohibitions, writes }: AccessHistory): Violation[] {
+  return writes.flatMap(({ user, protocol, node, sentAt }) =>
+    prohibitions
+      .filter((one) => one.user === user && one.protocols.includes(protocol) && one.acknowledgedAt <= sentAt)
+      .map(({ change, acknowledgedAt }) => ({
+        promise: forbiddenWritePromise,
+        facts: `${node} took a ${protocol} write of ${user ?? 'nobody'} from ${sentAt}, after ${change} at ${acknowledgedAt}`,
+      })),
+  )
+}
