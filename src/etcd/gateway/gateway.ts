@@ -77,7 +77,14 @@ export class Gateway {
   readonly #contexts = new Map<Socket, CallContext>()
   /** Ends a stream that its client would keep open. */
   readonly #streams = new Set<(error: GrpcError) => void>()
-  readonly #held: HeldBytes = { bytes: 0 }
+  readonly #held: HeldBytes = {
+    bytes: 0,
+    admit: (ownBytes) => {
+      const { budget = unlimitedBudget } = this.#options
+      if (this.#held.bytes - ownBytes > budget.bufferBytesMax(heldBytesMax))
+        throw new GrpcError(grpcStatus.resourceExhausted, 'etcdserver: too many requests')
+    },
+  }
 
   constructor(options: GatewayOptions) {
     this.#options = options
@@ -154,10 +161,7 @@ export class Gateway {
 
   #admit(request: IncomingMessage): void {
     if (request.method !== 'POST') throw new GrpcError(grpcStatus.unimplemented, 'Method Not Allowed')
-    const { budget = unlimitedBudget } = this.#options
-    if (this.#held.bytes > budget.bufferBytesMax(heldBytesMax)) {
-      throw new GrpcError(grpcStatus.resourceExhausted, 'etcdserver: too many requests')
-    }
+    this.#held.admit(0)
   }
 
   /** The bytes count as held until the work has ended. */
@@ -211,13 +215,15 @@ export class Gateway {
     }
     this.#streams.add(fail)
     this.#options.keepOpen(request)
-    forwardObjects(request, new JsonSplitter(this.#jsonBytesMax), method.request, call, fail)
+    const splitter = new JsonSplitter(this.#jsonBytesMax, this.#held)
+    forwardObjects(request, splitter, method.request, call, fail)
     try {
       await this.#sendStream(method, call, response)
     } catch (error) {
       throw failure ?? error
     } finally {
       this.#streams.delete(fail)
+      splitter.close()
     }
   }
 

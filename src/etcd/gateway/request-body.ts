@@ -13,6 +13,8 @@ function tooLarge(bytesMax: number): GrpcError {
 /** Bytes that all calls of the gateway hold together. */
 export interface HeldBytes {
   bytes: number
+  /** Throws if the other calls hold too much. `ownBytes` are those of the caller, so one request of any valid size fits. */
+  admit(ownBytes: number): void
 }
 
 /**
@@ -30,8 +32,15 @@ export async function readBody(request: IncomingMessage, bytesMax: number, held:
         size += chunk.length
         held.bytes += chunk.length
         chunks.push(chunk)
-        isOpen = size <= bytesMax
-        if (!isOpen) reject(tooLarge(bytesMax))
+        try {
+          if (size > bytesMax) throw tooLarge(bytesMax)
+          // Many requests can begin while nothing is held, and grow afterwards.
+          held.admit(size)
+        } catch (error) {
+          isOpen = false
+          chunks.length = 0
+          reject(error)
+        }
       })
       request.on('end', resolve)
       request.on('close', () => reject(new GrpcError(grpcStatus.cancelled, 'the client has disconnected')))
@@ -48,38 +57,53 @@ function textOf(pieces: readonly Uint8Array[]): string {
   return text
 }
 
+/** A keep-alive that arrives in two parts must not end its stream because others hold too much. */
+const smallObjectBytesMax = 1_024
 const [quote, backslash] = [0x22, 0x5c]
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d]
 
 /** Splits a body that stays open into its JSON objects. */
 export class JsonSplitter {
   readonly #bytesMax: number
+  readonly #held: HeldBytes
   /** The beginning of an object that has not ended. */
   #pieces: Uint8Array[] = []
   #size = 0
   #depth = 0
   #isInString = false
   #isEscaped = false
+  #isClosed = false
 
-  constructor(bytesMax: number) {
+  /** An object counts as held until it has ended. */
+  constructor(bytesMax: number, held: HeldBytes) {
     this.#bytesMax = bytesMax
+    this.#held = held
   }
 
   /** Returns the objects that end in `chunk`. Throws a JsonError or GrpcError. */
   push(chunk: Uint8Array): string[] {
     const objects: string[] = []
+    if (this.#isClosed) return objects
     let start = 0
     for (let i = 0; i < chunk.length; i++) {
       if (!this.#endsWith(chunk[i] as number)) continue
       this.#keep(chunk.subarray(start, i + 1))
       start = i + 1
       objects.push(textOf(this.#pieces))
-      this.#pieces = []
-      this.#size = 0
+      this.#release()
     }
     // Between objects there is only space.
-    if (this.#depth > 0) this.#keep(chunk.subarray(start))
+    if (this.#depth > 0) {
+      this.#keep(chunk.subarray(start))
+      if (this.#size > smallObjectBytesMax) this.#held.admit(this.#size)
+    }
     return objects
+  }
+
+  /** The call has ended. */
+  close(): void {
+    this.#isClosed = true
+    this.#release()
   }
 
   /** The body ends here. Throws a JsonError if an object has not ended. */
@@ -87,8 +111,15 @@ export class JsonSplitter {
     if (this.#depth > 0) throw new JsonError('unexpected EOF')
   }
 
+  #release(): void {
+    this.#held.bytes -= this.#size
+    this.#pieces = []
+    this.#size = 0
+  }
+
   #keep(bytes: Uint8Array): void {
     this.#size += bytes.length
+    this.#held.bytes += bytes.length
     if (this.#size > this.#bytesMax) throw tooLarge(this.#bytesMax)
     this.#pieces.push(bytes)
   }

@@ -51,7 +51,13 @@ export function openRegistry(parts: RegistryParts): OpenRegistry {
   const answer = thread.answer.bind(thread)
   const registry = new Registry({ catalog, time, answer, accessVersion: () => access.users.version })
   const logins = new Logins(access)
-  const held = { bytes: 0 }
+  const held = {
+    bytes: 0,
+    admit(ownBytes: number): void {
+      if (held.bytes - ownBytes > budget.bufferBytesMax(heldBytesMax))
+        throw new Refusal(errorCodes.overloaded, 'Too many schemas are waiting to be checked')
+    },
+  }
 
   const replyOf = async (path: string, work: () => Promise<RegistryReply>): Promise<RegistryReply> => {
     const reply = await registry
@@ -74,8 +80,7 @@ export function openRegistry(parts: RegistryParts): OpenRegistry {
     const caller = callerOf(access, client)
     if (method !== 'POST' && method !== 'PUT') return await registry.run({ method, path }, caller)
     if (request.destroyed) throw new Refusal(errorCodes.malformed, 'The client has disconnected')
-    if (held.bytes > budget.bufferBytesMax(heldBytesMax))
-      throw new Refusal(errorCodes.overloaded, 'Too many schemas are waiting to be checked')
+    held.admit(0)
     const body = await readBody(request, bodyBytesMax, held)
     held.bytes += body.length
     return await registry.run({ method, path, body }, caller).finally(() => {
