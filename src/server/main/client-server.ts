@@ -24,6 +24,7 @@ import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
 import {
   HistoryReports,
   kafkaAndRedisRequestCount,
+  keepOpen,
   MemberReports,
   serveCheckups,
   withSlowCallsLogged,
@@ -114,7 +115,11 @@ export function createClientServer(
           messageBytesMax,
           time,
           logger,
-          keepOpen: (request) => grpc.keepOpen(request),
+          // The request has come to a client port, or to one of `--listen-client-http-urls`.
+          keepOpen(request) {
+            grpc.keepOpen(request)
+            keepOpen(request)
+          },
           routeOf: (path) => routeOf(path),
         })
       : undefined

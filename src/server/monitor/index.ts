@@ -3,7 +3,7 @@
  * Reading a report changes nothing.
  *
  * Files in reading order:
- * - `monitor`, `status`, `status-http`, `probes`: the data and its HTTP routes.
+ * - `monitor`, `status`, `status-http`, `probes`, `http-listener`: the data, its HTTP routes, and their ports.
  * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `placement-metrics`, `damage`: the metric families, in the
  *   format of `metric-text`.
  * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
@@ -14,9 +14,10 @@
 export { serveCheckups } from './checkups.ts'
 export { kafkaAndRedisRequestCount } from './history-reading.ts'
 export { HistoryReports } from './history-reports.ts'
+export { type HttpHandler, keepOpen, listenHttp } from './http-listener.ts'
 export { Instruments, instrumented } from './instruments.ts'
 export { MemberReports } from './member-reports.ts'
 export { ServerMonitor } from './monitor.ts'
 export { withSlowCallsLogged } from './slow-calls.ts'
 export type { ServerStatus } from './status.ts'
-export { createHttpHandler, type HttpHandler, listenHttp } from './status-http.ts'
+export { createHttpHandler } from './status-http.ts'

@@ -1,9 +1,8 @@
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { Address } from '../../base/io/index.ts'
-import { listenAt, type TlsServer } from '../../base/platform/index.ts'
-import { assert, formatId } from '../../base/util/index.ts'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { formatId } from '../../base/util/index.ts'
 import type { PlacementView } from '../../cluster/controller/index.ts'
 import { etcdVersion, type ProbedMember } from '../wiring/index.ts'
+import type { HttpHandler } from './http-listener.ts'
 import { metricTextType } from './metric-text.ts'
 import {
   chosenChecks,
@@ -27,43 +26,12 @@ export interface StatusSource {
 
 const plainText = 'text/plain; charset=utf-8'
 
-export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void
-
 /** Serves etcd's HTTP routes. `isForOperators`: on the ports for metrics, which also have `/status`. */
 export function createHttpHandler(source: StatusSource, isForOperators: boolean): HttpHandler {
   return (request, response) => {
     respond(source, isForOperators, request, response).catch((error: unknown) => {
       send(response, 500, plainText, error instanceof Error ? error.message : String(error))
     })
-  }
-}
-
-/** Listens for HTTP requests, with `tls` for HTTPS. Errors: `address-in-use`, `address-invalid`. */
-export async function listenHttp(
-  handler: HttpHandler,
-  address: Address,
-  tls: TlsServer | undefined,
-): Promise<{ stop(): Promise<void> }> {
-  const server = createServer({ requestTimeout: 10_000, headersTimeout: 5_000 }, handler)
-  server.on('clientError', (_error, socket) => socket.destroy())
-  if (tls !== undefined) {
-    const [accept] = server.listeners('connection')
-    assert(accept !== undefined, 'an HTTP server has a connection listener')
-    server.removeAllListeners('connection')
-    server.on('connection', (socket) => {
-      // Without this listener, an error would end the process.
-      socket.on('error', () => undefined)
-      tls.accept(socket, (secure) => accept.call(server, secure))
-    })
-  }
-  const listening = await listenAt(server, address, { allowHalfOpen: true })
-  server.on('error', () => undefined)
-  return {
-    stop() {
-      listening.close()
-      server.closeAllConnections()
-      return Promise.resolve()
-    },
   }
 }
 
