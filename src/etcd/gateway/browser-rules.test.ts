@@ -58,6 +58,9 @@ test('--host-whitelist refuses other names in the Host header', async (t) => {
     statuses.push((await send('POST', { host }))[0])
   }
   assert.deepEqual(statuses, [200, 200, 200, 421, 421, 421])
+  const named = await startClient(t, [], ['Quorate.Example', '::1'])
+  for (const host of ['quorate.example', 'QUORATE.example:2379', '[::1]'])
+    assert.equal((await named('POST', { host }))[0], 200, host)
   const all = await startClient(t, [], ['*'])
   assert.deepEqual(await all('POST', { host: 'any.example' }), [200, undefined])
 })

@@ -24,7 +24,7 @@ export function refuseForbidden(
 ): boolean {
   const host = hostnameOf(request.headers.host ?? '')
   const isSecure = (request.socket as Partial<TLSSocket>).encrypted === true
-  if (!isSecure && hosts.size > 0 && !hosts.has('*') && !hosts.has(host)) {
+  if (!isSecure && hosts.size > 0 && !hosts.has('*') && !isListed(hosts, host)) {
     refuse(response, 421, `--host-whitelist of this server does not contain ${JSON.stringify(host)}`)
     return true
   }
@@ -44,9 +44,14 @@ export function refuseForbidden(
   return true
 }
 
-/** The host without its port, and an IPv6 address without brackets. */
-function hostnameOf(host: string): string {
-  return /^\[(.*)\]:[0-9]*$/.exec(host)?.[1] ?? host.replace(/:[0-9]*$/, '')
+/** The header `Host` without its port, in lower case, and an IPv6 address without brackets. */
+export function hostnameOf(host: string): string {
+  return (/^\[(.*)\](?::[0-9]*)?$/.exec(host)?.[1] ?? host.replace(/:[0-9]*$/, '')).toLowerCase()
+}
+
+/** Whether `--host-whitelist` has a result of `hostnameOf`, in any case. */
+export function isListed(hosts: BrowserRules['hosts'], name: string): boolean {
+  return [...hosts].some((listed) => listed.toLowerCase() === name)
 }
 
 function refuse(response: ServerResponse, status: number, text: string): void {

@@ -20,7 +20,7 @@
  * Sources: grpc-gateway 2.26 (runtime), protobuf-go (encoding/protojson), server/embed/serve.go of etcd 3.6.
  * Not implemented: websockets, which etcd accepts for streams.
  */
-export type { BrowserRules } from './browser-rules.ts'
+export { type BrowserRules, hostnameOf, isListed } from './browser-rules.ts'
 export { Gateway, type JsonCall, type JsonResult, type JsonRoute } from './gateway.ts'
 export { createClientHandler } from './http-handler.ts'
 export { grpcErrorOf, sendPieces } from './http-response.ts'

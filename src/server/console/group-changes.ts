@@ -21,10 +21,9 @@ export interface GroupMove {
  * members or does not exist, and those of the access rules.
  */
 export async function moveGroup(client: KafkaClient, { group, topic, to }: GroupMove): Promise<void> {
-  const timestamp = to === 'start' || to === 'end' ? offsetAt[to] : Number(to)
-  if (to === '' || !Number.isSafeInteger(timestamp) || (to !== 'start' && to !== 'end' && timestamp < 0)) {
+  if (!/^(start|end|\d{1,15})$/.test(to))
     throw new QuorateError('invalid-argument', `"${to}" is no place in a topic`)
-  }
+  const timestamp = to === 'start' || to === 'end' ? offsetAt[to] : Number(to)
   const consumers = await describeGroup(client, group)
   const found = consumers ?? (await describeShareGroup(client, group))
   if (found === undefined) throw new QuorateError('invalid-argument', `there is no group ${group}`)

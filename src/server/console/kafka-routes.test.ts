@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
+import type { ServerResponse } from 'node:http'
 import test from 'node:test'
 import { SpreadCluster } from '../../../test/support/kafka/spread-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
-import { commitOffsets, createTopic, moveShareGroup } from '../../kafka/client/index.ts'
+import { commitOffsets, createTopic, type KafkaClient, moveShareGroup } from '../../kafka/client/index.ts'
 import { writeBatch } from '../../kafka/codec/index.ts'
-import { kafkaRoutes } from './kafka-routes.ts'
+import { moveGroup } from './group-changes.ts'
+import { askKafka, kafkaRoutes, type TopicSource } from './kafka-routes.ts'
 import type { GroupReport, GroupsReport, RecordsReport, ScanReport, TopicsReport } from './topic-data.ts'
 
 const recordCount = 400
@@ -143,4 +145,24 @@ test('topics, groups and records are read from a cluster in which no node has al
       assert.deepEqual([rest.numbers, rest.skipped], [all.filter((i) => partitionOf(i) !== near), []])
     },
   )
+})
+
+test('the consoles of a node have a limited number of Kafka clients', async () => {
+  const source = { connect: () => ({ close() {} }), registry() {} } as unknown as TopicSource
+  const response = { req: { method: 'GET', headers: {}, socket: {} }, once() {} } as unknown as ServerResponse
+  const slow = Promise.withResolvers<string>()
+  const ask = (): Promise<unknown> => askKafka(source, () => slow.promise, new URLSearchParams(), response)
+  const running = Array.from({ length: 64 }, ask)
+  const refused = assert.rejects(ask(), { code: 'overloaded' })
+  slow.resolve('done')
+  await Promise.all([refused, ...running])
+  assert.equal(await ask(), 'done')
+})
+
+test('a group is not moved to a place that is no time', async () => {
+  for (const to of ['', ' ', '-2', '0x10', 'later'])
+    await assert.rejects(
+      moveGroup({} as KafkaClient, { group: 'g', topic: 't', to }),
+      /is no place in a topic/,
+    )
 })

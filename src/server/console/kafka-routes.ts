@@ -44,7 +44,10 @@ const recordsMax = 1_000
 const namesMax = 200
 /** Each holds records in memory. */
 const scansMax = 8
+/** Each has connections to the brokers, which other clients need too. */
+const requestsMax = 64
 
+const requestCounts = new WeakMap<TopicSource, number>()
 const scanCounts = new WeakMap<TopicSource, number>()
 
 export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
@@ -80,7 +83,7 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/page/groups/delete', (client, query) => deleteGroup(client, query.get('group') ?? '')],
 ])
 
-/** Runs a route with a client of its own. A read ends when the browser no longer waits for it. */
+/** Runs a route with a client of its own. A read ends when the browser no longer waits for it. Error: `overloaded`. */
 export async function askKafka(
   source: TopicSource,
   route: Route,
@@ -92,11 +95,17 @@ export async function askKafka(
     token: headers.authorization?.replace(/^Bearer +/i, ''),
     host: socket.remoteAddress ?? '',
   }
+  const count = (change: number): void =>
+    void requestCounts.set(source, (requestCounts.get(source) ?? 0) + change)
+  if (requestCounts.get(source) === requestsMax)
+    throw new QuorateError('overloaded', 'Too many consoles read topics at this node. Try again.')
   const client = source.connect(visitor)
   if (method !== 'POST') response.once('close', () => client.close())
+  count(1)
   try {
     return (await route(client, query, source, source.registry(visitor))) ?? {}
   } finally {
+    count(-1)
     client.close()
   }
 }

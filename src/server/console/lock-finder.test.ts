@@ -96,7 +96,7 @@ test('the list says when it is not complete', async () => {
   ])
 })
 
-test('a long search is repeated less often, and a lease with thousands of keys is read once', async () => {
+test('a long search is repeated less often, and a lease with thousands of keys is read seldom', async () => {
   const crowd = Array.from({ length: 2_100 }, (_, i) => ({ key: `event-${i}`, lease: 7n }))
   const cluster = clusterOf([...crowd, { key: 'a/7', lease: 7n, value: 'ada' }, { key: 'b/8', lease: 8n }])
   const { read, seen } = cluster
@@ -105,4 +105,8 @@ test('a long search is repeated less often, and a lease with thousands of keys i
   seen.nowMs = 1
   assert.deepEqual(await read('a'), ['a (1): ada 7'])
   assert.equal(seen.keysOf, 3)
+  // Otherwise a lock that this lease takes later would never be shown.
+  seen.nowMs = 10_000
+  await read()
+  assert.equal(seen.keysOf, 5)
 })

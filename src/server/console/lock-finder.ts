@@ -18,8 +18,9 @@ export interface LeaseSource {
 const leasesMax = 50_000
 /** The search gives way to other work after this time. */
 const turnMs = 2
-/** A lease with more keys is read once: reading its keys again and again would delay other work. */
+/** A lease with more keys is read only once in this time: reading its keys again and again would delay other work. */
 const keysMax = 2_000
+const crowdedMs = 10_000
 /** It takes at most this part of the time, however often somebody asks. */
 const busyShareMax = 0.05
 /** Locks of one response, and locks that are read for it. The user may not be allowed to see some. */
@@ -47,6 +48,7 @@ export class LockFinder {
   #usableUntilMs = 0
   /** The names in leases with more than `keysMax` keys. */
   #crowded: ReadonlyMap<bigint, readonly Uint8Array[]> = new Map()
+  #crowdedUntilMs = 0
 
   constructor(leases: LeaseSource) {
     this.#leases = leases
@@ -89,6 +91,10 @@ export class LockFinder {
     const ids = source.ids()
     const names = new Map<string, Uint8Array>()
     const crowded = new Map<bigint, readonly Uint8Array[]>()
+    if (source.monotonicMs() >= this.#crowdedUntilMs) {
+      this.#crowded = new Map()
+      this.#crowdedUntilMs = source.monotonicMs() + crowdedMs
+    }
     let turnEndMs = source.monotonicMs() + turnMs
     for (const id of ids.slice(0, leasesMax)) {
       const known = this.#crowded.get(id)

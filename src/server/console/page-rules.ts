@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import type { BrowserRules } from '../../etcd/gateway/index.ts'
+import { type BrowserRules, hostnameOf, isListed } from '../../etcd/gateway/index.ts'
 
 export interface PageRules extends BrowserRules {
   /** Host names in the URLs of this member. */
@@ -24,9 +24,10 @@ export interface RequestSource {
 export function refusalOf(rules: PageRules, { host, origin, isSecure }: RequestSource): string | undefined {
   const { origins, hosts } = rules
   const scheme = isSecure ? 'https' : 'http'
-  const name = nameOf(host)
+  const name = hostnameOf(host)
   if (!isSecure && hosts.size > 0 && !hosts.has('*')) {
-    if (!hosts.has(name)) return `--host-whitelist of this server does not contain ${JSON.stringify(name)}`
+    if (!isListed(hosts, name))
+      return `--host-whitelist of this server does not contain ${JSON.stringify(name)}`
   } else if (!isSecure && !isOwnName(rules, name) && !origins.has('*') && !origins.has(`http://${host}`)) {
     return (
       `This server does not know the name ${JSON.stringify(name)}. Open the page with an IP address or with a name from ` +
@@ -72,9 +73,4 @@ export function changeRefusalOf({ origins }: PageRules, source: ChangeSource): s
 function isOwnName({ ownNames }: PageRules, name: string): boolean {
   if (name === '') return false
   return isIP(name) !== 0 || !name.includes('.') || name.endsWith('.localhost') || ownNames.has(name)
-}
-
-/** The host without its port, in lower case, and an IPv6 address without brackets. */
-function nameOf(host: string): string {
-  return (/^\[(.*)\](?::[0-9]*)?$/.exec(host)?.[1] ?? host.replace(/:[0-9]*$/, '')).toLowerCase()
 }

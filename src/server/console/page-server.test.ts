@@ -148,6 +148,7 @@ test('a page of a level costs calls for its entries and not for the keys in its 
   const first = await level('', '', 20)
   assert.deepEqual([first.names.length, first.names[0], first.names.at(-1)], [20, '00/ 100', '19/ 100'])
   assert.ok(seen.calls <= 3 * 21, `${seen.calls} calls`)
+  assert.equal((await level('', '', 2.5)).names.length, 2)
   const rest = await level('', first.next)
   assert.deepEqual(
     [rest.names.length, rest.names[0], rest.names.at(-1), rest.next],

@@ -154,7 +154,7 @@ async function serve(
     // These counters are for everybody, as at /metrics.
     sendJson(response, 200, await history(searchParams.has('recent') ? 1 : 60))
   } else if (pathname.startsWith('/page/redis/')) {
-    const proof = { token, certificateName: clientNameOf(request.socket) }
+    const proof = { token: token?.replace(/^Bearer +/i, ''), certificateName: clientNameOf(request.socket) }
     sendJson(response, 200, await redis.read(pathname, searchParams, proof))
   } else if (kafkaRoute !== undefined) {
     const source = topics()
@@ -167,7 +167,7 @@ async function serve(
     const question = {
       prefix: bytesOf(searchParams, 'prefix'),
       from: bytesOf(searchParams, 'from'),
-      limit: Math.min(Math.max(Number(searchParams.get('limit')) || 100, 1), limitMax),
+      limit: Math.min(Math.max(Math.floor(Number(searchParams.get('limit'))) || 100, 1), limitMax),
       separators: Buffer.from(searchParams.get('separators') ?? '/').subarray(0, separatorsMax),
     }
     sendJson(response, 200, await readLevel(new VisitorCalls(calls, request.socket, token), question))

@@ -117,7 +117,7 @@ export async function searchKeys(visitor: RedisVisitor, text: string, from: stri
     const cursor = database === first ? firstCursor : '0'
     if (keys.length >= matchCountMax || (visitor.elapsedMs >= scanMsMax && database !== first))
       return result(`${database}.0`)
-    if (cursor === '0' && (await countKeys(visitor, known)) === 0) continue
+    if (!known.isUsed || (cursor === '0' && (await countKeys(visitor, known)) === 0)) continue
     const found = new Folding('', false, lineCountMax)
     const scanFor = (pattern: string): Promise<string | undefined> =>
       ifAllowed(scan(visitor, { database, cursor, pattern, type: '' }, found, matchCountMax))
