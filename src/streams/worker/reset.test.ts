@@ -11,6 +11,7 @@ import {
   deleteGroup,
   deleteRecords,
   deleteTopic,
+  describeGroup,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
 import { type Program, program } from '../program/index.ts'
@@ -148,4 +149,18 @@ test('queries write nothing into a topic of the user that has the name of theirs
   assert.equal(answer, '1')
   assert.match(refusal, /cannot ask others while count.questions or count.answers is a topic of yours/)
   assert.equal((await s.user.read('count.questions')).length, 1)
+})
+
+test('a program can be reset as soon as its worker has stopped, even one that was still joining', async (t) => {
+  if (isLeftOut(t)) return
+  const s = await Story.begin(1)
+  await s.publish('a')
+  await s.runOnce()
+  const host = s.start()
+  await s.admin(async (client) => {
+    while ((await describeGroup(client, 'count'))?.members.length !== 1);
+  })
+  await s.do(host.worker?.stop() ?? assert.fail())
+  await s.reset()
+  assert.deepEqual(await s.topicNames(), ['counts', 'words'])
 })

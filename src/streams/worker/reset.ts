@@ -1,3 +1,4 @@
+import { sleep } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   type ClusterTopic,
@@ -18,6 +19,9 @@ import {
   writerOf,
 } from './ownership.ts'
 import type { Reading } from './scan.ts'
+
+/** Kafka delays the first rebalance of a group by 3 s. */
+const rebalanceEnd = { waitMsMax: 10_000, pollMs: 100 } as const
 
 /**
  * Deletes the offsets and the internal topics of a program, those of its earlier versions too, and nothing of its user. Error
@@ -71,10 +75,7 @@ function stageTopicKind(plan: Plan, name: string): TopicKind | undefined {
 
 /** Consumers of other topics may have had the name of the program for their group. They keep their offsets. */
 async function removeOffsets(client: KafkaClient, plan: Plan, ownTopics: readonly string[]): Promise<void> {
-  const group = await describeGroup(client, plan.name)
-  if (group === undefined) return
-  if (group.members.length > 0)
-    throw new QuorateError('invalid-argument', `group ${plan.name} has members; stop them first`)
+  if ((await onceEmpty(client, plan.name)) === 'missing') return
   const isInput = (name: string): boolean =>
     plan.stages.some(({ topic }) => topic === name) ||
     ownTopics.includes(name) ||
@@ -85,4 +86,16 @@ async function removeOffsets(client: KafkaClient, plan: Plan, ownTopics: readonl
   )
   if (own.length === offsets.length) await deleteGroup(client, plan.name)
   else if (own.length > 0) await deleteOffsets(client, plan.name, own)
+}
+
+/** A group whose last member has left while it was joining cannot be deleted before that rebalance is over. */
+async function onceEmpty(client: KafkaClient, name: string): Promise<'missing' | 'found'> {
+  const untilMs = client.time.monotonicMs() + rebalanceEnd.waitMsMax
+  for (; ; await sleep(client.time, rebalanceEnd.pollMs)) {
+    const group = await describeGroup(client, name)
+    if (group === undefined) return 'missing'
+    if (group.members.length > 0)
+      throw new QuorateError('invalid-argument', `group ${name} has members; stop them first`)
+    if (group.state === 'Empty' || client.time.monotonicMs() > untilMs) return 'found'
+  }
 }
