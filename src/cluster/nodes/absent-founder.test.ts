@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
+import { planAccessChange, rootUser } from '../auth/index.ts'
 
 async function startTwoOfThree(): Promise<PlacedCluster> {
   const cluster = new PlacedCluster(3)
@@ -34,4 +35,17 @@ test('a data node joins a new cluster without a member that has never started', 
   await cluster.addDataNodes(['d1'])
   await cluster.createTopic(2, 'd1')
   await cluster.checkRecords()
+})
+
+test('a new cluster takes users without a member that has never started', async () => {
+  const cluster = await startTwoOfThree()
+  const { catalog, access } = cluster.wired('n2')
+  const credentials = await cluster.scheduler.complete(access.authenticator.hashPassword('secret'))
+  const plan = () => ({
+    changes: planAccessChange(catalog, { kind: 'createRoot', credentials }, new Uint8Array(32)).changes,
+    accessVersion: access.control.version,
+    value: undefined,
+  })
+  await cluster.scheduler.complete(catalog.update(5_000, plan))
+  assert.ok(access.control.user(rootUser))
 })
