@@ -94,3 +94,22 @@ test('each record has one result, although a member dies in a commit and another
   assert.deepEqual(await scheduler.complete(read()), values)
   assert.deepEqual(await scheduler.complete(shop.committed('billing')), [recordCount / 2, recordCount / 2])
 })
+
+test('a transaction whose record is refused stores none of the others', async () => {
+  const cluster = await WiredBrokers.start(1)
+  const { scheduler } = cluster
+  const shop = new TopicProgram(cluster)
+  const orders = shop.topic<string>('orders')
+  await scheduler.complete(orders.create({ partitions: 1, settings: { 'max.message.bytes': 200 } }))
+  const transactions = new TopicTransactions(shop.link)
+  const commit = (...values: string[]): Promise<boolean> =>
+    scheduler.complete(
+      transactions.run((transaction) => {
+        for (const value of values) transaction.publish(orders, value)
+      }),
+    )
+  await assert.rejects(commit('small', 'large'.repeat(100)), { code: 'request-too-large' })
+  await commit('next')
+  const { value: first } = await scheduler.complete(orders.consume()[Symbol.asyncIterator]().next())
+  assert.equal(first?.value, 'next')
+})
