@@ -123,7 +123,7 @@ export class LockLoad {
     const result = await this.#call({ kind: 'lock', name: lockName, lease, value }, patienceMs)
     if (result.kind !== 'answered' && result.code === 'lock-lost')
       this.#violations.push({
-        promise: 'a waiter keeps its key while its lease lives',
+        promise: 'a lock keeps a waiter while its lease lives',
         facts: `${client}: ${key}`,
       })
     return result.kind === 'answered'
