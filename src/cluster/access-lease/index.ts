@@ -21,5 +21,5 @@
  *
  * Files in reading order: `lease` (the node that checks), `announcement` (the node that changes), `exchange` (the one message).
  */
-export { type AccessEffect, effectOf } from './announcement.ts'
+export { effectOf } from './announcement.ts'
 export { type AccessLease, NodeAccessLease } from './lease.ts'
