@@ -1,6 +1,7 @@
 // Access control for tests: passwords are their own credentials, and a token is `user.password`.
 
 import { emptyBytes, QuorateError, utf8Decode, utf8Encode } from '../../src/base/util/index.ts'
+import type { AccessLease } from '../../src/cluster/access-lease/index.ts'
 import type { AccessControl, Authenticator, Credentials } from '../../src/cluster/auth/index.ts'
 import type { NodeAccess } from '../../src/etcd/server/index.ts'
 
@@ -30,6 +31,21 @@ export function testAccess(control: AccessControl): NodeAccess {
     scramVerifier: notForTests,
   }
   return { control, authenticator }
+}
+
+/** The lease of a node that a test can cut off. */
+export class TestLease implements AccessLease {
+  isLost = false
+
+  isHeld(): boolean {
+    return !this.isLost
+  }
+
+  async renewed(): Promise<void> {
+    if (this.isLost) throw new QuorateError('no-leader', 'the lease is lost')
+  }
+
+  async announce(): Promise<void> {}
 }
 
 function passwordOf(credentials: Credentials | undefined): string | undefined {

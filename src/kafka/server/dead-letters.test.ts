@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { TestLease } from '../../../test/support/access.ts'
 import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
+import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
 import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { latin1FromBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
@@ -17,7 +19,9 @@ async function rejected(...records: NewRecord[]) {
     'errors.deadletterqueue.topic.name': 'failed',
     'share.auto.offset.reset': 'earliest',
   }))
-  const host = new ShareHost({ broker, time, logger: silentLogger })
+  const lease = new TestLease()
+  const access = Object.assign(new MemoryAccess(time), { lease })
+  const host = new ShareHost({ broker, time, logger: silentLogger, access })
   const share = await host.open({ topic, partition: 0, group: 'work' })
   const batches = [{ first: 0, end: records.length, isHidden: false }]
   share.share.acquire({ member: 'a', from: 0, batches, countMax: records.length, isExact: true }, 0)
@@ -29,7 +33,7 @@ async function rejected(...records: NewRecord[]) {
     ),
     0,
   )
-  return { broker, time, host, share }
+  return { broker, time, host, share, lease }
 }
 
 async function passUntil(time: ManualTime, isReached: () => boolean): Promise<void> {
@@ -108,4 +112,16 @@ test('a new leader copies the dead letters that the one before has left, also wi
   const failed = broker.topic('failed') ?? assert.fail('the topic is created')
   assert.equal(broker.partition(failed, 0).endOffset, 1)
   next.stop()
+})
+
+test('a record stays dead while the permissions of the node may be outdated', async () => {
+  const { broker, time, host, share, lease } = await rejected({ value: utf8Encode('v') })
+  lease.isLost = true
+  share.changed()
+  await passUntil(time, () => share.share.startOffset > 0)
+  assert.equal(broker.topic('failed'), undefined)
+  lease.isLost = false
+  await passUntil(time, () => share.share.startOffset > 0)
+  assert.equal(share.share.startOffset, 1)
+  host.stop()
 })

@@ -39,6 +39,8 @@ export interface WebhookDirectory {
   topic(name: string): WebhookTopic | undefined
   /** Why the owner of the webhook may not do this now; undefined if it may. The connections themselves may do everything. */
   ownerProblem(webhook: string, operation: 'read' | 'write', topic: string): string | undefined
+  /** Resolves when `ownerProblem` knows every acknowledged change. Errors: `no-leader`, `stopped`. Default: it always does. */
+  confirmPermissions?(): Promise<void> | undefined
   /** Sets the state of this webhook to `gone`, unless it has another URL or was deleted meanwhile. */
   disable(webhook: string, url: string): Promise<void>
 }

@@ -167,6 +167,7 @@ export class Delivery {
       eventOf: (record: ReceivedRecord) => this.#eventOf(record),
       send,
       giveUp: async (event: WebhookEvent, attempts: number, reason: string) => {
+        await directory.confirmPermissions?.()
         const refusal = directory.ownerProblem(webhook.name, 'write', deadLetterTopic(webhook.name))
         if (refusal !== undefined) throw new QuorateError('permission-denied', refusal)
         await this.#deadLetters.add(deadLetterFromEvent(event, attempts, reason))

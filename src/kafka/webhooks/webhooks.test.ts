@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { suite, type TestContext, test } from 'node:test'
+import { TestLease } from '../../../test/support/access.ts'
 import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
 import { MemoryNetwork } from '../../../test/support/kafka/memory-network.ts'
 import { type Address, silentLogger, type Time } from '../../base/io/index.ts'
@@ -85,6 +86,7 @@ async function startCluster(t: TestContext, speed = 1) {
   const nodes: Webhooks[] = []
   /** The operations that the owners may not do, as "read orders". */
   const forbidden = new Set<string>()
+  const lease = new TestLease()
   const refusals = new EventEmitter()
   t.after(async () => {
     await Promise.all(nodes.map((node) => node.stop()))
@@ -96,6 +98,7 @@ async function startCluster(t: TestContext, speed = 1) {
     client,
     endpoints,
     forbidden,
+    lease,
     refusals,
     requests: server.counts.requests,
     startNode(faults: RelayFaults = {}) {
@@ -113,6 +116,7 @@ async function startCluster(t: TestContext, speed = 1) {
             const topic = broker.topic(name)
             return topic && { topicId: topic.id, partitionCount: topic.partitions.length }
           },
+          confirmPermissions: () => lease.renewed(),
           ownerProblem(_, operation, topic) {
             if (!forbidden.has(`${operation} ${topic}`)) return undefined
             refusals.emit('refused')
@@ -252,6 +256,18 @@ suite('webhooks', { concurrency: true }, () => {
     await committed(cluster.client, 'no write permission')
     assert.equal(cluster.broker.topic('a.dead-letters'), undefined)
     assert.deepEqual(cluster.endpoints.bodies(), ['a0'])
+  })
+
+  test('no dead letter is written while the permissions of the node may be outdated', async (t) => {
+    const cluster = await startCluster(t)
+    await cluster.createTopic(1)
+    await cluster.createWebhook('a', 'https://a.example/', { 'webhook.attempts': '1' })
+    await cluster.produce('a0')
+    cluster.endpoints.response = () => 500
+    cluster.lease.isLost = true
+    cluster.startNode()
+    await committed(cluster.client, 'the lease is lost')
+    assert.equal(cluster.broker.topic('a.dead-letters'), undefined)
   })
 
   test('an endpoint that answers with 410 gets no more events', async (t) => {

@@ -54,6 +54,7 @@ function directoryOf(broker: TopicBroker, access: KafkaAccess): WebhookDirectory
     },
     ownerProblem: (webhook, operation, topic) =>
       ownerProblem(access, broker.groupConfiguration(webhook), { work: 'webhook', operation, topic }),
+    confirmPermissions: () => access.lease?.renewed(),
     async disable(webhook, url) {
       await broker.configureGroup(
         webhook,
