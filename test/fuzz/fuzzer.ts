@@ -74,6 +74,8 @@ export class Fuzzer {
   #next(): Uint8Array {
     const random = this.#random
     if (random.chance(0.01)) return noise(random, random.pick([0, 1, 8, 64, 1000]))
+    if (this.target.mutate !== undefined && random.chance(0.5))
+      return this.target.mutate(random, random.pick(this.#pool))
     const changed = mutate(random, random.pick(this.#pool), random.pick(this.#pool))
     const { seal } = this.target
     return seal !== undefined && random.chance(0.5) ? seal(changed).subarray(0, inputBytesMax) : changed

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { isDeepStrictEqual } from 'node:util'
 import { getHeapStatistics } from 'node:v8'
-import { type ErrorCode, isQuorateError } from '../../src/base/util/index.ts'
+import { type ErrorCode, isQuorateError, type SeededRandom } from '../../src/base/util/index.ts'
 import { GrpcError } from '../../src/net/grpc/index.ts'
 
 /** A decoder of bytes that may come from a hostile client, a faulty peer or a failing disk. */
@@ -17,6 +17,8 @@ export interface FuzzTarget {
   readonly write?: (value: never) => Uint8Array
   /** Corrects the checksums, so that the code behind them is tested. */
   readonly seal?: (input: Uint8Array) => Uint8Array
+  /** A change that knows the format. Half of the inputs come from it. */
+  readonly mutate?: (random: SeededRandom, input: Uint8Array) => Uint8Array
   /** A whole node runs each input. It has higher limits, and the seeds are not tried truncated at each byte. */
   readonly isSlow?: true
   /** Stops what `read` has started. */

@@ -3,6 +3,7 @@ import { diskTargets } from './disk-targets.ts'
 import { etcdTargets } from './etcd-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
 import { http2Targets } from './http2-targets.ts'
+import { jsonTargets } from './json-targets.ts'
 import { kafkaTargets } from './kafka-targets.ts'
 import { kvTargets } from './kv-targets.ts'
 import { luaTargets } from './lua-targets.ts'
@@ -33,5 +34,6 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...rdbTargets(),
     ...(await diskTargets()),
     ...redisRaftTargets(),
+    ...jsonTargets(),
   ]
 }

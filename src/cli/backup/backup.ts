@@ -10,7 +10,7 @@ import { readDataNodes } from '../node/data-nodes.ts'
 import { ClientArguments, connectionFlags } from '../shared/client-arguments.ts'
 import { printJson } from '../shared/output.ts'
 import { print } from '../shared/terminal.ts'
-import { type Manifest, partPaths, readManifest } from './manifest.ts'
+import { contentLines, type Manifest, partPaths, readManifest } from './manifest.ts'
 import { setAside } from './old-cluster.ts'
 import { checkRedis, type RedisParts, type RedisPaths, readRedis } from './redis-part.ts'
 import {
@@ -143,25 +143,6 @@ async function checkBackup(directory: string): Promise<{ manifest: Manifest; top
 
 function foreignPartError(path: string): QuorateError {
   return new QuorateError('data-damaged', `${path} does not match the manifest: it is of another backup`)
-}
-
-function contentLines({ parts: { keys, topics, redis, consistent } }: Manifest): readonly string[] {
-  const absent = redis.absentMembers.join(', ')
-  return [
-    `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
-      `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
-    `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
-      `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes` +
-      (topics.schemas === undefined ? '' : `, ${counted(topics.schemas, 'schema')}`),
-    `  Redis   ${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, ${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
-    ...(absent === ''
-      ? []
-      : [`Redis writes that only these members had are left out, because they did not answer: ${absent}`]),
-  ]
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function printLines(lines: readonly string[]): void {

@@ -2,7 +2,14 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import type { Disk } from '../../base/io/index.ts'
-import { QuorateError, utf8Encode } from '../../base/util/index.ts'
+import {
+  type JsonShape,
+  messageOf,
+  parseShaped,
+  QuorateError,
+  shapeProblem,
+  utf8Encode,
+} from '../../base/util/index.ts'
 import { writeDurably } from '../../kafka/backup/index.ts'
 import type { KeysPart } from './keys-part.ts'
 import type { RedisParts, RedisPaths } from './redis-part.ts'
@@ -31,6 +38,25 @@ const manifestName = 'manifest'
 const topicsName = 'topics'
 const manifestBytesMax = 1024 * 1024
 const knownParts = ['keys', 'topics', 'redis', 'consistent']
+const fileShape = { sha256: 'string', bytes: 'number', keyCount: 'number' } as const
+const manifestShape: JsonShape = {
+  number: 'number',
+  cluster: 'string',
+  savedAt: 'string',
+  parts: {
+    keys: { ...fileShape, revision: 'number', userCount: 'number' },
+    topics: {
+      checksum: 'string',
+      topics: 'number',
+      partitions: 'number',
+      groups: 'number',
+      bytes: 'number',
+      'schemas?': 'number',
+    },
+    redis: { ...fileShape, absentMembers: ['string'], 'catalog?': {} },
+    'consistent?': { ...fileShape, 'shards?': [{}] },
+  },
+}
 /** The files of one save. */
 const partForm = /^(?:keys|redis|consistent|list)\.(\d+)(?:\.db|\.db\.part|\.new)?$/
 const otherForm = /^(?:manifest(?:\.new)?|topics|lock(?:\..+)?|lost\+found)$/
@@ -64,14 +90,33 @@ export function readManifest(directory: string): Manifest {
     throw new QuorateError('file-not-found', text)
   }
   const path = `${directory}/${manifestName}`
-  const [json = '', checksum] =
-    statSync(path).size > manifestBytesMax ? [] : readFileSync(path, 'utf8').split('\n')
+  return decodeManifest(statSync(path).size > manifestBytesMax ? '' : readFileSync(path, 'utf8'), directory)
+}
+
+/** Errors: `data-damaged`, `format-unsupported`. */
+export function decodeManifest(text: string, directory: string): Manifest {
+  const path = `${directory}/${manifestName}`
+  const damaged = (problem: string): QuorateError => new QuorateError('data-damaged', `${path}: ${problem}`)
+  const [json = '', checksum] = text.split('\n')
   if (checksum !== sha256Of(json))
     throw new QuorateError('data-damaged', `${path} does not match its checksum`)
-  const manifest: Manifest = JSON.parse(json)
+  let manifest: Manifest
+  try {
+    manifest = parseShaped(json, { format: 'number' }, 'manifest')
+  } catch (error) {
+    throw damaged(messageOf(error))
+  }
   // A restore without an unknown part would lose data silently.
-  if (manifest.format !== format || Object.keys(manifest.parts).some((name) => !knownParts.includes(name)))
+  if (
+    manifest.format !== format ||
+    Object.keys(Object(manifest.parts)).some((name) => !knownParts.includes(name))
+  )
     throw new QuorateError('format-unsupported', `${directory} was saved by a later version of Quorate`)
+  const problem = shapeProblem(manifest, manifestShape, 'manifest')
+  if (problem !== undefined) throw damaged(problem)
+  // It names files, also those that the next save removes.
+  if (!Number.isSafeInteger(manifest.number) || manifest.number < 0)
+    throw damaged('manifest.number is no count')
   return manifest
 }
 
@@ -102,6 +147,26 @@ export async function removeOtherSaves(disk: Disk, directory: string, kept: numb
       if (number !== undefined && Number(number) !== kept) await disk.remove(`${path}/${name}`)
     }
   }
+}
+
+/** What the backup holds, for people. */
+export function contentLines({ parts: { keys, topics, redis, consistent } }: Manifest): readonly string[] {
+  const absent = redis.absentMembers.join(', ')
+  return [
+    `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
+      `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
+    `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
+      `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes` +
+      (topics.schemas === undefined ? '' : `, ${counted(topics.schemas, 'schema')}`),
+    `  Redis   ${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, ${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
+    ...(absent === ''
+      ? []
+      : [`Redis writes that only these members had are left out, because they did not answer: ${absent}`]),
+  ]
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function sha256Of(text: string): string {

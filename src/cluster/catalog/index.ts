@@ -8,4 +8,4 @@
  */
 export { Catalog, type CommitOptions } from './catalog.ts'
 export type { CatalogAddition, CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'
-export { arrayOf, idsOf, objectOf, stringsOf } from './json.ts'
+export { arrayOf, countOf, idsOf, objectOf, stringsOf, textOf } from './json.ts'

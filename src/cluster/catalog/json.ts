@@ -10,6 +10,16 @@ export function objectOf(value: Uint8Array | undefined): Readonly<Record<string,
   }
 }
 
+/** `String` would throw for an object with a field `toString`. */
+export function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : ''
+}
+
+/** Never NaN. */
+export function countOf(value: unknown): number {
+  return Number.isSafeInteger(value) ? (value as number) : 0
+}
+
 export function arrayOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : []
 }

@@ -10,7 +10,7 @@ import {
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
 import type { Catalog, CatalogChange } from '../catalog/index.ts'
-import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
+import { arrayOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 import { type CoreCalls, isBefore, membersEntryName } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { encodeCoreMembers, positionOfCoreMembers } from './core-members.ts'
@@ -70,8 +70,8 @@ export function serveCatalogCopies(options: SourceOptions): void {
     if (names === undefined || [...names].some((name) => isCopied(name, options))) count++
   })
   rpc.handle(rpcKinds.clusterCopy, (request) => {
-    const { known, ...caller } = objectOf(request.subarray(rpcHeaderBytes))
-    updateMember(options, caller)
+    const { known, caller } = decodePoll(request.subarray(rpcHeaderBytes))
+    if (caller !== undefined) updateMember(options, caller)
     if (list !== node.memberIds) count++
     list = node.memberIds
     const tag = `${run}-${count}`
@@ -87,6 +87,31 @@ export function serveCatalogCopies(options: SourceOptions): void {
   })
 }
 
+/** `known` is the tag of the copy that the caller has. */
+export function decodePoll(body: Uint8Array): {
+  readonly known: unknown
+  readonly caller: DataMember | undefined
+} {
+  const json = objectOf(body)
+  const [id] = idsOf([json.id])
+  const caller =
+    id === undefined ? undefined : { id, name: textOf(json.name), peerUrls: stringsOf(json.peerUrls) }
+  return { known: json.known, caller }
+}
+
+/** There are no entries if the caller has the copy with this tag. */
+export function decodeCopy(response: Uint8Array): {
+  readonly tag: string
+  readonly entries: ReadonlyMap<string, Uint8Array>
+} {
+  const json = objectOf(response)
+  const entries = arrayOf(json.entries).map((entry) => {
+    const [name = '', text = ''] = stringsOf(entry)
+    return [name, utf8Encode(text)] as const
+  })
+  return { tag: textOf(json.tag), entries: new Map(entries) }
+}
+
 function isCopied(name: string, { copiedEntries }: CopyOptions): boolean {
   return (
     [accessName, dataMembersName, ...copiedEntries].includes(name) ||
@@ -95,9 +120,8 @@ function isCopied(name: string, { copiedEntries }: CopyOptions): boolean {
 }
 
 /** A data member can restart with another name or address. */
-function updateMember({ nodes, logger }: SourceOptions, caller: Readonly<Record<string, unknown>>): void {
-  const known = nodes.dataMember(idsOf([caller.id])[0])
-  const [name, peerUrls] = [String(caller.name), stringsOf(caller.peerUrls)]
+function updateMember({ nodes, logger }: SourceOptions, { id, name, peerUrls }: DataMember): void {
+  const known = nodes.dataMember(id)
   if (known === undefined || (known.name === name && known.peerUrls.join() === peerUrls.join())) return
   nodes.admit({ id: known.id, name, peerUrls, isChecked: false }).catch((error: unknown) => {
     if (!isQuorateError(error)) throw error
@@ -165,14 +189,8 @@ export class CatalogFollower {
     const { id, name, peerUrls } = self
     const body = utf8Encode(JSON.stringify({ known: this.#tag, id: formatId(id), name, peerUrls }))
     const request = requestOf(rpcKinds.clusterCopy, body)
-    const response = objectOf(await core.once(request, pollTimeoutMs))
-    if (response.tag === this.#tag) return true
-    const entries = new Map(
-      arrayOf(response.entries).map((entry) => {
-        const [entryName, text] = stringsOf(entry)
-        return [entryName ?? '', utf8Encode(text ?? '')]
-      }),
-    )
+    const { tag, entries } = decodeCopy(await core.once(request, pollTimeoutMs))
+    if (tag !== '' && tag === this.#tag) return true
     const { members, removed } = decodeDataMembers(entries.get(dataMembersName))
     if (removed.includes(id)) {
       node.fail(removedError())
@@ -187,7 +205,7 @@ export class CatalogFollower {
       return false
     }
     await this.#store(entries)
-    this.#tag = String(response.tag)
+    this.#tag = tag
     return true
   }
 

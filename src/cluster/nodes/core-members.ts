@@ -1,6 +1,6 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import type { MemberIds, QuorateNode } from '../../replication/groups/index.ts'
-import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
+import { arrayOf, countOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 import type { LogPosition } from '../feed/index.ts'
 
 /** The members of group 0. Nodes that have joined get them as JSON; a released core sends only ids and peer URLs. */
@@ -44,10 +44,10 @@ export function encodeCoreMembers(core: CoreMembers, position?: LogPosition): Ui
 export function decodeCoreMembers(value: Uint8Array): CoreMembers {
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member) => {
-    const { id, name = '', peerUrls, clientUrls, isLearner, directoryId } = Object(member)
+    const { id, name, peerUrls, clientUrls, isLearner, directoryId } = Object(member)
     return idsOf([id]).map((known) => ({
       id: known,
-      name: String(name),
+      name: textOf(name),
       peerUrls: stringsOf(peerUrls),
       clientUrls: stringsOf(clientUrls),
       isLearner: isLearner === true,
@@ -58,12 +58,12 @@ export function decodeCoreMembers(value: Uint8Array): CoreMembers {
     ids: idsOf(json.ids),
     removed: idsOf(json.removed),
     members,
-    clusterVersion: Number(json.clusterVersion) || 0,
+    clusterVersion: countOf(json.clusterVersion),
   }
 }
 
 /** The position at which the entry was made. A missing entry is before all others. */
 export function positionOfCoreMembers(value: Uint8Array | undefined): LogPosition {
   const { term, index } = objectOf(value)
-  return { term: Number(term ?? 0), index: Number(index ?? 0) }
+  return { term: countOf(term), index: countOf(index) }
 }

@@ -1,6 +1,6 @@
 import { formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { normalizeUrl } from '../../replication/groups/index.ts'
-import { arrayOf, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
+import { arrayOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 
 /** A node without a replica of group 0. With roles it is a data node, else a data member. */
 export interface DataMember {
@@ -30,7 +30,7 @@ export function decodeDataMembers(value: Uint8Array | undefined): DataMemberList
   const json = objectOf(value)
   const members = arrayOf(json.members).flatMap((member): DataMember[] => {
     const { id, name, peerUrls } = Object(member)
-    return idsOf([id]).map((valid) => ({ id: valid, name: String(name), peerUrls: stringsOf(peerUrls) }))
+    return idsOf([id]).map((valid) => ({ id: valid, name: textOf(name), peerUrls: stringsOf(peerUrls) }))
   })
   return { members, removed: idsOf(json.removed), expected: stringsOf(json.expected) }
 }

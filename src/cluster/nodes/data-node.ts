@@ -8,7 +8,7 @@ import {
   utf8Encode,
 } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
-import { type Catalog, idsOf, objectOf, stringsOf } from '../catalog/index.ts'
+import { type Catalog, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 import { type CatalogCopy, CoreCalls, FeedFollower, membersEntryName, offerCopy } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { decodeCoreMembers } from './core-members.ts'
@@ -39,10 +39,10 @@ export function serveDescriptions(rpc: NodeRpc, nodes: NodeTable): void {
     const json = objectOf(request.subarray(rpcHeaderBytes))
     const [id] = idsOf([json.id])
     if (id === undefined) throw new QuorateError('frame-malformed', 'a description has no id')
-    const description = utf8Encode(String(json.description))
+    const description = utf8Encode(textOf(json.description))
     await nodes.admit({
       id,
-      name: String(json.name),
+      name: textOf(json.name),
       peerUrls: stringsOf(json.peerUrls),
       isChecked: false,
       description,

@@ -4,6 +4,7 @@ import {
   isQuorateError,
   type NodeId,
   noNode,
+  parseShaped,
   utf8Decode,
   utf8Encode,
 } from '../../base/util/index.ts'
@@ -92,7 +93,7 @@ async function ask(
     const bytes = await cluster.rpc.call(id, requestOf(rpcKinds.checkup, emptyBytes), {
       timeoutMs: responseMsMax,
     })
-    const response: Response = JSON.parse(utf8Decode(bytes) ?? '')
+    const response = parseShaped<Response>(utf8Decode(bytes), { facts: { wallMs: 'number' } }, 'checkup')
     const { wallMs } = response.facts
     return { ...response, clock: { aheadMsMin: wallMs - time.wallMs(), aheadMsMax: wallMs - sentMs } }
   } catch (error) {

@@ -1,5 +1,12 @@
 import type { Time } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import {
+  isQuorateError,
+  type JsonShape,
+  type NodeId,
+  parseShaped,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { HistoryReport, NodeHistory } from '../console/index.ts'
@@ -63,11 +70,18 @@ export class HistoryReports {
     try {
       const request = requestOf(rpcKinds.report, Uint8Array.of(minutes))
       const response = await rpc.call(id, request, { timeoutMs: responseMsMax, isSentOnce: true })
-      const sent = JSON.parse(utf8Decode(response) ?? '')
-      return { name, ...('samples' in sent && { history: sent }), atMs: time.monotonicMs() }
+      const sent = decodeHistory(response)
+      return { name, ...(sent && { history: sent }), atMs: time.monotonicMs() }
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return { name, atMs: time.monotonicMs() }
     }
   }
+}
+
+/** Undefined for the report of an older release. Error: `frame-malformed`. */
+export function decodeHistory(response: Uint8Array): NodeHistory | undefined {
+  const shape: JsonShape = { 'measures?': ['string'], 'samples?': [['number']] }
+  const { measures, samples } = parseShaped<Partial<NodeHistory>>(utf8Decode(response), shape, 'history')
+  return measures && samples && { measures, samples }
 }

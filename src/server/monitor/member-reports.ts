@@ -1,6 +1,13 @@
 import { statfs } from 'node:fs/promises'
 import type { Time } from '../../base/io/index.ts'
-import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import {
+  formatId,
+  isQuorateError,
+  type JsonShape,
+  type NodeId,
+  parseShaped,
+  utf8Decode,
+} from '../../base/util/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Group, Member } from '../../replication/groups/index.ts'
 import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
@@ -20,6 +27,25 @@ const reportRequest = Uint8Array.of(version, rpcKinds.report)
 const responseMsMax = 900
 /** All open consoles share a report of this age. */
 const shareMs = 500
+
+const reportShape: JsonShape = {
+  role: 'string',
+  term: 'number',
+  leader: 'string',
+  lastIndex: 'number',
+  durableIndex: 'number',
+  commitIndex: 'number',
+  appliedIndex: 'number',
+  revision: 'number',
+  'keys?': 'number',
+  leases: 'number',
+  watchers: 'number',
+  store: { used: 'number', total: 'number', quota: 'number' },
+  'disk?': { free: 'number', total: 'number' },
+  logWrites: { count: 'number', sumMs: 'number' },
+  problems: ['string'],
+  alarms: ['string'],
+}
 
 /**
  * The status of all members, for the web console. The RPCs are sent only while a console is open. Example of a request in
@@ -78,7 +104,7 @@ export class MemberReports {
 
   async #ask(id: NodeId): Promise<MemberReport> {
     const response = await this.#options.rpc.call(id, reportRequest, { timeoutMs: responseMsMax })
-    return JSON.parse(new TextDecoder().decode(response))
+    return decodeReport(response)
   }
 
   async #own(): Promise<MemberReport> {
@@ -111,4 +137,9 @@ export class MemberReports {
       alarms: alarms.filter(({ memberId }) => memberId === group.nodeId).map(({ kind }) => kind),
     }
   }
+}
+
+/** Error: `frame-malformed`. */
+export function decodeReport(response: Uint8Array): MemberReport {
+  return parseShaped(utf8Decode(response), reportShape, 'report')
 }
