@@ -4,6 +4,7 @@ import { type Address, HostileSocket } from './socket.ts'
 
 export interface AttackPlan extends Address {
   readonly redisPort: number
+  readonly kafkaPort: number
   readonly ms: number
   /** Factor for the number of clients. 1 is a real attack. */
   readonly scale: number
@@ -71,6 +72,17 @@ export class Attack {
   openRedis(receive?: (bytes: Uint8Array) => void): HostileSocket {
     const address = { host: this.plan.host, port: this.plan.redisPort }
     return this.#track(new HostileSocket(address, receive !== undefined, receive))
+  }
+
+  /** Without `receive`, the client never reads. */
+  openKafka(receive?: (bytes: Uint8Array) => void): HostileSocket {
+    const address = { host: this.plan.host, port: this.plan.kafkaPort }
+    return this.#track(new HostileSocket(address, receive !== undefined, receive))
+  }
+
+  /** For HTTP/1.1 on the port of gRPC. Without `receive`, the client never reads. */
+  openHttp(receive?: (bytes: Uint8Array) => void): HostileSocket {
+    return this.#track(new HostileSocket(this.plan, receive !== undefined, receive))
   }
 
   #track(socket: HostileSocket): HostileSocket {

@@ -4,6 +4,8 @@ import { methods } from '../support/etcd-messages.ts'
 import { prefixRange } from '../support/keys.ts'
 import { encode } from '../support/protobuf.ts'
 import { Attack, type AttackKind, type AttackPlan, type AttackReport } from './attack.ts'
+import { type HttpAttackName, httpAttacks } from './http-attacks.ts'
+import { type KafkaAttackName, kafkaAttacks } from './kafka-attacks.ts'
 import { type RedisAttackName, redisAttacks } from './redis-attacks.ts'
 import { callHeaders, frame, many, messageData, opening } from './socket.ts'
 
@@ -22,6 +24,8 @@ export type AttackName =
   | 'leaving connections'
   | 'half-open handshakes'
   | RedisAttackName
+  | KafkaAttackName
+  | HttpAttackName
 
 /** Prefix of the keys that large responses consist of. The caller creates them. */
 export const bigPrefix = '/hostile/big/'
@@ -277,6 +281,8 @@ const attacks: Readonly<Record<AttackName, AttackKind>> = {
   'leaving connections': { unit: 'connections', prepare: openIdle, run: disconnectAtOnce },
   'half-open handshakes': { unit: 'connections', run: sendPartialHandshakes },
   ...redisAttacks,
+  ...kafkaAttacks,
+  ...httpAttacks,
 }
 export const attackNames: readonly AttackName[] = Object.keys(attacks) as AttackName[]
 

@@ -71,27 +71,30 @@ const clientDeadlineMs = 10_000
 const sampleEveryMs = 100
 const bigValueBytes = 4_096
 
-const redisPlaces = new WeakMap<ProcessNode, RedisPlace>()
-const redisPlaceOf = (node: ProcessNode): RedisPlace =>
-  present(redisPlaces.get(node), 'the node is one of startServers')
+type Ports = RedisPlace & Pick<AttackPlan, 'kafkaPort'>
+const portsOfNodes = new WeakMap<ProcessNode, Ports>()
+const portsOf = (node: ProcessNode): Ports =>
+  present(portsOfNodes.get(node), 'the node is one of startServers')
 
-/** Starts a cluster whose nodes also serve Redis clients. */
+/** Starts a cluster whose nodes also serve Redis and Kafka clients. */
 export async function startServers(
   command: string,
   { label, size, host, redisMode = '' }: { label: string; size: number; host: string; redisMode?: string },
 ): Promise<ProcessCluster> {
-  const ports = await freePorts(size)
+  const ports = await freePorts(2 * size)
   const places = (await placesAt(host, size)).map((place, i) => ({
     ...place,
     launcher: [
       ...place.launcher,
       'env',
       `QUORATE_LISTEN_REDIS_URLS=redis://${host}:${ports[i]}`,
+      `QUORATE_LISTEN_KAFKA_URLS=${host}:${ports[size + i]}`,
       `QUORATE_REDIS_MODE=${redisMode}`,
     ],
   }))
   const cluster = await startCluster(command, { label, size, places })
-  for (const [i, node] of cluster.nodes.entries()) redisPlaces.set(node, { host, redisPort: ports[i] ?? 0 })
+  for (const [i, node] of cluster.nodes.entries())
+    portsOfNodes.set(node, { host, redisPort: ports[i] ?? 0, kafkaPort: ports[size + i] ?? 0 })
   return cluster
 }
 
@@ -124,11 +127,7 @@ export async function measure(
   const attackers =
     names.length === 0
       ? undefined
-      : new Attackers(
-          names,
-          { ...targetOf(attacked), redisPort: redisPlaceOf(attacked).redisPort, ms, scale },
-          options,
-        )
+      : new Attackers(names, { ...portsOf(attacked), ...targetOf(attacked), ms, scale }, options)
   await attackers?.prepared
   const good = new Generator('probe', { ...target, perSecond: options.perSecond, puts: true })
   await good.begun
@@ -214,7 +213,7 @@ class Observer {
   async #count(): Promise<void> {
     let redis: RedisClient | undefined
     try {
-      redis = await RedisClient.connect(redisPlaceOf(this.#node))
+      redis = await RedisClient.connect(portsOf(this.#node))
       const key = `good:${randomUUID()}`
       for (let count = 1; !this.#isOver; count++) {
         const reply = await redis.call(['INCR', key], clientDeadlineMs)
