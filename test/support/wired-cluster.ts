@@ -1,6 +1,6 @@
 // Whole nodes with real flags on simulated machines, for tests that tell one story in virtual time.
 import assert from 'node:assert/strict'
-import type { LogFields, NodeBudget } from '../../src/base/io/index.ts'
+import type { LogFields, NodeBudget, Time } from '../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
@@ -43,6 +43,8 @@ export class WiredCluster {
   arePeersChecked = true
   /** For the Redis clients of the nodes that start from now on. */
   budget: NodeBudget | undefined
+  /** For all clients of the nodes that start from now on. It replaces `budget`. */
+  createBudget: ((node: StoryNode, time: Time) => NodeBudget) | undefined
   /** For the nodes that start from now on. Default: they deliver none. */
   webhooks: NodePlatform['webhooks']
   readonly #random: SeededRandom
@@ -95,13 +97,16 @@ export class WiredCluster {
       log: (_: unknown, event: string, fields?: LogFields) => this.logged(node, event, fields),
     }
     await world.disk.makeDirectory(config.dataDirectory)
+    const budget = this.createBudget?.(node, world.time)
+    const redisBudget = budget ?? this.budget
     const wired = await WiredNode.open(
       config,
       {
         ...{ ...world, logger, kafkaNetwork: world.network, compression: noCompression },
         arePeersChecked: this.arePeersChecked,
+        budget,
         ...(this.webhooks && { webhooks: this.webhooks }),
-        redis: { ...world, logger, sha1, ...(this.budget && { budget: this.budget }) },
+        redis: { ...world, logger, sha1, ...(redisBudget && { budget: redisBudget }) },
         failed: (error) => this.failed(node, error),
         openBackend: (directory) => openStore({ data: node.store ?? node, seed: 1, world }, directory),
         createAuthenticator: ({ users }) => plainAuthenticator(users),

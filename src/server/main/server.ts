@@ -120,19 +120,7 @@ async function open(
   const wired = await WiredNode.open(config, platform, parts)
   environment.nameMembers?.(() => wired.cluster.nodes.all())
   const { node, core, catalog, broker, transact } = wired
-  const { placements, replicas } = wired.cluster
-  await budget.start({
-    gossip: wired.cluster.gossip,
-    self: node.group.nodeId,
-    voters: () => node.raft.configuration.voters,
-    ledGroups: () =>
-      placements.isActive
-        ? [...replicas.all].flatMap(({ role, group }) =>
-            group.isSettledLeader ? [{ role, voters: group.replicas.voters }] : [],
-          )
-        : undefined,
-    shortenLog: () => node.shortenLog(),
-  })
+  await budget.start(budgetClusterOf(wired))
   const monitor = parts.add(new ServerMonitor({ wired, instruments, budget }))
   await ports.release('listen-metrics-urls')
   await listen(config.metricsAddresses, createHttpHandler(monitor, true))
@@ -186,5 +174,23 @@ async function open(
 function logServing(logger: Logger, addresses: readonly ClientAddress[]): void {
   for (const { host, port, isSecure, socketPath } of addresses) {
     logger.log('info', 'serving', socketPath === undefined ? { host, port, tls: isSecure } : { socketPath })
+  }
+}
+
+/** The other members and the log, as the budget of a node sees them. */
+export function budgetClusterOf(wired: WiredNode): Parameters<MeasuredBudget['start']>[0] {
+  const { node } = wired
+  const { placements, replicas } = wired.cluster
+  return {
+    gossip: wired.cluster.gossip,
+    self: node.group.nodeId,
+    voters: () => node.raft.configuration.voters,
+    ledGroups: () =>
+      placements.isActive
+        ? [...replicas.all].flatMap(({ role, group }) =>
+            group.isSettledLeader ? [{ role, voters: group.replicas.voters }] : [],
+          )
+        : undefined,
+    shortenLog: () => node.shortenLog(),
   }
 }
