@@ -9,6 +9,7 @@ import {
   ok,
   type Replies,
   type Request,
+  readPendingInput,
   type Store,
   type Work,
   waitMsMax,
@@ -197,6 +198,8 @@ export class Router implements Store {
       const leftMs = endMs - time.monotonicMs()
       if (!isEmpty || leftMs <= 0) return reply
       await sleep(time, Math.min(pollMs, leftMs))
+      // After a stall, the timer fires before the node reads that the connection is closed.
+      await readPendingInput(time)
       const { login, gone } = this.#executor.client
       // The permission may have been revoked while the client was blocked.
       const refusal = login.hasLease() ? undefined : await login.awaitLease()
