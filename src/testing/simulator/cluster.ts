@@ -97,7 +97,7 @@ export class SimulatedCluster {
     const isSharded = (this.shared?.replicationFactor ?? 'all') !== 'all'
     const needsCatalog = this.topics !== undefined || isSharded || options.users || options.dataMembers
     const oldest = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
-    const version = options.consistentRedis || options.dataNodes ? 4 : oldest
+    const version = options.consistentRedis || options.redisExtras?.length || options.dataNodes ? 4 : oldest
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({

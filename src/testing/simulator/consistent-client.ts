@@ -8,6 +8,8 @@ export interface ConsistentClientSetup {
   readonly scheduler: ClientTime
   readonly random: SeededRandom
   readonly thinkMs: number
+  /** Keys with a TTL may be evicted, so it takes no locks. */
+  readonly avoidsLocks?: boolean
   /** Connects to any server. Undefined if that fails. */
   readonly connect: () => Promise<ConsistentSession | undefined>
   /** The round for the next calls. */
@@ -44,7 +46,9 @@ export class ConsistentClient {
       ...[this.#read, this.#readStale, this.#large, this.#lock, this.#lock, this.#consume, this.#leave],
     ]
     // Clients that lack some actions do the others more often.
-    const some = all.filter(() => setup.random.chance(0.7))
+    const some = all.filter(
+      (action) => setup.random.chance(0.7) && !(setup.avoidsLocks && action === this.#lock),
+    )
     this.#actions = [this.#single, ...some].map((action) => action.bind(this))
   }
 

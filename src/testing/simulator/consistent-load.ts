@@ -1,10 +1,16 @@
 import { isQuorateError, type SeededRandom } from '../../base/util/index.ts'
 import { rootPassword } from './authenticator.ts'
+import { BlockedWorkers } from './blocked-workers.ts'
+import { CacheUser } from './cache-user.ts'
+import { cachePromises } from './check-cache.ts'
+import { workerPromises } from './check-workers.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import { ConsistentClient, channel, readsOf } from './consistent-client.ts'
 import { type AtomicCall, type ConsistentHistory, describeAtomicCall } from './consistent-history.ts'
 import { ConsistentSession } from './consistent-session.ts'
+import type { ExtraSetup } from './extra-load.ts'
+import { FunctionUser } from './function-user.ts'
 import type { Violation } from './history.ts'
 import { SimulatedProcess } from './process.ts'
 import { RedisConnection } from './redis-connection.ts'
@@ -41,6 +47,9 @@ export class ConsistentLoad {
   readonly #random: SeededRandom
   readonly #network: ReturnType<SimulatedCluster['network']['attach']>
   readonly #clients: readonly ConsistentClient[]
+  readonly #workers: BlockedWorkers | undefined
+  readonly #cache: CacheUser | undefined
+  readonly #functions: FunctionUser | undefined
   readonly #calls: AtomicCall[] = []
   /** Those of the readers. They do not fill a round, because reads add nothing to its search. */
   readonly #reads: AtomicCall[] = []
@@ -51,7 +60,8 @@ export class ConsistentLoad {
   #isStopped = false
 
   constructor(cluster: SimulatedCluster, random: SeededRandom, clientCount: number) {
-    const { scheduler, network } = cluster
+    const { scheduler, network, options } = cluster
+    const { redisExtras: extras = [] } = options
     this.#cluster = cluster
     this.#random = random
     this.#network = network.attach(clientHost, new SimulatedProcess(scheduler), true)
@@ -62,11 +72,15 @@ export class ConsistentLoad {
         scheduler,
         random: random.fork(),
         thinkMs: random.pick(thinkTimesMs),
+        avoidsLocks: extras.includes('eviction'),
         connect: () => this.#connect(name, this.#pickServing(), random.pick(patiencesMs)),
         roundOf: (kind) => this.#roundOf(kind),
         noteLeft: (host, key) => this.#left.push({ host, key }),
       })
     })
+    if (extras.includes('workers')) this.#workers = new BlockedWorkers(this.#extraSetup('worker'))
+    if (extras.includes('eviction')) this.#cache = new CacheUser(this.#extraSetup('cache'))
+    if (extras.includes('functions')) this.#functions = new FunctionUser(this.#extraSetup('functions'))
   }
 
   get history(): ConsistentHistory {
@@ -74,12 +88,19 @@ export class ConsistentLoad {
     const errorMs = faults.includes('clockRate') ? clockErrorsMs.drifting : clockErrorsMs.exact
     const clockErrorMs = faults.includes('wallJump') ? Number.POSITIVE_INFINITY : errorMs
     const reads = this.#reads.filter(({ outcome }) => outcome.kind === 'answered')
-    return { calls: [...this.#calls, ...reads], heard: this.#heard, clockErrorMs }
+    return {
+      calls: [...this.#calls, ...reads, ...(this.#functions?.calls ?? [])],
+      heard: this.#heard,
+      clockErrorMs,
+    }
   }
 
   start(): void {
     const readers = this.#cluster.nodes.map((node) => this.#readAt(node))
-    this.#running = Promise.all([...this.#clients.map((client) => client.run()), ...readers, this.#listen()])
+    const clients = [...this.#clients, this.#workers, this.#cache, this.#functions].map((client) =>
+      client?.run(),
+    )
+    this.#running = Promise.all([...clients, ...readers, this.#listen()])
   }
 
   /** Ends the load, and reads what it has left: from the leader, and then from each replica. */
@@ -88,7 +109,8 @@ export class ConsistentLoad {
     for (const client of this.#clients) client.stop()
     if (!this.#cluster.shared?.areUsed) return
     await this.#running
-    for (const call of this.#calls) {
+    this.violations.push(...(this.#cache?.violations ?? []))
+    for (const call of [...this.#calls, ...(this.#functions?.calls ?? [])]) {
       if (call.outcome.kind !== 'failed' || !invalidRequest.test(call.outcome.error)) continue
       this.violations.push({ promise: healedPromises.errors, facts: describeAtomicCall(call) })
     }
@@ -104,6 +126,29 @@ export class ConsistentLoad {
     await until(healedPromises.serves, reader, (session) => this.#pushToLeft(session, nodes))
     await until(healedPromises.serves, reader, (session) => this.#readFinally(session))
     for (const node of nodes) await until(healedPromises.equal, node, (session) => this.#compare(session))
+
+    const [workers, cache, functions] = [this.#workers, this.#cache, this.#functions]
+    if (workers !== undefined) {
+      const problem = await this.#problemAt(reader, (session) => workers.look(session), deadline)
+      this.violations.push(...workers.violations)
+      if (problem !== undefined && this.violations.length === 0)
+        this.violations.push({ promise: workerPromises.served, facts: problem })
+    }
+    if (functions !== undefined)
+      await until(healedPromises.serves, reader, (session) => functions.callAll(session))
+    // This is last, because it leaves no room for writes.
+    if (cache !== undefined)
+      for (const node of nodes) await until(cachePromises.limit, node, (session) => cache.squeeze(session))
+  }
+
+  #extraSetup(client: string): ExtraSetup {
+    return {
+      cluster: this.#cluster,
+      random: this.#random.fork(),
+      isStopped: () => this.#isStopped,
+      pickServing: () => this.#pickServing(),
+      connect: (node, patienceMs) => this.#connect(client, node, patienceMs),
+    }
   }
 
   /** The conversion of database 0 waits for every member, also for one that is gone. */
@@ -126,6 +171,7 @@ export class ConsistentLoad {
   }
 
   async #write(session: ConsistentSession): Promise<string | undefined> {
+    if ((await this.#cache?.lift(session)) === false) return 'it refuses CONFIG SET'
     return (await session.prepare(['SET', 'healed', session.host])) ? undefined : 'it acknowledges no write'
   }
 

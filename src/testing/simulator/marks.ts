@@ -103,6 +103,8 @@ const clusterMarks: readonly Mark[] = [
   { name: 'gossip converged', meaning: 'all nodes had the same, correct view after the faults' },
   { name: 'data member joined', meaning: 'a node joined to hold only Redis data' },
   { name: 'data member removed', meaning: 'a data member was drained and removed, and stopped by itself' },
+  { name: 'redis converted', meaning: 'database 0 became consistent with its data, under load' },
+  { name: 'redis key evicted', meaning: 'a client found that a key of its cache was evicted' },
   { name: 'access control on', meaning: 'access control was switched on under load' },
   { name: 'guest allowed', meaning: 'a user logged in and used a permission that was just granted' },
   { name: 'refused: permission-denied', meaning: 'a user without permission was refused' },

@@ -1,5 +1,6 @@
 import { type MaybePlace, maybePlaces } from '../../base/io/index.ts'
 import { SeededRandom } from '../../base/util/index.ts'
+import { type RedisExtra, withRedisExtras } from './redis-extras.ts'
 import type { ServerTuning } from './server-interface.ts'
 
 export const faultKinds = [
@@ -88,6 +89,8 @@ export interface SimulationOptions {
   readonly consistentRedis?: boolean
   /** The flag `--redis-mode`. With it, `consistentRedis` uses database 0. Default: none. */
   readonly redisMode?: 'consistent' | null
+  /** What they do besides. Default: nothing. */
+  readonly redisExtras?: readonly RedisExtra[]
   /** The replication factor of Redis data. Default: all. */
   readonly redisCopies?: number | 'all'
   /**
@@ -108,7 +111,15 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
   ...(['nodes', 'clients', 'keys', 'faults', 'faultEveryMs', 'chaosMs', 'healMs', 'thinkMs'] as const),
   ...(['leases', 'compaction', 'extensions', 'rot', 'members', 'networkDelayMs', 'healsMajority'] as const),
   ...(['maybe', 'tuning', 'groups', 'partitions', 'redisClients', 'consistentRedis', 'redisMode'] as const),
-  ...(['redisCopies', 'dataMembers', 'dataNodes', 'lockClients', 'users', 'checksGossip'] as const),
+  ...([
+    'redisExtras',
+    'redisCopies',
+    'dataMembers',
+    'dataNodes',
+    'lockClients',
+    'users',
+    'checksGossip',
+  ] as const),
 ]
 
 const topicChance = 0.1
@@ -131,7 +142,7 @@ const placementStream = 0x91ace
  * others have a random selection. `redisClients` and `isConsistent` replace what the seed draws.
  */
 export function drawOptions(seed: number, redisClients?: number, isConsistent?: boolean): SimulationOptions {
-  const run = drawLoad(seed, redisClients, isConsistent)
+  const run = withRedisExtras(drawLoad(seed, redisClients, isConsistent), seed)
   const random = new SeededRandom(seed ^ clusterStream)
   const hasRedis = Boolean(run.redisClients)
   const dataMembers = hasRedis ? random.pick([0, 0, 1, 2]) : 0

@@ -3,10 +3,12 @@ import { rootPassword } from './authenticator.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import type { Violation } from './history.ts'
+import { OwnWriter } from './own-writer.ts'
 import { SimulatedProcess } from './process.ts'
 import { errorOf, RedisClient, type RedisMember, type RedisRecords } from './redis-client.ts'
 import { RedisConnection } from './redis-connection.ts'
 import { type Contents, convergence, dataOf, differenceOf, readContents } from './redis-contents.ts'
+import { isCalm } from './redis-extras.ts'
 import type { FinalData, SharedHistory } from './redis-history.ts'
 import { type RedisServers, redisPort } from './redis-servers.ts'
 
@@ -18,11 +20,17 @@ const replyMsMax = 6_000
 /** Shorter pauses would cost more time than they find. */
 const thinkMsMin = 80
 
+const converted = 'Redis data: a healed cluster completes the conversion of database 0'
+/** The servers of a new cluster have reached each other by then. */
+const startMsMax = 1_500
+const ownStepCount = 10
+
 /** The Redis clients of a run, and what they saw. */
 export class RedisLoad {
   readonly violations: Violation[] = []
   readonly #cluster: SimulatedCluster
   readonly #servers: RedisServers
+  readonly #random: SeededRandom
   readonly #network: ReturnType<SimulatedCluster['network']['attach']>
   readonly #clients: readonly RedisClient[]
   readonly #records: RedisRecords = { texts: [], amounts: [], items: [], sessions: [], agreed: [] }
@@ -32,6 +40,8 @@ export class RedisLoad {
   readonly #traces = new Map<string, Set<string>>()
   #running: Promise<unknown> = Promise.resolve()
   #final: FinalData | undefined
+  #ownWriterCount = 0
+  #isStopped = false
 
   constructor(cluster: SimulatedCluster, servers: RedisServers, random: SeededRandom, clientCount: number) {
     const { scheduler, network, options } = cluster
@@ -54,6 +64,7 @@ export class RedisLoad {
           asksMajority: i % 2 === 1,
         }),
     )
+    this.#random = random.fork()
   }
 
   get history(): SharedHistory {
@@ -61,15 +72,22 @@ export class RedisLoad {
   }
 
   start(): void {
-    this.#running = Promise.all(this.#clients.map((client) => client.run()))
+    const { scheduler, options } = this.#cluster
+    const clients = this.#clients.map((client) => client.run())
+    if (this.#isSharded && isCalm(options)) clients.push(this.#keepWritingOwnKeys())
+    if (options.redisExtras?.includes('conversion'))
+      scheduler.after(options.chaosMs * (0.2 + 0.6 * this.#random.unit()), () => this.#convert())
+    this.#running = Promise.all(clients)
   }
 
   /** Ends the load, and waits until all members of the healed cluster have the same data. */
   async finish(deadline: number): Promise<void> {
     const { scheduler } = this.#cluster
+    this.#isStopped = true
     for (const client of this.#clients) client.stop()
     if (!this.#servers.areUsed) return
     await this.#running
+    if (this.#servers.mode === 'consistent' && !(await this.#untilConverted(deadline))) return
     let facts = ''
     while (scheduler.now < deadline) {
       const nodes = this.#healable()
@@ -78,6 +96,7 @@ export class RedisLoad {
       const difference = missing < 0 ? differenceOf(all as Contents[], nodes) : undefined
       if (missing < 0 && difference === undefined) {
         this.#final = this.#finalOf(present(all[0], 'there is a member'), nodes)
+        if (this.#isSharded) for (const node of nodes) await this.#writeOwnKeys(node, ownStepCount)
         return
       }
       facts =
@@ -85,6 +104,62 @@ export class RedisLoad {
       await scheduler.wait(retryAfterMs)
     }
     this.violations.push({ promise: convergence, facts })
+  }
+
+  get #isSharded(): boolean {
+    return this.#servers.replicationFactor !== 'all'
+  }
+
+  /** Restarts one member with `--redis-mode consistent`. The others get the flag if a fault restarts them. */
+  #convert(): void {
+    const cluster = this.#cluster
+    const node = this.#random.pick(cluster.healableNodes)
+    this.#servers.mode = 'consistent'
+    void cluster.stop(node).then(() => cluster.restart(node))
+  }
+
+  /** Resolves with false if it is not complete at the deadline. */
+  async #untilConverted(deadline: number): Promise<boolean> {
+    const { scheduler } = this.#cluster
+    const behind = (): ClusterNode | undefined =>
+      this.#healable().find(({ life }) => life?.server?.isConvertingRedis !== false)
+    while (behind() !== undefined && scheduler.now < deadline) await scheduler.wait(retryAfterMs)
+    const node = behind()
+    if (node === undefined) this.#cluster.mark('redis converted')
+    else this.violations.push({ promise: converted, facts: `${node.name} has not` })
+    return node === undefined
+  }
+
+  async #keepWritingOwnKeys(): Promise<void> {
+    const { scheduler } = this.#cluster
+    await scheduler.wait(startMsMax)
+    while (!this.#isStopped) {
+      const nodes = this.#serving()
+      if (nodes.length > 0) await this.#writeOwnKeys(this.#random.pick(nodes), 10 * ownStepCount)
+      await scheduler.wait(retryAfterMs)
+    }
+  }
+
+  async #writeOwnKeys({ name }: ClusterNode, stepCount: number): Promise<void> {
+    const { scheduler, options } = this.#cluster
+    let connection: RedisConnection | undefined
+    try {
+      connection = await RedisConnection.open(scheduler, this.#network, { host: name, port: redisPort })
+      if (options.users) await connection.call(login, replyMsMax)
+      const writer = new OwnWriter(`${name}.${++this.#ownWriterCount}`, connection, this.#random)
+      for (let left = stepCount; left > 0 && (await writer.step()); left--)
+        await scheduler.wait(20 * this.#random.unit())
+      this.violations.push(
+        ...writer.violations.map((one) => ({
+          ...one,
+          facts: `at ${scheduler.now.toFixed(1)}, ${one.facts}`,
+        })),
+      )
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+    } finally {
+      connection?.close('the client ends')
+    }
   }
 
   #serving(): readonly ClusterNode[] {
@@ -130,7 +205,7 @@ export class RedisLoad {
         await opened.call(login, replyMsMax)
       }
       const { replicationFactor } = this.#servers
-      if (replicationFactor !== 'all') {
+      if (replicationFactor !== 'all' && this.#servers.mode === undefined) {
         // Clients do not see what a member has taken for others until they have it.
         const others = Math.min(replicationFactor, this.#healable().length) - 1
         if ((await opened.call(['WAIT', `${others}`, '1000'], replyMsMax)) !== others) return undefined

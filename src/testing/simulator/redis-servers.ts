@@ -13,7 +13,8 @@ const jumpShare = 1 / 3_600
 export class RedisServers {
   /** Whether the servers of this run serve Redis clients at all. */
   areUsed = false
-  readonly mode: 'consistent' | undefined
+  /** For the servers that start from now on. */
+  mode: 'consistent' | undefined
   readonly replicationFactor: number | 'all'
   readonly #scheduler: Scheduler
   readonly #random = new SeededRandom(1)
