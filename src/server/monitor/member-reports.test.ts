@@ -5,7 +5,16 @@ import type { ServerStatus } from './index.ts'
 import { MemberReports } from './member-reports.ts'
 
 const status = {
-  group: { role: 'follower', term: 3, leader: 2n, commitIndex: 9, problems: [] },
+  group: {
+    role: 'follower',
+    term: 3,
+    leader: 2n,
+    lastIndex: 9,
+    durableIndex: 9,
+    commitIndex: 9,
+    appliedIndex: 9,
+    problems: [],
+  },
   core: { revision: 5, leases: 1, watchers: 0 },
   store: { total: 2, used: 1, quota: 0 },
   log: { durableWrites: 4, writeTimes: { counts: [], sumMs: 6 } },

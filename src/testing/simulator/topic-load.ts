@@ -284,7 +284,7 @@ export class TopicLoad {
     const { name, machine } = node
     const files = machine.disk.paths('cached').flatMap((path) => {
       const [, partition, first] = /\/topics\/\d+\/([^/]+)\/(\d+)\.log$/.exec(path) ?? []
-      return partition === undefined
+      return partition === undefined || !this.#servers.isOwn(partition)
         ? []
         : [{ path, partition: partitionOf(partition), first: Number(first) }]
     })

@@ -35,6 +35,8 @@ export class TopicServers {
   areUsed = false
   /** Whether a server knows the topic. */
   isCreated = false
+  /** Programs of the SDK create their topics only when it is known. */
+  #topicId: string | undefined
   readonly #known = new Map<string, string>()
   /** The last one of each server. */
   readonly #brokers = new Map<string, TopicBroker>()
@@ -60,6 +62,7 @@ export class TopicServers {
       await this.#create(broker)
       await sleep(platform.time, retryAfterMs)
     }
+    this.#topicId ??= broker.topic(topicName)?.id
     this.isCreated ||= !isStopped()
   }
 
@@ -95,9 +98,10 @@ export class TopicServers {
   #observe(log: EventLog, server: string): void {
     const apply = log.apply.bind(log)
     log.apply = (command) => {
-      const ends = new Map([...log.partitions()].map((name) => [name, endOf(log, name)]))
+      const own = (): PartitionName[] => [...log.partitions()].filter((name) => this.isOwn(name))
+      const ends = new Map(own().map((name) => [name, endOf(log, name)]))
       const result = apply(command)
-      for (const name of log.partitions()) {
+      for (const name of own()) {
         for (let offset = ends.get(name) ?? 0; offset < endOf(log, name); ) {
           const batches = present(log.readRecent(name, offset, readBytes), 'a new batch is in memory')
           for (const record of batches.flatMap(seenRecords)) {
@@ -116,7 +120,7 @@ export class TopicServers {
       for (const { log, files } of this.#brokers.get(server)?.partitionGroups ?? []) {
         for (const name of log.partitions()) {
           const segments = log.partition(name)?.segments ?? []
-          for (let offset = segments[0]?.baseOffset ?? 0; offset < files.endOffset(name); ) {
+          for (let offset = segments[0]?.baseOffset ?? Infinity; offset < files.endOffset(name); ) {
             const last = (await files.read(name, segments, offset, readBytes)).at(-1)
             offset = lastOffsetOf(present(last, 'a read returns at least one batch')) + 1
           }
@@ -127,6 +131,11 @@ export class TopicServers {
       if (!isQuorateError(error)) throw error
       return false
     }
+  }
+
+  /** Whether this is a partition of the topic. */
+  isOwn(name: PartitionName): boolean {
+    return name.startsWith(this.#topicId ?? '')
   }
 
   /** The value that the first server had at an offset. */
