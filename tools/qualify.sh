@@ -34,7 +34,7 @@ engines           900  Flink, Spark and Kafka Connect on three nodes, of which o
 streams-packages  900  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kafka-overload    240  more records than are read, with each policy
 grow              900  three nodes grow to six and nine under Kafka and Redis load
-simulation        900  whole clusters under faults
+simulation       1200  whole clusters under faults
 groups            240  sixty-four groups on three nodes
 system-calls      240  the system calls per request on the main paths of all protocols, beside recorded counts
 models            600  small models of raft, and checkers against every order
@@ -156,7 +156,8 @@ stage_grow() { npm run grow && npm run grow -- --measure cpu; }
 # A slow machine runs fewer seeds.
 stage_simulation() {
   npm run simulate -- --seeds 1000 --minutes 8 --from "$seed" &&
-    npm run simulate -- --seeds 100 --minutes 2 --from "$seed" --options '{"dataNodes":3}'
+    npm run simulate -- --seeds 100 --minutes 2 --from "$seed" --options '{"dataNodes":3}' &&
+    TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
 }
 stage_groups() { npm run bench:groups; }
 

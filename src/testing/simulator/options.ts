@@ -164,9 +164,6 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
 export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOptions {
   const random = new SeededRandom(seed ^ placementStream)
   const run = withTopic(drawOptions(seed, 2, true), random.between(2, 5))
-  const { heartbeatMs, electionMs } = run.tuning
-  // Each node has several groups, and ticks would take most of the time.
-  const slower = Math.ceil(50 / heartbeatMs)
   return {
     ...run,
     ...{ dataNodes, dataMembers: 0, members: false, healsMajority: false, users: false, checksGossip: false },
@@ -179,8 +176,34 @@ export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOp
     healMs: 90_000,
     rot: false,
     faults: run.faults.filter((kind) => !fileFaults.includes(kind)),
-    tuning: { ...run.tuning, heartbeatMs: slower * heartbeatMs, electionMs: slower * electionMs },
+    tuning: slowed(run.tuning, 50),
   }
+}
+
+/** Draws a run for clients that wait ten seconds for a response, as those of the SDK do. It is long, with little other load. */
+export function drawLongTopicOptions(seed: number): SimulationOptions {
+  const run = withTopic(drawOptions(seed), 2)
+  const snapshotEntries = Math.max(run.tuning.snapshotEntries, 100)
+  return {
+    ...run,
+    users: false,
+    redisClients: 0,
+    consistentRedis: false,
+    redisMode: null,
+    dataMembers: 0,
+    nodes: Math.min(run.nodes, 3),
+    clients: 1,
+    thinkMs: 1_000,
+    chaosMs: 15_000,
+    faultEveryMs: Math.max(run.faultEveryMs, 1_000),
+    tuning: { ...slowed(run.tuning, 100), snapshotEntries },
+  }
+}
+
+/** For long runs in which each node has several groups: ticks would take most of the time. */
+function slowed(tuning: ServerTuning, heartbeatMsMin: number): ServerTuning {
+  const slower = Math.ceil(heartbeatMsMin / tuning.heartbeatMs)
+  return { ...tuning, heartbeatMs: slower * tuning.heartbeatMs, electionMs: slower * tuning.electionMs }
 }
 
 /** Drops `users` and `dataMembers` if a caller has changed other options in a way that excludes them. */

@@ -38,6 +38,7 @@ import { RedisLoad } from './redis-load.ts'
 import { Scheduler } from './scheduler.ts'
 import type { ServerRequest, StartServer } from './server-interface.ts'
 import { TopicLoad } from './topic-load.ts'
+import type { TopicServers } from './topic-servers.ts'
 import { WatchBrowser } from './watch-browser.ts'
 import { LogCollector, SimulatedWatcher, wholeSpan } from './watcher.ts'
 
@@ -123,6 +124,19 @@ export async function simulate(
   return run.execute()
 }
 
+/** Creates a workload that lives outside the simulator, because it uses code that the simulator may not import. */
+type CreateWorkload = (cluster: SimulatedCluster, topics: TopicServers, random: SeededRandom) => Workload
+
+/** Like `simulate`, with one more workload. The options must have `partitions`. */
+export function simulateWith(
+  seed: number,
+  startServer: StartServer,
+  options: SimulationOptions,
+  createWorkload: CreateWorkload,
+): Promise<SimulationResult> {
+  return new Run(seed, startServer, options, undefined, createWorkload).execute()
+}
+
 /** The promise that `simulateTwice` checks. */
 export const repeats = 'a seed repeats'
 
@@ -162,7 +176,13 @@ class Run {
   readonly #startedFirst: number
   readonly #journal: Journal | undefined
 
-  constructor(seed: number, startServer: StartServer, options: SimulationOptions, journal?: Journal) {
+  constructor(
+    seed: number,
+    startServer: StartServer,
+    options: SimulationOptions,
+    journal?: Journal,
+    createWorkload?: CreateWorkload,
+  ) {
     this.#seed = seed
     this.#journal = journal
     this.#options = options
@@ -218,6 +238,8 @@ class Run {
     }
     if (placed !== undefined)
       this.#workloads.push(new PlacementOperator(this.#cluster, placed, this.#random.fork()))
+    if (topics !== undefined && createWorkload !== undefined)
+      this.#workloads.push(createWorkload(this.#cluster, topics, this.#random.fork()))
   }
 
   async execute(): Promise<SimulationResult> {

@@ -1,0 +1,36 @@
+// Runs the SDK's publishers, consumers and job workers in the simulator, with stale, late and lost responses beside its usual
+// faults. SIMULATION_SEED selects the runs: 1,2,3.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { present } from '../../../src/base/util/index.ts'
+import { drawLongTopicOptions } from '../../../src/testing/simulator/options.ts'
+import { startQuorate } from '../../../src/testing/simulator/quorate-server.ts'
+import { describeRun, simulateWith } from '../../../src/testing/simulator/simulation.ts'
+import { isLeftOut } from '../../support/slow.ts'
+import { checkSdk } from './check-sdk.ts'
+import { describeSdk } from './sdk-history.ts'
+import { SdkLoad } from './sdk-load.ts'
+
+/** These catch a publisher that trusts stale metadata. */
+const seeds = (process.env.SIMULATION_SEED ?? '26,49,80').split(',').map(Number)
+
+for (const seed of seeds) {
+  test(`programs that use the SDK keep its promises under faults, seed ${seed}`, async (t) => {
+    if (isLeftOut(t)) return
+    let load: SdkLoad | undefined
+    const result = await simulateWith(
+      seed,
+      startQuorate,
+      drawLongTopicOptions(seed),
+      (cluster, topics, random) => {
+        load = new SdkLoad(cluster, topics, random)
+        return load
+      },
+    )
+    const { history } = present(load, 'the run has topics')
+    t.diagnostic(`${describeSdk(history)}  ${describeRun(result)}`)
+    assert.deepEqual([...result.violations, ...checkSdk(history)], [])
+    // The faults of a fresh seed may leave the programs no time.
+    if (process.env.SIMULATION_SEED === undefined) assert.ok(history.consumed.length > 0)
+  })
+}
