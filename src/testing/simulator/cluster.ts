@@ -54,6 +54,8 @@ export class SimulatedCluster {
   readonly unreachable: Set<ClusterNode> = new Set()
   /** When a server last became the leader. */
   lastElectedAt = 0
+  /** The last node that started from an old copy of its disk. It may not vote until it has caught up. */
+  lastOldCopy: ClusterNode | undefined
   /** Called after an event for each node whose raft state it changed: that of the Redis group if it runs, or of group 0. */
   readonly onMoved: Set<(node: ClusterNode, raft: RaftView) => void> = new Set()
   readonly scheduler: Scheduler
@@ -378,10 +380,11 @@ export class SimulatedCluster {
     this.startAll()
   }
 
-  /** Leaves out as many nodes as a majority can do without. Damaged nodes come first. */
+  /** Leaves out as many nodes as a majority can do without. Those that may be unable to vote come first. */
   #leaveMinorityOut(): void {
     const count = this.#random.between(1, Math.floor((this.nodes.length - 1) / 2) + 1)
-    const rank = new Map(this.nodes.map((node) => [node, node.isDamaged ? 1 : this.#random.unit()]))
+    const isFaulty = (node: ClusterNode): boolean => node.isDamaged || node === this.lastOldCopy
+    const rank = new Map(this.nodes.map((node) => [node, isFaulty(node) ? 1 : this.#random.unit()]))
     const byRank = [...this.nodes].sort((left, right) => (rank.get(right) ?? 0) - (rank.get(left) ?? 0))
     for (const node of byRank.slice(0, count)) {
       const how = this.#random.pick(['dead', 'paused', 'cut off', 'hung'] as const)

@@ -19,6 +19,7 @@ export function startFromCopy(cluster: SimulatedCluster, node: ClusterNode, copy
       node.machine.disk.restore(copy)
       // The copy does not contain the state store. The node rebuilds it from snapshot and log.
       membership.data = {}
+      cluster.lastOldCopy = node
       cluster.mark('old-copy-started')
     }
     if (isHarmless || left === 0) cluster.restart(node)
