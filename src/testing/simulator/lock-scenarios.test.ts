@@ -68,7 +68,7 @@ test('two clients never have a lock at the same time while their leases live', a
     const story = new Story(seed, { tuning: roomy })
     await story.leader()
     const holds: Hold[] = []
-    const endMs = story.scheduler.now + 30_000
+    const endMs = story.scheduler.now + 45_000
     const clients = Array.from({ length: clientCount }, (_, client) => compete(story, client, holds, endMs))
     await story.scheduler.complete(Promise.all([...clients, disturb(story, seed, endMs)]))
     holds.sort((left, right) => left.from - right.from)
