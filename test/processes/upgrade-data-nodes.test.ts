@@ -1,0 +1,119 @@
+// A rolling upgrade of a cluster that has grown: voters and data nodes, with every kind of data and the programs that use it.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import test, { type TestContext } from 'node:test'
+import { presentLibrary, releasedLibrary } from '../released/library.ts'
+import type { Server } from '../released/sample.ts'
+import { samplesOf } from '../released/samples.ts'
+import {
+  consistentLoad,
+  eventLoad,
+  jobLoad,
+  Service,
+  schemaLoad,
+  shardedLoad,
+} from '../released/upgrade-loads.ts'
+import { freePorts } from '../support/ports.ts'
+import { isLeftOut } from '../support/slow.ts'
+import { eventually, ProcessNode, planCluster } from './harness.ts'
+import { releasedBuild, releases, serveAllProtocols } from './released.ts'
+import { Writers } from './writers.ts'
+
+/** The other samples read all keys or all topics, which the load changes. */
+const sampleNames = ['consistent redis', 'sharded redis', 'schemas', 'jobs', 'streams']
+const commonFlags = ['--join-token=for-a-rolling-upgrade', '--redis-mode=consistent']
+
+for (const release of releases.filter(({ features }) => features.includes('data nodes'))) {
+  test(`a rolling upgrade from ${release.commit} with data nodes loses nothing`, async (t) => {
+    if (isLeftOut(t)) return
+    const library = await releasedLibrary(t, release)
+    const { cluster, servers } = await startGrownCluster(t, await releasedBuild(t, release))
+    const [n1, n2, n3, d1, d2] = servers as [Server, Server, Server, Server, Server]
+    const samples = samplesOf(release).filter(([name]) => sampleNames.includes(name))
+    const expected = new Map<string, unknown>()
+    for (const [name, sample] of samples) {
+      await sample.write(n1, library)
+      expected.set(name, await sample.read(n1, library))
+    }
+    await eventually('replicas on both data nodes', async () => {
+      for (const { node } of [d1, d2])
+        assert.match((await node.http('/metrics')).text, /^quorate_node_replicas [1-9]/m)
+      return true
+    })
+
+    const finishedJobs = new Set<string>()
+    const endpoints = [n1, n2, n3].map(({ node }) => node.endpoint)
+    const oldService = new Service(library, endpoints, finishedJobs)
+    const newService = new Service(presentLibrary, endpoints, finishedJobs)
+    let current = oldService
+    await oldService.start()
+    const writers = new Writers(t, cluster.nodes, 1)
+    const loads = [
+      consistentLoad(t, servers),
+      shardedLoad(t, servers),
+      schemaLoad(t, servers),
+      eventLoad(t, servers, () => current),
+      jobLoad(t, servers, () => current, finishedJobs),
+    ]
+    t.after(() => Promise.all([oldService.client.close(), newService.client.close()]))
+    const progress = async (when: string): Promise<void> => {
+      await Promise.all([writers.more(20), ...loads.map(({ load }) => load.more(2 * servers.length, when))])
+    }
+    await progress('before the upgrade')
+
+    // A new data node meets old voters first, and an old data node meets new voters last.
+    for (const server of [d1, n1, n2, n3, d2]) {
+      const { node } = server
+      assert.equal((await node.end('SIGTERM')).code, 0)
+      node.build = undefined
+      await node.startReady()
+      await progress(`after the upgrade of ${node.name}`)
+      // Reading takes long, so only the first and the last node do it.
+      for (const [name, sample] of server === d1 || server === d2 ? samples : []) {
+        const read = () => sample.read(server, presentLibrary)
+        const found = await eventually(`${name} at ${node.name}`, async () => [await read()])
+        assert.deepEqual(found, [expected.get(name)], `${name} at ${node.name}`)
+      }
+      if (server === n1) {
+        // From here on, workers of both builds share the stream and the queue, and new programs add jobs for old ones.
+        await newService.start()
+        current = newService
+        // The majority that is left has one voter of each build.
+        await n2.node.end('SIGKILL')
+        await progress('without a voter')
+        await n2.node.startReady()
+      }
+    }
+    await oldService.stop()
+    await progress('after the upgrade')
+
+    await Promise.all([writers.stop(), ...loads.map(({ load }) => load.stop())])
+    for (const { check } of loads) await check()
+    for (const node of cluster.nodes) await writers.check(node)
+    await newService.stop()
+    for (const [, sample] of samples) await sample.resume(n1, presentLibrary)
+    assert.deepEqual(
+      cluster.nodes.filter((node) => node.endedByItself).map(({ name }) => name),
+      [],
+    )
+    t.diagnostic(loads.map(({ load }) => `${load.name}: ${load.acknowledged.length}`).join(', '))
+  })
+}
+
+/** Three voters and two data nodes, which all run `build` and serve all protocols. */
+async function startGrownCluster(t: TestContext, build: string) {
+  const cluster = await planCluster(t, 3, commonFlags)
+  const seed = cluster.node(0).peerUrl
+  for (const name of ['d1', 'd2']) {
+    const flags = [...commonFlags, `--join=${seed}`, '--roles=kafka,redis']
+    cluster.nodes.push(new ProcessNode(name, join(cluster.directory, name), await freePorts(3), flags))
+  }
+  const servers: Server[] = []
+  for (const node of cluster.nodes) {
+    node.build = build
+    servers.push({ node, ...(await serveAllProtocols(node, undefined, true)) })
+  }
+  await Promise.all(cluster.nodes.slice(0, 3).map((node) => node.startReady()))
+  for (const node of cluster.nodes.slice(3)) await node.startReady()
+  return { cluster, servers }
+}
