@@ -11,7 +11,7 @@ import { checkSdk } from './check-sdk.ts'
 import { describeSdk } from './sdk-history.ts'
 import { SdkLoad } from './sdk-load.ts'
 
-/** These catch a publisher that trusts stale metadata. */
+/** Seeds 26 and 80 catch a publisher that trusts stale metadata. */
 const seeds = (process.env.SIMULATION_SEED ?? '26,49,80').split(',').map(Number)
 
 for (const seed of seeds) {
