@@ -1,11 +1,16 @@
 // Checks that the catalogue of mutants still fits the code. `npm run mutants` runs the checks on the bugs themselves.
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import test from 'node:test'
-import { plant, readMutants, readRows } from '../tools/mutants/catalogue.ts'
-import { orderSteps, parseRecord, type Step } from '../tools/mutants/order.ts'
+import { type Mutant, plant, readMutants, readRows } from '../tools/mutants/catalogue.ts'
+import type { Check } from '../tools/mutants/checks.ts'
+import { judge } from '../tools/mutants/judge.ts'
+import { allChecks, likelyChecks, parseRecord } from '../tools/mutants/order.ts'
 import { fullReport } from '../tools/mutants/report.ts'
+import type { Tree } from '../tools/mutants/tree.ts'
 
 const mutants = readMutants()
 const rows = readRows()
@@ -37,37 +42,67 @@ test('every known mistake has a mutant or a reason why not, and every mutant nam
     )
 })
 
-const files = { own: ['src/a/x.test.ts', 'src/a/y.test.ts'], others: ['src/b/z.test.ts'] }
-const seeds: Step = { by: 'simulator' }
+const files = { own: ['src/a/x.test.ts'], others: ['src/b/z.test.ts'], expected: ['src/a/x.test.ts'] }
 const noticed = { seed: 7, promise: 'reads are not stale' }
 
-test('for a bug without a record, the tests of its module run first, then the standard seeds, then all other tests', () => {
-  const tests = [files.own, files.others].map((some): Step => ({ by: 'tests', files: some }))
-  assert.deepEqual(orderSteps('tests', {}, files, false), [tests[0], seeds, tests[1]])
-  assert.deepEqual(orderSteps('simulator', {}, files, false), [seeds, ...tests])
-})
+function quickThenThorough(file: string, name: string): Check[] {
+  return [false, true].map((isThorough) => ({ by: 'tests', file, name, isThorough }))
+}
 
-test('the check that noticed a bug in the last run goes first, and no test file runs twice', () => {
+test('a bug first meets the test of the last run, then the expected test, then the seed of the last run', () => {
   const before = { tests: 'src/b/z.test.ts: a: b', simulator: { simulatedSeconds: 90, noticed } }
-  const first: Step = { by: 'tests', files: ['src/b/z.test.ts'] }
-  const seed: Step = { by: 'simulator', only: 7 }
-  const rest: Step[] = [files.own, []].map((some) => ({ by: 'tests', files: some }))
-  assert.deepEqual(orderSteps('tests', before, files, false), [first, seed, rest[0], seeds, rest[1]])
-  assert.deepEqual(orderSteps('simulator', before, files, false), [seed, first, seeds, ...rest])
-  assert.deepEqual(orderSteps('tests', before, files, true), [seeds, first, ...rest])
+  assert.deepEqual(likelyChecks({ by: 'tests', expect: 'c', sweep: [] }, before, files), [
+    ...quickThenThorough('src/b/z.test.ts', 'a: b'),
+    ...quickThenThorough('src/a/x.test.ts', 'c'),
+    { by: 'simulator', seed: 7 },
+  ])
 })
 
-test('the file with the test that a new bug expects to fail goes first, also in another module', () => {
-  const steps = orderSteps('tests', {}, { ...files, expected: files.others }, false)
-  const [first, own, others] = [files.others, files.own, []].map(
-    (some): Step => ({ by: 'tests', files: some }),
-  )
-  assert.deepEqual(steps, [first, own, seeds, others])
-})
-
-test('a record of a deleted test file, or of seeds that noticed nothing, does not change the order', () => {
+test('a record of a deleted test file, or of seeds that noticed nothing, adds no check', () => {
   const before = { tests: 'src/a/gone.test.ts: a', simulator: { simulatedSeconds: 1600 } }
-  assert.deepEqual(orderSteps('tests', before, files, false), orderSteps('tests', {}, files, false))
+  assert.deepEqual(likelyChecks({ by: 'simulator', expect: 'c', sweep: [] }, before, files), [])
+})
+
+test('a bug that remains meets the tests of its module, the standard seeds and all other tests', () => {
+  const orderOf = (checks: Check[]): string[] =>
+    checks.map((check) => ('file' in check ? check.file : check.by))
+  assert.deepEqual(orderOf(allChecks('tests', files)), [...files.own, 'simulator', ...files.others])
+  assert.deepEqual(orderOf(allChecks('simulator', files)), ['simulator', ...files.own, ...files.others])
+})
+
+test('a test notices a bug only if it fails with it, twice, and passes without it', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-judge-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  symlinkSync(resolve('tools'), join(directory, 'tools'))
+  writeFileSync(
+    join(directory, 'x.test.mjs'),
+    `import { ok } from 'node:assert'
+    import { existsSync, mkdirSync } from 'node:fs'
+    import test from 'node:test'
+    test('always fails', () => ok(false))
+    test('fails once', () => ok(mkdirSync('failed', { recursive: true }) === undefined))
+    test('notices (the bug)', (t) => t.test('in a subtest', () => ok(!existsSync('bug'))))`,
+  )
+  const tree: Tree = {
+    directory,
+    env: {},
+    withBug: (_, work) => {
+      writeFileSync(join(directory, 'bug'), '')
+      return work().finally(() => rmSync(join(directory, 'bug')))
+    },
+  }
+  const checks = ['always', 'once', '(the bug)'].map(
+    (name): Check => ({ by: 'tests', file: 'x.test.mjs', name, isThorough: false }),
+  )
+  const outcome = await judge(tree, mutants[0] as Mutant, checks, {})
+  assert.deepEqual(
+    [outcome.verdict, outcome.noticed],
+    ['noticed', { tests: 'x.test.mjs: notices (the bug)' }],
+  )
+  assert.match(
+    outcome.remarks.join(),
+    /without the bug: x.test.mjs: always fails.*only once: x.test.mjs: fails once/s,
+  )
 })
 
 test('a record is read as it was written, and an invalid record is rejected', () => {

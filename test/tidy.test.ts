@@ -142,7 +142,9 @@ test('pure modules know no world and no waiting; async modules know no world', (
 test('no any, default export, export *, enum, namespace, silenced check or assertion that does something', () => {
   const errors = allTypeScript.flatMap((path) => {
     const directives = everywhereRules.filter((rule) => rule.name === 'compiler directive')
-    const others = everywhereRules.filter((rule) => rule.name !== 'compiler directive')
+    // node:test takes a reporter only as a default export.
+    const allowed = path === 'tools/mutants/reporter.ts' ? 'default export' : undefined
+    const others = everywhereRules.filter(({ name }) => name !== 'compiler directive' && name !== allowed)
     // Directives live in comments, so they are looked for in the text; this file names them.
     const inText = path === 'test/tidy.test.ts' ? [] : violations(path, textOf(path), directives)
     return [...violations(path, maskedOf(path), others), ...inText]

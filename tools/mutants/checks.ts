@@ -1,166 +1,129 @@
-// Runs the standard checks in a copy of the tree, step by step until one fails: the standard seeds of the simulator, and the
-// tests.
+// Runs one check in a copy of the tree until its first failure: tests of one file, seeds of the simulator, or a sweep of
+// `npm run kernel`.
+import { join } from 'node:path'
 import { eachLine } from './children.ts'
-import type { Noticed, Step } from './order.ts'
+import type { TestReport } from './reporter.ts'
 import type { SeedReport } from './seeds.ts'
-import type { TestFailure } from './tests.ts'
 import type { Tree } from './tree.ts'
 
 /** Number of standard seeds: the first ones whose clients pause between calls, each with the options that it draws. */
 export const standardSeeds = 80
-/** Time limit of a seed. In the unchanged tree each takes less than a fiftieth of it. */
-const seedSecondsMax = 150
-/** Time limit of a test file. */
-const testSecondsMax = 300
-/** Extra time before a test file is killed. A file that blocks its event loop cannot end itself at the time limit. */
-const blockedSeconds = 20
+/** Time limit of a seed or a test. */
+const checkSecondsMax = 90
+/** Time limit of a test with TEST_SLOW=1. */
+const thoroughSecondsMax = 300
+const sweepSecondsMax = 1_200
+const usageExitCode = 2
+const root = join(import.meta.dirname, '..', '..')
 
-export interface Outcome {
-  /** The check that failed; undefined if none did. */
-  readonly check: string | undefined
-  readonly by: Step['by'] | 'kernel' | undefined
-  /** The first lines of its error. */
+/** The tests of a file whose names contain `name`, or all of them. `isThorough` sets TEST_SLOW=1. */
+interface TestCheck {
+  readonly by: 'tests'
+  readonly file: string
+  readonly name?: string | undefined
+  readonly isThorough: boolean
+}
+
+/** All standard seeds, or only `seed`. */
+interface SeedCheck {
+  readonly by: 'simulator'
+  readonly seed?: number | undefined
+}
+
+/** `sweep` holds options of `npm run kernel`. */
+interface SweepCheck {
+  readonly by: 'kernel'
+  readonly sweep: readonly string[]
+}
+
+export type Check = TestCheck | SeedCheck | SweepCheck
+
+export interface Failure {
+  readonly kind: 'failed'
+  /** The single test, seed or sweep that failed. */
+  readonly check: Check
+  /** `file: name` of the test, the promise that the seed broke, or the command of the sweep. */
+  readonly title: string
   readonly facts: string
-  /** Simulated time of all seeds that were run. */
-  readonly simulatedSeconds: number
-  readonly realSeconds: number
-  /** A check that reached its time limit. This does not count as noticed: the machine may be busy. */
-  readonly hung: string | undefined
-  /** The mutant is useless: the program does not start, or fails with a type or syntax error. */
-  readonly isBroken: boolean
-  readonly isNoticed: boolean
-  /** The entry for noticed.json. */
-  readonly noticed: Noticed
+  readonly simulatedMs?: number
 }
 
-interface Found {
-  readonly check: string
-  readonly facts: string
+export type Result =
+  | Failure
+  | { readonly kind: 'passed'; readonly simulatedMs?: number }
+  /** No test has the name, the time limit was reached, the program cannot be loaded, or this machine cannot run the sweep. */
+  | { readonly kind: 'empty' | 'hung' | 'broken' | 'unavailable'; readonly facts: string }
+
+export function runCheck(tree: Tree, check: Check): Promise<Result> {
+  if (check.by === 'tests') return runTests(tree, check)
+  return check.by === 'simulator' ? runSeeds(tree, check) : runSweep(tree, check)
 }
 
-interface BrokenSeed {
-  readonly seed: number
-  readonly promise: string
-  readonly facts: string
-}
-
-interface StepResult {
-  readonly found?: Found | undefined
-  readonly hung?: string | undefined
-  readonly simulatedMs: number
-  readonly isBroken: boolean
-  readonly noticed: Noticed
-}
-
-/** `before` is the entry of the last run in noticed.json. */
-export async function runChecks(tree: Tree, steps: readonly Step[], before: Noticed): Promise<Outcome> {
-  const startedMs = performance.now()
-  let noticed = before
-  let simulatedMs = 0
-  let hung: string | undefined
-  let found: Found | undefined
-  let by: Step['by'] | undefined
-  let isBroken = false
-  for (const step of steps) {
-    const result = await runStep(tree, step, noticed)
-    noticed = result.noticed
-    simulatedMs += result.simulatedMs
-    hung ??= result.hung
-    found = result.found
-    by = step.by
-    isBroken = result.isBroken || /\b(TypeError|ReferenceError|SyntaxError)\b/.test(found?.facts ?? '')
-    if (found !== undefined || isBroken) break
-  }
-  return {
-    check: found?.check,
-    by: found && by,
-    facts: found?.facts ?? '',
-    simulatedSeconds: simulatedMs / 1000,
-    realSeconds: (performance.now() - startedMs) / 1000,
-    hung,
-    isBroken,
-    isNoticed: found !== undefined && !isBroken,
-    noticed,
-  }
-}
-
-function runStep(tree: Tree, step: Step, noticed: Noticed): Promise<StepResult> {
-  return step.by === 'simulator' ? runSeeds(tree, step.only, noticed) : runTests(tree, step.files, noticed)
-}
-
-async function runSeeds(tree: Tree, only: number | undefined, before: Noticed): Promise<StepResult> {
-  let simulatedMs = 0
-  let seed = 0
-  let broken: BrokenSeed | undefined
-  const choice = [standardSeeds, ...(only === undefined ? [] : [only])].map(String)
-  const ended = await eachLine(
-    tree.directory,
-    ['tools/mutants/seeds.ts', ...choice],
-    seedSecondsMax,
-    (line) => {
-      if (!line.startsWith('{')) return true
-      const report = JSON.parse(line) as SeedReport
-      seed = report.seed
-      simulatedMs += report.simulatedMs ?? 0
-      if (report.broken !== undefined) broken = { seed, ...report.broken }
-      return broken === undefined
-    },
-  )
-  if (ended.isTimeout) return { simulatedMs, isBroken: false, hung: 'a standard seed', noticed: before }
-  if (broken === undefined && ended.code !== 0) {
-    broken = { seed, promise: 'the program does not crash', facts: ended.errors }
-    // No seed was started: the program cannot even be loaded.
-    if (seed === 0) return { found: foundBy(broken), simulatedMs, isBroken: true, noticed: before }
-  }
-  const found = broken && foundBy(broken)
-  const noticed = broken && { seed: broken.seed, promise: broken.promise }
-  // A single seed does not tell how long the seeds before it take.
-  const seconds = only === undefined ? simulatedMs / 1000 : before.simulator?.simulatedSeconds
-  const isKnown = seconds !== undefined && (only === undefined || noticed !== undefined)
-  const simulator = isKnown ? { simulatedSeconds: Math.round(seconds), noticed } : undefined
-  return { found, simulatedMs, isBroken: false, noticed: { ...before, simulator } }
-}
-
-function foundBy({ seed, promise, facts }: BrokenSeed): Found {
-  return { check: `${promise} (seed ${seed})`, facts }
-}
-
-async function runTests(tree: Tree, files: readonly string[], before: Noticed): Promise<StepResult> {
-  const skipped = new Set<string>()
-  let hung: string | undefined
-  while (files.length > skipped.size) {
-    const rest = files.filter((file) => !skipped.has(file))
-    const failure = await firstFailure(tree, rest)
-    if (failure === undefined) break
-    const { file } = failure
-    const check = `${file}: ${failure.name}`
-    if (failure.isTimeout) hung ??= check
-    // A test must fail twice, because a flaky test proves nothing. The test that failed in the last run needs no second try.
-    else if (check === before.tests || (await firstFailure(tree, [file])) !== undefined) {
-      const found = { check, facts: failure.error }
-      return { found, hung, simulatedMs: 0, isBroken: false, noticed: { ...before, tests: check } }
-    }
-    skipped.add(file)
-  }
-  const isOutdated = files.some((file) => before.tests?.startsWith(`${file}: `))
-  const noticed = isOutdated ? { ...before, tests: undefined } : before
-  return { hung, simulatedMs: 0, isBroken: false, noticed }
-}
-
-async function firstFailure(tree: Tree, files: readonly string[]): Promise<TestFailure | undefined> {
-  let failure: TestFailure | undefined
-  let running = ''
-  const options = ['tools/mutants/tests.ts', String(testSecondsMax * 1000), ...files]
-  const ended = await eachLine(tree.directory, options, testSecondsMax + blockedSeconds, (line) => {
-    if (!line.startsWith('{')) {
-      running = line
-      return true
-    }
-    failure = JSON.parse(line) as TestFailure
-    return false
+async function runTests(tree: Tree, check: TestCheck): Promise<Result> {
+  const { file, name, isThorough } = check
+  const pattern = name?.replace(/[^\w ]/g, '\\$&')
+  const options = [
+    '--test-reporter=./tools/mutants/reporter.ts',
+    '--test-force-exit',
+    ...(pattern === undefined ? [] : [`--test-name-pattern=.*${pattern}`]),
+    file,
+  ]
+  const place = { ...tree, env: { ...tree.env, TEST_SLOW: isThorough ? '1' : '0' } }
+  const reports: TestReport[] = []
+  const ended = await eachLine(place, options, isThorough ? thoroughSecondsMax : checkSecondsMax, (line) => {
+    if (line.startsWith('report {')) reports.push(JSON.parse(line.slice('report '.length)) as TestReport)
+    return reports.at(-1)?.state !== 'failed'
   })
-  if (ended.isTimeout) return { name: 'the file ends', file: running, error: '', isTimeout: true }
-  if (failure === undefined && ended.code !== 0)
-    throw new Error(`the tests could not be run: ${ended.errors}`)
-  return failure
+  const last = reports.at(-1)
+  const title = `${file}: ${last?.name ?? name ?? 'its start'}`
+  if (ended.isTimeout) return { kind: 'hung', facts: title }
+  if (ended.code === 0 && last?.state !== 'failed')
+    return reports.some(({ state }) => state === 'passed')
+      ? { kind: 'passed' }
+      : { kind: 'empty', facts: title }
+  if (last === undefined) return { kind: 'broken', facts: ended.errors }
+  return { kind: 'failed', check: { ...check, name: last.name }, title, facts: last.error ?? ended.errors }
+}
+
+async function runSeeds(tree: Tree, { seed }: SeedCheck): Promise<Result> {
+  const reports: SeedReport[] = []
+  const choice = [standardSeeds, ...(seed === undefined ? [] : [seed])].map(String)
+  const ended = await eachLine(tree, ['tools/mutants/seeds.ts', ...choice], checkSecondsMax, (line) => {
+    if (line.startsWith('{')) reports.push(JSON.parse(line) as SeedReport)
+    return reports.at(-1)?.broken === undefined
+  })
+  const last = reports.at(-1)
+  if (ended.isTimeout) return { kind: 'hung', facts: `seed ${last?.seed}` }
+  if (last === undefined)
+    return ended.code === 0
+      ? { kind: 'empty', facts: `seed ${seed}` }
+      : { kind: 'broken', facts: ended.errors }
+  const simulatedMs = reports.reduce((sum, report) => sum + (report.simulatedMs ?? 0), 0)
+  if (last.broken === undefined && ended.code === 0) return { kind: 'passed', simulatedMs }
+  const { promise, facts } = last.broken ?? { promise: 'the program does not crash', facts: ended.errors }
+  return { kind: 'failed', check: { by: 'simulator', seed: last.seed }, title: promise, facts, simulatedMs }
+}
+
+async function runSweep(tree: Tree, check: SweepCheck): Promise<Result> {
+  const title = `npm run kernel -- ${check.sweep.join(' ')}`
+  // The seed is fixed, so that each run tests the same points.
+  const options = [
+    'test/kernel/main.ts',
+    '--seed',
+    '1',
+    '--jobs',
+    '1',
+    '--tree',
+    tree.directory,
+    ...check.sweep,
+  ]
+  const lines: string[] = []
+  const ended = await eachLine({ ...tree, directory: root }, options, sweepSecondsMax, (line) => {
+    lines.push(line)
+    return true
+  })
+  if (ended.isTimeout) return { kind: 'hung', facts: title }
+  if (ended.code === 0) return { kind: 'passed' }
+  if (ended.code === 1) return { kind: 'failed', check, title, facts: lines.join('\n') }
+  return { kind: ended.code === usageExitCode ? 'unavailable' : 'broken', facts: ended.errors.trim() }
 }

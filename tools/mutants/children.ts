@@ -3,10 +3,18 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 
+/** These would change what a test does, or let it run a program without the bug. */
+const notInherited = ['NODE_TEST_CONTEXT', 'REWRITE', 'SIMULATION_SEED', 'TEST_PROGRAM']
 const running = new Set<number>()
 process.on('exit', () => {
   for (const pid of running) endGroup(pid)
 })
+
+/** Where a program runs, and what it adds to the environment. */
+export interface Place {
+  readonly directory: string
+  readonly env: Readonly<Record<string, string>>
+}
 
 export interface Ended {
   readonly code: number | null
@@ -15,16 +23,20 @@ export interface Ended {
   readonly errors: string
 }
 
-/** Runs Node in `directory` until `take` returns false for a line of output, or no line comes for `secondsMax`. */
+/** Runs Node until `take` returns false for a line of output, or no line comes for `secondsMax`. */
 export async function eachLine(
-  directory: string,
+  place: Place,
   options: readonly string[],
   secondsMax: number,
   take: (line: string) => boolean,
 ): Promise<Ended> {
-  const { NODE_TEST_CONTEXT: _, REWRITE: __, SIMULATION_SEED: ___, ...inherited } = process.env
-  const env = { ...inherited, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' }
-  const child = spawn(process.execPath, options, { cwd: directory, env, detached: true })
+  const inherited = Object.entries(process.env).filter(([name]) => !notInherited.includes(name))
+  const env = {
+    ...Object.fromEntries(inherited),
+    ...place.env,
+    NODE_OPTIONS: '--disable-warning=ExperimentalWarning',
+  }
+  const child = spawn(process.execPath, options, { cwd: place.directory, env, detached: true })
   const { pid } = child
   if (pid !== undefined) running.add(pid)
   const closed = once(child, 'close')

@@ -3,24 +3,30 @@ import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { Arguments } from '../../test/support/arguments.ts'
 import { type Mutant, readMutants, readRows } from './catalogue.ts'
-import { type Outcome, runChecks, standardSeeds } from './checks.ts'
-import { runSweep } from './kernel.ts'
-import { type NoticedRecord, orderSteps, readRecord, type Step, writeRecord } from './order.ts'
-import { describe, describeSimulator, fullReport, isExpectedToBeNoticed, medianOf } from './report.ts'
+import { type Check, standardSeeds } from './checks.ts'
+import { judge, type Outcome } from './judge.ts'
+import { allChecks, likelyChecks, type NoticedRecord, readRecord, writeRecord } from './order.ts'
+import { describe, describeSimulator, fullReport } from './report.ts'
+import { testFilesOf } from './test-files.ts'
 import { copyTree, type Tree } from './tree.ts'
 
-const usage = `npm run mutants -- [--only NAME,...] [--from NAME] [--simulator] [--jobs N] [--write] [--list] [--report [PATH]]
-Shows that the tests can fail. Plants each bug of tools/mutants/*.txt in a copy of the sources and runs the standard checks
-there until one fails: ${standardSeeds} seeds of the simulator, and all tests. The unchanged sources have to pass all of them.
+const usage = `npm run mutants -- [--only NAME,...] [--from NAME] [--quick] [--simulator] [--jobs N] [--write]
+npm run mutants -- --list | --report [PATH]
+Shows that the tests can fail. Plants each bug of tools/mutants/*.txt in a copy of the sources and runs checks there until one
+fails. A failure counts only if the same test, seed or sweep passes without the bug. A time limit never counts.
+
+First, each bug meets the check that noticed it in the last run (tools/mutants/noticed.json) and the test that it expects to
+fail. The bugs that remain then meet all standard checks: ${standardSeeds} seeds of the simulator, and all tests.
+Bugs that only show on a real kernel are tried with \`npm run kernel\`, if that runs here. The last line is \`noticed N of M\`.
+The exit code is 1 if a bug was not noticed.
 
 The bugs stand for mistakes that toy implementations make, for known faults of etcd, and for defects in published samples
-(tools/mutants/rows.txt). The check that noticed a bug in the last run (tools/mutants/noticed.json) goes first. A bug counts as
-not noticed only after all checks have passed. Bugs that only show on a real kernel are tried with \`npm run kernel\`, if that
-runs here. The last line is \`noticed N of M\`. The exit code is 1 if a bug was not noticed that should have been.
+(tools/mutants/rows.txt).
 
-  --only       only these bugs; the unchanged sources are not tested
-  --from       skips the bugs before this one; the unchanged sources are not tested
-  --simulator  runs all standard seeds first, to learn how long the simulator needs for each bug; takes longer
+  --only       only these bugs
+  --from       skips the bugs before this one
+  --quick      ends after the first pass
+  --simulator  runs all standard seeds first, to learn how long the simulator needs for each bug; takes minutes for each
   --jobs       number of parallel checks (default: number of processors)
   --write      saves the checks that noticed the bugs in tools/mutants/noticed.json
   --list       lists the bugs and ends
@@ -30,6 +36,7 @@ runs here. The last line is \`noticed N of M\`. The exit code is 1 if a bug was 
 const given = new Arguments(usage)
 const names = given.maybe('only')?.split(',')
 const from = given.maybe('from')
+const isQuick = given.flag('quick')
 const isSimulatorFirst = given.flag('simulator')
 const jobs = given.number('jobs', availableParallelism())
 const isWritten = given.flag('write')
@@ -57,95 +64,60 @@ if (report !== undefined) {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130))
 
 let record: NoticedRecord = readRecord()
-const outcomes = new Map<Mutant, Outcome>()
-const needKernel: Mutant[] = []
+const verdicts = new Map<Mutant, Outcome['verdict']>()
 const startedMs = performance.now()
-const isWhole = names === undefined && from === undefined
-const waiting = [
-  ...(isWhole ? [checkSeedsUnchanged, checkTestsUnchanged] : []),
-  ...chosen.map((mutant) => () => judge(mutant)),
-]
-await Promise.all(
-  Array.from({ length: jobs }, async () => {
-    for (let work = waiting.shift(); work !== undefined; work = waiting.shift()) await work()
-  }),
-)
+const trees = Array.from({ length: Math.min(jobs, chosen.length) }, copyTree)
+await runPass(chosen, (mutant) => {
+  const likely = likelyChecks(mutant, record[mutant.name] ?? {}, testFilesOf(mutant))
+  return isSimulatorFirst && mutant.by !== 'kernel' ? [{ by: 'simulator' }, ...likely] : likely
+})
+const remaining = withVerdict('missed').filter(({ by }) => by !== 'kernel')
+if (!isQuick && remaining.length > 0) {
+  console.log(`all standard checks for: ${namesOf(remaining)}`)
+  await runPass(remaining, (mutant) => allChecks(mutant.by, testFilesOf(mutant)))
+}
 summarize()
 
-/** An error, such as a bug that no longer fits its file, is printed and does not stop the others. */
-async function judge(mutant: Mutant): Promise<void> {
-  let tree: Tree | undefined
-  try {
-    tree = copyTree(mutant)
-    await (mutant.by === 'kernel' ? judgeByKernel(mutant, tree) : judgeByChecks(mutant, tree))
-  } catch (error) {
-    process.exitCode = 1
-    console.log(`ERROR  ${mutant.name}  (${mutant.rows.join(', ')})  ${error}`)
-  } finally {
-    tree?.remove()
-  }
+async function runPass(mutants: readonly Mutant[], checksOf: (mutant: Mutant) => Check[]): Promise<void> {
+  // The trees share the iterator, so each mutant goes to one of them.
+  const waiting = mutants.entries()
+  await Promise.all(
+    trees.map(async (tree) => {
+      for (const [index, mutant] of waiting)
+        console.log(`[${index + 1}/${mutants.length}] ${await tryMutant(tree, mutant, checksOf(mutant))}`)
+    }),
+  )
 }
 
-async function judgeByChecks(mutant: Mutant, tree: Tree): Promise<void> {
-  const before = record[mutant.name] ?? {}
-  const files = tree.testFiles(mutant.file.split('/').slice(1, -1).slice(0, 2).join('/'))
-  const steps = orderSteps(mutant.by, before, files, isSimulatorFirst)
-  conclude(mutant, await runChecks(tree, steps, before))
-}
-
-async function judgeByKernel(mutant: Mutant, tree: Tree): Promise<void> {
-  const outcome = await runSweep(tree, mutant.sweep)
-  if (typeof outcome !== 'string') return conclude(mutant, outcome)
-  needKernel.push(mutant)
-  console.log(`needs a real kernel  ${mutant.name}  (${mutant.rows.join(', ')})  ${outcome}`)
-}
-
-function conclude(mutant: Mutant, outcome: Outcome): void {
-  outcomes.set(mutant, outcome)
-  const done = outcomes.size + needKernel.length
-  const passedSeconds = (performance.now() - startedMs) / 1000
-  const left = Math.ceil((passedSeconds / done / 60) * (chosen.length - done))
-  console.log(`${describe(mutant, outcome)}  [${done} of ${chosen.length}, about ${left} min left]`)
-  if (!isWritten) return
-  record = { ...record, [mutant.name]: outcome.noticed }
-  writeRecord(all, record)
-}
-
-function checkSeedsUnchanged(): Promise<void> {
-  return checkUnchanged(`${standardSeeds} standard seeds`, () => [{ by: 'simulator' }])
-}
-
-function checkTestsUnchanged(): Promise<void> {
-  return checkUnchanged('all tests', (files) => [{ by: 'tests', files }])
-}
-
-async function checkUnchanged(what: string, steps: (files: readonly string[]) => Step[]): Promise<void> {
-  const tree = copyTree(undefined)
-  try {
-    const { own, others } = tree.testFiles('')
-    const outcome = await runChecks(tree, steps([...own, ...others]), {})
-    const { check, hung, facts, isBroken, simulatedSeconds, realSeconds } = outcome
-    if (check !== undefined || hung !== undefined || isBroken) {
-      console.log(`the unchanged tree fails: ${check ?? `${hung} (time limit)`}\n${facts}`)
-      process.exit(1)
-    }
-    const times = `${Math.round(simulatedSeconds)} s simulated, ${realSeconds.toFixed(1)} s real`
-    console.log(`the unchanged tree passes ${what}  ${times}`)
-  } finally {
-    tree.remove()
-  }
+/** Returns the text of the outcome. An error, such as a bug that no longer fits its file, does not stop the others. */
+async function tryMutant(tree: Tree, mutant: Mutant, checks: readonly Check[]): Promise<string> {
+  const sinceMs = performance.now()
+  const outcome = await judge(tree, mutant, checks, record[mutant.name] ?? {}).catch(
+    (error: unknown): Outcome => ({ verdict: 'broken', remarks: [String(error)], noticed: {} }),
+  )
+  verdicts.set(mutant, outcome.verdict)
+  if (outcome.verdict !== 'unavailable') record = { ...record, [mutant.name]: outcome.noticed }
+  if (isWritten) writeRecord(all, record)
+  return describe(mutant, outcome, (performance.now() - sinceMs) / 1000)
 }
 
 function summarize(): void {
-  const judged = chosen.filter((mutant) => !needKernel.includes(mutant))
-  const noticed = judged.filter((mutant) => outcomes.get(mutant)?.isNoticed)
-  const realSeconds = medianOf([...outcomes.values()].map((outcome) => outcome.realSeconds))
-  const minutes = ((performance.now() - startedMs) / 60_000).toFixed(1)
-  console.log(describeSimulator(all, record))
-  console.log(`real time: median ${realSeconds.toFixed(1)} s, ${minutes} min in all`)
-  if (needKernel.length > 0) console.log(`not run, as they need a real kernel: ${needKernel.length}`)
-  const missed = judged.filter((mutant) => !noticed.includes(mutant))
-  if (missed.length > 0) console.log(`not noticed: ${missed.map(({ name }) => name).join(', ')}`)
-  if (missed.some(isExpectedToBeNoticed)) process.exitCode = 1
-  console.log(`noticed ${noticed.length} of ${judged.length}`)
+  const unavailable = withVerdict('unavailable')
+  const missed = [...withVerdict('missed'), ...withVerdict('broken')]
+  if (isSimulatorFirst) console.log(describeSimulator(chosen, record))
+  console.log(`${((performance.now() - startedMs) / 60_000).toFixed(1)} min`)
+  if (unavailable.length > 0) console.log(`not run, as they need a real kernel: ${namesOf(unavailable)}`)
+  if (missed.length > 0) {
+    console.log(`not noticed: ${namesOf(missed)}`)
+    process.exitCode = 1
+  }
+  console.log(`noticed ${withVerdict('noticed').length} of ${chosen.length - unavailable.length}`)
+}
+
+function withVerdict(verdict: Outcome['verdict']): Mutant[] {
+  return chosen.filter((mutant) => verdicts.get(mutant) === verdict)
+}
+
+function namesOf(mutants: readonly Mutant[]): string {
+  return mutants.map(({ name }) => name).join(',')
 }

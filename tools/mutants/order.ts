@@ -1,9 +1,9 @@
-// The order of the checks for one mutant, and the record of the last run (noticed.json). The check that failed in the last
-// run goes first, then the test that the mutant expects to fail. This only saves time: a bug counts as not noticed only after all
-// standard checks have passed.
+// The order of the checks for one mutant, and the record of the last run (noticed.json). The record only saves time: each check
+// in it has to fail again.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Mutant } from './catalogue.ts'
+import type { Check } from './checks.ts'
 
 /** The checks that noticed a mutant in the last run. */
 export interface Noticed {
@@ -25,42 +25,46 @@ export interface SimulatorVerdict {
 /** The key is the name of the mutant. */
 export type NoticedRecord = Readonly<Record<string, Noticed>>
 
-export type Step =
-  /** All standard seeds, or `only` this one. */
-  | { readonly by: 'simulator'; readonly only?: number }
-  | { readonly by: 'tests'; readonly files: readonly string[] }
-
 /** `own` are the test files of the module that has the bug. */
 export interface TestFiles {
   readonly own: readonly string[]
   readonly others: readonly string[]
-  /** Those of both lists that have the test which the mutant expects to fail. */
-  readonly expected?: readonly string[]
+  /** Those of both lists that may have the test which the mutant expects to fail. */
+  readonly expected: readonly string[]
 }
 
-/** With `isSimulatorFirst`, all standard seeds run before any test, so that their result is always known. */
-export function orderSteps(
-  by: Mutant['by'],
+/** The single tests, seed or sweep that should notice the bug: those of the last run, and those that the mutant expects. */
+export function likelyChecks(
+  mutant: Pick<Mutant, 'by' | 'expect' | 'sweep'>,
   noticed: Noticed,
-  { own, others, expected = [] }: TestFiles,
-  isSimulatorFirst: boolean,
-): Step[] {
-  const seeds: Step = { by: 'simulator' }
-  const recorded = [...own, ...others].filter((file) => file === fileOf(noticed.tests))
-  const known = [...new Set([...recorded, ...expected])]
-  const isNew = (file: string): boolean => !known.includes(file)
+  files: TestFiles,
+): Check[] {
+  if (mutant.by === 'kernel') return [{ by: 'kernel', sweep: mutant.sweep }]
+  const recorded = [...files.own, ...files.others]
+    .filter((file) => noticed.tests?.startsWith(`${file}: `))
+    .map((file) => ({ file, name: noticed.tests?.slice(`${file}: `.length) }))
+  const expected = files.expected
+    .filter(
+      (file) =>
+        mutant.by === 'tests' && !recorded.some((test) => test.file === file && test.name === mutant.expect),
+    )
+    .map((file) => ({ file, name: mutant.expect }))
+  // A random test has fewer seeds without TEST_SLOW, and most bugs show in these.
+  const tests = [recorded, expected].flatMap((some) =>
+    [false, true].flatMap((isThorough) => some.map((test): Check => ({ by: 'tests', ...test, isThorough }))),
+  )
   const seed = noticed.simulator?.noticed?.seed
-  const test: Step[] = known.length > 0 ? [{ by: 'tests', files: known }] : []
-  const rest: Step[] = [own, others].map((files) => ({ by: 'tests', files: files.filter(isNew) }))
-  if (isSimulatorFirst) return [seeds, ...test, ...rest]
-  const remembered: Step[] = seed === undefined ? [] : [{ by: 'simulator', only: seed }]
-  if (by === 'simulator') return [...remembered, ...test, seeds, ...rest]
-  return [...test, ...remembered, ...rest.slice(0, 1), seeds, ...rest.slice(1)]
+  return seed === undefined ? tests : [...tests, { by: 'simulator', seed }]
 }
 
-/** The file of a test that is named `file: name`. */
-export function fileOf(test: string | undefined): string | undefined {
-  return test?.slice(0, test.indexOf(': '))
+/** All standard checks. The tests of the bug's module run before the seeds, unless the mutant is meant for the simulator. */
+export function allChecks(by: Mutant['by'], { own, others }: TestFiles): Check[] {
+  const seeds: Check = { by: 'simulator' }
+  const whole = (files: readonly string[]): Check[] =>
+    files.map((file) => ({ by: 'tests', file, isThorough: true }))
+  return by === 'simulator'
+    ? [seeds, ...whole(own), ...whole(others)]
+    : [...whole(own), seeds, ...whole(others)]
 }
 
 const recordPath = join(import.meta.dirname, 'noticed.json')

@@ -1,27 +1,25 @@
 // The texts of the mutation suite: one line for each outcome, and the report of all mutants.
 import type { Mutant, Row } from './catalogue.ts'
-import type { Outcome } from './checks.ts'
+import type { Outcome } from './judge.ts'
 import type { Noticed, NoticedRecord, SimulatorVerdict } from './order.ts'
 
-/** The `expect` of a mutant that no check notices yet. */
-const nothingYet = 'nothing has noticed it yet'
-
-export function isExpectedToBeNoticed({ expect }: Mutant): boolean {
-  return expect !== nothingYet
+const verdicts = {
+  noticed: 'noticed',
+  missed: 'NOT NOTICED',
+  broken: 'DOES NOT RUN',
+  unavailable: 'needs a real kernel',
 }
 
-/** One line, followed by the first errors if the outcome needs a look: a useless mutant, or an unexpected check. */
-export function describe(mutant: Mutant, outcome: Outcome): string {
-  const { name, rows, expect } = mutant
-  const { by, check, simulatedSeconds, realSeconds, facts } = outcome
-  const verdict = outcome.isBroken ? 'DOES NOT RUN' : outcome.isNoticed ? 'noticed' : 'NOT NOTICED'
-  const failed = check === undefined ? '' : `  ${by}: ${check}`
-  const hung = outcome.hung === undefined ? '' : `  (time limit, does not count: ${outcome.hung})`
-  const times = `${Math.round(simulatedSeconds)} s simulated, ${realSeconds.toFixed(1)} s real`
-  const line = `${verdict}  ${name}  (${rows.join(', ')})${failed}${hung}  ${times}`
-  if (outcome.isBroken) return `${line}\n    ${facts}`
-  if (check === undefined || by === 'kernel' || check.includes(expect)) return line
-  return `${line}\n    expected: ${expect}\n    ${facts.split('\n').slice(0, 3).join('\n    ')}`
+/** One line, followed by the first lines of each remark. */
+export function describe(
+  { name, rows }: Mutant,
+  { verdict, failure, remarks }: Outcome,
+  seconds: number,
+): string {
+  const seed = failure?.check.by === 'simulator' ? ` (seed ${failure.check.seed})` : ''
+  const failed = failure === undefined ? '' : `  ${failure.title}${seed}`
+  const line = `${verdicts[verdict]}  ${name}  (${rows.join(', ')})${failed}  ${seconds.toFixed(1)} s`
+  return [line, ...remarks.flatMap((remark) => remark.split('\n').slice(0, 6))].join('\n    ')
 }
 
 /** Sums up the bugs on which all standard seeds were run. */
@@ -34,7 +32,7 @@ export function describeSimulator(mutants: readonly Mutant[], record: NoticedRec
 }
 
 /** The upper median; 0 for an empty list. */
-export function medianOf(values: readonly number[]): number {
+function medianOf(values: readonly number[]): number {
   const sorted = values.toSorted((left, right) => left - right)
   return sorted[sorted.length >> 1] ?? 0
 }
