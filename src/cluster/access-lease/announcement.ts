@@ -68,9 +68,10 @@ async function awaitEnough(
     // Clients will use the new permission at any node that they can reach.
     await confirmations.until((node) => options.isConnected(node.id), 0, leaseEndMs)
   } else if (effect === 'enables') {
-    // A node that believes access control to be off asks for no lease.
-    const silent = await confirmations.until(() => true, 0, confirmMsMax)
-    if (silent.length > 0) throw unconfirmed(options, silent)
+    // A node that believes access control to be off has no lease to lose, so no wait would stop it. `Notices` tells it when it is
+    // back. The wait is for a node that has also missed the switching off, and still has a lease on the permissions from before.
+    const silent = await confirmations.until(() => true, 0, leaseEndMs)
+    if (silent.length > 0) warnOfOpenNodes(options, silent)
   } else {
     const silent = await confirmations.until(isWitness, witnessesNeeded - 1, confirmMsMax)
     if (silent.length >= witnessesNeeded) throw unconfirmed(options, silent)
@@ -130,10 +131,21 @@ class Confirmations {
 }
 
 function unconfirmed({ logger }: LeaseOptions, silent: readonly ListedNode[]): QuorateError {
-  const names = silent.slice(0, namesMax).map(({ id, name }) => name || formatId(id))
   const cause =
-    `the change is stored, but these members have not confirmed it and may still serve what it forbids: ${names.join(', ')}. ` +
+    `the change is stored, but these members have not confirmed it and may still serve what it forbids: ${namesOf(silent)}. ` +
     'It holds there as soon as they are back in touch, or are removed'
   logger.log('warn', 'access-change-unconfirmed', { cause })
   return new QuorateError('access-unconfirmed', cause)
+}
+
+function warnOfOpenNodes({ logger }: LeaseOptions, silent: readonly ListedNode[]): void {
+  const cause =
+    `access control is on, but these members have not confirmed it: ${namesOf(silent)}. ` +
+    'If they run, they may serve clients without a login until they are back in touch with a voter'
+  logger.log('warn', 'access-change-unconfirmed', { cause })
+}
+
+function namesOf(nodes: readonly ListedNode[]): string {
+  const names = nodes.slice(0, namesMax).map(({ id, name }) => name || formatId(id))
+  return names.join(', ') + (nodes.length > namesMax ? ` and ${nodes.length - namesMax} more` : '')
 }

@@ -6,18 +6,27 @@ import type { NodeTable } from '../nodes/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 
 /**
- * One node asks another for its change count.
+ * One node asks another for its change count, or tells it that access control is on.
  *
- * request  := u53 wanted count: a node that has less catches up first | u8 1: the count must be durable, else 0
+ * request  := u53 count | u8 purpose
  * response := u53 count
  */
+const purposes = {
+  /** A node that has less than the count catches up first. */
+  ask: 0,
+  /** It also waits until its users are durable. */
+  askDurable: 1,
+  /** Access control is on at this count. The node responds at once. */
+  notice: 2,
+} as const
 
 export interface LeaseOptions {
   readonly self: NodeId
+  readonly isInCore: boolean
   /** This node has joined without roles, so it polls for its catalog, and has no read barrier. */
   readonly isPolling: boolean
-  readonly users: Pick<AccessControl, 'isEnabled' | 'changeCount'>
-  readonly catalog: Pick<Catalog, 'confirm'>
+  readonly users: Pick<AccessControl, 'isEnabled' | 'changeCount' | 'hasMissedEnabling' | 'noteEnabled'>
+  readonly catalog: Pick<Catalog, 'confirm' | 'onChange'>
   readonly nodes: Pick<NodeTable, 'all'>
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly time: Time
@@ -26,6 +35,8 @@ export interface LeaseOptions {
   isDurable(): boolean
   /** False while this node knows that it has no connection to the other one. */
   isConnected(id: NodeId): boolean
+  /** Sets the listener for each connection that this node opens to another one. */
+  onConnected(listener: (id: NodeId) => void): void
 }
 
 export type ListedNode = ReturnType<NodeTable['all']>[number]
@@ -38,6 +49,7 @@ export const witnessesNeeded = 2
 export const latestCount: number = Number.MAX_SAFE_INTEGER
 /** Limit of a read barrier, and of a question. */
 export const askMsMax = 10_000
+const noticeMsMax = 1_000
 const pollMs = 20
 
 export function isWitness({ role }: ListedNode): boolean {
@@ -45,16 +57,26 @@ export function isWitness({ role }: ListedNode): boolean {
 }
 
 /** Errors: those of an RPC and of a read barrier; `unimplemented` from an older build, or from a node that is starting. */
-export async function askCount(
-  { rpc }: LeaseOptions,
+export function askCount(
+  options: LeaseOptions,
   id: NodeId,
   wanted: number,
   mustBeDurable = false,
 ): Promise<number> {
+  return call(options, id, wanted, mustBeDurable ? purposes.askDurable : purposes.ask)
+}
+
+/** Call it only while the catalog of this node has access control on. Errors: those of `askCount`. */
+export async function sendNotice(options: LeaseOptions, id: NodeId): Promise<void> {
+  await call(options, id, options.users.changeCount, purposes.notice)
+}
+
+async function call({ rpc }: LeaseOptions, id: NodeId, count: number, purpose: number): Promise<number> {
   const writer = new ByteWriter()
-  writer.u53(wanted)
-  writer.u8(Number(mustBeDurable))
-  const response = await rpc.call(id, requestOf(rpcKinds.accessCount, writer.view()), { timeoutMs: askMsMax })
+  writer.u53(count)
+  writer.u8(purpose)
+  const timeoutMs = purpose === purposes.notice ? noticeMsMax : askMsMax
+  const response = await rpc.call(id, requestOf(rpcKinds.accessCount, writer.view()), { timeoutMs })
   return new ByteReader(response).u53()
 }
 
@@ -62,9 +84,11 @@ export function serveCount(options: LeaseOptions): void {
   const { rpc, users, catalog, isPolling, time } = options
   rpc.handle(rpcKinds.accessCount, async (request) => {
     const reader = new ByteReader(request.subarray(rpcHeaderBytes))
-    const [wanted, mustBeDurable] = [reader.u53(), reader.u8() === 1]
-    if (users.changeCount < wanted) await (isPolling ? awaitPoll(options, wanted) : catalog.confirm(askMsMax))
-    if (mustBeDurable) await until(time, () => options.isDurable())
+    const [count, purpose] = [reader.u53(), reader.u8()]
+    if (purpose === purposes.notice) users.noteEnabled(count)
+    else if (users.changeCount < count)
+      await (isPolling ? awaitPoll(options, count) : catalog.confirm(askMsMax))
+    if (purpose === purposes.askDurable) await until(time, () => options.isDurable())
     const writer = new ByteWriter()
     writer.u53(users.changeCount)
     return writer.view()

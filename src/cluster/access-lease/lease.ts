@@ -12,6 +12,7 @@ import {
   serveCount,
   witnessesNeeded,
 } from './exchange.ts'
+import { Notices } from './notices.ts'
 
 /** What the protocols need, so that no request succeeds that an acknowledged change forbids. */
 export interface AccessLease {
@@ -24,7 +25,7 @@ export interface AccessLease {
   renewed(): Promise<void>
   /**
    * Resolves when the change that this node has just committed may be acknowledged. Error `access-unconfirmed`: it is committed,
-   * and some nodes may still act without it.
+   * and data nodes may still act without it.
    */
   announce(effect: AccessEffect): Promise<void>
 }
@@ -51,6 +52,7 @@ interface Waiting extends PromiseWithResolvers<void> {
 export class NodeAccessLease implements AccessLease {
   readonly #options: LeaseOptions
   readonly #logger: Logger
+  readonly #notices: Notices | undefined
   #askedAt: Moment = { monotonicMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY }
   /** The numbers of the last round that has begun, and of the latest one that has succeeded. */
   #begun = 0
@@ -64,6 +66,7 @@ export class NodeAccessLease implements AccessLease {
   constructor(options: LeaseOptions) {
     this.#options = options
     this.#logger = withoutRepeats(options.logger, options.time)
+    this.#notices = options.isInCore ? new Notices(options) : undefined
     serveCount(options)
   }
 
@@ -94,6 +97,7 @@ export class NodeAccessLease implements AccessLease {
 
   stop(): void {
     this.#isStopped = true
+    this.#notices?.stop()
     this.#timer?.cancel()
     this.#refuseAll(stoppedError())
   }
@@ -117,8 +121,9 @@ export class NodeAccessLease implements AccessLease {
       if (await asking.catch(falseIfExpected)) this.#grant(round, askedAt)
     }
     void grantIf(this.#askCore())
-    // The witnesses are spared while the core responds in time.
-    if (round > this.#granted + 1) void grantIf(this.#askWitnesses(round))
+    // The witnesses are spared while the core responds in time. They may all have missed that access control was switched on.
+    if (round > this.#granted + 1 && !this.#options.users.hasMissedEnabling)
+      void grantIf(this.#askWitnesses(round))
   }
 
   #roundIsLate(): void {

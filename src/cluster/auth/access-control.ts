@@ -45,6 +45,8 @@ export class AccessControl {
   readonly #catalog: CatalogReads
   #version = 0
   #access = neverHadUsers
+  /** The highest change count at which access control is known to have been on. */
+  #enabledCount = 0
   /** Cache of the users that were looked up since the last change. */
   readonly #users = new Map<string, KnownUser>()
 
@@ -53,7 +55,17 @@ export class AccessControl {
   }
 
   get isEnabled(): boolean {
-    return this.#current().isEnabled
+    return this.#current().isEnabled || (this.#enabledCount > 0 && this.hasMissedEnabling)
+  }
+
+  /** Access control was switched on, and the catalog does not show that yet. It counts as on. */
+  get hasMissedEnabling(): boolean {
+    return !this.#current().isEnabled && this.changeCount < this.#enabledCount
+  }
+
+  /** Another node has access control on at this change count. */
+  noteEnabled(changeCount: number): void {
+    this.#enabledCount = Math.max(this.#enabledCount, changeCount)
   }
 
   /** etcd's authRevision. */
@@ -63,7 +75,8 @@ export class AccessControl {
 
   /** Rises with each change of users or permissions, and is the same on all nodes that have it. Enabling keeps the revision. */
   get changeCount(): number {
-    return Math.min(2 * this.revision + Number(this.isEnabled), Number.MAX_SAFE_INTEGER)
+    const { revision, isEnabled } = this.#current()
+    return Math.min(2 * revision + Number(isEnabled), Number.MAX_SAFE_INTEGER)
   }
 
   /** Undefined before there are users. */

@@ -22,7 +22,7 @@ export interface QuorateNode<Result> {
   /** For the connections to nodes outside group 0. */
   readonly peers: Pick<
     Peers,
-    'outside' | 'reach' | 'reportedPeers' | 'seekMembers' | 'admitWith' | 'directoryOf'
+    'outside' | 'reach' | 'reportedPeers' | 'seekMembers' | 'admitWith' | 'directoryOf' | 'onConnected'
   >
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView
@@ -34,6 +34,8 @@ export interface QuorateNode<Result> {
   readonly memberIds: MemberIds
   /** The data directory was created for a member of a running cluster. */
   readonly hasJoined: boolean
+  /** This start could not use the store of group 0, so its state may be older than before, or missing. */
+  readonly isStateRebuilt: boolean
   /** Parts of the status of group 0 that are cheap to read. */
   readonly marks: GroupMarks
   readonly queues: GroupQueues

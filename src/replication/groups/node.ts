@@ -84,6 +84,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     (number) => this.#openSnapshots(number),
   )
   cataloged: CatalogedGroups | undefined
+  isStateRebuilt = false
   #clientUrls: readonly string[]
   #log: WriteAheadLog | undefined
   #oldCopy: OldCopyWatch | undefined
@@ -275,6 +276,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const forced = await this.#forced(recovered.restore, log, isStateLost)
     const restore = forced ?? recovered.restore
     this.#machine = machine
+    this.isStateRebuilt = machine !== store.machine
     const group = new ReplicatedGroup<Result>({
       ...this.#groupBasics(groupZero, limits),
       sharedRpc: this.peers.rpc,

@@ -79,6 +79,8 @@ export class Peers {
   readonly rpc: RpcEndpoint
   /** Undefined until the log is open. */
   oldCopy: Pick<OldCopyWatch, 'messageFor' | 'received'> | undefined
+  /** Called when messages can be sent to a peer, also after each reconnection. */
+  onConnected: ((peer: NodeId) => void) | undefined
   readonly #options: PeersOptions
   readonly #channels = new Map<NodeId, PeerChannel>()
   readonly #knownDirectories = new KnownDirectories()
@@ -330,7 +332,10 @@ export class Peers {
       admits: (directoryId) =>
         this.#knownDirectories.admits(this.#members, id, directoryId) && this.#admitsOutside(id, directoryId),
       logPositions: () => this.oldCopy?.messageFor(id),
-      onOpen: () => logger.log('info', 'peer-connected', { peer }),
+      onOpen: () => {
+        logger.log('info', 'peer-connected', { peer })
+        this.onConnected?.(id)
+      },
       onLost: (reason) => {
         logger.log('info', 'peer-lost', { peer, cause: reason })
         groups.peerLost(id)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
-import { peerUrlOf, type StoryNode } from '../../../test/support/wired-cluster.ts'
+import { initialCluster, peerUrlOf, type StoryNode } from '../../../test/support/wired-cluster.ts'
 import { emptyBytes, present, utf8Encode } from '../../base/util/index.ts'
 import { type Acl, aclChanges, readAcls } from '../../cluster/auth/index.ts'
 import * as codec from '../../etcd/codec/index.ts'
@@ -11,6 +11,7 @@ import type { Reply } from '../../redis/codec/index.ts'
 import { rootPassword, rootToken } from '../../testing/simulator/authenticator.ts'
 import { callUnary, InProcessStream } from '../../testing/simulator/in-process-grpc.ts'
 import type { RedisConnection } from '../../testing/simulator/index.ts'
+import { storeOf } from '../../testing/simulator/machine-store.ts'
 import { etcdServicesOf, type WiredNode } from './index.ts'
 
 const ok = { status: 'OK' }
@@ -35,6 +36,7 @@ const changes = {
     codec.encodeAuthRoleGrantPermissionRequest({ name: 'app', perm: { permType: 0, ...appKeys } }),
   ],
   enable: ['AuthEnable', emptyBytes],
+  disable: ['AuthDisable', emptyBytes],
 } as const satisfies Record<string, readonly [string, Uint8Array]>
 
 class Story {
@@ -83,6 +85,13 @@ class Story {
     return present(this.cluster.nodes.slice(1).find(follows), 'one of three follows')
   }
 
+  get leader(): StoryNode {
+    return present(
+      this.cluster.nodes.find((node) => node.wired?.node.raft.role === 'leader'),
+      'one leads',
+    )
+  }
+
   etcd(node: StoryNode): GrpcServices {
     const downloads = { openSnapshot: () => assert.fail(), createSha256: () => assert.fail() }
     const services = this.#etcd.get(wired(node)) ?? etcdServicesOf(wired(node), downloads)
@@ -115,6 +124,34 @@ class Story {
   cutOff(...nodes: readonly StoryNode[]): void {
     const others = this.cluster.nodes.filter((node) => !nodes.includes(node))
     this.cluster.network.partition(namesOf(nodes), namesOf(others), 'both')
+  }
+
+  areConnected(one: StoryNode, other: StoryNode): boolean {
+    const reaches = (from: StoryNode, to: StoryNode): boolean =>
+      wired(from).node.unreachableMs(wired(to).node.group.nodeId) === 0
+    return reaches(one, other) && reaches(other, one)
+  }
+
+  /** The node serves nothing to a client without a login. */
+  async assertClosed(node: StoryNode): Promise<void> {
+    assert.match(errorOf((await this.cluster.run(node, 'GET x'))[0]), /^NOAUTH/)
+    assert.match(errorOf((await this.cluster.run(node, 'SET x anonymous'))[0]), /^(NOAUTH|CLUSTERDOWN)/)
+  }
+
+  /** Starts a node that is cut off. */
+  async assertStartsOnlyInTouch(node: StoryNode): Promise<void> {
+    const { cluster } = this
+    const events: string[] = []
+    cluster.logged = (at, event) => void (at === node && events.push(event))
+    const started = cluster.start(node)
+    await cluster.pass(15_000)
+    assert.deepEqual(
+      events.filter((event) => /^(serving|waiting)-/.test(event)),
+      ['waiting-for-users'],
+    )
+    cluster.network.heal()
+    await cluster.scheduler.complete(started)
+    await this.assertClosed(node)
   }
 
   /** A connection of Alice that has just written. */
@@ -288,19 +325,78 @@ test('with one of three down, users change in time, and the others go on writing
   assert.deepEqual(await story.send(alice, 'SET app/x again'), [ok])
 })
 
-test('without access control a node needs no lease, so switching it on needs every node', async () => {
+test('access control is switched on without a node that is cut off, and a warning names it', async () => {
   const story = await Story.withUsers(3)
   const node = story.follower
+  const warnings: unknown[] = []
+  story.cluster.logged = (_, event, fields) =>
+    void (event === 'access-change-unconfirmed' && warnings.push(fields?.cause))
   story.cutOff(node)
-  assert.ok((await story.change(changes.revoke)) < 200)
-  await assert.rejects(story.change(changes.enable), new RegExp(`have not confirmed it .*: ${node.name}\\.`))
-  await assert.rejects(story.change(changes.enable), /have not confirmed/)
+  assert.ok((await story.change(changes.revoke)) < 200, 'without access control, nobody has a lease')
+  assert.ok((await story.change(changes.enable)) < 4_000)
+  assert.match(warnings.join(), new RegExp(`have not confirmed it: ${node.name}\\.`))
   assert.deepEqual(await story.cluster.run(node, 'SET x anonymous'), [ok])
   story.cluster.network.heal()
   await story.cluster.pass(5_000)
   await story.change(changes.enable)
-  assert.match(errorOf((await story.cluster.run(node, 'SET x anonymous'))[0]), /^NOAUTH/)
+  assert.equal(warnings.length, 1)
+  await story.assertClosed(node)
 })
+
+for (const absence of ['cut off', 'down'] as const) {
+  test(`a voter that was ${absence} demands a login before it has caught up`, async () => {
+    const story = await Story.withUsers(3)
+    const { cluster, follower: node } = story
+    if (absence === 'down') cluster.crash(node)
+    story.cutOff(node)
+    // Otherwise an old connection would deliver the news.
+    await cluster.pass(10_000)
+    await story.change(changes.enable)
+    // Only a leader could send it the log.
+    const { leader } = story
+    cluster.network.heal()
+    cluster.network.partition([node.name], [leader.name], 'both')
+    if (absence === 'down') await cluster.startAll()
+    const other = present(
+      cluster.nodes.find((one) => one !== node && one !== leader),
+      'there are three',
+    )
+    await cluster.until(() => story.areConnected(node, other), 'it is in touch')
+    await cluster.pass(10)
+    await story.assertClosed(node)
+    assert.ok(wired(node).access.control.hasMissedEnabling)
+    cluster.network.heal()
+    await cluster.pass(5_000)
+    await story.alice(node)
+    await story.change(changes.disable)
+    assert.deepEqual(await cluster.run(node, 'SET x anonymous'), [ok])
+  })
+}
+
+test('a voter that lacks only its connection to the leader learns that access control is on', async () => {
+  const story = await Story.withUsers(3)
+  const { cluster, follower: node } = story
+  cluster.network.partition([node.name], [story.leader.name], 'both')
+  await story.change(changes.enable)
+  await story.assertClosed(node)
+})
+
+for (const kind of ['data node', 'data member'] as const) {
+  test(`a ${kind} demands a login as soon as it is back in touch`, async () => {
+    const story = await Story.withUsers(1, kind === 'data node' ? 1 : 0)
+    const { cluster, first } = story
+    if (kind === 'data member') cluster.plan('m1', [`--join=${peerUrlOf('n1')}`])
+    await cluster.startAll()
+    const node = cluster.node(1)
+    story.cutOff(node)
+    await cluster.pass(10_000)
+    await story.change(changes.enable)
+    cluster.network.heal()
+    await cluster.until(() => story.areConnected(node, first), 'it is in touch')
+    await cluster.pass(10)
+    await story.assertClosed(node)
+  })
+}
 
 test('a node that loses power right after access control was switched on does not forget it', async () => {
   const story = await Story.withUsers(3)
@@ -310,6 +406,39 @@ test('a node that loses power right after access control was switched on does no
   story.cutOff(node)
   await story.cluster.scheduler.complete(story.cluster.start(node))
   assert.match(errorOf((await story.cluster.run(node, 'SET x anonymous'))[0]), /^(NOAUTH|CLUSTERDOWN)/)
+})
+
+test('a voter that joins, and is cut off before it has the users, serves nobody, also after a restart', async () => {
+  const story = await Story.secured(3)
+  const { cluster } = story
+  const added = wired(story.first).node.group.addMember([peerUrlOf('n4')], false, { timeoutMs: 10_000 })
+  await cluster.scheduler.complete(added)
+  const flags = [initialCluster(['n1', 'n2', 'n3', 'n4']), '--initial-cluster-state=existing']
+  const node = cluster.plan('n4', flags)
+  cluster.logged = (at, event) => void (at === node && event === 'node-open' && story.cutOff(node))
+  void cluster.start(node)
+  await cluster.pass(15_000)
+  assert.ok(wired(node).served === undefined, 'it does not serve')
+  cluster.crash(node)
+  await story.assertStartsOnlyInTouch(node)
+})
+
+test('a voter whose store is damaged, and which is cut off before it has the users, serves nobody', async () => {
+  const story = await Story.secured(3)
+  const { cluster, follower: node } = story
+  cluster.crash(node)
+  for (const { value } of storeOf(node).range('meta', {})) value.fill(0x43, 0, 1)
+  story.cutOff(node)
+  await story.assertStartsOnlyInTouch(node)
+})
+
+test('without access control, a voter that restarts without a leader serves what it can', async () => {
+  const story = await Story.withUsers(3)
+  const { cluster, follower: node } = story
+  cluster.crash(node)
+  story.cutOff(node)
+  await cluster.startAll()
+  assert.deepEqual(await cluster.run(node, 'SET x anonymous'), [ok])
 })
 
 test('a client whose connection ends while it waits for the lease commits no transaction', async () => {

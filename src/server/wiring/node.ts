@@ -19,6 +19,7 @@ import { CoreHealth, serveCoreSpace } from './core-health.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
+import { awaitKnownUsers } from './known-users.ts'
 import { MemberHealth, type MemberHealthOptions } from './member-health.ts'
 import { migrateTargets } from './migrate-targets.ts'
 import type { Parts } from './parts.ts'
@@ -163,7 +164,7 @@ export class WiredNode implements GroupZero {
   /**
    * Resolves when the node is up to date and the cluster knows its data directory. From then on, the cluster notices if this node
    * loses an acknowledged write. After ten seconds without a leader it resolves anyway, and the node serves what it can.
-   * With an initial password, it waits for the user root without a limit.
+   * It waits without a limit for the users, if it has joined or is being repaired, and for root, if there is an initial password.
    * Errors: `stopped`; `no-leader` for a new data member; `flag-invalid` if `--redis-mode` contradicts the cluster.
    */
   async ready(): Promise<void> {
@@ -181,6 +182,7 @@ export class WiredNode implements GroupZero {
       await this.node.published({ timeoutMs: deadlineMs - time.monotonicMs() })
     } catch (error) {
       if (!isQuorateError(error, ...notReadyCodes)) throw error
+      await awaitKnownUsers({ node: this.node, users: this.access.control, time, logger })
       logger.log('warn', 'serving-without-leader', { cause: error.message })
     }
     await this.cluster.ready()
@@ -281,6 +283,7 @@ function accessOf({
   })
   const lease = new NodeAccessLease({
     self: node.group.nodeId,
+    isInCore: !isDataMember,
     isPolling: isDataMember && !isDataNode,
     users: control,
     catalog,
@@ -291,6 +294,9 @@ function accessOf({
     // A node outside the core stores its copy before it shows it.
     isDurable: () => isDataMember || node.marks.durableAppliedIndex >= control.version,
     isConnected: (id) => node.unreachableMs(id) === 0,
+    onConnected(listener) {
+      node.peers.onConnected = listener
+    },
   })
   return { control, authenticator, lease: parts.add(lease) }
 }

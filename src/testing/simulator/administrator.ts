@@ -99,8 +99,8 @@ export class Administrator {
     }
     if (topics !== undefined)
       await changes.createRules(undefined, [...anonymousRules, guestRule('*', 'allow')])
-    // While a member is away, the change is stored and not acknowledged. The log of group 0 enforces it for keys all the same.
-    await changes.call('AuthEnable', emptyBytes, 'access-unconfirmed')
+    // A member that is away may miss it. The log of group 0 enforces it for keys all the same.
+    await changes.call('AuthEnable', emptyBytes)
     this.#cluster.mark('access control on')
     await Promise.all([this.#grantAndRevoke(), this.#dismissals.run()])
   }

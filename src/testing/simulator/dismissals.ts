@@ -31,6 +31,8 @@ const employedMsMax = 1_000
 const cutOffChance = 0.4
 /** Longer than a change waits for a node. */
 const cutOffMs = 5_000
+/** Shorter than that wait, also by a fast clock. */
+const confirmedMsMax = 2_500
 
 /** The rule for the topic of the guests. */
 export function guestRule(user: string, permission: Acl['permission']): Acl {
@@ -62,11 +64,19 @@ export class Dismissals {
     const isOver = (): boolean => changes.isLate || (changes.isEnding && cluster.hasAbsentMember)
     do {
       if (isOver()) return
-    } while (!(await changes.call('AuthEnable', emptyBytes, 'access-unconfirmed')).isAcknowledged)
+    } while (!(await this.#enableEverywhere()))
     // The load of the topic is anonymous.
     this.#prohibit(undefined, 'AuthEnable', ['etcd', 'redis'])
     for (let round = 1; !isOver() && (round === 1 || !changes.isEnding); round++)
       await this.#round({ name: `writer ${round}`, password: 'first' })
+  }
+
+  /** Resolves with true if every node has confirmed it. Nothing holds for a node that is cut off and has not heard of it. */
+  async #enableEverywhere(): Promise<boolean> {
+    const { scheduler } = this.#cluster
+    const startMs = scheduler.now
+    const { isAcknowledged } = await this.#changes.call('AuthEnable', emptyBytes)
+    return isAcknowledged && scheduler.now - startMs < confirmedMsMax
   }
 
   async #round(login: Login): Promise<void> {
