@@ -112,7 +112,11 @@ export class PartitionGroup {
     const { node, disk, logger, directory, threads, recentBytesMax, spareSlabs, appended } = options
     const replicas: FindReplicas = (...segment) =>
       started === undefined ? [] : started.#replicas(...segment)
-    const files = new PartitionFiles({ disk, logger, directory, threads, replicas })
+    const isKept = async (partition: PartitionName, baseOffset: number): Promise<boolean> => {
+      if (started === undefined) throw new QuorateError('no-leader', `group ${shape.group} is starting`)
+      return await started.#isKept(partition, baseOffset)
+    }
+    const files = new PartitionFiles({ disk, logger, directory, threads, replicas, isKept })
     const fetched = new FetchedSegments()
     let log: EventLog | undefined
     let started: PartitionGroup | undefined
@@ -330,6 +334,19 @@ export class PartitionGroup {
       offset = header.lastOffset + 1
     }
     return undefined
+  }
+
+  /** Whether the partition has this segment after all committed entries. Errors: `no-leader`, `stopped`. */
+  async #isKept(name: PartitionName, baseOffset: number): Promise<boolean> {
+    try {
+      await this.catchUp(copyTimeoutMs)
+    } catch (cause) {
+      if (!isQuorateError(cause, 'timeout', 'overloaded')) throw cause
+      throw new QuorateError('no-leader', `no leader tells whether ${name} still has a missing segment`, {
+        cause,
+      })
+    }
+    return this.#log.partition(name)?.segments.some((segment) => segment.baseOffset === baseOffset) === true
   }
 
   // ---- partition files for other members --------------------------------------------------------------------------

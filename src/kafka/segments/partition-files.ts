@@ -62,6 +62,8 @@ export interface PartitionFilesOptions {
   readonly threads?: PartitionThreads
   /** Default: there are none. */
   readonly replicas?: FindReplicas
+  /** Whether the state has this segment once all committed entries are applied. Error `no-leader`. Default: it has. */
+  readonly isKept?: (partition: PartitionName, baseOffset: number) => Promise<boolean>
 }
 
 /** The end of the files of a partition. */
@@ -98,6 +100,7 @@ export class PartitionFiles {
   readonly #files: PartitionOpenFiles
   readonly #indexes: SegmentIndexes
   readonly #repairs: SegmentRepairs
+  readonly #isKept: NonNullable<PartitionFilesOptions['isKept']>
   readonly #ends = new Map<PartitionName, FilesEnd>()
   #compacted = new CompactedFiles()
   /** Changes of names follow one another. */
@@ -116,7 +119,14 @@ export class PartitionFiles {
   #onIdle: (() => void) | undefined
   #isClosed = false
 
-  constructor({ disk, logger, directory, threads, replicas = () => [] }: PartitionFilesOptions) {
+  constructor({
+    disk,
+    logger,
+    directory,
+    threads,
+    replicas = () => [],
+    isKept = async () => true,
+  }: PartitionFilesOptions) {
     this.#disk = disk
     this.#logger = logger
     this.#directory = directory
@@ -124,6 +134,7 @@ export class PartitionFiles {
     this.#files = new PartitionOpenFiles(disk, () => openFilesMax * this.#threads.share)
     this.#indexes = new SegmentIndexes(disk, logger, () => this.#threads.share)
     this.#repairs = new SegmentRepairs(logger, replicas)
+    this.#isKept = isKept
     this.#reads = new PartitionReads({
       gate: this.#threads.reads,
       repair: (read, segment, cause) => this.#repair(read, segment, cause),
@@ -178,7 +189,8 @@ export class PartitionFiles {
   /**
    * Returns whole batches, beginning with the one that contains `offset`: that one always, more while they have at most
    * `bytesMax` together. `segments` are those of the partition now. Empty if `offset` is not before `endOffset`.
-   * Errors: `offset-out-of-range` if no segment contains it, or the segment is removed meanwhile; `data-damaged`.
+   * Errors: `offset-out-of-range` if no segment contains it, or the segment is removed meanwhile; `data-damaged`;
+   * that of `isKept`.
    */
   read(
     partition: PartitionName,
@@ -572,6 +584,10 @@ export class PartitionFiles {
         this.#threads.reads.run(() =>
           this.#files.use(path, false, (file) => readUpTo(file, position, bytes)),
         ),
+      requireKept: async () => {
+        if (!(await this.#isKept(partition, segment.baseOffset)))
+          throw outOfRange(partition, 'its segment was removed')
+      },
       write: (position, batches) =>
         this.#changes.run(async () => {
           this.#checkOpen()

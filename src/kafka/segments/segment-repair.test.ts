@@ -6,6 +6,7 @@ import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator
 import { PartitionFiles } from './partition-files.ts'
 import { replicaOf, servePart } from './partition-transfer.ts'
 import type { SegmentReplica } from './segment-repair.ts'
+import { segmentParts } from './segment-scrub.ts'
 
 const directory = '/events'
 const path = `${directory}/a-0/00000000000000000000.log`
@@ -84,6 +85,30 @@ test('a segment that lost its end, and one that is missing, are whole again afte
     assert.deepEqual(disk.cachedBytes(path), healthy.disk.cachedBytes(path))
     await later.close()
   }
+})
+
+test('the scrub reports a missing segment only if no committed entry removes it', async () => {
+  const writer = new PartitionWriter('a-0')
+  writer.append([{}])
+  writer.append([{}], true)
+  const { disk, files: first } = await createMember(writer)
+  await first.commit({ restored: undefined, removed: [{ partition: 'a-0', segments: [0, 1] }], appends: [] })
+  await first.close()
+  /** The first start puts zeros in the place of the last segment, and later starts find them. */
+  const startAndScrub = async (isKept: () => Promise<boolean>): Promise<readonly string[]> => {
+    const told: string[] = []
+    const logger = { log: (level: string, event: string) => void (level === 'error' && told.push(event)) }
+    const files = new PartitionFiles({ disk: disk.mount(), logger, directory, isKept })
+    await files.commit({ restored: new Map([['a-0', writer.segments]]), removed: [], appends: [] })
+    const source = { directory, files, partitions: () => ['a-0'], segments: () => writer.segments }
+    for (const { check } of segmentParts(source)) told.push(await check(async () => undefined))
+    await files.close()
+    return told
+  }
+  assert.deepEqual(await startAndScrub(async () => false), ['intact', 'intact'])
+  assert.deepEqual(await startAndScrub(isDown), ['intact', 'intact'])
+  const alarm = ['segment-damaged', 'segment-not-repaired', 'damaged']
+  assert.deepEqual(await startAndScrub(async () => true), [...alarm, ...alarm])
 })
 
 test('without a good copy, readers of a damaged batch learn what to do, and all others get theirs', async () => {

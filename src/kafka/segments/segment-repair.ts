@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/io/index.ts'
-import { concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { concatBytes, contentEnd, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { batchHeaderBytes, isChecksumRight } from '../codec/index.ts'
 import type { PartitionName } from '../state/index.ts'
 import type { Compaction } from './compacted-segment.ts'
@@ -97,6 +97,8 @@ export interface DamagedSegment {
   /** A compacted file is replaced as a whole. Returns false if no copy fits. Undefined: the segment was not compacted. */
   readonly replace: ((replicas: readonly SegmentReplica[]) => Promise<boolean>) | undefined
   readonly read: ReadSegment
+  /** Resolves if the group still has the segment. Errors: `offset-out-of-range` if not; `no-leader` if nobody can tell now. */
+  requireKept(): Promise<void>
   /** Returns false, and writes nothing, if the segment was removed or has another file by now. */
   write(position: number, batches: Uint8Array): Promise<boolean>
 }
@@ -129,7 +131,10 @@ export class SegmentRepairs {
     this.#logger.log('error', 'segment-damaged', { path, cause })
   }
 
-  /** Checks the whole segment and replaces all damaged batches. Error `data-damaged` if no other member has one of them. */
+  /**
+   * Checks the whole segment and replaces all damaged batches. Errors: `data-damaged` if no other member has one of them;
+   * those of `requireKept`.
+   */
   async repair(segment: DamagedSegment, cause: QuorateError): Promise<void> {
     const { path } = segment
     const running = this.#running.get(path) ?? this.#repair(segment, cause)
@@ -150,6 +155,9 @@ export class SegmentRepairs {
       this.#repaired(path, end)
       return
     }
+    // After a start or a snapshot, the state may have a segment whose file is rightly gone, because its removal comes
+    // later in the log (partition-restore.ts). So a missing segment is damage only if it outlasts all committed entries.
+    if (!this.#known.has(path) && (await isMissing(segment))) await segment.requireKept()
     let place = this.#known.get(path) ?? { position: 0, nextOffset: baseOffset }
     let repairedBytes = 0
     while (place.position < end) {
@@ -180,6 +188,16 @@ export class SegmentRepairs {
   #repaired(path: string, bytes: number): void {
     this.#hopeless.delete(path)
     if (this.#known.delete(path)) this.#logger.log('info', 'segment-repaired', { path, bytes })
+  }
+}
+
+/** Whether the segment has no file, or the zeros that a restore puts in the place of a missing last segment. */
+async function isMissing({ read }: DamagedSegment): Promise<boolean> {
+  try {
+    return contentEnd(await read(0, batchHeaderBytes)) === 0
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return error.code === 'file-not-found'
   }
 }
 

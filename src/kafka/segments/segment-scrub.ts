@@ -46,7 +46,8 @@ function checkOf(
     } catch (error) {
       if (isQuorateError(error, 'data-damaged')) return 'damaged'
       // Retention has removed the segment, or a split has taken its partition.
-      if (!isQuorateError(error, 'offset-out-of-range')) throw error
+      // Without a leader, nobody can tell whether that is why its file is missing. The next pass asks again.
+      if (!isQuorateError(error, 'offset-out-of-range', 'no-leader')) throw error
     }
     return isRepaired ? 'repaired' : 'intact'
   }

@@ -227,6 +227,23 @@ test('the scrub finds and repairs a flipped bit in each kind of file that nobody
   assert.equal(damaged(), before)
 })
 
+test('the scrub takes a missing segment for damage only when it knows all committed entries', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, one, two, three } = await started(3, eagerScrub)
+  await cluster.write(one, 10, 3_000)
+  await cluster.scheduler.run(3_000)
+  cluster.crash(one)
+  cluster.crash(three)
+  const segment = present(cluster.paths(two, /topics\/.*\.log$/)[0], 'it has segments')
+  const file = await cluster.scheduler.complete(two.machine.disk.open(segment, { create: false }))
+  await cluster.scheduler.complete(file.truncate(0))
+  const passes = cluster.count(two, 'scrub-finished')
+  await cluster.until(() => cluster.count(two, 'scrub-finished') > passes + 1, 'a whole pass follows')
+  assert.deepEqual([cluster.count(two, 'segment-damaged'), wiredOf(two).scrubber.status.damagedFiles], [0, 0])
+  await cluster.startAll()
+  await cluster.until(() => cluster.count(two, 'segment-repaired') === 1, 'the segment is repaired')
+})
+
 test('a single node replaces a damaged log from its state, and reports records that it cannot repair', async (t) => {
   if (isLeftOut(t)) return
   const { cluster, one } = await started(1, eagerScrub)
