@@ -18,6 +18,9 @@ interface Gauge {
   readonly freeReserves: number
 }
 
+/** The commands that write a key. */
+type RedisWrite = (key: string) => readonly string[]
+
 const gibibyte = 1024 ** 3
 const ample: Gauge = { memoryShare: 0.1, freeReserves: 10 }
 const noMemory: Gauge = { ...ample, memoryShare: 1 }
@@ -36,7 +39,7 @@ const leaseTtlSeconds = 5
 const roundCount = 12
 
 /** Each writes its key, and a second one where it must be atomic. The last reply tells the outcome. */
-const redisWrites: readonly ((key: string) => readonly string[])[] = [
+const redisWrites: readonly RedisWrite[] = [
   (key) => [`MSET {${key}}a 1 {${key}}b 1`],
   (key) => ['MULTI', `SET {${key}}a 1`, `INCR {${key}}b`, 'EXEC'],
   (key) => [`EVAL redis.call('set',KEYS[1],1);redis.call('set',KEYS[2],1) 2 {${key}}a {${key}}b`],
@@ -136,9 +139,23 @@ class Run {
 
   /** One write of each kind, at any node. Returns the refusals of both Redis modes and of Kafka. */
   async write(): Promise<readonly string[]> {
-    const outcomes = [await this.#writeRedis(0), await this.#writeRedis(1), await this.#produce()]
+    const outcomes = [await this.#writeAllKinds(0), await this.#writeAllKinds(1), await this.#produce()]
     await this.#put(`key${++this.#count}`, 0n)
     return outcomes
+  }
+
+  /** Queues a transaction while there is room, and executes it after `gauge` has come. Returns the refusal. */
+  async executeLate(database: number, gauge: Gauge): Promise<string> {
+    const { cluster } = this
+    const key = `k${++this.#count}`
+    const connection = await cluster.scheduler.complete(cluster.connect(this.#random.pick(this.running)))
+    const call = (command: string): Promise<unknown> =>
+      cluster.scheduler.complete(connection.call(command.split(' '), settleMs))
+    await call(`SELECT ${database}`)
+    await call('MULTI')
+    assert.deepEqual(await call(`MSET {${key}}a 1 {${key}}b 1`), { status: 'QUEUED' })
+    await this.setAll(gauge)
+    return this.#record(database, key, await call('EXEC'))
   }
 
   async check(): Promise<void> {
@@ -156,10 +173,21 @@ class Run {
     assert.deepEqual(alive?.keys, ['held'], 'the lease has outlasted every shortage')
   }
 
-  async #writeRedis(database: number): Promise<string> {
+  /** Commands, transactions and scripts each ask the budget in a place of their own. Returns their distinct outcomes. */
+  async #writeAllKinds(database: number): Promise<string> {
+    const outcomes = new Set<string>()
+    for (const write of redisWrites) outcomes.add(await this.#writeRedis(database, write))
+    return [...outcomes].join()
+  }
+
+  async #writeRedis(database: number, write: RedisWrite): Promise<string> {
     const key = `k${++this.#count}`
-    const commands = this.#random.pick(redisWrites)(key)
+    const commands = write(key)
     const replies = await this.cluster.run(this.#random.pick(this.running), `SELECT ${database}`, ...commands)
+    return this.#record(database, key, replies)
+  }
+
+  #record(database: number, key: string, replies: unknown): string {
     const text = JSON.stringify(replies)
     const refusal = /OOM|MISCONF/.exec(text)?.[0]
     assert.ok(refusal !== undefined || !text.includes('"error"'), text)
@@ -210,7 +238,10 @@ for (const seed of [1, 2, 3, 4]) {
       await run.shake()
       await run.write()
     }
-    await run.setAll(noMemory)
+    for (const database of [0, 1]) {
+      await run.setAll(ample)
+      assert.equal(await run.executeLate(database, noMemory), 'OOM')
+    }
     assert.deepEqual(await run.write(), ['OOM', 'OOM', 'notEnoughReplicas'])
     await run.setAll(noDisk)
     assert.deepEqual(await run.write(), ['MISCONF', 'MISCONF', 'kafkaStorageError'])
