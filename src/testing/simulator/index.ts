@@ -35,15 +35,25 @@
  * topic-deleter.ts. Members of a consumer group: topic-group-member.ts and check-group-members.ts.
  *
  * Runs with Redis clients: redis-load.ts (the clients, and what all members have in the end), redis-client.ts with
- * redis-connection.ts, redis-servers.ts, and the checkers of check-redis.ts, which read a redis-history.ts.
+ * redis-connection.ts, redis-servers.ts, and the checkers of check-redis.ts, which read a redis-history.ts. A client that reads
+ * its own writes, also with sharding: own-writer.ts.
  *
  * Runs with a consistent database: consistent-load.ts, consistent-client.ts with consistent-session.ts, and check-consistent.ts,
- * which compares a consistent-history.ts with consistent-model.ts.
+ * which compares a consistent-history.ts with consistent-model.ts. Some runs add the loads of redis-extras.ts: blocking commands
+ * (blocked-workers.ts), eviction (cache-user.ts), functions (function-user.ts), or the conversion of a database with its data.
  *
- * The cluster layer: data-members.ts (nodes that join and leave), administrator.ts with authenticator.ts (access control), and
- * check-gossip.ts. The real node is started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
+ * Locks and elections: lock-load.ts and check-owners.ts.
+ *
+ * Access control: administrator.ts with authenticator.ts, guest-clients.ts (logins in all three protocols), dismissals.ts
+ * (permissions that are taken away), and check-access.ts.
+ *
+ * The cluster layer: data-members.ts (nodes that join and leave), catalog-writers.ts and check-gossip.ts. The real node is
+ * started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
  *
  * Runs with data nodes: placement-operator.ts (moves, drains, and kills during them), placed-servers.ts, check-placement.ts.
+ *
+ * Two simulations live elsewhere. test/simulation/sdk runs the SDK's producer, consumer and job worker behind broker-relay.ts,
+ * which delays responses and repeats stale ones. server/budget/simulation.test.ts moves the gauges of memory and disk.
  *
  * Sources: FoundationDB's and TigerBeetle's simulators (the idea), etcd's robustness tests (what to check of watches and
  * revisions), Wing and Gong 1993 and Lowe 2017 (linearizability by search), "All File Systems Are Not Created Equal"
@@ -51,8 +61,8 @@
  *
  * Not simulated: a lost write at the very end of a file, and an old copy of a disk while other members still rely on newer
  * data. No single member can detect either (docs/internals/design/storage.md). Bytes of a connection are never reordered: TCP
- * prevents it. The platform of a server is missing too: TLS, cryptography, compression, webhook endpoints, and the budgets for
- * memory and disk. Kafka clients do not log in.
+ * prevents it. The platform of a server is missing too: TLS, cryptography, compression and webhook endpoints. Seeds run
+ * without budgets for memory and disk. Of the Kafka clients, only guests log in.
  */
 
 export { type EarlierResponses, type RelayFaults, throughRelay } from './broker-relay.ts'

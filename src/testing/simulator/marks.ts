@@ -107,6 +107,8 @@ const clusterMarks: readonly Mark[] = [
   { name: 'redis key evicted', meaning: 'a client found that a key of its cache was evicted' },
   { name: 'access control on', meaning: 'access control was switched on under load' },
   { name: 'guest allowed', meaning: 'a user logged in and used a permission that was just granted' },
+  { name: 'user dismissed', meaning: 'a user lost a permission, and tried to use it at once' },
+  { name: 'cut off before a dismissal', meaning: 'a node could not hear that a user lost a permission' },
   { name: 'refused: permission-denied', meaning: 'a user without permission was refused' },
 ]
 
@@ -130,7 +132,11 @@ const clientMarks: readonly Mark[] = [
   { name: 'refused: disk-full', meaning: 'a full disk rejected a write' },
 ]
 
-/** All marks that long simulations must reach. The report names those that no seed reached. */
+/**
+ * All marks that long simulations must reach. The report names those that no seed reached. Those of locks, access control,
+ * eviction and conversion need a seed that draws that load. placement-operator.ts counts more, which are not listed, because only
+ * runs with the option `dataNodes` can reach them.
+ */
 export const marks: readonly Mark[] = [
   ...logMarks,
   ...stateMarks,
