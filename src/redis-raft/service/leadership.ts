@@ -20,7 +20,7 @@ import {
 } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type CallResult, LeaderClock, type RedisMachine, type Speculation } from '../log/index.ts'
-import { type Call, hasMissedSplit, mayWrite, type Outcome, waitMsMax, whileValid } from './call.ts'
+import { type Call, hasMissedSplit, mayBlock, mayWrite, type Outcome, waitMsMax, whileValid } from './call.ts'
 import { encodeReplies } from './messages.ts'
 import type { Replica } from './replica.ts'
 import { type RollCall, RollCalls, type RollCallsOptions } from './roll-calls.ts'
@@ -257,6 +257,9 @@ export class Leadership implements Speculation {
         return this.#afterRollCall(execution, strikeOff)
       }
     }
+    // Writes can overtake a pop that waits for a roll call, and add elements after its client has gone.
+    if (execution.rollCall !== undefined && standIn.client.hasLeft && mayBlock(call) && mayWrite(call))
+      return 'retry'
     if (this.#needsRollCall(execution)) return this.#afterRollCall(execution)
     const before = this.#writer.openBytes
     const replies = yield* this.#repliesOf(call, standIn)

@@ -156,6 +156,24 @@ test('a job that waits for a roll call goes to the first in line, and not to a n
   assert.equal(await story.end(jobs[0] as Promise<string>), '*2 jobs job')
 })
 
+test('a pop that waits for a roll call takes no job that is added after its client has closed', async () => {
+  const story = await Story.begin()
+  const [leader, follower, other] = story.roles
+  const producer = await story.clientAt(leader)
+  for (const node of [leader, other]) {
+    await block(story, follower, 'blpop jobs 0')
+    follower.machine.pause()
+    await story.run(leader, "eval redis.call('rpush','jobs','job') 0")
+    const close = await block(story, node, 'blpop mail 0')
+    close()
+    await story.pass(10)
+    await story.end(producer('rpush mail letter'))
+    follower.machine.resume()
+    await story.pass(500)
+    assert.equal(await story.run(leader, 'lpop mail'), 'letter', node.name)
+  }
+})
+
 test('a stalled node delays the producer once and starves nobody, and its worker keeps its place', async () => {
   const story = await Story.begin()
   const [leader, follower, other] = story.roles
