@@ -101,7 +101,7 @@ export interface SimulationOptions {
   readonly dataNodes?: number
   /** Clients of one lock or election that close their calls and retry. Default: 0. */
   readonly lockClients?: number
-  /** Switch access control on, and change permissions. Excludes `partitions` and `groups`. Default: false. */
+  /** Switch access control on, and change permissions. Excludes `groups`. Default: false. */
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
   readonly checksGossip?: boolean
@@ -129,6 +129,8 @@ const redisChance = 0.15
 const consistentChance = 0.3
 /** Share of the runs that have only etcd clients. */
 const lockChance = 0.4
+/** Share of the runs with a topic, with or without data nodes. */
+const topicUsersChance = 0.5
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
@@ -136,6 +138,7 @@ const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
 const lockStream = 0x10c5
 const placementStream = 0x91ace
+const usersStream = 0xacce55
 
 /**
  * Draws the options of a run. Swarm testing: some runs have one kind of fault at a high rate, some have all kinds, and the
@@ -146,7 +149,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
   const random = new SeededRandom(seed ^ clusterStream)
   const hasRedis = Boolean(run.redisClients)
   const dataMembers = hasRedis ? random.pick([0, 0, 1, 2]) : 0
-  const users = !run.partitions && !run.groups && random.chance(hasRedis ? 0.5 : 0.2)
+  const users = run.partitions ? drawTopicUsers(seed) : !run.groups && random.chance(hasRedis ? 0.5 : 0.2)
   // In a queue of two RPCs, pings to a dead node hold up those to all others.
   const checksGossip = run.tuning.queueMax > 2 && random.chance(dataMembers > 0 ? 1 : 0.4)
   return {
@@ -166,7 +169,8 @@ export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOp
   const run = withTopic(drawOptions(seed, 2, true), random.between(2, 5))
   return {
     ...run,
-    ...{ dataNodes, dataMembers: 0, members: false, healsMajority: false, users: false, checksGossip: false },
+    ...{ dataNodes, dataMembers: 0, members: false, healsMajority: false, checksGossip: false },
+    users: drawTopicUsers(seed),
     nodes: random.pick([1, 3, 3, 3]),
     thinkMs: 300,
     leases: drawRun(seed).leases,
@@ -211,7 +215,7 @@ export function withoutConflicts(options: SimulationOptions): SimulationOptions 
   const { partitions, groups, redisClients, members, healsMajority } = options
   return {
     ...options,
-    ...(Boolean(partitions || groups) && { users: false }),
+    ...(Boolean(groups && !partitions) && { users: false }),
     ...((!redisClients || groups || members || healsMajority) && { dataMembers: 0 }),
   }
 }
@@ -235,6 +239,10 @@ function drawLoad(seed: number, redisClients?: number, isConsistent?: boolean): 
 function drawLockClients(seed: number): number {
   const random = new SeededRandom(seed ^ lockStream)
   return random.chance(lockChance) ? random.between(2, 5) : 0
+}
+
+function drawTopicUsers(seed: number): boolean {
+  return new SeededRandom(seed ^ usersStream).chance(topicUsersChance)
 }
 
 function drawRedisClients(seed: number, { groups, partitions }: SimulationOptions): number {

@@ -28,7 +28,14 @@ test('the checker of placement finds a second leader, another history and a lost
 test('keys, records and Redis data keep their promises while groups move and lose their nodes', async (t) => {
   if (isLeftOut(t)) return
   const faults = ['crash', 'partition'] as const
-  const options = { ...drawPlacedOptions(1, 2), nodes: 3, faults, faultEveryMs: 4_000, chaosMs: 14_000 }
+  const options = {
+    ...drawPlacedOptions(1, 2),
+    nodes: 3,
+    faults,
+    faultEveryMs: 4_000,
+    chaosMs: 14_000,
+    users: false,
+  }
   const result = await simulate(1, startQuorate, options)
   assert.deepEqual(result.violations, [], describeRun(result))
   for (const mark of ['move-ended', 'replica-dropped', 'placement at rest'])

@@ -108,6 +108,22 @@ test('gossip, data members and users: every promise is kept, and the run repeats
   )
 })
 
+test('dismissed users write nothing at nodes that are cut off, with a topic and an always-writable database', async (t) => {
+  if (isLeftOut(t)) return
+  const seed = 52
+  const options = { ...withTopic(drawOptions(seed, 2), 1), users: true, nodes: 3, chaosMs: 12_000 }
+  const calm = {
+    faults: ['partition'],
+    faultEveryMs: 20_000,
+    thinkMs: 300,
+    members: false,
+    healsMajority: false,
+  } as const
+  const result = await passes(t, seed, { ...options, ...calm })
+  for (const mark of ['cut off before a dismissal', 'guest wrote in redis', 'guest wrote in kafka'])
+    assert.ok(result.marks.has(mark), mark)
+})
+
 let changesOfMembers = 0
 for (let seed = firstSeed; seed < firstSeed + (isThorough ? 6 : 1); seed++) {
   test(`members change, seed ${seed}: every promise is kept, and the run repeats`, async (t) => {
