@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import {
+import fs, {
   constants,
   mkdtempSync,
   readdirSync,
@@ -9,6 +9,7 @@ import {
   statSync,
   symlinkSync,
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -51,6 +52,27 @@ test('a write with more parts than one system call accepts is complete', async (
   await file.write(0, parts)
   await file.close()
   assert.deepEqual(readFileSync(path), Buffer.concat(parts))
+})
+
+test('a write is complete although the system takes two bytes at a time', async (t) => {
+  const path = join(temporaryDirectory(t), 'file')
+  const file = await disk.open(path, { create: true })
+  const { write } = fs
+  const shortWrite = t.mock.method(
+    fs,
+    'write',
+    (descriptor: number, bytes: Uint8Array, offset: number, length: number, at: number, done: () => void) =>
+      write(descriptor, bytes, offset, Math.min(length, 2), at, done),
+  )
+  syncBuiltinESMExports()
+  try {
+    await file.write(0, text('seven b'))
+  } finally {
+    shortWrite.mock.restore()
+    syncBuiltinESMExports()
+  }
+  await file.close()
+  assert.deepEqual([readFileSync(path, 'utf8'), shortWrite.mock.callCount()], ['seven b', 4])
 })
 
 test('a short write continues with the remaining bytes', () => {

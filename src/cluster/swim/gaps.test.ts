@@ -34,6 +34,20 @@ test('phi stays low under the usual jitter, and reaches 8 later on a link with m
   assert.ok(roughMs > calmMs + 500, `rough: ${roughMs} ms, calm: ${calmMs} ms`)
 })
 
+test('of two links with the same mean gap, phi reaches 8 later on the one whose gaps vary more', () => {
+  const silenceAfter = (shortMs: number, longMs: number): number => {
+    const gaps = new GapHistory(1000, 0)
+    let lastMs = 0
+    for (let count = 0; count < 64; count++) {
+      lastMs += count % 2 === 0 ? shortMs : longMs
+      gaps.heard(lastMs)
+    }
+    return silenceMs({ gaps, lastMs })
+  }
+  const [evenMs, unevenMs] = [silenceAfter(2000, 2000), silenceAfter(200, 3800)]
+  assert.ok(unevenMs > evenMs + 3000, `uneven: ${unevenMs} ms, even: ${evenMs} ms`)
+})
+
 test('phi of a silent member grows without end, and never falls', () => {
   const { gaps, lastMs } = listen(400)
   let before = gaps.phi(lastMs, 1000)

@@ -82,6 +82,15 @@ test('the next keeper answers while one is away, and a write without an answer i
   assert.equal(await far('WAIT 2 20000'), ':2')
 })
 
+test('a client of a node without a replica reads its own write before the replicas have exchanged it', async () => {
+  const { cluster, clientAt, placeOf } = await startSharded(5)
+  const { replicas, others } = placeOf('a')
+  const far = await clientAt(others[0])
+  for (const replica of replicas) cluster.cut([replica], replicas)
+  assert.equal(await far('SET a new'), '+OK')
+  assert.equal(await far('GET a'), 'new')
+})
+
 test('a replica with a full disk leaves its requests to the next one', async () => {
   const { clientAt, placeOf } = await startSharded(4)
   const { replicas, others } = placeOf('a')

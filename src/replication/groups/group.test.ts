@@ -26,6 +26,7 @@ import type { CallOptions, Proposed } from './contract.ts'
 import { ReplicatedGroup } from './group.ts'
 import { GroupHost } from './group-host.ts'
 import { encodeMemberList, type MemberList } from './members.ts'
+import { encodeChangeResponse } from './membership.ts'
 import { defaultGroupLimits, type GroupLimits } from './options.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { recoverGroup } from './recovery.ts'
@@ -613,6 +614,32 @@ test('a member change waits until the previous one is committed', async () => {
   await removed
   await pass(fixture, 2)
   assert.equal(await again, 'member-not-found')
+})
+
+test('a follower that has not applied the addition of a member does not take its removal for complete', async () => {
+  const { group, time, sent } = await openGroup()
+  group.receive(2n, leaderHeartbeat(1))
+  await time.settle()
+  const removed = group.removeMember(4n, { timeoutMs: 5_000 })
+  await time.settle()
+  const request = sent.find(({ message }) => message.kind === 'rpcRequest')?.message
+  assert.ok(request?.kind === 'rpcRequest')
+  const bytes = encodeChangeResponse(7)
+  group.receive(2n, { kind: 'rpcResponse', id: request.id, code: undefined, text: '', bytes })
+  await time.settle()
+  assert.equal(await Promise.race([removed, Promise.resolve('waits')]), 'waits')
+})
+
+test('a member that is added again under its old address gets a new id', async () => {
+  const fixture = await openLeader()
+  const options = { timeoutMs: 60_000 }
+  const addAndRemove = async (): Promise<NodeId> => {
+    const adding = fixture.group.addMember(['http://n4:2380'], true, options)
+    const [{ added }] = await Promise.all([adding, pass(fixture, 2)])
+    await Promise.all([fixture.group.removeMember(added.id, options), pass(fixture, 2)])
+    return added.id
+  }
+  assert.notEqual(await addAndRemove(), await addAndRemove())
 })
 
 /** The next command blocks the event loop for `ms` while it is applied. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { isQuorateError, type NodeId, noNode, SeededRandom } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId, noNode, present, SeededRandom } from '../../base/util/index.ts'
 import type { RaftNode } from '../raft/index.ts'
 import type { NodeMessage } from './node-message-codec.ts'
 import { defaultGroupLimits, type GroupLimits } from './options.ts'
@@ -239,6 +239,22 @@ test('commands of a lost leader are committed by the next one, or proposed to it
     environment.log.map(({ command }) => command?.number),
     [0, 1, undefined, 2, 3],
   )
+})
+
+test('a command of another process does not answer the caller whose command has the same number', async () => {
+  const environment = new Environment(1, true)
+  environment.random.chance = () => false
+  Object.assign(environment.raft, { leader: self, role: 'leader' })
+  environment.ask()
+  environment.propose()
+  const { sequence } = present(environment.log[0]?.command, 'it is proposed')
+  for (const foreign of [
+    { ...incarnation, high: 4 },
+    { ...incarnation, low: 401 },
+  ])
+    environment.proposals.applied({ incarnation: foreign, sequence }, 99, { index: 1, term: 1 })
+  await settle(environment)
+  assert.deepEqual(environment.responses.get(0), ['result 0'])
 })
 
 test('the queue is bounded in commands and bytes, and expired commands free their space', async () => {

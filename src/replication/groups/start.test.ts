@@ -81,6 +81,25 @@ test('the only voter needs no read barrier while it has applied all that is comm
   assert.ok(!group.isUpToDate)
 })
 
+test('a node that stops closes its store only after its last commit', async (t) => {
+  const options = optionsOf(['n1'])
+  const events: string[] = []
+  const backend = createMemoryBackend({
+    random: new SeededRandom(1),
+    schedule: async (finish) => {
+      for (let turn = 0; turn < 100; turn++) await options.time.yieldTurn()
+      events.push('committed')
+      finish()
+    },
+  })
+  t.mock.method(backend, 'close', async () => events.push('closed'))
+  const node = await openNode({ ...options, openBackend: async () => backend })
+  const grant = encodeCommand({ session: undefined, write: { kind: 'leaseGrant', id: 1n, ttlSeconds: 60 } })
+  await node.group.propose(grant, { timeoutMs: 60_000 })
+  await node.stop()
+  assert.deepEqual(events.slice(-2), ['committed', 'closed'])
+})
+
 test('a node whose peer address is in use does not connect to the other members', async () => {
   const steps: string[] = []
   const network = {

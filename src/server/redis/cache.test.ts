@@ -58,6 +58,18 @@ test('the leader evicts for all nodes and databases, by settings that outlast a 
   }
 })
 
+test('a volatile policy evicts no key without a TTL', async () => {
+  const cluster = new WiredCluster(1, ['--redis-maxmemory=200kb'])
+  await cluster.startAll()
+  const node = cluster.node(0)
+  await cluster.run(node, 'CONFIG SET maxmemory-policy volatile-random')
+  const expiring = writes('expiring', 200).map((line) => `${line} EX 1000`)
+  assert.doesNotMatch(await ask(cluster, node, 'SELECT 1', ...writes('kept', 30), ...expiring), /OOM/)
+  const kept = Array.from({ length: 30 }, (_, at) => `kept${at}`)
+  const [, keptCount, count] = await cluster.run(node, 'SELECT 1', `EXISTS ${kept.join(' ')}`, 'DBSIZE')
+  assert.ok(keptCount === 30 && Number(count) < 200, `${keptCount} of ${count} keys have no TTL`)
+})
+
 test('a data member changes the settings of all nodes, and nobody does without a majority', async () => {
   const cluster = new WiredCluster(3)
   await cluster.startAll()

@@ -62,6 +62,18 @@ test('and at a node that has just restarted, and during an election', async () =
   assert.equal(await sumAt(cluster, cluster.nodes), keys.length)
 })
 
+test('a node names the primaries only when each shard has elected its next leader', async () => {
+  const cluster = await start(['n1', 'n2', 'n3'])
+  await cluster.settled()
+  const { map } = cluster.shardsOf(cluster.node(0))
+  const leaders = () => present(map.table, 'it is in use').shards.map(({ group }) => map.leaderOf(group))
+  const leading = cluster.nodes.slice(1).find(({ wired }) => leaders().includes(wired?.node.group.nodeId))
+  present(leading, 'another node leads a shard').machine.kill()
+  await cluster.until(() => leaders().includes(undefined), 'the leader is missed')
+  await cluster.scheduler.complete(map.learnPrimaries())
+  assert.ok(!leaders().includes(undefined))
+})
+
 test('a shard without a majority delays the commands for other shards only as long as an election would', async () => {
   const cluster = await start(['n1', 'n2', 'n3'])
   const { scheduler } = cluster
