@@ -4,7 +4,7 @@
 //   rows ROW, ROW          the known mistakes that the bug stands for: see rows.txt
 //   file src/...
 //   by simulator|tests|kernel      the check that should notice it first; `kernel` is followed by the options of its sweep
-//   expect TEXT            part of the name of the check that should fail
+//   expect TEXT            part of the name of the check that should fail; for a test, a part that stands in its source
 //   what SENTENCE          the mistake in one sentence
 //   ---- search
 //   lines that occur in the file exactly once

@@ -10,14 +10,14 @@ import { describe, describeSimulator, fullReport } from './report.ts'
 import { testFilesOf } from './test-files.ts'
 import { copyTree, type Tree } from './tree.ts'
 
-const usage = `npm run mutants -- [--only NAME,...] [--from NAME] [--quick] [--simulator] [--jobs N] [--write]
+const usage = `npm run mutants -- [--only NAME,...] [--from NAME] [--quick] [--simulator] [--kernel] [--jobs N] [--write]
 npm run mutants -- --list | --report [PATH]
 Shows that the tests can fail. Plants each bug of tools/mutants/*.txt in a copy of the sources and runs checks there until one
 fails. A failure counts only if the same test, seed or sweep passes without the bug. A time limit never counts.
 
 First, each bug meets the check that noticed it in the last run (tools/mutants/noticed.json) and the test that it expects to
 fail. The bugs that remain then meet all standard checks: ${standardSeeds} seeds of the simulator, and all tests.
-Bugs that only show on a real kernel are tried with \`npm run kernel\`, if that runs here. The last line is \`noticed N of M\`.
+A bug with a sweep of \`npm run kernel\` meets that instead, if it runs here. The last line is \`noticed N of M\`.
 The exit code is 1 if a bug was not noticed.
 
 The bugs stand for mistakes that toy implementations make, for known faults of etcd, and for defects in published samples
@@ -27,6 +27,7 @@ The bugs stand for mistakes that toy implementations make, for known faults of e
   --from       skips the bugs before this one
   --quick      ends after the first pass
   --simulator  runs all standard seeds first, to learn how long the simulator needs for each bug; takes minutes for each
+  --kernel     skips the recorded tests of the bugs that have a sweep, to show that the sweep notices them
   --jobs       number of parallel checks (default: number of processors)
   --write      saves the checks that noticed the bugs in tools/mutants/noticed.json
   --list       lists the bugs and ends
@@ -38,6 +39,7 @@ const names = given.maybe('only')?.split(',')
 const from = given.maybe('from')
 const isQuick = given.flag('quick')
 const isSimulatorFirst = given.flag('simulator')
+const isKernelOnly = given.flag('kernel')
 const jobs = given.number('jobs', availableParallelism())
 const isWritten = given.flag('write')
 const isList = given.flag('list')
@@ -69,7 +71,8 @@ const startedMs = performance.now()
 const trees = Array.from({ length: Math.min(jobs, chosen.length) }, copyTree)
 await runPass(chosen, (mutant) => {
   const likely = likelyChecks(mutant, record[mutant.name] ?? {}, testFilesOf(mutant))
-  return isSimulatorFirst && mutant.by !== 'kernel' ? [{ by: 'simulator' }, ...likely] : likely
+  if (mutant.by === 'kernel') return isKernelOnly ? likely.filter(({ by }) => by === 'kernel') : likely
+  return isSimulatorFirst ? [{ by: 'simulator' }, ...likely] : likely
 })
 const remaining = withVerdict('missed').filter(({ by }) => by !== 'kernel')
 if (!isQuick && remaining.length > 0) {

@@ -39,7 +39,6 @@ export function likelyChecks(
   noticed: Noticed,
   files: TestFiles,
 ): Check[] {
-  if (mutant.by === 'kernel') return [{ by: 'kernel', sweep: mutant.sweep }]
   const recorded = [...files.own, ...files.others]
     .filter((file) => noticed.tests?.startsWith(`${file}: `))
     .map((file) => ({ file, name: noticed.tests?.slice(`${file}: `.length) }))
@@ -53,6 +52,7 @@ export function likelyChecks(
   const tests = [recorded, expected].flatMap((some) =>
     [false, true].flatMap((isThorough) => some.map((test): Check => ({ by: 'tests', ...test, isThorough }))),
   )
+  if (mutant.by === 'kernel') return [...tests, { by: 'kernel', sweep: mutant.sweep }]
   const seed = noticed.simulator?.noticed?.seed
   return seed === undefined ? tests : [...tests, { by: 'simulator', seed }]
 }
