@@ -24,10 +24,11 @@ function plan(
 test('a new cluster serves nobody before access control is on', async (t) => {
   if (isLeftOut(t)) return
   const { cluster, flag, log } = plan(t, 3)
-  const starts = [0, 1].map((index) => cluster.start(cluster.node(index)))
-  await cluster.until(() => log.some((line) => /^waiting-for-root-user every member/.test(line)), 'it waits')
+  const first = cluster.start(cluster.node(0))
+  await cluster.until(() => log.some((line) => line.startsWith('waiting-for-root-user')), 'it waits')
   await assert.rejects(cluster.run(cluster.node(0), 'PING'), { code: 'connect-failed' })
-  await cluster.scheduler.complete(Promise.all([...starts, cluster.start(cluster.node(2))]))
+  await cluster.startAll()
+  await cluster.scheduler.complete(first)
   await cluster.addDataNodes(['d1'], [flag])
   for (const node of cluster.nodes) {
     const [refused, ...others] = await cluster.run(node, 'SET a 1', 'AUTH root first', 'ACL WHOAMI')
