@@ -95,6 +95,19 @@ async function committed(brokers: readonly string[], group: string): Promise<unk
   ])
 }
 
+/** Waits until each of the three producers has committed three more transactions. */
+async function moreCommits(brokers: readonly string[]): Promise<void> {
+  const count = async (): Promise<number[]> => {
+    const ledger = await read(brokers, 'ledger')
+    return ['one', 'two', 'three'].map((name) => ledger.filter(({ key }) => key === name).length)
+  }
+  const wanted = (await count()).map((records) => records + 3 * partitions.length)
+  await eventually(
+    'commits of all producers',
+    async () => (await count()).every((records, i) => records >= (wanted[i] ?? 0)) || undefined,
+  )
+}
+
 /** A transaction is in all partitions or in none, and the offsets of its group belong to the last one. */
 async function checkLedger(brokers: readonly string[], counts: readonly number[]): Promise<Read[]> {
   const ledger = await read(brokers, 'ledger')
@@ -143,6 +156,7 @@ test('topics are restored with their offsets, groups and whole transactions from
       value: `${round} ${i}`,
     }))
     for (const topic of ['plain', 'compacted']) await producer.send({ topic, messages })
+    // A segment ends by its age, and only ended segments are compacted.
     await sleep(600)
   }
   await producer.disconnect()
@@ -169,11 +183,11 @@ test('topics are restored with their offsets, groups and whole transactions from
       '--topics',
       topics,
     )
-  await sleep(1_500)
+  await moreCommits(brokers)
   await save()
-  await sleep(1_000)
+  await moreCommits(brokers)
   t.diagnostic(await save())
-  await sleep(300)
+  await moreCommits(brokers)
   isOver = true
   const counts = await Promise.all(writers)
   await publisher
@@ -273,10 +287,7 @@ test('a backup of data nodes with several coordinators is restored into one node
   await eventually('a split of the first group', async () => cluster.nodes.some(hasSplit) || undefined)
   let isOver = false
   const writers = ['one', 'two', 'three'].map((name) => transact(brokers, name, () => isOver))
-  await eventually('commits of all producers', async () => {
-    const values = Map.groupBy(await read(brokers, 'ledger'), ({ key }) => key)
-    return (values.size === 3 && [...values.values()].every(({ length }) => length > 6)) || undefined
-  })
+  await moreCommits(brokers)
   const restore = async (
     endpoint: string,
     name: string,
