@@ -262,6 +262,13 @@ export interface BacklogStore {
   drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
 }
 
+/** Both are of the same moment, so an offset that a transaction replaces never seems to be stable. */
+export interface OffsetsOfGroup {
+  readonly committed: readonly StoredOffset[]
+  /** Partitions whose committed offset an unfinished transaction is about to change. */
+  readonly pending: ReadonlySet<PartitionName>
+}
+
 /** The replicated state of consumer groups. Calls fail with `not-leader` unless this node leads their coordinator. */
 export interface GroupStore {
   /**
@@ -274,8 +281,8 @@ export interface GroupStore {
   coordinatorOf(group: string): number
   hasOffsets(group: string): boolean
   commit(group: string, offsets: readonly CommittedOffset[], timeoutMs: number): Promise<void>
-  /** Nothing acknowledged is missing. */
-  offsets(group: string, timeoutMs: number): Promise<readonly StoredOffset[]>
+  /** Nothing acknowledged is missing. Every replica of the coordinator can serve it, not only the leader. */
+  offsets(group: string, timeoutMs: number): Promise<OffsetsOfGroup>
   /** `partitions` undefined: all. */
   deleteOffsets(
     group: string,
@@ -355,8 +362,6 @@ export interface TransactionStore {
   join(request: JoinTransaction, timeoutMs: number): Promise<TransactionResult>
   find(transactionalId: string): TransactionRow | undefined
   all(coordinator: number): Iterable<TransactionRow>
-  /** Partitions whose committed offset an unfinished transaction is about to change. */
-  pendingOffsets(group: string): ReadonlySet<PartitionName>
 }
 
 export function partitionName(topic: Pick<Topic, 'id'>, partition: number): PartitionName {

@@ -48,7 +48,7 @@ export function openCoordination(options: CoordinationOptions): Coordination {
   })
   return {
     access,
-    groups: new CoordinatorStore(coordinators),
+    groups: new CoordinatorStore(coordinators, time),
     transactions,
     producerIds,
     shares: new PartitionShares(access, replicas),

@@ -1,9 +1,14 @@
-import type { CommittedOffset, EventCommand, PartitionName, StoredOffset } from '../state/index.ts'
-import type { GroupStore } from './contract.ts'
+import { sleep, type Time } from '../../base/io/index.ts'
+import type { CommittedOffset, EventCommand, PartitionName } from '../state/index.ts'
+import type { GroupStore, OffsetsOfGroup } from './contract.ts'
 import type { Coordinators } from './coordinators.ts'
 import type { Replica } from './group-access.ts'
 
 type Listener = Parameters<GroupStore['onCoordinating']>[0]
+
+/** Enough for an election or a split. A follower that needs longer may be cut off, and its client is better served elsewhere. */
+const patienceMs = 5_000
+const splitPollMs = 20
 
 /** A time in which this node leads a coordinator, and that has the same slots. */
 interface Tenure {
@@ -15,10 +20,12 @@ interface Tenure {
 /** Consumer groups in the state of the partition groups that have their slots. */
 export class CoordinatorStore implements GroupStore {
   readonly #coordinators: Coordinators
+  readonly #time: Time
   readonly #listeners: Listener[] = []
   readonly #tenures = new Map<number, Tenure>()
 
-  constructor(coordinators: Coordinators) {
+  constructor(coordinators: Coordinators, time: Time) {
+    this.#time = time
     this.#coordinators = coordinators
   }
 
@@ -52,10 +59,27 @@ export class CoordinatorStore implements GroupStore {
     return this.#propose({ kind: 'commitOffsets', group, offsets }, timeoutMs)
   }
 
-  async offsets(group: string, timeoutMs: number): Promise<readonly StoredOffset[]> {
-    await this.#coordinators.requireLed(group).confirm(timeoutMs)
-    // A split may have taken the group meanwhile.
-    return [...this.#coordinators.requireLed(group).log.committedOffsets(group)]
+  /**
+   * Neither a change of the leader nor a split may fail this read. librdkafka does not retry an OffsetFetch after
+   * NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE: its consumer would keep the partitions, and read nothing until a rebalance.
+   */
+  async offsets(group: string, timeoutMs: number): Promise<OffsetsOfGroup> {
+    const coordinators = this.#coordinators
+    const patienceEndMs = this.#time.monotonicMs() + patienceMs
+    let caughtUp: number | undefined
+    for (;;) {
+      while (coordinators.isBetweenCoordinators(group) && this.#time.monotonicMs() < patienceEndMs)
+        await sleep(this.#time, splitPollMs)
+      const replica = coordinators.requireLocal(group)
+      // Otherwise a split has taken the group meanwhile, and its child may have accepted commits.
+      if (replica.number === caughtUp)
+        return {
+          committed: [...replica.log.committedOffsets(group)],
+          pending: replica.log.pendingOffsets(group),
+        }
+      await replica.catchUp(replica.isReady ? timeoutMs : Math.min(timeoutMs, patienceMs))
+      caughtUp = replica.number
+    }
   }
 
   hasOffsets(group: string): boolean {

@@ -57,14 +57,29 @@ export class Coordinators implements CoordinatorMap {
 
   /** The coordinator of a consumer group or a transactional id. Error: `not-leader` unless this node leads it. */
   requireLed(id: string): Replica {
+    const replica = this.requireLocal(id)
+    replica.requireReady()
+    return replica
+  }
+
+  /** Like `requireLed`, but the replica may be a follower. */
+  requireLocal(id: string): Replica {
     const replica = this.#require(this.numberOf(id))
     if (!replica.log.coordinator.hasGivenAway(id)) return replica
     throw new QuorateError('not-leader', `another group coordinates "${id}" now`)
   }
 
+  /** A split takes the id from its coordinator, and this node does not run the next one yet. */
+  isBetweenCoordinators(id: string): boolean {
+    const number = this.numberOf(id)
+    const replica = this.#local(number)
+    return replica?.log.coordinator.hasGivenAway(id) ?? this.#unrecorded.some(({ child }) => child === number)
+  }
+
   /** For a list of everything. Error: `not-leader` unless this node leads the group, and knows all its splits. */
   requireWhole(number: number): Replica {
     const replica = this.#require(number)
+    replica.requireReady()
     const named = this.#read().groups.filter((group) => group === number)
     if (slotsOf(replica).length === named.length) return replica
     throw new QuorateError('not-leader', `partition group ${number} is being split`)
@@ -95,7 +110,6 @@ export class Coordinators implements CoordinatorMap {
     const replica = this.#local(number)
     if (replica === undefined)
       throw new QuorateError('not-leader', `this node does not run partition group ${number}`)
-    replica.requireReady()
     return replica
   }
 

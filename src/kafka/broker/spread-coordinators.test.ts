@@ -14,6 +14,7 @@ import { createDisk } from '../../../test/support/storage/harness.ts'
 import { concatBytes, latin1FromBytes, present, utf8Decode } from '../../base/util/index.ts'
 import { encodeRows, openTopicBackup, restoreTopics, saveTopics } from '../backup/index.ts'
 import { AbortedTransactions } from '../client/aborted-transactions.ts'
+import { calls } from '../client/calls.ts'
 import { describeGroup, GroupMember, listGroups } from '../client/index.ts'
 import * as codec from '../codec/index.ts'
 import { segmentPath } from '../segments/index.ts'
@@ -153,6 +154,31 @@ test('a transaction ends although a split has taken one of its partitions, whose
   await cluster.complete(worker.end(true))
   const phase = () => cluster.wired('d1').broker.transactions.find(worker.transactionalId)?.transaction?.phase
   await cluster.until(() => phase() === 'committed', 'the transaction is complete')
+})
+
+test('no OffsetFetch fails or hides a pending offset while its coordinator gets another leader and splits', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  const workers = workersOf(cluster, 4)
+  await cluster.complete(Promise.all(workers.map((worker) => worker.open().then(() => worker.begin()))))
+  const client = cluster.newClient()
+  const first = await cluster.complete(client.atCoordinator('worker-0', async (broker) => broker))
+  const seen = new Set<string>()
+  let isOver = false
+  const fetches = workers.map(async ({ group }) => {
+    const request = { groupId: group, topics: undefined, groups: [], requireStable: true }
+    while (!isOver) {
+      const { errorCode, topics } = await client.callBroker(first, calls.offsetFetch, request)
+      seen.add(`request ${errorCode}, partition ${topics[0]?.partitions[0]?.errorCode}`)
+    }
+  })
+  await cluster.move(1, 'd2 d1 d3')
+  await cluster.untilPlaced()
+  await cluster.split(1)
+  await cluster.untilPlaced()
+  isOver = true
+  await cluster.complete(Promise.all(fetches))
+  assert.deepEqual([...seen], [`request 0, partition ${codec.errorCodes.unstableOffsetCommit}`])
 })
 
 test('a cluster that grows gets a second coordinator by itself', async (t) => {

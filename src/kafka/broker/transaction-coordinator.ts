@@ -4,7 +4,6 @@ import { errorCodes } from '../codec/index.ts'
 import {
   isEnding,
   type Mark,
-  type PartitionName,
   refusedTransaction,
   type TransactionCommand,
   type TransactionResult,
@@ -119,10 +118,6 @@ export class TransactionCoordinator implements TransactionStore {
 
   all(coordinator: number): Iterable<TransactionRow> {
     return this.#options.coordinators.requireWhole(coordinator).log.transactions()
-  }
-
-  pendingOffsets(group: string): ReadonlySet<PartitionName> {
-    return this.#options.coordinators.requireLed(group).log.pendingOffsets(group)
   }
 
   /** Continues what an earlier coordinator began, and aborts transactions that are open for too long. */

@@ -109,7 +109,7 @@ test('@platformatic/kafka creates a topic, produces, consumes in a group and del
     received,
     messages.map(({ key, value }) => `${key}=${value}`),
   )
-  const [committed] = await broker.groups.offsets('billing', 1000)
+  const [committed] = (await broker.groups.offsets('billing', 1000)).committed
   assert.equal(committed?.offset, messages.length)
   await consumer.close(true)
   await producer.close()
@@ -151,7 +151,7 @@ test('consumers of @platformatic/kafka share the partitions that the server assi
     messages: [0, 1].map((partition) => ({ topic: 'orders', partition, value: 'hello' })),
   })
   while (committed.size < 2) await once(commits, 'commit')
-  const offsets = await broker.groups.offsets('billing', 1000)
+  const { committed: offsets } = await broker.groups.offsets('billing', 1000)
   assert.deepEqual(
     offsets.map(({ offset }) => offset),
     [1, 1],

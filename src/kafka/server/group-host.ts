@@ -65,6 +65,14 @@ export class GroupHost {
     return this.#require(this.#broker.groups.coordinatorOf(groupId)).use(run)
   }
 
+  /** Like `use`, but undefined if another node coordinates the group. */
+  useIfHosted<Result>(
+    groupId: string,
+    run: (coordinators: GroupCoordinators, nowMs: number) => Result,
+  ): Result | undefined {
+    return this.#hosted.get(this.#broker.coordinators.numberOf(groupId))?.use(run)
+  }
+
   /** The groups of one coordinator. Error: `not-leader`. */
   list(coordinator: number): ReturnType<GroupCoordinators['list']> {
     return this.#require(coordinator).use((coordinators) => coordinators.list())
@@ -72,8 +80,7 @@ export class GroupHost {
 
   /** The connection of a waiting JoinGroup or SyncGroup has ended. `response` is not called any more. */
   cancel(groupId: string, response: Parameters<GroupCoordinators['classic']['cancel']>[1]): void {
-    const hosted = this.#hosted.get(this.#broker.coordinators.numberOf(groupId))
-    hosted?.use(({ classic }, nowMs) => classic.cancel(groupId, response, nowMs))
+    this.useIfHosted(groupId, ({ classic }, nowMs) => classic.cancel(groupId, response, nowMs))
   }
 
   /** Responds to all waiting members, so that they look for the next coordinator. */

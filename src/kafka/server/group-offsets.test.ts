@@ -3,33 +3,9 @@ import test from 'node:test'
 import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
 import { silentLogger, unlimitedBudget } from '../../base/io/index.ts'
-import { partitionName, type Topic } from '../broker/index.ts'
-import { errorCodes } from '../codec/index.ts'
 import type { Call } from './call.ts'
 import { GroupHost } from './group-host.ts'
-import { offsetCommit, offsetFetch } from './group-offsets.ts'
-import { everything } from './permissions.ts'
-
-test('an offset that a transaction replaces during the lookup is not called stable', async () => {
-  const topic: Topic = { name: 'orders', id: 'a', partitions: [1], configuration: {} }
-  const partition = partitionName(topic, 0)
-  const pending = new Set([partition])
-  const offsets = async () => {
-    const before = [{ partition, offset: 7, leaderEpoch: -1, metadata: '' }]
-    // The transaction ends when the old offset has been read.
-    pending.clear()
-    return before
-  }
-  const broker = {
-    topic: () => topic,
-    groups: { offsets },
-    transactions: { pendingOffsets: () => new Set(pending) },
-  }
-  const wanted = { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [0] }], groups: [] }
-  const call = { broker, time: new ManualTime(), version: 7, permissions: everything } as unknown as Call
-  const response = await offsetFetch.handle(call, { ...wanted, requireStable: true })
-  assert.equal(response?.topics[0]?.partitions[0]?.errorCode, errorCodes.unstableOffsetCommit)
-})
+import { offsetCommit } from './group-offsets.ts'
 
 test('while the node has no memory, only groups that exist can commit', async () => {
   const time = new ManualTime()

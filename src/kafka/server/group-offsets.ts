@@ -60,7 +60,7 @@ export const offsetCommit: Handler<OffsetCommitRequest, OffsetCommitResponse> = 
 /** Consumers go on while memory is short, but no further group begins. Error: `overloaded`. */
 async function checkRoom({ broker, budget, groups }: Call, groupId: string): Promise<void> {
   if (budget.shortage('kafka')?.isRefused !== true || groups.use(groupId, (all) => all.has(groupId))) return
-  if ((await broker.groups.offsets(groupId, offsetsTimeoutMs)).length === 0)
+  if ((await broker.groups.offsets(groupId, offsetsTimeoutMs)).committed.length === 0)
     throw new QuorateError('overloaded', 'the node has no memory for the offsets of another group')
 }
 
@@ -118,9 +118,11 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
       request.groups,
       async ({ groupId, memberId, memberEpoch, topics }) => {
         try {
-          const refused = call.groups.use(groupId, ({ epochs }) =>
-            epochs.checkFetch({ groupId, memberId, memberEpoch }),
-          )
+          // Only the coordinator knows the members. Elsewhere a stale member may read: it cannot commit.
+          const refused =
+            call.groups.useIfHosted(groupId, ({ epochs }) =>
+              epochs.checkFetch({ groupId, memberId, memberEpoch }),
+            ) ?? errorCodes.none
           if (refused !== errorCodes.none) return { groupId, topics: [], errorCode: refused }
           const offsets = read.get(groupId) ?? GroupOffsets.read(call, groupId, request.requireStable)
           read.set(groupId, offsets)
@@ -177,10 +179,8 @@ class GroupOffsets {
 
   /** `isStable`: an offset that a transaction is about to change is an error, after which the consumer asks again. */
   static async read(call: Call, groupId: string, isStable: boolean): Promise<GroupOffsets> {
-    const { transactions, groups } = call.broker
-    // First, because a transaction may end while the offsets are read: the old offset would then seem to be stable.
-    const pending = isStable ? transactions.pendingOffsets(groupId) : new Set<PartitionName>()
-    return new GroupOffsets(call, await groups.offsets(groupId, offsetsTimeoutMs), pending)
+    const { committed, pending } = await call.broker.groups.offsets(groupId, offsetsTimeoutMs)
+    return new GroupOffsets(call, committed, isStable ? pending : new Set())
   }
 
   /** `wanted` undefined: of all partitions with one. */
