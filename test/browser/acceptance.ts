@@ -183,7 +183,7 @@ function testCluster(session: Session): void {
   const { tab, open, cluster, url, call } = session
   test('the members are shown in words, and everything comes from the server itself', async () => {
     await open('#cluster')
-    await tab.sees('All 3 members work')
+    await tab.seesHealthyCluster()
     await tab.until("document.querySelectorAll('.member.leader').length === 1")
     await tab.until("document.querySelector('.chart .stroke-0')?.getAttribute('d')")
     const own = [...tab.loaded].filter(([address]) => address !== 'about:blank')
@@ -199,7 +199,7 @@ function testCluster(session: Session): void {
     const address = Buffer.from('/services/web/10.0.0.7').toString('base64url')
     await tab.show({ width: 360, height: 700 })
     for (const [hash, text] of [
-      ['#cluster', 'All 3 members work'],
+      ['#cluster', 'leads in term'],
       ['#log', 'leads in term'],
       ['#keys', '/config/'],
       ['#topic/orders', 'customer-'],
@@ -213,12 +213,12 @@ function testCluster(session: Session): void {
 
   test('a member that ends is named, with the next step', async () => {
     await open('#cluster')
-    await tab.sees('All 3 members work')
+    await tab.seesHealthyCluster()
     await cluster.nodes[2]?.end('SIGKILL')
     await tab.sees('n3 does not answer')
     await tab.sees('If one more fails, writes stop')
     cluster.nodes[2]?.start()
-    await tab.sees('All 3 members work')
+    await tab.seesHealthyCluster()
     await tab.sees('n3 answers again')
   })
 

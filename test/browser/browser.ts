@@ -117,20 +117,25 @@ export class BrowserTab {
   }
 
   /** Waits until an expression in the page is true. */
-  async until(expression: string): Promise<void> {
-    const endMs = performance.now() + waitMsMax
+  async until(expression: string, limitMs: number = waitMsMax): Promise<void> {
+    const endMs = performance.now() + limitMs
     while (!(await this.read<boolean>(`Boolean(${expression})`).catch(() => false))) {
       if (performance.now() > endMs) {
         const text = await this.read<string>('document.body.innerText')
-        throw new Error(`not true within ${waitMsMax} ms: ${expression}\nThe page shows:\n${text}`)
+        throw new Error(`not true within ${limitMs} ms: ${expression}\nThe page shows:\n${text}`)
       }
       await sleep(30)
     }
   }
 
   /** Waits until the page shows a text. */
-  async sees(text: string): Promise<void> {
-    await this.until(`document.body.innerText.includes(${JSON.stringify(text)})`)
+  async sees(text: string, limitMs: number = waitMsMax): Promise<void> {
+    await this.until(`document.body.innerText.includes(${JSON.stringify(text)})`, limitMs)
+  }
+
+  /** Waits until the page reports no problem. It reports for a minute that a member was busy, as one can be beside a browser. */
+  seesHealthyCluster(): Promise<void> {
+    return this.sees('All 3 members work', 60_000 + 3 * waitMsMax)
   }
 
   /** Presses a key such as "Tab", "ArrowDown" or "Enter". */

@@ -112,7 +112,7 @@ export function testChanges(session: Session): void {
     await tab.type('new\n')
     // It is still there after a visit to another screen, and when the login has ended.
     await open('#cluster')
-    await tab.sees('All 3 members work')
+    await tab.seesHealthyCluster()
     await operator.call('auth/user/changepw', { name: 'root', password: 'secret' })
     await operator.connect()
     await operator.openKey('/config/motd')

@@ -249,7 +249,7 @@ function testLists(visitor: Visitor): void {
 
   test('the search box finds keys, topics and groups', async () => {
     await visitor.visit('#cluster')
-    await tab.sees('All 3 members work')
+    await tab.seesHealthyCluster()
     await tab.press('/')
     await tab.type('Order')
     await tab.press('Enter')
