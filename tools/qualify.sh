@@ -7,44 +7,50 @@ usage='npm run qualify -- [--seed N] [--list] [STAGE...]
   --list  show the stages'
 source "$(dirname "$0")/stages.sh"
 
-# Name, time limit in seconds with the first installation of its tools, and what it shows.
+# Name, kind, time limit in seconds with the first installation of its tools, and what it shows. Long stages come first.
+#   ports   uses the ports of the README, so only one of these runs at a time
+#   shared  runs beside one other stage
+#   spare   runs in virtual time, on the processor time that the others leave
+#   alone   measures, needs a quiet machine, or builds dist/ again; these run last
 stages='
-slow-tests       3600  slow tests, with rolling upgrades from every release, and more seeds
-etcd-clients     1200  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
-kafka-clients    1300  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
-snapshots         900  snapshots from Quorate to etcd and back, and an import
-sdk               900  the client of the package at Quorate, etcd and Kafka
-browser           600  the console and the cluster in slow motion, in Chromium
-test-runners      180  test clusters in node:test, Vitest and Jest
-streams           600  stream workers at Quorate and Kafka while workers and brokers are killed; more runs in virtual time
-run-command       600  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
-order-flow        240  orders while everything is killed
-redis-compare     600  commands and scripts with the replies of Redis
-redis-split       240  Redis clients on both sides of a network partition
-redis-shards      600  clients of Redis Cluster and BullMQ while shards split and move
-redis-apps        600  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
-redis-failover    900  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
-tls               120  real clients with TLS
-schemas           600  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
-kafka-logins      600  Kafka clients that authenticate
-kubernetes       1500  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
-kafka-kill        240  kill -9 of nodes while Kafka clients write and read
-kafka-packages    240  the package index through Kafka clients
-engines           900  Flink, Spark and Kafka Connect on three nodes, of which one is killed
-streams-packages  900  the package index as a stream and as a batch job under faults, beside Kafka Streams
-kafka-overload    240  more records than are read, with each policy
-grow              900  three nodes grow to six and nine under Kafka and Redis load
-simulation       1200  whole clusters under faults
-groups            240  sixty-four groups on three nodes
-system-calls      240  the system calls per request on the main paths of all protocols, beside recorded counts
-models            600  small models of raft, and checkers against every order
-fuzz              480  fuzzing of every decoder, in the process and over sockets
-kernel           1200  real kernel: kills, errors, power cuts, flipped bits
-clusters          900  real clusters under every real fault
-etcd-compare     1400  the same JSON as etcd 3.6, and the same responses for 3,000 packages
+kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
+etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
+schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
+slow-tests       shared  5400  slow tests, with rolling upgrades from every release, and more seeds
+engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
+streams-packages shared  1300  the package index as a stream and as a batch job under faults, beside Kafka Streams
+kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
+sdk              shared  1300  the client of the package at Quorate, etcd and Kafka
+streams          shared   900  stream workers at Quorate and Kafka while workers and brokers are killed; more runs in virtual time
+run-command      shared   900  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
+redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
+redis-apps       shared   900  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
+redis-shards     shared   900  clients of Redis Cluster and BullMQ while shards split and move
+redis-compare    shared   900  commands and scripts with the replies of Redis
+redis-split      shared   600  Redis clients on both sides of a network partition
+etcd-compare     shared  2100  the same JSON as etcd 3.6, and the same responses for 3,000 packages
+kafka-logins     shared   900  Kafka clients that authenticate
+snapshots        shared  1300  snapshots from Quorate to etcd and back, and an import
+order-flow       shared   600  orders while everything is killed
+kafka-kill       shared   600  kill -9 of nodes while Kafka clients write and read
+kafka-packages   shared   600  the package index through Kafka clients
+test-runners     shared   600  test clusters in node:test, Vitest and Jest
+tls              shared   600  real clients with TLS
+models           shared   900  small models of raft, and checkers against every order
+fuzz             shared   700  fuzzing of every decoder, in the process and over sockets
+simulation       spare   5400  whole clusters under faults, a third of them with data nodes
+package          alone    900  the package installed from a tarball, a git URL and a folder
+browser          alone    600  the console and the cluster in slow motion, in Chromium
+kernel           alone   1200  real kernel: kills, errors, power cuts, flipped bits
+clusters         alone    900  real clusters under every real fault
+grow             alone    900  three nodes grow to six and nine under Kafka and Redis load
+kafka-overload   alone    240  more records than are read, with each policy
+groups           alone    240  sixty-four groups on three nodes
+system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
 '
 
 stage_slow_tests() { npx node tools/run-tests.ts --slow; }
+stage_package() { npx node tools/run-tests.ts test/package/; }
 
 stage_etcd_clients() {
   need_newer_etcd
@@ -64,8 +70,8 @@ stage_kafka_clients() {
   export KAFKA_BROKERS=$brokers
   suite test/clients/kafka/acceptance.ts
   KAFKA_CLIENTS=java suite test/clients/kafka/acceptance.ts
-  TEST_PROGRAM=$program suite test/clients/kafka/splitting.ts
-  TEST_PROGRAM=$program suite test/clients/kafka/mirror-maker.ts
+  suite test/clients/kafka/splitting.ts
+  suite test/clients/kafka/mirror-maker.ts
 }
 
 stage_snapshots() {
@@ -75,52 +81,48 @@ stage_snapshots() {
 
 stage_sdk() {
   need_newer_etcd
-  TEST_PROGRAM=$program suite test/clients/client.ts
-  TEST_PROGRAM=$program suite test/clients/topics.ts
+  suite test/clients/client.ts
+  suite test/clients/topics.ts
 }
 
 stage_browser() {
   need_debian chromium
-  TEST_PROGRAM=$program suite test/browser/acceptance.ts
-  TEST_PROGRAM=$program suite test/browser/patterns.ts
-  TEST_PROGRAM=$program suite test/browser/replicas.ts
-  TEST_PROGRAM=$program suite test/browser/topics.ts
-  TEST_PROGRAM=$program suite test/browser/redis.ts
+  suite --test-concurrency=1 test/browser/{acceptance,patterns,replicas,topics,redis}.ts
 }
 
 stage_test_runners() { suite test/clients/test-runners.ts; }
 stage_streams() {
-  TEST_PROGRAM=$program suite test/clients/streams.ts
+  suite test/clients/streams.ts
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite src/streams/worker/faults.test.ts
 }
 
-stage_run_command() { npm run --silent build && suite test/clients/run-command.ts; }
+stage_run_command() { suite test/clients/run-command.ts; }
 stage_order_flow() { suite test/clients/order-flow.ts; }
 
 stage_redis_compare() {
   need_redis
   SEEDS=300 suite test/clients/redis/compare.ts test/clients/redis/compare-scripts.ts
-  TEST_PROGRAM=$program suite test/clients/redis/moving.ts
+  suite test/clients/redis/moving.ts
 }
 
-stage_redis_split() { TEST_PROGRAM=$program suite test/clients/redis/cluster.ts; }
+stage_redis_split() { suite test/clients/redis/cluster.ts; }
 
 stage_redis_shards() {
   need_redis
-  TEST_PROGRAM=$program suite test/clients/redis/sharded.ts
+  suite test/clients/redis/sharded.ts
 }
 
 stage_redis_apps() {
   need_redis
   need_debian ruby-sidekiq
   cached celery-5.7.0-rq-3.1.0-django-5.2.20 pip install -q --root-user-action=ignore 'celery[redis]==5.7.0' rq==3.1.0 django==5.2.20 --target
-  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-5.2.20 TEST_PROGRAM=$program suite test/clients/redis/applications.ts
+  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-5.2.20 suite test/clients/redis/applications.ts
 }
 
 stage_redis_failover() {
   need_redis
   # After a first failover, one host of Redis Cluster can have two primaries, and may not survive a second.
-  TEST_PROGRAM=$program npm run redis:failover -- --systems quorate,sentinel,cluster --rounds 1
+  npm run redis:failover -- --systems quorate,sentinel,cluster --rounds 1
 }
 
 stage_tls() { suite test/clients/tls.ts; }
@@ -132,7 +134,7 @@ stage_schemas() {
   cached schema-clients-1.10.1-4.1.0 npm install --no-audit --no-fund --ignore-scripts \
     @confluentinc/schemaregistry@1.10.1 @kafkajs/confluent-schema-registry@4.1.0 --prefix
   export PYTHONPATH=$tools/confluent-kafka-2.16.2 NODE_PATH=$tools/schema-clients-1.10.1-4.1.0/node_modules
-  TEST_PROGRAM=$program suite test/clients/schemas/acceptance.ts
+  suite test/clients/schemas/acceptance.ts
   suite test/clients/schemas/values/acceptance.ts
 }
 
@@ -144,33 +146,33 @@ stage_kubernetes() {
   need_redis
   export PATH=$tools/kubectl-1.34-compose-5.5/bin:$tools/prometheus-debian/usr/bin:$PATH
   suite test/clients/production/deploy.ts
-  TEST_PROGRAM=$program suite test/clients/production/monitoring.ts
+  suite test/clients/production/monitoring.ts
 }
 
 stage_kafka_kill() { npm run kafka:kill-test -- --seconds 40; }
 stage_kafka_packages() { npm run kafka:packages -- --megabytes 200; }
-stage_engines() { TEST_PROGRAM=$program suite test/clients/engines/main.ts; }
-stage_streams_packages() { npm run streams:packages -- --megabytes 100 --deadline 300; }
-stage_kafka_overload() { npm run kafka:overload; }
-stage_grow() { npm run grow && npm run grow -- --measure cpu; }
-# A slow machine runs fewer seeds.
+stage_engines() { suite test/clients/engines/main.ts; }
+stage_streams_packages() { npx node test/real-input/streams/main.ts --megabytes 100 --deadline 300; }
+stage_kafka_overload() { npx node test/clients/kafka/overload-test.ts; }
+stage_grow() { npx node test/grow/main.ts && npx node test/grow/main.ts --measure cpu; }
+
 stage_simulation() {
-  npm run simulate -- --seeds 1000 --minutes 8 --from "$seed" &&
-    npm run simulate -- --seeds 100 --minutes 2 --from "$seed" --options '{"dataNodes":3}' &&
-    TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
+  renice -n 19 $$ >/dev/null
+  npm run simulate -- --seeds 200 --from "$seed"
+  npm run simulate -- --seeds 100 --from $((seed + 200)) --options '{"dataNodes":3}'
+  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
 }
+
 stage_groups() { npm run bench:groups; }
 
 stage_system_calls() {
   need_debian nghttp2-client
-  npm run bench:system-calls
+  npx node bench/system-calls/main.ts
 }
 
-# Each of the two needs one core.
 stage_models() {
-  npm run explore -- --minutes 2 &
+  npm run explore -- --minutes 2
   npm run check-checkers -- --histories 100000
-  wait $!
 }
 
 stage_fuzz() {
@@ -236,14 +238,32 @@ build_kafka_javascript() {
     npm install --no-audit --no-fund --prefix "$2" @confluentinc/kafka-javascript@1.11.1
 }
 
-declare -A limits
+# lane KIND...: runs those wanted stages of these kinds that no other lane has taken. A stage prints its output when it ends.
+lane() {
+  local kind name
+  trap 'end_cluster' EXIT
+  trap 'kill -TERM "$running" 2>/dev/null; exit 130' TERM
+  for kind in "$@"; do
+    for name in "${wanted[@]}"; do
+      [ "${kinds[$name]}" = "$kind" ] && mkdir "$results/$name" 2>/dev/null || continue
+      work=$results/$name
+      echo "--- $name begins after $((SECONDS / 60)) min"
+      stage "$name" "${limits[$name]}" >"$work/output.log"
+      flock "$results" cat "$work/output.log"
+    done
+  done
+}
+
+declare -A kinds limits
 names=()
-while read -r name limit _; do [ -z "$name" ] || { limits[$name]=$limit; names+=("$name"); }; done <<<"$stages"
-export seed=$((RANDOM * 32768 + RANDOM)) program=$PWD/dist/quorate.cjs
+while read -r name kind limit _; do
+  [ -z "$name" ] || { kinds[$name]=$kind; limits[$name]=$limit; names+=("$name"); }
+done <<<"$stages"
+export seed=$((RANDOM * 32768 + RANDOM)) TEST_PROGRAM=$PWD/dist/quorate.cjs
 wanted=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --list) sed -E '/^$/d; s/ +[0-9]+  /\t/' <<<"$stages" | expand -t 18; exit ;;
+    --list) sed -E '/^$/d; s/ +[a-z]+ +[0-9]+  /\t/' <<<"$stages" | expand -t 18; exit ;;
     -h | --help) echo "$usage"; exit ;;
     --seed) seed=${2:-}; [[ $seed =~ ^[0-9]+$ ]] || { echo "--seed needs a number"; exit 2; }; shift ;;
     *) [ -n "${limits[$1]:-}" ] || { printf 'no such stage: %s\n%s\n' "$1" "$usage"; exit 2; }; wanted+=("$1") ;;
@@ -252,8 +272,14 @@ while [ $# -gt 0 ]; do
 done
 [ ${#wanted[@]} -gt 0 ] || wanted=("${names[@]}")
 
-echo "seed $seed"
+echo "commit $(git describe --always --dirty), seed $seed"
 stage install 400 || conclude
-for name in "${wanted[@]}"; do stage "$name" "${limits[$name]}"; done
-[ ${#failed[@]} -eq 0 ] || echo "to repeat: npm run qualify -- --seed $seed ${failed[*]}"
+trap 'kill -TERM $(jobs -p) 2>/dev/null; wait; exit 130' INT TERM
+lane ports shared &
+lane shared &
+lane spare &
+wait
+lane alone &
+wait
+[ -z "$(failed_stages)" ] || echo "to repeat: npm run qualify -- --seed $seed $(failed_stages)"
 conclude

@@ -6,11 +6,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export tools=${QUORATE_TEST_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/quorate-tools}
 export work=$(mktemp -d)
 export endpoints=127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379 brokers=127.0.0.1:9092,127.0.0.1:19092,127.0.0.1:29092
-passed=0
-failed=()
+# Stages may run side by side, so the results are files: `passed`, `failed` and `failures.log`.
+results=$work
+touch "$results/passed" "$results/failed"
+running=''
 trap 'end_cluster; rm -rf "$work"' EXIT
 trap 'kill -TERM "$running" 2>/dev/null; exit 130' INT TERM
-running=''
 
 # stage NAME SECONDS: runs the function stage_NAME, which ends at its first failing command.
 stage() {
@@ -28,21 +29,24 @@ stage() {
   # Waits for the last lines, but not for a process that the stage left behind and that keeps the output open.
   timeout 5 tail --sleep-interval=0.1 --pid="$copier" -f /dev/null
   if [ "$status" -eq 0 ]; then
-    passed=$((passed + 1))
+    echo "$name" >>"$results/passed"
     echo "=== $name: passed in $((SECONDS - started)) s"
   else
-    failed+=("$name")
+    echo "$name" >>"$results/failed"
     echo "=== $name: FAILED after $((SECONDS - started)) s"
     # What explains the failure is repeated at the end. The lines of tests that passed do not.
-    { echo "=== FAILED: $name"; grep -avE '^ *(✔|ℹ|﹣|ok |seed [0-9]+  ok )' "$work/stage.log" | tail -80 | cut -c1-1000; } >>"$work/failures.log"
+    { echo "=== FAILED: $name"; grep -avE '^ *(✔|ℹ|﹣|ok |seed [0-9]+  ok )' "$work/stage.log" | tail -80 | cut -c1-1000; } >>"$results/failures.log"
     return 1
   fi
 }
 
+failed_stages() { paste -sd ' ' "$results/failed"; }
+
 conclude() {
-  [ ${#failed[@]} -eq 0 ] || { cat "$work/failures.log"; echo "failed stages: ${failed[*]}"; }
-  echo "$passed passed, ${#failed[@]} failed"
-  exit $((${#failed[@]} > 0))
+  [ ! -s "$results/failed" ] || { cat "$results/failures.log"; echo "failed stages: $(failed_stages)"; }
+  echo "$(wc -l <"$results/passed") passed, $(wc -l <"$results/failed") failed, in $((SECONDS / 60)) min"
+  [ ! -s "$results/failed" ]
+  exit
 }
 
 # suite FILE...: tests with real clients, which may leave connections open.
@@ -56,10 +60,10 @@ own_cluster_data() {
   touch "$work/cluster-data"
 }
 
-# Runs the README's start line in a process group of its own, until the stage ends.
+# Runs the README's `npm start` in a process group of its own, until the stage ends. The first stage has run `npm install`.
 start_cluster() {
   own_cluster_data
-  setsid bash -c 'npm install && npm start' >"$work/cluster.log" 2>&1 &
+  setsid npm start >"$work/cluster.log" 2>&1 &
   echo $! >"$work/cluster-group"
   for _ in $(seq 1200); do
     grep -qs 'ready to serve client requests' "$work/cluster.log" && return 0
@@ -89,20 +93,23 @@ end_cluster() {
 need_debian() {
   [ "$(dpkg-query -W -f '${db:Status-Status}\n' "$@" 2>/dev/null | grep -c '^installed$')" -lt $# ] || return 0
   update_debian
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -q "$@" >"$work/apt.log" 2>&1 || { tail -20 "$work/apt.log"; return 1; }
+  DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q "$@" >"$work/apt.log" 2>&1 || { tail -20 "$work/apt.log"; return 1; }
 }
 
 update_debian() { apt-get update -q >/dev/null 2>&1 || true; }
 
 # cached NAME COMMAND...: COMMAND installs into the directory $tools/NAME, which is its last argument. NAME has the version.
-cached() {
-  local directory=$tools/$1
-  [ ! -e "$directory/.complete" ] || return 0
-  rm -rf "$directory"
+cached() (
+  directory=$tools/$1
   mkdir -p "$tools"
+  # A stage beside this one may need the same tool.
+  exec 9>"$directory.lock"
+  flock 9
+  [ ! -e "$directory/.complete" ] || exit 0
+  rm -rf "$directory"
   "${@:2}" "$directory"
   touch "$directory/.complete"
-}
+)
 
 # Only the programs: the package would also start a server.
 need_redis() {
