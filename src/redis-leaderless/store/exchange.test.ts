@@ -126,15 +126,22 @@ test('an old message to a member that has started again does not bring back what
   }
   run(one, 'SET session x')
   await scheduler.run(100)
+  // The later messages have the tombstone, which would hide the write again.
+  cluster.asked = () => undefined
   run(two, 'DEL session')
   await scheduler.run(30_000)
-  assert.equal(three.running?.store.data.key('session'), undefined)
+  // So has the log, until a snapshot replaces it.
+  for (let count = 0; three.log.before === 0; count++) {
+    run(three, `SET other ${count}`)
+    await scheduler.run(100)
+  }
   cluster.crash(three)
-  cluster.asked = () => undefined
   cluster.cut([three], [one, two])
   await scheduler.complete(cluster.start(three))
-  const { antiEntropy } = present(three.running, 'it runs')
+  const { antiEntropy, store } = present(three.running, 'it runs')
+  assert.equal(store.data.key('session'), undefined)
   await scheduler.complete(Promise.all(old.map((question) => antiEntropy.handle(question))))
+  assert.equal(run(three, 'GET session'), null)
   cluster.heal()
   await scheduler.run(5_000)
   assert.deepEqual(all(members, 'GET session'), [null, null, null])
@@ -168,6 +175,19 @@ test('what only one member has from a removed one reaches all others before it i
   cluster.remove(three)
   await scheduler.run(60_000)
   assert.deepEqual(all([one, two], 'GET session'), [null, null])
+})
+
+test('after a removal, a peer counts as up to date only when it has been compared again', async () => {
+  const { scheduler, cluster, members } = await start()
+  const [one, two, three] = members
+  const { antiEntropy } = present(one.running, 'it runs')
+  await cluster.until(() => antiEntropy.isReplicatedTo(two.id), 'the peer is up to date')
+  cluster.cut([one], [two])
+  cluster.remove(three)
+  await scheduler.run(15_000)
+  assert.ok(!antiEntropy.isReplicatedTo(two.id))
+  cluster.heal()
+  await cluster.until(() => antiEntropy.isReplicatedTo(two.id), 'the peer is compared')
 })
 
 test('a member whose clock shows the year 3000 refuses its clients, and is well again when the clock is', async () => {
