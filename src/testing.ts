@@ -95,6 +95,7 @@ export {
   type RangeVariant,
   type RecordedCall,
   type RecordedWatch,
+  type RedisExtra,
   type RegisterInput,
   type RegisterOutput,
   type RequestStamp,

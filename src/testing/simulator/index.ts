@@ -149,6 +149,7 @@ export { drawOptions, drawPlacedOptions, type FaultKind, type SimulationOptions 
 export { SimulatedProcess } from './process.ts'
 export { startQuorate } from './quorate-server.ts'
 export { RedisConnection } from './redis-connection.ts'
+export type { RedisExtra } from './redis-extras.ts'
 export type {
   AgreedCall,
   AmountCall,
