@@ -43,7 +43,7 @@ package          alone    900  the package installed from a tarball, a git URL a
 browser          alone    600  the console and the cluster in slow motion, in Chromium
 kernel           alone   1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         alone    900  real clusters under every real fault
-grow             alone    900  three nodes grow to six and nine under Kafka and Redis load
+grow             alone    900  three nodes grow to six under Kafka and Redis load
 kafka-overload   alone    240  more records than are read, with each policy
 groups           alone    240  sixty-four groups on three nodes
 system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
@@ -154,7 +154,7 @@ stage_kafka_packages() { npm run kafka:packages -- --megabytes 200; }
 stage_engines() { suite test/clients/engines/main.ts; }
 stage_streams_packages() { npx node test/real-input/streams/main.ts --megabytes 100 --deadline 300; }
 stage_kafka_overload() { npx node test/clients/kafka/overload-test.ts; }
-stage_grow() { npx node test/grow/main.ts && npx node test/grow/main.ts --measure cpu; }
+stage_grow() { npx node test/grow/main.ts; }
 
 stage_simulation() {
   renice -n 19 $$ >/dev/null

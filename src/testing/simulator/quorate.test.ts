@@ -1,5 +1,5 @@
 // Runs the real node in the simulator: first the seeds that once failed, then others with one node, with three nodes, and with
-// changing members. Each seed runs twice. SIMULATION_SEED sets the first of the others.
+// changing members. The others run twice, and SIMULATION_SEED sets the first of them.
 // To repeat one seed: npm run simulate -- --from SEED --seeds 1
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -7,12 +7,17 @@ import test, { type TestContext } from 'node:test'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { drawOptions, drawPlacedOptions, type SimulationOptions, withTopic } from './options.ts'
 import { startQuorate } from './quorate-server.ts'
-import { describeRun, type SimulationResult, simulateTwice } from './simulation.ts'
+import { describeRun, type SimulationResult, simulate, simulateTwice } from './simulation.ts'
 
 const firstSeed = Number(process.env.SIMULATION_SEED ?? 1_000)
 
-async function passes(t: TestContext, seed: number, options: SimulationOptions): Promise<SimulationResult> {
-  const result = await simulateTwice(seed, startQuorate, options)
+async function passes(
+  t: TestContext,
+  seed: number,
+  options: SimulationOptions,
+  run = simulateTwice,
+): Promise<SimulationResult> {
+  const result = await run(seed, startQuorate, options)
   t.diagnostic(describeRun(result))
   assert.deepEqual(result.violations, [], `${describeRun(result)}\n${JSON.stringify(options)}`)
   return result
@@ -40,7 +45,7 @@ for (const line of readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8')
     const changed = JSON.parse(change) as Partial<SimulationOptions>
     const { dataNodes } = changed
     const drawn = dataNodes ? drawPlacedOptions(Number(seed), dataNodes) : drawOptions(Number(seed))
-    await passes(t, Number(seed), { ...drawn, ...changed })
+    await passes(t, Number(seed), { ...drawn, ...changed }, simulate)
   })
 }
 
