@@ -74,6 +74,7 @@ class Churn {
   /** The newest revision in any response. */
   #revision = 0
   #compactTo = 0
+  #compacted = 0
   #leaseKeys = 0
   #seen: (() => void) | undefined
 
@@ -156,7 +157,10 @@ class Churn {
   async #compact(): Promise<boolean> {
     const revision = this.#compactTo
     this.#compactTo = this.#revision
-    return revision > 0 && (await this.#call('compact', { revision })) !== undefined
+    // On a slow machine no response may have come in between, and the same revision would be refused.
+    if (revision <= this.#compacted) return false
+    this.#compacted = revision
+    return (await this.#call('compact', { revision })) !== undefined
   }
 
   async #snapshot(): Promise<boolean> {
