@@ -4,6 +4,7 @@ import { readdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Producer } from 'kafkajs'
 import { utf8Encode } from '../../src/base/util/index.ts'
 import { ClientArguments, connectionFlags } from '../../src/cli/shared/client-arguments.ts'
 import { connectMember } from '../../src/cli/shared/member-flags.ts'
@@ -31,6 +32,7 @@ interface Read {
 
 const partitions = [0, 1, 2]
 const commandMs = 120_000
+const movesMax = 5
 
 /** A cluster whose members also serve Kafka clients, and the addresses for these. */
 async function planBrokers(t: TestContext): Promise<{ cluster: ProcessCluster; brokers: string[] }> {
@@ -55,21 +57,42 @@ async function read(brokers: readonly string[], topic: string): Promise<Read[]> 
   return records.sort((left, right) => left.partition - right.partition || left.offset - right.offset)
 }
 
-/** Each transaction writes its number into all partitions, and commits it as the offset of a group. Some are aborted. */
+/**
+ * Each transaction writes its number into all partitions, and commits it as the offset of a group. Some are aborted. kafkajs
+ * gives up a transaction whose coordinator moves. Then a new producer resumes after the committed offset.
+ */
 async function transact(brokers: readonly string[], name: string, isOver: () => boolean): Promise<number> {
-  const producer = connectKafkajs(brokers).producer({ transactionalId: name, maxInFlightRequests: 1 })
-  await producer.connect()
-  let count = 0
-  for (; !isOver(); count++) {
-    const transaction = await producer.transaction()
-    for (const partition of partitions)
-      await transaction.send({ topic: 'ledger', messages: [{ partition, key: name, value: `${count}` }] })
-    const topics = [{ topic: 'plain', partitions: [{ partition: 0, offset: `${count}` }] }]
-    await transaction.sendOffsets({ consumerGroupId: name, topics })
-    await (count % 5 === 4 ? transaction.abort() : transaction.commit())
+  for (let moves = 0; ; moves++) {
+    const producer = connectKafkajs(brokers).producer({ transactionalId: name, maxInFlightRequests: 1 })
+    try {
+      await producer.connect()
+      let count = moves === 0 ? 0 : await nextNumber(brokers, name)
+      for (; !isOver(); count++) await transactOnce(producer, name, count)
+      return count
+    } catch (error) {
+      if (moves === movesMax || !/coordinator/i.test(String(error))) throw error
+    } finally {
+      await producer.disconnect()
+    }
   }
-  await producer.disconnect()
-  return count
+}
+
+async function nextNumber(brokers: readonly string[], group: string): Promise<number> {
+  const admin = connectKafkajs(brokers).admin()
+  await admin.connect()
+  const [plain] = await admin
+    .fetchOffsets({ groupId: group, topics: ['plain'] })
+    .finally(() => admin.disconnect())
+  return Number(plain?.partitions.find(({ partition }) => partition === 0)?.offset ?? -1) + 1
+}
+
+async function transactOnce(producer: Producer, name: string, number: number): Promise<void> {
+  const transaction = await producer.transaction()
+  for (const partition of partitions)
+    await transaction.send({ topic: 'ledger', messages: [{ partition, key: name, value: `${number}` }] })
+  const topics = [{ topic: 'plain', partitions: [{ partition: 0, offset: `${number}` }] }]
+  await transaction.sendOffsets({ consumerGroupId: name, topics })
+  await (number % 5 === 4 ? transaction.abort() : transaction.commit())
 }
 
 /** Each call sets a key and publishes its name. */
