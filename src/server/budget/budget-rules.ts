@@ -45,6 +45,17 @@ export function memoryShortages(share: number): Shortages {
   }
 }
 
+/**
+ * Like `memoryShortages`, while a collection shows whether the excess is garbage. Redis writes continue up to the next level,
+ * unless the heap of V8 is the limit: it has no room for that.
+ */
+export function unconfirmedMemoryShortages(use: {
+  readonly share: number
+  readonly heapShare: number
+}): Shortages {
+  return memoryShortages(use.share < memoryLevels.producersThrottled ? use.heapShare : use.share)
+}
+
 export function isMemoryExhausted(use: { readonly share: number; readonly heapShare: number }): boolean {
   return use.share >= 1 || use.heapShare >= exhaustedHeapShare
 }

@@ -24,6 +24,7 @@ class Member {
   memoryShare = 0
   garbageShare = 0
   heapShare = 0
+  collection: Promise<void> | undefined
   freeGibibytes = 100
   peers: Pick<KnownMember, 'id' | 'status' | 'entries'>[] = []
 
@@ -42,6 +43,7 @@ class Member {
           heapShare: this.heapShare,
         }),
         collect: async () => {
+          if (this.collection !== undefined) await this.collection
           this.garbageShare = 0
         },
         stop: () => undefined,
@@ -107,6 +109,29 @@ test('memory that deletes have freed counts again although nothing is allocated'
   assert.equal(await member.after({ memoryShare: 0.8 }), 'refused memory, ok')
   await member.after({ memoryShare: 0.1, garbageShare: 0.7 })
   assert.equal(await member.after({}), 'ok, ok')
+})
+
+test('Redis writes continue while a collection shows whether the excess is garbage, up to the next level', async () => {
+  for (const [change, expected] of [
+    [{ garbageShare: 0.34 }, 'ok, ok'],
+    [{ garbageShare: 0.34, heapShare: 0.76 }, 'refused memory, ok'],
+    [{ garbageShare: 0.36 }, 'refused memory, throttled memory'],
+  ] as const) {
+    const member = new Member()
+    await member.after({ memoryShare: 0.5, collection: new Promise(() => undefined) })
+    assert.equal(await member.after(change), expected)
+    await member.after({})
+    assert.match(await member.after({}), /^refused memory/, 'a long collection is not waited for')
+  }
+})
+
+test('a node that was nearly full after its last collection refuses during the next', async () => {
+  const member = new Member()
+  await member.after({ memoryShare: 0.5 })
+  await member.after({ memoryShare: 0.72, garbageShare: 0.05 })
+  assert.equal(await member.after({}), 'ok, ok')
+  const collection = new Promise<void>(() => undefined)
+  assert.equal(await member.after({ garbageShare: 0.05, collection }), 'refused memory, ok')
 })
 
 test('one member without memory stops Redis writes on the others, while it answers', async () => {

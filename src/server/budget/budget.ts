@@ -15,6 +15,7 @@ import {
   peerShortages,
   type Shortages,
   strictest,
+  unconfirmedMemoryShortages,
 } from './budget-rules.ts'
 import type { DiskGauge } from './disk-gauge.ts'
 import type { MemoryGauge, MemoryUse } from './memory-gauge.ts'
@@ -50,7 +51,7 @@ const memoryReuseMs = 5
 const diskBytesPerMsMax = 2 * 1024 * 1024
 const checkMs = { min: 25, max: 500 }
 /** While memory is short, garbage is collected at this interval, or at a multiple of the time that it took. */
-const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000 }
+const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000, doubtMsMax: 1_500 }
 /** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
 const calmMs = 10_000
 /** While producers are refused for the disk, the log is shortened at this interval. */
@@ -67,6 +68,7 @@ export class MeasuredBudget implements NodeBudget {
   #memory: MemoryUse = { usedBytes: 0, share: 0, heapShare: 0 }
   #memoryMs = Number.NEGATIVE_INFINITY
   #disk: DiskSpace | undefined
+  #ofMemory = noShortages
   #ofDisk = noShortages
   #ofPeers = noShortages
   #shortages = noShortages
@@ -74,6 +76,10 @@ export class MeasuredBudget implements NodeBudget {
   /** When each shortage that the log has reported was last seen. */
   readonly #logged = new Map<string, number>()
   #nextCollectionMs = 0
+  /** The use has been below the level of garbage collections since the last one began. */
+  #hasHadRoom = false
+  /** Until then, the running collection may show that the excess was garbage. */
+  #doubtEndMs = 0
   #nextShorteningMs = 0
   #timer: Timer | undefined
   #isStopped = false
@@ -131,14 +137,20 @@ export class MeasuredBudget implements NodeBudget {
     if (nowMs - this.#memoryMs < memoryReuseMs || this.#isStopped) return
     this.#memoryMs = nowMs
     this.#memory = this.#options.memory.measure()
-    const ofMemory = memoryShortages(this.#memory.share)
-    this.#shortages = strictest(ofMemory, this.#ofDisk, this.#ofPeers)
-    if (ofMemory.redis !== undefined && nowMs >= this.#nextCollectionMs) void this.#collect(nowMs)
+    const measured = memoryShortages(this.#memory.share)
+    if (measured.redis !== undefined && nowMs >= this.#nextCollectionMs) void this.#collect(nowMs)
+    this.#ofMemory = nowMs < this.#doubtEndMs ? unconfirmedMemoryShortages(this.#memory) : measured
+    this.#shortages = strictest(this.#ofMemory, this.#ofDisk, this.#ofPeers)
+    if (this.#memory.share < memoryLevels.collected) this.#hasHadRoom = true
   }
 
   async #collect(startMs: number): Promise<void> {
     this.#nextCollectionMs = Number.POSITIVE_INFINITY
+    // Only once after a time with room: data just below the level must not grow past it during each collection.
+    if (this.#hasHadRoom) this.#doubtEndMs = startMs + collection.doubtMsMax
+    this.#hasHadRoom = false
     await this.#options.memory.collect()
+    this.#doubtEndMs = 0
     const endMs = this.#options.time.monotonicMs()
     const { pauseMsMin, pauseFactor, pauseMsMax } = collection
     this.#nextCollectionMs =
@@ -154,7 +166,7 @@ export class MeasuredBudget implements NodeBudget {
     this.#ofPeers = this.#readPeers()
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
-    const own = strictest(memoryShortages(this.#memory.share), this.#ofDisk)
+    const own = strictest(this.#ofMemory, this.#ofDisk)
     this.#announce(encodeRefusals(own))
     this.#log(own)
     this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check())
