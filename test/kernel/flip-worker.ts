@@ -21,6 +21,11 @@ export interface Flip {
   readonly flags: readonly string[]
   /** The applied index to wait for: the leader proposes an entry shortly after its start. 0: wait for a fixed time. */
   readonly applied: number
+  /**
+   * The log may begin before this index, but not after it. If the last record of a log releases entries, a flip in it looks like
+   * a torn tail, and the entries stay.
+   */
+  readonly base: number
   readonly change: { readonly file: string; readonly at: number; readonly bit: number } | undefined
 }
 
@@ -38,17 +43,18 @@ process.on('message', (flip: Flip) => {
 })
 process.on('disconnect', () => process.exit(0))
 
-async function answer({ from, to, flags, applied, change }: Flip): Promise<FlipAnswer> {
+async function answer(flip: Flip): Promise<FlipAnswer> {
+  const { from, to, change } = flip
   cpSync(from, to, { recursive: true })
   try {
     if (change !== undefined) flipBit(join(to, change.file), change.at, change.bit)
-    return await open(to, flags, applied)
+    return await open(flip)
   } finally {
     rmSync(to, { recursive: true, force: true })
   }
 }
 
-async function open(directory: string, flags: readonly string[], applied: number): Promise<FlipAnswer> {
+async function open({ to: directory, flags, applied, base: baseMin }: Flip): Promise<FlipAnswer> {
   const config = configFromFlags(
     parseFlags([...flags, '--data-dir', directory, '--listen-redis-urls', 'redis://127.0.0.1:0'], {}),
   )
@@ -70,7 +76,7 @@ async function open(directory: string, flags: readonly string[], applied: number
     const opened = await startServer(calm, { failed }, world)
     try {
       await settled(opened, applied)
-      const state = await describe(opened)
+      const state = await describe(opened, baseMin)
       if (failure !== undefined) throw failure
       return { how: 'open', state, applied: opened.core.appliedIndex, isNoticed: noticed.length > 0 }
     } finally {
@@ -88,11 +94,10 @@ async function settled({ core }: Awaited<ReturnType<typeof startServer>>, applie
   while (core.appliedIndex < applied && performance.now() < untilMs) await sleep(pollMs)
 }
 
-async function describe({
-  node,
-  core,
-  redisAddresses,
-}: Awaited<ReturnType<typeof startServer>>): Promise<string> {
+async function describe(
+  { node, core, redisAddresses }: Awaited<ReturnType<typeof startServer>>,
+  baseMin: number,
+): Promise<string> {
   const [recovered] = node.log.recovered
   if (recovered === undefined) return 'an empty log'
   const { hardState, base, end } = recovered
@@ -100,7 +105,7 @@ async function describe({
   for (let next = base.index + 1; next <= end.index; ) {
     const read: { entries: readonly Entry[] } = await node.log.read(0, next, end.index + 1, readBytesMax)
     for (const { index, term, kind, chain, payload } of read.entries) {
-      entries.push(`${index} ${term} ${kind} ${chain} ${crc32c(payload)}`)
+      if (index > baseMin) entries.push(`${index} ${term} ${kind} ${chain} ${crc32c(payload)}`)
     }
     next += read.entries.length
   }
@@ -114,7 +119,7 @@ async function describe({
     redis: crc32c(new TextEncoder().encode(redis)),
     term: hardState.term,
     vote: String(hardState.vote),
-    base: base.index,
+    base: Math.max(base.index, baseMin),
     end: `${end.index} ${end.term} ${end.chain}`,
     entries: crc32c(new TextEncoder().encode(entries.join('\n'))),
     applied: core.appliedIndex,

@@ -3,7 +3,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { SeededRandom } from '../../src/base/util/index.ts'
+import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { freePorts } from '../support/ports.ts'
 import { type ByteClasses, logClasses, type Stretch, snapshotClasses, storeClasses } from './byte-classes.ts'
@@ -25,6 +25,8 @@ const dataCodes: readonly string[] = [
  */
 type Verdict = 'refused' | 'repaired' | 'harmless' | 'crashed' | 'unread' | 'silent'
 
+type Expected = Pick<Flip, 'applied' | 'base'>
+
 /** A directory for bit flips, and the classes of its bytes. */
 interface FlipTarget {
   readonly name: string
@@ -40,19 +42,19 @@ export async function sweepFlips(lab: Lab): Promise<SweepResult> {
   lab.onEnd(() => {
     for (const worker of workers) worker.close()
   })
-  const untouched = new Map<string, { state: string; applied: number }>()
+  const untouched = new Map<string, Expected & { state: string }>()
   for (const target of targets) {
-    const found = await (workers[0] as FlipWorker).ask(target.directory, undefined, 0)
+    const found = await (workers[0] as FlipWorker).ask(target.directory, undefined, { applied: 0, base: 0 })
     if (found.how !== 'open') throw new Error(`the unchanged directory ${target.name} does not open`)
-    untouched.set(target.name, found)
+    untouched.set(target.name, { ...found, base: JSON.parse(found.state).base })
   }
   const random = new SeededRandom(options.seed)
   const tallies = new Map<string, Record<Verdict, number>>()
   const problems: string[] = []
   const points = options.point === undefined ? draw(targets, random) : [parse(targets, options.point)]
   await inParallel(points, options.jobs, untilMsOf(options), async (point, worker) => {
-    const { state, applied } = untouched.get(point.target.name) ?? { state: '', applied: 0 }
-    const found = await (workers[worker] as FlipWorker).ask(point.target.directory, point, applied)
+    const { state, applied, base } = present(untouched.get(point.target.name), 'each target has been opened')
+    const found = await (workers[worker] as FlipWorker).ask(point.target.directory, point, { applied, base })
     const verdict = judge(found, state, point.target.name)
     const tally = tallies.get(point.class) ?? {
       refused: 0,
@@ -171,13 +173,13 @@ class FlipWorker {
     this.#place = place
   }
 
-  async ask(from: string, point: FlipPoint | undefined, applied: number): Promise<FlipAnswer | Crash> {
+  async ask(from: string, point: FlipPoint | undefined, expected: Expected): Promise<FlipAnswer | Crash> {
     this.#process ??= start()
     const child = this.#process
     const change = point === undefined ? undefined : { file: point.file, at: point.at, bit: point.bit }
     // Use a new path each time: lmdb identifies environments by their path.
     const to = `${this.#place}-${this.#asked++}`
-    const flip: Flip = { from, to, flags: lifeFlags, applied, change }
+    const flip: Flip = { from, to, flags: lifeFlags, ...expected, change }
     const found = await new Promise<FlipAnswer | Crash>((resolve) => {
       const timer = setTimeout(() => resolve({ how: 'crashed', text: 'no answer' }), answerDeadlineMs)
       const settle = (value: FlipAnswer | Crash): void => {
