@@ -17,6 +17,8 @@ kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
 slow-tests       shared  5400  slow tests, with rolling upgrades from every release, and more seeds
+kernel           shared  1200  real kernel: kills, errors, power cuts, flipped bits
+clusters         shared   900  real clusters under every real fault
 engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
 streams-packages shared  1300  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
@@ -41,8 +43,6 @@ fuzz             shared   700  fuzzing of every decoder, in the process and over
 simulation       spare   5400  whole clusters under faults, a third of them with data nodes
 package          alone    900  the package installed from a tarball, a git URL and a folder
 browser          alone    600  the console and the cluster in slow motion, in Chromium
-kernel           alone   1200  real kernel: kills, errors, power cuts, flipped bits
-clusters         alone    900  real clusters under every real fault
 grow             alone    900  three nodes grow to six under Kafka and Redis load
 kafka-overload   alone    240  more records than are read, with each policy
 groups           alone    240  sixty-four groups on three nodes
