@@ -191,13 +191,15 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return this.group.openSnapshot()
   }
 
-  published(options: CallOptions): Promise<void> {
+  async published(options: CallOptions): Promise<void> {
     const { nodeId, directoryId } = this.#identity
     const { group } = this
-    return group.waitApplied(
+    await group.waitApplied(
       () => findMember(group.appliedMembers, nodeId)?.directoryId === directoryId,
       options,
     )
+    // After a restart without a leader, only its store can tell a member that has joined that it had caught up.
+    if (this.hasJoined) group.storeApplied()
   }
 
   advertise(clientUrls: readonly string[]): void {
