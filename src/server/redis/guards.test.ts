@@ -229,10 +229,14 @@ test('a leader runs no call of a node that knows a later change of permissions',
   await story.enableAccessControl()
   const alice = await story.client(story.follower, 'alice')
   const { control } = present(story.leader.wired, 'the node runs').access
-  const lag = t.mock.getter(control, 'isEnabled', () => false)
+  const before = control.changeCount - 1
+  const lags = [
+    t.mock.getter(control, 'isEnabled', () => false),
+    t.mock.getter(control, 'changeCount', () => before),
+  ]
   const read = alice.call(['EVAL', "return redis.call('exists', 'secret')", '0'], 60_000)
   await story.scheduler.run(500)
-  lag.mock.restore()
+  for (const lag of lags) lag.mock.restore()
   assert.match(errorIn(await story.scheduler.complete(read)), /^NOPERM/)
 })
 
