@@ -181,6 +181,24 @@ test('no OffsetFetch fails or hides a pending offset while its coordinator gets 
   assert.deepEqual([...seen], [`request 0, partition ${codec.errorCodes.unstableOffsetCommit}`])
 })
 
+test('a follower that has missed a commit waits for it before it serves offsets', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  const worker = new CountingWorker(cluster.newClient(), 'worker')
+  await cluster.complete(worker.open().then(() => worker.begin()))
+  const read = async (): Promise<object> => {
+    const { committed, pending } = await cluster.wired('d2').broker.groups.offsets(worker.group, 10_000)
+    return { committed: committed.map(({ offset }) => offset), pending: pending.size }
+  }
+  assert.deepEqual(await cluster.complete(read()), { committed: [], pending: 1 })
+  cluster.network.partition(['d2'], ['d1', 'd3'], 'both')
+  await cluster.complete(worker.end(true))
+  assert.equal(await cluster.complete(worker.stableOffset()), 1)
+  const afterCommit = read()
+  cluster.network.heal()
+  assert.deepEqual(await cluster.complete(afterCommit), { committed: [1], pending: 0 })
+})
+
 test('a cluster that grows gets a second coordinator by itself', async (t) => {
   if (isLeftOut(t)) return
   const cluster = new PlacedCluster(3)
