@@ -153,5 +153,7 @@ export interface NodeOverrides {
   readonly redisPartBytesMax?: number
   readonly kafkaLimits?: KafkaServerOptions['limits']
   createCore?(backend: StoreBackend): ConsistentCore
+  /** Group 0 runs from now on, although the start may take seconds more, or fail. */
+  opened?(node: QuorateNode<unknown>): void
   broker?(node: QuorateNode<unknown>): Partial<BrokerOptions>
 }

@@ -95,6 +95,7 @@ export class WiredNode implements GroupZero {
     const groupZero = await openGroupZero({ ...config, joinDescription }, platform)
     const { node, core } = groupZero
     parts.add(node)
+    platform.overrides?.opened?.(node)
     await recoverCatalog({
       ...config,
       ...platform,

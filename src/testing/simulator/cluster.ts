@@ -164,6 +164,9 @@ export class SimulatedCluster {
       topics: runsOtherCluster(node) ? undefined : this.topics,
       shared: runsOtherCluster(node) ? undefined : this.shared,
       placed: this.placed,
+      showRaft: (raft: RaftView) => {
+        life.raft = raft
+      },
     }
     this.#startServer(setup).then(
       (server) => {

@@ -97,6 +97,7 @@ export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): 
       kafkaLimits: { stopGraceMs: 200 },
       redisPartBytesMax: setup.seed % 4 === 0 ? 65_536 : 900,
       createCore: (backend) => coreOf(setup, backend),
+      opened: (node) => setup.showRaft?.(node.raft),
       broker: (node) => (topics instanceof TopicServers ? topics.brokerOptions(node, setup) : {}),
     },
   }

@@ -61,6 +61,8 @@ export interface ServerSetup {
   readonly shared?: object | undefined
   /** `PlacedServers`: a data member of this run joins with roles, and holds groups. */
   readonly placed?: object | undefined
+  /** A server that takes part in raft before its start resolves must call this, or the checker misses its commits. */
+  showRaft?(raft: RaftView): void
 }
 
 /**
