@@ -48,7 +48,7 @@ export class Operator {
   readonly #cluster: SimulatedCluster
   readonly #paths: ClientPaths
   readonly #random: SeededRandom
-  /** Removals without a response. They may still happen. */
+  /** Removals that may still happen, or that may have happened in the groups beside group 0. */
   readonly #maybeRemoved = new Set<bigint>()
   /** Answered changes. Every later list must show them. */
   readonly #added = new Set<bigint>()
@@ -265,6 +265,8 @@ export class Operator {
     if (result?.kind === 'answered') this.#removed.add(id)
     else if (result?.kind === 'unknown') this.#maybeRemoved.add(id)
     else membership.isRemoved = wasRemoved
+    // The other groups take the vote first. After a failure, only they know when it is back.
+    if (result?.kind === 'failed' && this.#cluster.hasOtherGroups) this.#maybeRemoved.add(id)
   }
 
   /** Replaces a member with a bad disk. While `mayNotice`, a wiped server gets time to learn that it is rejected. */
