@@ -205,7 +205,7 @@ export interface FetchOptions {
   askLeader(request: Uint8Array): Promise<Uint8Array>
   /** On other members than the leader. */
   readonly replicas: FindReplicas
-  /** False when the member needs another snapshot instead, or ends. */
+  /** False when the member needs another snapshot or none, or ends. */
   isWanted(): boolean
   /** Resolves after a moment. */
   pause(): Promise<void>
@@ -223,6 +223,7 @@ export async function fetchPartitions(
   await disk.makeDirectory(directory)
   await forEachParallel(wanted, partsParallelMax, async ([partition, segments]) => {
     if (segments.every((segment) => present(partition, segment).bytes >= segment.bytes)) return
+    requireWanted(options)
     await disk.makeDirectory(partitionPath(directory, partition))
     for (let attempts = 1; !(await new PartitionFetch(options, partition).run(segments)); attempts++) {
       if (attempts === attemptsMax)
@@ -230,6 +231,11 @@ export async function fetchPartitions(
     }
     await disk.syncDirectory(partitionPath(directory, partition))
   })
+}
+
+/** Precedes each new file, because a member that has passed the snapshot may have deleted that segment or partition. */
+function requireWanted({ isWanted }: FetchOptions): void {
+  if (!isWanted()) throw new QuorateError('leader-changed', 'the snapshot is no longer wanted')
 }
 
 /** One attempt to fetch the files of a partition from one leader. */
@@ -259,6 +265,7 @@ class PartitionFetch {
 
   /** Returns false if the file of the leader does not fit. */
   async #fetch(segment: Segment, presentBytes: number): Promise<boolean> {
+    requireWanted(this.#options)
     // The state of this member may have been wrong, and then its files are, too.
     if (presentBytes === 0) await this.#removeCompacted(segment)
     let copied = await this.#copyOriginal(segment, presentBytes)
@@ -380,12 +387,12 @@ class PartitionFetch {
 
   /** Returns at least one byte. Waits until the leader has it. */
   async #ask({ baseOffset }: Segment, part: FilePart): Promise<Uint8Array | 'deleted' | OtherFile> {
-    const { snapshotIndex, askLeader, isWanted, pause } = this.#options
+    const { snapshotIndex, askLeader, pause } = this.#options
     const bytes = Math.min(part.bytes, partBytes)
     const request = encodePart({ ...part, snapshotIndex, bytes, partition: this.#partition, baseOffset })
     for (;;) {
       // A new leader may need this member, with another snapshot, before it can send anything but "later".
-      if (!isWanted()) throw new QuorateError('leader-changed', 'the snapshot is no longer wanted')
+      requireWanted(this.#options)
       const response = await askLeader(request)
       switch (response[0]) {
         case status.bytes:

@@ -82,6 +82,7 @@ export class GroupState<Result> {
       ...options,
       copy: this.copy,
       complete: options.files && ((...task) => this.#complete(...task)),
+      isNeeded: (mark) => this.offers.isNeeded(mark),
       received: (file) => options.event(() => this.offers.received(file)),
       sent: (to, result, end) => options.event(() => raft.snapshotSent(to, result, end)),
     })

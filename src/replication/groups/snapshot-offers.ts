@@ -74,12 +74,16 @@ export class SnapshotOffers {
 
   /** The leader has a snapshot for this node. */
   announced(from: NodeId, message: InstallSnapshot): void {
-    const { raft, condition, transfer } = this.#options
+    const { raft, transfer } = this.#options
     raft.step(message)
     if (raft.leader !== from || raft.term !== message.term) return
-    const { index } = message.snapshot.end
-    const isRepair = condition.needsState && index >= condition.leastIndex
-    if (isRepair || index > raft.commitIndex) transfer.begin(from, message.snapshot)
+    if (this.isNeeded(message.snapshot)) transfer.begin(from, message.snapshot)
+  }
+
+  /** Whether this snapshot would repair or advance the state. */
+  isNeeded({ end: { index } }: SnapshotMetadata): boolean {
+    const { raft, condition } = this.#options
+    return (condition.needsState && index >= condition.leastIndex) || index > raft.commitIndex
   }
 
   /** A snapshot is complete and checked on this node. */

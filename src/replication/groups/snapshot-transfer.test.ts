@@ -64,6 +64,7 @@ class Nodes {
 }
 
 class TestNode {
+  commitIndex = 0
   readonly received: SnapshotFile[] = []
   readonly sent: string[] = []
   readonly failures: unknown[] = []
@@ -79,6 +80,7 @@ class TestNode {
       logger: silentLogger,
       snapshots,
       complete: nodes.complete,
+      isNeeded: ({ end }) => end.index > this.commitIndex,
       send: (to, message) => nodes.deliver(id, to, message),
       received: (file) => this.received.push(file),
       sent: (to, result) => this.sent.push(`${to} ${result}`),
@@ -147,6 +149,7 @@ test('parts are sent in the order of the requests, whichever is read first', asy
         new Promise((resolve) => reads.push(() => resolve(new Uint8Array(position + 1)))),
     },
     complete: undefined,
+    isNeeded: () => true,
     send: (_, message) => {
       if (message.kind === 'snapshotPart') positions.push(message.position)
       return true
@@ -400,4 +403,16 @@ test('while data is fetched, only another leader, a lost state and a stop end th
     assert.deepEqual([follower.snapshots.list(), follower.received], [[], []])
     assert.deepEqual(follower.failures, [])
   }
+})
+
+test('the data of a snapshot is no longer wanted once the replica has caught up through the log', async () => {
+  const wanted: boolean[] = []
+  const { leader, follower } = await createCluster(async (_, isWanted) => {
+    wanted.push(isWanted())
+    follower.commitIndex = 100
+    wanted.push(isWanted())
+  })
+  follower.transfer.begin(1n, (await leader.save(100)).mark)
+  await until(() => wanted.length > 0)
+  assert.deepEqual(wanted, [true, false])
 })

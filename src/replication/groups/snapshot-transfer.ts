@@ -17,6 +17,8 @@ export interface SnapshotTransferOptions {
   /** Undefined if snapshots contain the whole state. */
   readonly complete: GroupFiles<unknown>['complete'] | undefined
   readonly copy?: Pick<MoveCopy, 'fetched'>
+  /** False once the replica has caught up through the log. It may have deleted data that the snapshot refers to since. */
+  isNeeded(mark: SnapshotMetadata): boolean
   /** A snapshot is complete and checked on this node. */
   received(file: SnapshotFile): void
   /** Called once for each snapshot that was announced to a peer. */
@@ -285,14 +287,14 @@ export class SnapshotTransfer {
 
   /** Lists the snapshot when nothing is missing that it refers to. */
   async #complete(pull: Pull, receiver: SnapshotReceiver): Promise<void> {
-    const { complete, received, snapshots } = this.#options
+    const { complete, isNeeded, received, snapshots } = this.#options
     pull.isCompleting = complete !== undefined
     const file = await receiver.finish(
       complete &&
         ((read) =>
           complete(
             read,
-            () => !pull.isOver,
+            () => !pull.isOver && isNeeded(pull.mark),
             (bytes) => this.#fetched(pull, bytes),
           )),
     )
