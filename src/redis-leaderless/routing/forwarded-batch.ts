@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import { ByteReader, ByteWriter, latin1FromBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { packReply, type Reply, readList, unpackReply, writeList } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
@@ -18,12 +18,14 @@ export type ForwardedBatch =
   | { readonly kind: 'digests'; readonly keys: readonly string[] }
   /** Its reply is a list with the number of keys in each slot. */
   | { readonly kind: 'counts' }
+  /** Its reply comes when `receiver` has the writes of this node. It is 0 if that takes too long, and otherwise 1. */
+  | { readonly kind: 'handoff'; readonly receiver: NodeId }
 
 /** The precondition that the receiver checks: it serves the slot, or has the epoch of the sender. */
 export type Condition = { readonly slot: number } | { readonly epoch: number } | 'none'
 
 const version = 1
-const kinds = ['run', 'digests', 'counts'] as const
+const kinds = ['run', 'digests', 'counts', 'handoff'] as const
 
 /** A single request outside a transaction. */
 export function forwardedRequest(request: Request, user: string | undefined): ForwardedBatch {
@@ -36,6 +38,7 @@ export function forwardedRequest(request: Request, user: string | undefined): Fo
  * - run (1): `u8 isTransaction | user | list of (sized key | u53 digest) | list of lists of sized arguments`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  * - digests (2): `list of sized keys`
+ * - handoff (4): `u64 receiver`
  */
 export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBatch): Uint8Array {
   const writer = new ByteWriter(256)
@@ -47,6 +50,7 @@ export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBa
   const writeStrings = (strings: readonly string[]): void =>
     writeList(writer, strings, (text) => writer.sizedLatin1(text))
   if (forwarded.kind === 'digests') writeStrings(forwarded.keys)
+  if (forwarded.kind === 'handoff') writer.u64(forwarded.receiver)
   if (forwarded.kind === 'run') {
     writer.u8(Number(forwarded.isTransaction))
     writeList(writer, (forwarded.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
@@ -73,6 +77,7 @@ export function readForwardedBatch(bytes: Uint8Array): {
     throw new QuorateError('format-unsupported', 'a later build knows this forwarded request')
   const readString = (): string => latin1FromBytes(reader.sized())
   if (kind === 'counts') return { condition, forwarded: { kind } }
+  if (kind === 'handoff') return { condition, forwarded: { kind, receiver: reader.u64() } }
   if (kind === 'digests') return { condition, forwarded: { kind, keys: readList(reader, readString) } }
   const isTransaction = reader.u8() === 1
   const user = readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined

@@ -15,6 +15,7 @@ import {
   writeForwardedBatch,
   writeResponse,
 } from './forwarded-batch.ts'
+import { ForwardedWrites } from './forwarded-writes.ts'
 import { mayWrite, needsNoReplica } from './plan.ts'
 
 export interface ForwarderOptions {
@@ -24,8 +25,9 @@ export interface ForwarderOptions {
   readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
   /** Resolves when a reply that is computed by now may leave this node. */
   readonly settled: () => Promise<void>
-  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff'>
+  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff' | 'deliverTo'>
   readonly logger: Logger
+  readonly failed: (error: unknown) => void
   /** Runs a batch on the local replica. */
   readonly run: (requests: ForwardedRequests) => Promise<Reply>
 }
@@ -65,9 +67,18 @@ export const problems = {
 /** Sends batches to other nodes, and runs the batches that they send. */
 export class Forwarder {
   readonly #options: ForwarderOptions
+  readonly #writes: ForwardedWrites
 
   constructor(options: ForwarderOptions) {
     this.#options = options
+    this.#writes = new ForwardedWrites({
+      time: options.time,
+      failed: options.failed,
+      handOff: async (writer, receiver) => {
+        const result = await this.#send(writer, 'none', { kind: 'handoff', receiver })
+        return typeof result === 'string' ? undefined : result.reply === 1
+      },
+    })
   }
 
   get self(): NodeId {
@@ -83,8 +94,13 @@ export class Forwarder {
     return this.#options.antiEntropy.isSharded
   }
 
+  /** Whether a request of a local client can run on this node at once. */
+  runsHere(slot: number): boolean {
+    return this.#serves(slot) && !this.#writes.isBehind(this.self, slot)
+  }
+
   /** Whether this node is a replica of the slot that has its data. */
-  serves(slot: number): boolean {
+  #serves(slot: number): boolean {
     return this.replicas.serves(this.self, slot)
   }
 
@@ -94,15 +110,23 @@ export class Forwarder {
 
   /** Runs a batch on a replica of the slot. If none responds, this node runs it as a hinted write, if it needs no data. */
   async toReplica(slot: number, forwarded: ForwardedBatch): Promise<Delivered> {
-    const { store, time } = this.#options
+    const { store, liveness, time } = this.#options
     const endMs = time.monotonicMs() + placementMsMax
     const isWrite = forwarded.kind === 'run' && forwarded.requests.some(mayWrite)
     for (let isUnmet = true; isUnmet; ) {
-      if (this.serves(slot)) return this.#runHere(forwarded)
+      if (this.#serves(slot) && !this.runsHere(slot)) await this.#catchUp(this.self, slot)
+      if (this.#serves(slot)) return this.#runHere(forwarded)
       isUnmet = false
-      for (const member of this.replicas.of(slot).serving) {
+      for (const member of this.#writes.ordered(this.replicas.of(slot).serving, slot)) {
+        if (this.#writes.isBehind(member, slot)) {
+          if (!(await liveness.isReachable(member))) continue
+          await this.#catchUp(member, slot)
+        }
         const result = await this.#send(member, { slot }, forwarded)
-        if (typeof result !== 'string') return result
+        if (typeof result !== 'string') {
+          if (isWrite) this.#writes.add(member, slot)
+          return result
+        }
         if (result === 'lost' && isWrite) return { reply: problems.unknown, member: this.self }
         isUnmet ||= result === 'unmet' && time.monotonicMs() < endMs
       }
@@ -115,6 +139,11 @@ export class Forwarder {
       forwarded.watched.length === 0 &&
       forwarded.requests.every((request) => needsNoReplica(request, hasString))
     return isBlind ? this.#runHere(forwarded) : { reply: problems.replica, member: this.self }
+  }
+
+  #catchUp(replica: NodeId, slot: number): Promise<void> {
+    this.#writes.keepOnly(this.#options.members.list().ids)
+    return this.#writes.catchUp(replica, slot)
   }
 
   /** Runs a batch on every reachable node. `replicas` is the placement that all of them knew then. */
@@ -162,7 +191,7 @@ export class Forwarder {
     if (store.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
     if (store.isDiskBehind) await store.durable()
     if (condition !== 'none') {
-      const isMet = 'slot' in condition ? this.serves(condition.slot) : antiEntropy.epoch === condition.epoch
+      const isMet = 'slot' in condition ? this.#serves(condition.slot) : antiEntropy.epoch === condition.epoch
       if (!isMet) return writeResponse(undefined)
     }
     const response = await this.#runHere(forwarded)
@@ -182,8 +211,10 @@ export class Forwarder {
   }
 
   #replyTo(forwarded: ForwardedBatch): Reply | Promise<Reply> {
-    const { store, time, run } = this.#options
+    const { store, antiEntropy, time, run } = this.#options
     const { data } = store
+    if (forwarded.kind === 'handoff')
+      return antiEntropy.deliverTo([forwarded.receiver], placementMsMax).then(Number)
     if (forwarded.kind === 'digests') return forwarded.keys.map((key) => data.digestOfKey(key))
     if (forwarded.kind === 'run') {
       const isWatchBroken = (): boolean =>

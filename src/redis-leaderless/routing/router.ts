@@ -107,7 +107,7 @@ export class Router implements Store {
     const { blockMs } = request
     // A replica polls too, because the slot may move while the client is blocked.
     if (blockMs !== undefined) return this.#poll(plan.slot, request, blockMs)
-    return forwarder.serves(plan.slot) ? undefined : this.#send(plan.slot, [request])
+    return forwarder.runsHere(plan.slot) ? undefined : this.#send(plan.slot, [request])
   }
 
   #mustSplit(request: Request): boolean {
@@ -125,7 +125,7 @@ export class Router implements Store {
     if (!forwarder.isSharded) return undefined
     const plan = planTransaction(requests, [...this.#watched.keys()])
     if (plan.kind === 'refused') return plan.reply
-    if (plan.kind !== 'slot' || (watched.length === 0 && forwarder.serves(plan.slot))) return undefined
+    if (plan.kind !== 'slot' || (watched.length === 0 && forwarder.runsHere(plan.slot))) return undefined
     return this.#send(plan.slot, requests, { watched })
   }
 

@@ -91,11 +91,37 @@ test('a client of a node without a replica reads its own write before the replic
   assert.equal(await far('GET a'), 'new')
 })
 
-test('a replica with a full disk leaves its requests to the next one', async () => {
-  const { clientAt, placeOf } = await startSharded(4)
+test('a client reads its own write when its node loses the first replica for a moment, and when it returns there', async () => {
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(5)
   const { replicas, others } = placeOf('a')
-  present(replicas[0]?.running, 'it runs').store.isDiskFull = true
-  assert.equal(await (await clientAt(others[0]))('INCR a'), ':1')
+  const { store } = present(replicas[0]?.running, 'it runs')
+  const far = await clientAt(others[0])
+  for (const value of ['at the first', 'at the second']) {
+    for (const replica of replicas) cluster.cut([replica], replicas)
+    assert.equal(await far(['SET', 'a', value]), '+OK')
+    store.isDiskFull = !store.isDiskFull
+    scheduler.after(200, () => cluster.heal())
+    assert.equal(await far('GET a'), value)
+  }
+})
+
+test('a replica with a full disk leaves its requests to the next one, until it has caught up', async () => {
+  const { scheduler, cluster, clientAt, placeOf } = await startSharded(4)
+  const { replicas, others } = placeOf('a')
+  const { store } = present(replicas[0]?.running, 'it runs')
+  const far = await clientAt(others[0])
+  store.isDiskFull = true
+  const beganMs = scheduler.now
+  for (const count of [1, 2, 3]) assert.equal(await far('INCR a'), `:${count}`)
+  assert(scheduler.now - beganMs < 500, 'no request waits for a handoff to the full one')
+  store.isDiskFull = false
+  for (let count = 4; count < 40; count++) {
+    assert.equal(await far('INCR a'), `:${count}`)
+    await scheduler.run(100)
+  }
+  for (const replica of replicas) cluster.cut([replica], replicas)
+  await far('INCR a')
+  assert.equal(await (await clientAt(replicas[0]))('GET a'), '40')
 })
 
 test('a member without a keeper takes writes, says nothing false, and gives the writes to the keepers later', async () => {
