@@ -22,6 +22,7 @@ How to run:
                           '{"dataNodes":3}' draws runs in which data nodes join, groups move and nodes are drained
   --server quorate        the server under test: ${serverNames.slice(0, 3).join(', ')}, ...
   --reduce                search for the smallest failing run without a limit
+  --brief                 print only the broken promise of a failing seed; a story costs up to 40 runs
 
 If a seed breaks a promise, the tool runs it again with fewer faults, nodes, clients and less time, as long as it still
 breaks the promise. It prints the story of the smallest run found: faults, starts and ends of servers, elections, and the
@@ -51,6 +52,8 @@ export interface RunPlan {
   readonly replayEvery: number
   /** Searches for a smaller failing run without a limit. */
   readonly reducesWithoutLimit: boolean
+  /** A failing run is not reduced, and gets no story. Default: false. */
+  readonly isBrief?: boolean
 }
 
 /** Parses the options. Prints the usage and ends the process if they are invalid. */
@@ -93,6 +96,7 @@ function runPlanOf(options: Arguments, replay: string): RunPlan {
     change: optionsOf(options),
     replayEvery: replayEveryOf(options, replay),
     reducesWithoutLimit: options.flag('reduce'),
+    isBrief: options.flag('brief'),
   }
 }
 

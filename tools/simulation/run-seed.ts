@@ -94,7 +94,7 @@ async function storyOf(
 ): Promise<string | undefined> {
   const [first] = result.violations
   if (first === undefined) return undefined
-  if (withStory) return explain(result, startServer, plan)
+  if (withStory && plan.isBrief !== true) return explain(result, startServer, plan)
   const command = repeatCommandOf(result.seed, plan, plan.change)
   return `# Seed ${result.seed}: ${first.promise}: ${first.facts}. To repeat:\n# ${command}\n`
 }
