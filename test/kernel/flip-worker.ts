@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Entry } from '../../src/replication/raft/index.ts'
 import { flipBit } from './flip-bit.ts'
+import { logSummary } from './log-summary.ts'
 import { base, server } from './product.ts'
 import { describeRounds } from './redis-rounds.ts'
 
@@ -101,12 +102,10 @@ async function describe(
   const [recovered] = node.log.recovered
   if (recovered === undefined) return 'an empty log'
   const { hardState, base, end } = recovered
-  const entries: string[] = []
+  const entries: Entry[] = []
   for (let next = base.index + 1; next <= end.index; ) {
     const read: { entries: readonly Entry[] } = await node.log.read(0, next, end.index + 1, readBytesMax)
-    for (const { index, term, kind, chain, payload } of read.entries) {
-      if (index > baseMin) entries.push(`${index} ${term} ${kind} ${chain} ${crc32c(payload)}`)
-    }
+    entries.push(...read.entries)
     next += read.entries.length
   }
   const snapshot = core.openSnapshot()
@@ -119,9 +118,8 @@ async function describe(
     redis: crc32c(new TextEncoder().encode(redis)),
     term: hardState.term,
     vote: String(hardState.vote),
-    base: Math.max(base.index, baseMin),
+    ...logSummary(base.index, entries, baseMin),
     end: `${end.index} ${end.term} ${end.chain}`,
-    entries: crc32c(new TextEncoder().encode(entries.join('\n'))),
     applied: core.appliedIndex,
     revision: core.revision,
     digest: core.digest,
