@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { auth, users } from '../released/key-samples.ts'
 import { presentLibrary, releasedLibrary } from '../released/library.ts'
-import type { Server } from '../released/sample.ts'
+import { runCommand, type Server } from '../released/sample.ts'
 import { samplesOf } from '../released/samples.ts'
 import {
   consistentLoad,
@@ -14,6 +15,7 @@ import {
   shardedLoad,
 } from '../released/upgrade-loads.ts'
 import { freePorts } from '../support/ports.ts'
+import { withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, ProcessNode, planCluster } from './harness.ts'
 import { releasedBuild, releases, serveAllProtocols } from './released.ts'
@@ -22,6 +24,7 @@ import { Writers } from './writers.ts'
 /** The other samples read all keys or all topics, which the load changes. */
 const sampleNames = ['consistent redis', 'sharded redis', 'schemas', 'jobs', 'streams']
 const commonFlags = ['--join-token=for-a-rolling-upgrade', '--redis-mode=consistent']
+const alice = { user: 'alice', password: 'password of alice' }
 
 for (const release of releases.filter(({ features }) => features.includes('data nodes'))) {
   test(`a rolling upgrade from ${release.commit} with data nodes loses nothing`, async (t) => {
@@ -97,6 +100,58 @@ for (const release of releases.filter(({ features }) => features.includes('data 
       [],
     )
     t.diagnostic(loads.map(({ load }) => `${load.name}: ${load.acknowledged.length}`).join(', '))
+  })
+
+  test(`a rolling upgrade from ${release.commit} keeps users served, and revocations hold at upgraded nodes`, async (t) => {
+    if (isLeftOut(t)) return
+    const { servers } = await startGrownCluster(t, await releasedBuild(t, release))
+    const [n1, n2, n3, d1, d2] = servers as [Server, Server, Server, Server, Server]
+    await users.write(n1, presentLibrary)
+    await runCommand(n1, 'topic', 'create', 'events')
+    await runCommand(n1, 'acl', 'allow', 'alice', 'write', 'topic', 'events')
+    await auth(n1, 'enable', {})
+    const { token } = await auth(n1, 'authenticate', { name: 'root', password: 'password of root' })
+
+    const upgraded: Server[] = []
+    for (const server of [d1, n1, n2, n3, d2]) {
+      assert.equal((await server.node.end('SIGTERM')).code, 0)
+      server.node.build = undefined
+      await server.node.startReady()
+      upgraded.push(server)
+      for (const one of servers) {
+        await eventually(`writes at ${one.node.name} after the upgrade of ${server.node.name}`, () =>
+          writeAsAlice(one),
+        )
+        await assert.rejects(
+          withRedis(one, (client) => client.must('SET key/1 anonymous')),
+          /NOAUTH/,
+        )
+      }
+      // An old voter acknowledges a change without waiting for the other nodes.
+      if (server === d1) continue
+      await auth(n1, 'user/revoke', { name: 'alice', role: 'alice' }, String(token))
+      for (const one of upgraded) await assert.rejects(setAsAlice(one), /NOPERM/)
+      await auth(n1, 'user/grant', { user: 'alice', role: 'alice' }, String(token))
+    }
+  })
+}
+
+async function writeAsAlice(server: Server): Promise<true> {
+  await setAsAlice(server)
+  const client = presentLibrary.connect(server.node.endpoint, alice)
+  try {
+    await client.put('key/1', 'value')
+    await client.topic('events').publish('event')
+    return true
+  } finally {
+    await client.close()
+  }
+}
+
+function setAsAlice(server: Server): Promise<unknown> {
+  return withRedis(server, async (client) => {
+    await client.must(['AUTH', alice.user, alice.password])
+    return await client.must('SET key/1 value')
   })
 }
 

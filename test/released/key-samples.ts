@@ -77,9 +77,15 @@ export const users: Sample = {
 }
 
 /** Returns the response without its header. */
-async function auth({ node }: Server, path: string, request: object): Promise<Record<string, unknown>> {
+export async function auth(
+  { node }: Server,
+  path: string,
+  request: object,
+  token?: string,
+): Promise<Record<string, unknown>> {
   const url = `http://${node.endpoint}/v3/auth/${path}`
-  const response = await fetch(url, { method: 'POST', body: JSON.stringify(request) })
+  const headers = token === undefined ? {} : { authorization: token }
+  const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(request) })
   const { header: _, ...fields } = (await response.json()) as Record<string, unknown>
   assert.equal(response.status, 200, `${path}: ${JSON.stringify(fields)}`)
   return fields
