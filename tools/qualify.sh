@@ -8,7 +8,7 @@ usage='npm run qualify -- [--seed N] [--list] [STAGE...]
 source "$(dirname "$0")/stages.sh"
 
 # Name, kind, time limit in seconds with the first installation of its tools, and what it shows. Long stages come first.
-#   ports   uses the ports of the README, so only one of these runs at a time
+#   ports   needs the ports of the README, which any other node takes if they are free; these run first, one at a time
 #   shared  runs beside one other stage
 #   spare   runs in virtual time, on the processor time that the others leave
 #   alone   measures, needs a quiet machine, or builds dist/ again; these run last
@@ -38,8 +38,8 @@ kafka-kill       shared   600  kill -9 of nodes while Kafka clients write and re
 kafka-packages   shared   600  the package index through Kafka clients
 test-runners     shared   600  test clusters in node:test, Vitest and Jest
 tls              shared   600  real clients with TLS
-models           shared   900  small models of raft, and checkers against every order
 fuzz             shared   700  fuzzing of every decoder, in the process and over sockets
+models           spare    900  small models of raft, and checkers against every order
 simulation       spare   5400  whole clusters under faults, a third of them with data nodes
 package          alone    900  the package installed from a tarball, a git URL and a folder
 browser          alone    600  the console and the cluster in slow motion, in Chromium
@@ -275,9 +275,11 @@ done
 echo "commit $(git describe --always --dirty), seed $seed"
 stage install 400 || conclude
 trap 'kill -TERM $(jobs -p) 2>/dev/null; wait; exit 130' INT TERM
-lane ports shared &
-lane shared &
 lane spare &
+lane ports &
+wait $!
+lane shared &
+lane shared &
 wait
 lane alone &
 wait

@@ -4,6 +4,8 @@ import { createServer } from 'node:net'
 
 /** Below the range that the kernel uses for outgoing connections, so that none of them can occupy a reserved port. */
 const portRange = { first: 23_000, count: 9_000 }
+/** `quorate cluster` takes these if they are free, without a reservation. */
+const defaultPorts = [26_379, 27_379, 28_081, 29_092]
 const attemptsMax = 1_000
 
 /** Keeps the sockets referenced. A garbage-collected socket would release its port. */
@@ -19,6 +21,7 @@ export async function freePorts(count: number, range: typeof portRange = portRan
   for (let attempt = 0; ports.length < count; attempt++) {
     if (attempt === attemptsMax) throw new Error(`no ${count} ports are free from ${range.first} on`)
     const port = range.first + Math.floor(Math.random() * range.count)
+    if (defaultPorts.includes(port)) continue
     if ((await reserve(port)) && (await isFree(port))) ports.push(port)
   }
   return ports
