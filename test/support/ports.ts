@@ -2,8 +2,8 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 
-/** Below the range that the kernel uses for outgoing connections, so that none of them can occupy a reserved port. */
-const portRange = { first: 23_000, count: 9_000 }
+/** Above the ports of the data nodes of `quorate cluster`, and below those that the kernel uses for outgoing connections. */
+const portRange = { first: 24_000, count: 8_000 }
 /** `quorate cluster` takes these if they are free, without a reservation. */
 const defaultPorts = [26_379, 27_379, 28_081, 29_092]
 const attemptsMax = 1_000
