@@ -16,7 +16,8 @@ stages='
 kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
-slow-tests       shared  5400  slow tests, with rolling upgrades from every release, and more seeds
+slow-processes   shared  3600  slow tests of real processes, with rolling upgrades from every release
+slow-tests       shared  3600  slow tests of the modules, with more seeds
 kernel           shared  1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         shared   900  real clusters under every real fault
 engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
@@ -49,7 +50,8 @@ groups           alone    240  sixty-four groups on three nodes
 system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
 '
 
-stage_slow_tests() { npx node tools/run-tests.ts --slow; }
+stage_slow_processes() { npx node tools/run-tests.ts --slow test/; }
+stage_slow_tests() { npx node tools/run-tests.ts --slow src/; }
 stage_package() { npx node tools/run-tests.ts test/package/; }
 
 stage_etcd_clients() {

@@ -87,9 +87,10 @@ async function run(
 const byProcess = Map.groupBy(files, (path) => (isThorough ? undefined : sharedProcessOf(path)))
 const separate = byProcess.get(undefined) ?? []
 byProcess.delete(undefined)
+// Some files wait for child processes, so one more than there are cores can run. In `qualify`, a stage has half of the machine.
+const concurrency = leavesOutQuick ? Math.ceil(availableParallelism() / 2) : availableParallelism() + 1
 const codes = await Promise.all([
   ...[...byProcess.values()].map((paths) => run(['--test-isolation=none'], paths, 'pipe')),
-  // Some of these wait for child processes, so one more file than there are cores can run.
-  run([`--test-concurrency=${availableParallelism() + 1}`], separate, 'inherit'),
+  run([`--test-concurrency=${concurrency}`], separate, 'inherit'),
 ])
 process.exit(Math.max(...codes))
