@@ -10,6 +10,7 @@ import {
   consistentLoad,
   eventLoad,
   jobLoad,
+  paceMs,
   Service,
   schemaLoad,
   shardedLoad,
@@ -50,7 +51,7 @@ for (const release of releases.filter(({ features }) => features.includes('data 
     const newService = new Service(presentLibrary, endpoints, finishedJobs)
     let current = oldService
     await oldService.start()
-    const writers = new Writers(t, cluster.nodes, 1)
+    const writers = new Writers(t, cluster.nodes, 1, paceMs / 2)
     const loads = [
       consistentLoad(t, servers),
       shardedLoad(t, servers),

@@ -22,9 +22,9 @@ export class Writers {
   longestGapMs = 0
 
   /** Writer i starts with node i and moves to the next node after an error. No key is written twice. */
-  constructor(t: Pick<TestContext, 'after'>, nodes: readonly ProcessNode[], count: number) {
+  constructor(t: Pick<TestContext, 'after'>, nodes: readonly ProcessNode[], count: number, pauseMs = 0) {
     this.#nodes = nodes
-    this.#work = Array.from({ length: count }, (_, i) => this.#write(i))
+    this.#work = Array.from({ length: count }, (_, i) => this.#write(i, pauseMs))
     // Stop the writers of a failed test.
     t.after(() => {
       this.#isStopped = true
@@ -69,7 +69,7 @@ export class Writers {
     assert.deepEqual(unexpected, [])
   }
 
-  async #write(writer: number): Promise<void> {
+  async #write(writer: number, pauseMs: number): Promise<void> {
     let at = writer
     for (let count = 0; !this.#isStopped; count++) {
       const node = this.#nodes[at % this.#nodes.length]
@@ -83,6 +83,7 @@ export class Writers {
         const nowMs = performance.now()
         this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#lastMs)
         this.#lastMs = nowMs
+        if (pauseMs > 0) await sleep(pauseMs)
         continue
       }
       this.errorCount++

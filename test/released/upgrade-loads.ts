@@ -14,8 +14,8 @@ import { askRegistry, type Registered } from './schema-sample.ts'
 import { callShard } from './shard-client.ts'
 
 const deadlineMs = 120_000
-/** Between two writes of one load, so that five nodes fit on two cores. */
-const paceMs = 50
+/** Between two writes of one load, so that five nodes fit on one core. Beyond that, each step and its checks grow together. */
+export const paceMs = 200
 
 /** Makes the writes 0, 1, 2 and so on, one at a time, each at the next running node. None is retried. */
 export class Load {
