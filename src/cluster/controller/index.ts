@@ -14,7 +14,7 @@
  * 4. A new controller plans only when every node has reported or has had five seconds for it, and counts silence from its start.
  *
  * Files in reading order: `placement-control` (on every node), `controller`, `reports`, `observations`, `situation`, `entries`,
- * `invariants`, `operations`, `settings`, `view` with `unplaced-view`.
+ * `invariants`, `operations` with `silent-removal`, `settings`, `view` with `unplaced-view`.
  * Formats: docs/internals/formats/catalog.md and peers.md.
  */
 export { cancelledReason, movedTo } from './entries.ts'

@@ -8,6 +8,7 @@ import { quietMsMax, refusalOfCopies, refusalOfDrain } from '../planner/index.ts
 import type { Controller } from './controller.ts'
 import { cancelledReason, joiningOf, movedTo } from './entries.ts'
 import { checkedSettings, type SettingChanges, settingChanges, settingsIn } from './settings.ts'
+import { independenceOf } from './silent-removal.ts'
 import type { Situation } from './situation.ts'
 
 export interface OperationOptions {
@@ -49,10 +50,11 @@ export async function setDraining(
 
 /**
  * Resolves with the replicas that must move before the node is removed, and begins their drain. Those of a silent node need
- * not: they are repaired as soon as it is gone. Error `placement-refused`.
+ * not: they are repaired as soon as it is gone. Only its moving groups must first show that they can do without it.
+ * Error `placement-refused`.
  */
 export async function prepareRemoval(
-  { nodes }: OperationOptions,
+  { nodes, placements }: OperationOptions,
   controller: Controller,
   id: NodeId,
 ): Promise<number> {
@@ -71,7 +73,31 @@ export async function prepareRemoval(
   }
   refuse(reason)
   if (isLive && !node.isDraining) await nodes.setDraining(id, true)
-  return isLive ? held : 0
+  return isLive ? held : undecidedMoves(placements, controller, situation, id)
+}
+
+/** Counts the moving groups of a silent node that have yet to report. Error `placement-refused`: one may depend on the node. */
+function undecidedMoves(
+  placements: PlacementTable,
+  { observations }: Controller,
+  { nodes }: Situation,
+  id: NodeId,
+): number {
+  const live = new Set(nodes.filter(({ silentMs }) => silentMs <= quietMsMax).map((node) => node.id))
+  let count = 0
+  for (const { number, epoch, voters, former } of placements.all()) {
+    if (former === undefined || ![...voters, ...former].includes(id)) continue
+    const leader = observations.group(number)?.leader
+    const report = leader !== undefined && live.has(leader) ? observations.reportOf(leader) : undefined
+    const led = report?.replicas.find((replica) => replica.number === number)?.led
+    const independence = independenceOf(epoch, led, (voter) => live.has(voter))
+    if (independence === 'pending') count++
+    if (independence === 'unproven')
+      throw refusal(
+        `group ${number} is moving and reports no majority without this member, which may have its last writes`,
+      )
+  }
+  return count
 }
 
 /**
