@@ -19,7 +19,13 @@ const plan = (line: string): ReturnType<typeof planOf> => planOf(new StrictArgum
 test('the command line decides which seeds run', () => {
   const { kind, amount, firstSeed, run } = plan('')
   assert.deepEqual({ kind, amount, firstSeed }, { kind: 'count', amount: 20, firstSeed: 1 })
-  assert.deepEqual(run, { server: 'quorate', change: {}, replayEvery: 10, reducesWithoutLimit: false })
+  assert.deepEqual(run, {
+    server: 'quorate',
+    change: {},
+    replayEvery: 10,
+    reducesWithoutLimit: false,
+    isBrief: false,
+  })
   assert.deepEqual(
     { ...plan('--minutes 0.5 --from 7 --jobs 3 --replay none'), run: undefined },
     { kind: 'minutes', amount: 0.5, firstSeed: 7, jobs: 3, run: undefined },
