@@ -74,6 +74,6 @@ test('one command drains the topics and the sharded Redis data of a node, and on
   await quorate('members remove d1')
   assert.equal(await atRedis(1, 'DBSIZE'), await atRedis(2, 'DBSIZE'))
   for (const key of keys) assert.match(await atRedis(1, `GET ${key}`), new RegExp(key))
-  assert.doesNotMatch(await quorate('members'), /d1/)
+  assert.doesNotMatch(await quorate('members'), /\bd1\b/)
   assert.match(await quorate('placement settings --json'), /"isPaused":true/)
 })
