@@ -30,11 +30,12 @@ test('the command line decides which seeds run', () => {
     { ...plan('--minutes 0.5 --from 7 --jobs 3 --replay none'), run: undefined },
     { kind: 'minutes', amount: 0.5, firstSeed: 7, jobs: 3, run: undefined },
   )
-  assert.deepEqual(plan('--options {"nodes":1} --replay 5 --server fake:skipsSync --reduce').run, {
+  assert.deepEqual(plan('--options {"nodes":1} --replay 5 --server fake:skipsSync --reduce --brief').run, {
     server: 'fake:skipsSync',
     change: { nodes: 1 },
     replayEvery: 5,
     reducesWithoutLimit: true,
+    isBrief: true,
   })
   assert.equal(plan('--speed').kind, 'speed')
 })
