@@ -3,9 +3,12 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
+import { markdownOf } from '../../../bench/table.ts'
+import { assertGenerated, cellOf } from '../../../test/support/generated.ts'
 import { type CaseCommand, runTestdata } from '../../../test/support/testdata.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { type EtcdFlag, etcdFlags } from './etcd-flags.ts'
+import { flagSpecs } from './flag-table.ts'
 import { configFromFlags, flagHelp, parseFlags, type ServerConfig } from './index.ts'
 
 const defaults = configFromFlags(parseFlags([], {}))
@@ -29,6 +32,21 @@ runTestdata('src/server/config/testdata', () => (command) => {
 test('each flag begins a line of the help text, where tools look for it', () => {
   assert.match(flagHelp(), /^\s*--unsafe-no-fsync\b/m)
   assert.match(flagHelp(), /^\s*--data-dir PATH$/m)
+})
+
+test('the manual lists every flag with its default and its meaning', () => {
+  const sections = [...Map.groupBy(flagSpecs, ({ section }) => section)].map(([section, specs]) => {
+    const rows = specs.map(({ name, value, fallback, help }) => [
+      value === undefined ? `\`--${name}\`` : `\`--${name} ${value}\``,
+      fallback === '' ? '' : `\`${fallback}\``,
+      help.replace(/--[a-z][a-z\d-]*|\*/g, '`$&`'),
+    ])
+    return `### ${section}\n\n${markdownOf(
+      ['flag', 'default', 'meaning'],
+      rows.map((row) => row.map(cellOf)),
+    )}`
+  })
+  assertGenerated('docs/reference/flags.md', sections.join('\n\n'))
 })
 
 test('the manual names every flag of etcd that refuses a value', () => {
