@@ -32,7 +32,11 @@ export function damageFamilies({ scrub, incompleteGroups }: Damage): readonly Fa
       'Damaged files that the scrub has found.',
       scrub.damagedFiles,
     ),
-    counter('quorate_scrub_repaired_files_total', 'Those of them that were repaired.', scrub.repairedFiles),
+    counter(
+      'quorate_scrub_repaired_files_total',
+      'Damaged files that were repaired after the scrub found them.',
+      scrub.repairedFiles,
+    ),
     gauge('quorate_scrub_last_pass_timestamp_seconds', 'When the scrub last finished all files.', passEnd),
     gauge('quorate_unrepaired_files', 'Damaged files that wait for their repair.', scrub.unrepaired.length),
     gauge('quorate_incomplete_logs', 'Groups that wait for entries lost to damage.', incompleteGroups.length),

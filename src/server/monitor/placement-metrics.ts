@@ -23,13 +23,13 @@ export function placementFamilies({ controller, cluster, node }: WiredNode): rea
       short.length,
     ),
     gauge('quorate_groups_leaderless', 'Groups without a leader that this node reaches.', leaderless.length),
-    gauge('quorate_node_replicas', 'Replicas of these groups on this node.', own.length),
-    gauge('quorate_node_leaders', 'Those of them that lead.', leaders.length),
-    gauge('quorate_node_replica_bytes', 'Their size.', ownBytes),
+    gauge('quorate_node_replicas', 'Replicas of topics and Redis data on this node.', own.length),
+    gauge('quorate_node_leaders', 'Groups of topics and Redis data that this node leads.', leaders.length),
+    gauge('quorate_node_replica_bytes', 'Size of the replicas on this node.', ownBytes),
     gauge('quorate_moves', 'Moves of replicas in the cluster.', counts),
     gauge(
       'quorate_moves_remaining_bytes',
-      'What these moves have still to copy.',
+      'Bytes that all moves have still to copy; only on the leader of the voters.',
       isMeasured ? leftBytes : [],
     ),
     counter(

@@ -35,18 +35,22 @@ function modeFamilies({ mode, group, shards, forwardedCalls }: DatabasesStatus):
   })
   const ofGroup = group && [
     family('has_leader', 'Whether the consistent databases have a leader.', group.leader !== noNode),
-    family('is_leader', 'Whether this member is that leader.', group.role === 'leader'),
+    family('is_leader', 'Whether this member leads the consistent databases.', group.role === 'leader'),
     family('dataset_bytes', 'An estimate of the memory of the consistent databases.', group.bytes),
   ]
   const ofShards = shards && [
     family('shards', 'Shards of the sharded database.', shards.count),
-    family('shards_without_leader', 'Those of which this member reaches no leader.', shards.leaderlessCount),
+    family(
+      'shards_without_leader',
+      'Shards whose leader this member does not reach.',
+      shards.leaderlessCount,
+    ),
     family('shard_replicas', 'Replicas of shards on this member.', shards.replicaCount),
     family('shards_led', 'Shards that this member leads.', shards.ledCount),
-    family('shard_keys', 'Keys in those shards.', shards.keyCount),
-    family('shard_bytes', 'An estimate of the memory of the replicas.', shards.bytes),
+    family('shard_keys', 'Keys in the shards that this member leads.', shards.keyCount),
+    family('shard_bytes', 'An estimate of the memory of the shards on this member.', shards.bytes),
     family('shard_clients', 'Open connections at the port of the sharded database.', shards.connections),
-    family('shard_commands_total', 'Commands at that port.', shards.commands),
+    family('shard_commands_total', 'Commands at the port of the sharded database.', shards.commands),
   ]
   return [
     family('is_consistent', 'Whether Redis database 0 is consistent.', mode === 'consistent'),
@@ -83,7 +87,7 @@ function clientFamilies(clients: ServedClients, databases: DatabasesStatus | und
     counter('net_input_bytes_total', 'Bytes from Redis clients.', counts.bytesReceived),
     counter('net_output_bytes_total', 'Bytes to Redis clients.', counts.bytesSent),
     counter('keyspace_hits_total', 'Reads that found their key.', hits),
-    counter('keyspace_misses_total', 'Reads that did not.', misses),
+    counter('keyspace_misses_total', 'Reads that did not find their key.', misses),
     counter('expired_keys_total', 'Keys that were deleted after their TTL.', expired),
     counter('evicted_keys_total', 'Keys that were deleted for lack of memory.', evicted),
     gauge('memory_used_bytes', 'An estimate of the memory of all databases.', admin.memory().usedBytes),

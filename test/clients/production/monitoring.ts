@@ -2,24 +2,13 @@
 //   node --test --test-force-exit test/clients/production/monitoring.ts
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { stringify } from 'yaml'
-import { connect } from '../../../src/index.ts'
-import {
-  eventually,
-  type ProcessCluster,
-  Program,
-  planCluster,
-  runToEnd,
-  temporaryDirectory,
-} from '../../processes/harness.ts'
+import { eventually, type ProcessCluster, Program, temporaryDirectory } from '../../processes/harness.ts'
+import { scrape, startMonitoredCluster } from '../../processes/monitored-cluster.ts'
 import { freePorts } from '../../support/ports.ts'
-import { RedisClient } from '../../support/redis-client.ts'
-import { connectKafkajs } from '../kafka/kafkajs.ts'
 import { folder, missingFor, panelQueries, read, ruleQueries, rules } from './promql.ts'
 
 type Query = (expression: string) => Promise<{ metric: Record<string, string>; value: [number, string] }[]>
@@ -105,7 +94,7 @@ test('promtool accepts the rules, and each fires for its cause', (t) => {
 })
 
 test('the dashboard shows a real cluster, and alerts fire when it fails', async (t) => {
-  const { cluster, load } = await startCluster(t)
+  const { cluster, load, fillStore } = await startMonitoredCluster(t)
   const query = await startPrometheus(t, cluster)
   const firing = async (): Promise<string[]> => {
     const alerts = await query('count by (alertname) (ALERTS{alertstate="firing"})')
@@ -137,16 +126,9 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
     ),
   )
 
-  const keys = connect(cluster.endpoints)
-  t.after(() => keys.close())
-  await until('a full store', () =>
-    assert.rejects(keys.put('large', 'x'.repeat(500_000)), /quota-backend-bytes/),
-  )
+  await fillStore()
   await expectAlerts(raised.atQuota)
-  const texts = cluster.nodes.map(async ({ metricsPort }) =>
-    (await fetch(`http://${host}:${metricsPort}/metrics`)).text(),
-  )
-  const metrics = (await Promise.all(texts)).join('')
+  const metrics = await scrape(cluster.nodes)
   assert.deepEqual(
     [...ruleQueries, ...panelQueries].flatMap((each) => missingFor(each, metrics)),
     [],
@@ -167,67 +149,6 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
   await cluster.node(2).end('SIGKILL')
   await expectAlerts(raised.withAllDown)
 })
-
-/** With one use of everything that has metrics. `load` makes the counters of all three protocols grow. */
-async function startCluster(t: TestContext): Promise<{ cluster: ProcessCluster; load(): Promise<void> }> {
-  const cluster = await planCluster(t, 3, [
-    '--redis-mode=consistent',
-    '--quota-backend-bytes=4000000',
-    `--webhook-allow-networks=${host}/32`,
-  ])
-  const command = async (...args: string[]): Promise<void> => {
-    const { code, stderr } = await runToEnd(args)
-    assert.equal(code, 0, stderr)
-  }
-  const tls = `--tls-dir=${join(cluster.directory, 'tls')}`
-  await command('certificates', host, '--days=10', tls, `--authority=${join(cluster.directory, 'authority')}`)
-  const [endpointPort = 0, ...ports] = await freePorts(10)
-  for (const [i, node] of cluster.nodes.entries()) {
-    const listeners = ['kafka', 'redis', 'redis-cluster'].map(
-      (name, at) => `--listen-${name}-urls=${host}:${ports[3 * i + at]}`,
-    )
-    node.flags = [...node.flags, tls, ...listeners]
-  }
-  await cluster.start()
-  const [kafkaPort, redisPort = 0, shardPort = 0] = ports
-  const brokers = `--brokers=${host}:${kafkaPort}`
-  const endpoint = createServer((_, response) => response.end()).listen(endpointPort, host)
-  t.after(() => endpoint.close())
-  await once(endpoint, 'listening')
-
-  const keys = connect(cluster.endpoints)
-  const producer = connectKafkajs([`${host}:${kafkaPort}`]).producer({ idempotent: true })
-  const [redis, shards] = await Promise.all([
-    RedisClient.connect({ host, redisPort }),
-    RedisClient.connect({ host, redisPort: shardPort }),
-  ])
-  t.after(() => Promise.all([keys.close(), redis.close(), shards.close()]))
-  const load = async (): Promise<void> => {
-    await keys.put('color', 'blue')
-    await assert.rejects(keys.put('color', 'red', { lease: 1n }))
-    await producer.send({ topic: 'orders', messages: [{ value: '2 plums' }] })
-    await redis.must('SET color blue')
-    await redis.must('MGET color missing')
-  }
-  await command('topic', 'create', 'orders', brokers)
-  await producer.connect()
-  await load()
-  await eventually('shards', () => shards.must('CLUSTER SLOTS'), deadlineMs)
-  await command('group', 'configure', 'workers', 'share.auto.offset.reset=earliest', brokers)
-  await command(
-    'webhook',
-    'create',
-    'mail',
-    '--topic=orders',
-    '--from=start',
-    `--url=http://${host}:${endpointPort}`,
-    brokers,
-  )
-  for (const reader of ['--group=billing', '--queue=workers'])
-    await command('consume', 'orders', reader, '--count=1', brokers)
-  assert.equal((await runToEnd(['topic', 'describe', 'missing', brokers])).code, 1)
-  return { cluster, load }
-}
 
 /** With the files as they are, but for the addresses and the waiting times. */
 async function startPrometheus(t: TestContext, cluster: ProcessCluster): Promise<Query> {
