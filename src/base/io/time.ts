@@ -1,4 +1,4 @@
-/** Clocks and timers. Measure durations with `monotonicMs`; `wallMs` is only for showing dates. */
+/** Clocks and timers. Measure durations with `monotonicMs`; `wallMs` is for dates, timestamps and Redis TTLs. */
 export interface Time {
   /** Milliseconds since an arbitrary start, as a float. Never goes back. */
   monotonicMs(): number
