@@ -111,6 +111,7 @@ const allTypeScript = ['src', 'test', 'tools', 'bench'].flatMap((folder) => file
 const documents = [
   ...filesBelow('docs', '.md'),
   ...filesBelow('src', '.md'),
+  'test/README.md',
   ...readdirSync('.').filter((name) => name.endsWith('.md')),
 ].sort()
 const texts = new Map(allTypeScript.map((path) => [path, readFileSync(path, 'utf8')]))
