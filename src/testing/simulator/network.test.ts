@@ -71,6 +71,16 @@ test('bytes arrive in order in both directions, in pieces of any size', async ()
   assert.equal(near.connection.bufferedBytes, 0)
 })
 
+test('a program that was killed takes no port from its successor', async () => {
+  const { scheduler, network, processes, hosts } = await createPair()
+  const address = { host: 'b', port: 2 }
+  processes.b.end()
+  network.processDied('b')
+  void hosts.b.listen(address, () => assert.fail('a dead program accepts nothing'))
+  const successor = network.attach('b', new SimulatedProcess(scheduler))
+  assert.deepEqual((await successor.listen(address, watchSide)).address, address)
+})
+
 test('handlers never run within the call that causes them', async () => {
   const { scheduler, connect } = await createPair()
   const { near, far } = await connect()

@@ -64,7 +64,9 @@ export class SimulatedNetwork {
     host.hasPower = true
     this.#resend()
     return {
-      listen: (address, onConnection) => this.#listen(host, address, onConnection),
+      // A killed program still runs the continuations of its current event. They must take no port.
+      listen: (address, onConnection) =>
+        process.isAlive ? this.#listen(host, address, onConnection) : new Promise(() => undefined),
       connect: (address, timeoutMs) => this.#connect(host, process, address, timeoutMs),
     }
   }
