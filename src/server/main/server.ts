@@ -79,7 +79,9 @@ export async function startServer(
   })
   const parts = new Parts()
   parts.add({ stop: () => lock.release() })
+  let hasFailed = false
   const failed = (error: unknown): void => {
+    hasFailed = true
     const report = (): void => nodeFailed.resolve(error)
     parts.stop().then(report, report)
   }
@@ -89,6 +91,8 @@ export async function startServer(
     const memory = createMemoryGauge(config.memoryBudgetBytes)
     const budget = parts.add(new MeasuredBudget({ ...environment, memory, disk }))
     const server = await open(fitted, { ...environment, budget, failed }, parts)
+    // The last steps can succeed without the node. Their listeners came after the stop, and would stay open.
+    if (hasFailed) throw await nodeFailed.promise
     void nodeFailed.promise.then((error) => events.failed(error))
     void lockLost.promise.then((error) => server.node.fail(error))
     return server
