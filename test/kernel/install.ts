@@ -122,22 +122,27 @@ async function agree(trio: Trio, isKilled: () => boolean): Promise<readonly stri
 
 /**
  * Leaves the follower so far behind that it needs a snapshot: the others release the entries, and restart to drop them from
- * memory.
+ * memory. Both must have done so, because either may win the next election. A kill can undo a release, so that is checked again.
  */
 async function leaveBehind({ life, cluster }: Trio, lastIndex: number): Promise<void> {
-  for (;;) {
-    try {
-      await life.put('left behind')
-      await life.grow('behind')
-      if ((await life.node.status()).group.lowWaterMark > lastIndex) break
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error
-    }
-  }
   const others = cluster.live
-  await Promise.all(others.map((node) => node.end('SIGKILL')))
-  for (const node of others) node.start()
-  await Promise.all(others.map((node) => node.ready()))
+  const haveReleased = async (): Promise<boolean> => {
+    const statuses = await Promise.all(others.map((node) => node.status()))
+    return statuses.every(({ group }) => group.lowWaterMark > lastIndex)
+  }
+  do {
+    while (!(await haveReleased())) {
+      try {
+        await life.put('left behind')
+        await life.grow('behind')
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+      }
+    }
+    await Promise.all(others.map((node) => node.end('SIGKILL')))
+    for (const node of others) node.start()
+    await Promise.all(others.map((node) => node.ready()))
+  } while (!(await haveReleased()))
 }
 
 async function hasCaughtUpOrDied(follower: ProcessNode, goal: number): Promise<true | undefined> {
