@@ -158,7 +158,7 @@ test('a cancelled call is not read for, and a read that waited too long times ou
   reads.ask(3, large, gone)
   gone.isCancelled = true
   await reads.time.step()
-  assert.deepEqual(reads.ended, [1, 2, '3 the client cancelled the call'])
+  assert.deepEqual(reads.ended, [1, 2, '3 cancelled'])
   for (let id = 4; id <= 5; id++) reads.ask(id, large)
   reads.ask(6, large, late)
   await reads.time.advance(timeoutMs + 1)

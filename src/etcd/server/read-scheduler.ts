@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import { assert, QuorateError, RingQueue } from '../../base/util/index.ts'
-import { GrpcError, type GrpcUnaryCall, grpcStatus, type UnaryResponse } from '../../net/grpc/index.ts'
+import type { GrpcUnaryCall, UnaryResponse } from '../../net/grpc/index.ts'
 
 /** Response bytes that start in one turn of the event loop: about half a millisecond of work, like a slice of a large read. */
 const turnBytesMax = 128 * 1024
@@ -152,7 +152,7 @@ export class ReadScheduler {
       if (waiting === undefined) return
       const { call, sinceMs, timeoutMs } = waiting
       if (call.isCancelled) {
-        waiting.reject(new GrpcError(grpcStatus.cancelled, 'the client cancelled the call'))
+        waiting.reject(new QuorateError('cancelled', 'the client cancelled the call'))
       } else if (this.#time.monotonicMs() - sinceMs > timeoutMs) {
         waiting.reject(new QuorateError('timeout', `the read could not start within ${timeoutMs} ms`))
       } else if (call.hasSendCapacity) this.#startWaiting(waiting)
