@@ -1,3 +1,4 @@
+import { Semaphore } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { Expanded } from './lz77.ts'
 
@@ -23,50 +24,27 @@ export interface SizeClass {
  */
 export class ExpansionQueue {
   readonly #expand: Expand
-  readonly #lines: readonly Line[]
+  readonly #lines: readonly { readonly bytesMax: number; readonly places: Semaphore }[]
 
   constructor(expand: Expand, sizeClasses: readonly SizeClass[]) {
     this.#expand = expand
-    this.#lines = sizeClasses.map((sizeClass) => new Line(sizeClass))
+    this.#lines = sizeClasses.map(({ bytesMax, countMax }) => ({ bytesMax, places: new Semaphore(countMax) }))
   }
 
   /** Errors: `request-too-large` beyond the last size class, and those of the codec. */
   async borrow(codec: number, bytes: Uint8Array): Promise<BorrowedRecords> {
-    for (const line of this.#lines) {
-      await line.enter()
+    for (const { bytesMax, places } of this.#lines) {
+      await places.acquire()
       let expanded: Expanded | undefined
       try {
-        expanded = await this.#expand(codec, bytes, line.bytesMax)
+        expanded = await this.#expand(codec, bytes, bytesMax)
       } finally {
-        if (expanded === undefined) line.leave()
+        if (expanded === undefined) places.release()
       }
       if (expanded !== undefined)
-        return { records: expanded.records, isPortable: expanded.isPortable, release: () => line.leave() }
+        return { records: expanded.records, isPortable: expanded.isPortable, release: () => places.release() }
     }
     const bytesMax = this.#lines.at(-1)?.bytesMax
     throw new QuorateError('request-too-large', `the records expand to more than ${bytesMax} bytes`)
-  }
-}
-
-/** Borrowers wait in the order of their calls. Their own limits, such as that of connections, bound their number. */
-class Line {
-  readonly bytesMax: number
-  readonly #waiting: (() => void)[] = []
-  #freeCount: number
-
-  constructor({ bytesMax, countMax }: SizeClass) {
-    this.bytesMax = bytesMax
-    this.#freeCount = countMax
-  }
-
-  async enter(): Promise<void> {
-    if (this.#freeCount > 0) this.#freeCount--
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-  }
-
-  leave(): void {
-    const next = this.#waiting.shift()
-    if (next === undefined) this.#freeCount++
-    else next()
   }
 }
