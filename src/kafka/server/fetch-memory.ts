@@ -1,10 +1,13 @@
-import type { NodeBudget } from '../../base/io/index.ts'
+import { type NodeBudget, Semaphore } from '../../base/io/index.ts'
 
 const usualBytesMax = 256 * 1024 * 1024
+const readsMax = 32
 
 /** The records that all Fetch requests have read and not yet put into a response. From then on, their connections count them. */
 export class FetchMemory {
   usedBytes = 0
+  /** A read returns at least one batch, whatever it has reserved. So only the number of reads bounds what they hold. */
+  readonly reads: Semaphore = new Semaphore(readsMax)
   readonly #budget: NodeBudget
 
   constructor(budget: NodeBudget) {

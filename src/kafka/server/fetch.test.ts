@@ -74,3 +74,33 @@ test('a request that waits while its topic is deleted is not told that its offse
   calls.time.advance(500)
   assert.equal((await waiting).responses[0]?.partitions[0]?.errorCode, errorCodes.unknownTopicOrPartition)
 })
+
+test('the next request of a connection starts only when a Fetch waits, not while it reads', async (t) => {
+  const passOn = t.mock.fn(() => undefined)
+  const calls = new DirectCalls({ passOn })
+  await fill(calls)
+  await calls.ask(fetchBatches, `Fetch {${allPartitions}}`)
+  assert.equal(passOn.mock.callCount(), 0)
+  const waiting = calls.ask(fetchBatches, `Fetch {minBytes: 100000, ${allPartitions}}`)
+  while (calls.broker.listeners === 0) await setImmediate()
+  assert.equal(passOn.mock.callCount(), 1)
+  calls.time.advance(500)
+  await waiting
+})
+
+test('a thousand requests all get their batch, with 32 reads at a time', async () => {
+  const calls = new DirectCalls()
+  await fill(calls)
+  const read = calls.broker.read.bind(calls.broker)
+  const reads = { running: 0, most: 0 }
+  calls.broker.read = async (...args) => {
+    reads.most = Math.max(reads.most, ++reads.running)
+    await setImmediate()
+    reads.running--
+    return await read(...args)
+  }
+  const text = 'Fetch {topics: [{topic: orders, partitions: [{partition: 0}]}]}'
+  const requests = Array.from({ length: 1_000 }, () => calls.ask(fetchBatches, text))
+  for (const response of await Promise.all(requests)) assert.deepEqual(batchCounts(response), [1])
+  assert.equal(reads.most, 32)
+})

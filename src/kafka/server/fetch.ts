@@ -54,13 +54,15 @@ export const fetchBatches: Handler<FetchRequest, FetchResponse> = {
     // The client continues a session of another server. With the epochs -1 and 0, a request is complete, whatever its id.
     if (request.sessionId !== 0 && request.sessionEpoch > 0)
       return await responseWith(call, request, [], errorCodes.fetchSessionIdNotFound)
-    // From now on this request only reads, so it does not matter what the next one changes.
-    call.passOn()
     const positions = await openAll(call, request)
     const reader = new BatchReader(call, request, positions.flat())
     try {
       await reader.read()
-      if (!reader.isDone) await reader.wait()
+      if (!reader.isDone) {
+        // Not before the read: a whole pipeline would then read before an unread response can stop its connection.
+        call.passOn()
+        await reader.wait()
+      }
     } finally {
       reader.release()
     }
@@ -251,6 +253,7 @@ class BatchReader {
   ): Promise<readonly Uint8Array[]> {
     const { fetchMemory, freeAfterResponse } = this.#call
     fetchMemory.usedBytes += bytesMax
+    if (!fetchMemory.reads.tryAcquire()) await fetchMemory.reads.acquire()
     try {
       const batches = await this.#reads.read(topic, partition, next, bytesMax)
       for (const memory of new Set(batches.map(({ buffer }) => buffer))) {
@@ -261,6 +264,7 @@ class BatchReader {
       return batches
     } finally {
       fetchMemory.usedBytes -= bytesMax
+      fetchMemory.reads.release()
     }
   }
 
