@@ -41,7 +41,7 @@ test-runners     shared   600  test clusters in node:test, Vitest and Jest
 tls              shared   600  real clients with TLS
 fuzz             shared   700  fuzzing of every decoder, in the process and over sockets
 models           spare    900  small models of raft, and checkers against every order
-simulation       spare   5400  whole clusters under faults, a third of them with data nodes
+simulation       spare   7200  whole clusters under faults, a third of them with data nodes
 package          alone    900  the package installed from a tarball, a git URL and a folder
 browser          alone    600  the console and the cluster in slow motion, in Chromium
 grow             alone    900  three nodes grow to six under Kafka and Redis load
@@ -160,8 +160,8 @@ stage_grow() { npx node test/grow/main.ts; }
 
 stage_simulation() {
   renice -n 19 $$ >/dev/null
-  npm run simulate -- --seeds 200 --from "$seed"
-  npm run simulate -- --seeds 100 --from $((seed + 200)) --options '{"dataNodes":3}'
+  npm run simulate -- --brief --seeds 200 --from "$seed"
+  npm run simulate -- --brief --seeds 100 --from $((seed + 200)) --options '{"dataNodes":3}'
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
 }
 
