@@ -8,7 +8,7 @@ import { describeCommit, describeMachine } from './machine.ts'
 import { median } from './median.ts'
 import { storeResult } from './result-file.ts'
 
-const usage = `npm run bench:channels -- [options]
+const usage = `npm run bench -- channels [options]
   --rounds 5      after one that warms up; both ways take turns, and the median counts
   --server "bin/quorate cluster"
   --out none      directory for the result with all samples, such as bench/results`

@@ -17,7 +17,7 @@ import { Arguments } from '../test/support/arguments.ts'
 import { describeCommit, describeMachine } from './machine.ts'
 import { storeResult } from './result-file.ts'
 
-const usage = `npm run bench:counts -- [options]
+const usage = `npm run bench -- counts [options]
   --keys 100000,1000000   numbers of keys; each is measured
   --repeats 50            repetitions of each range after the first; the median counts
   --out bench/results     where the result is stored; "none" stores nothing`

@@ -1,5 +1,5 @@
 // Compares many idle groups on three nodes with one group: CPU time, spread of the leaders, and the time without a leader
-// after a kill. Usage: npm run bench:groups [-- GROUPS], by default 64. Exit code 1: a limit below was passed.
+// after a kill. Usage: npm run bench -- groups [GROUPS], by default 64. Exit code 1: a limit below was passed.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'

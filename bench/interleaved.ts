@@ -11,7 +11,7 @@ import { fill, leaderOf, type RandomLoad, runRandomLoad } from './parts.ts'
 import type { Sample } from './rounds.ts'
 import { startSecureCluster } from './secure-cluster.ts'
 
-const usage = `npm run bench:interleaved -- [options] NAME=COMMAND ...
+const usage = `npm run bench -- interleaved [options] NAME=COMMAND ...
   NAME=COMMAND     a server, with a name for the output and its command, to which etcd's flags are appended:
                    etcd=etcd quorate=bin/quorate 'one thread=env NODE_OPTIONS=--v8-pool-size=1 bin/quorate'
   --rounds 5       windows of each server; the median counts, and the order changes with each round

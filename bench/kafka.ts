@@ -19,7 +19,7 @@ import { storeResult } from './result-file.ts'
 import { Rounds, type Sample } from './rounds.ts'
 import { type TableRow, type Target, tableOf } from './table.ts'
 
-const usage = `npm run bench:kafka -- [options]
+const usage = `npm run bench -- kafka [options]
   --servers kafka=kafka quorate=bin/quorate
                      two names with their commands; "kafka" as a command is Apache Kafka. Two builds of Quorate:
                      --servers old='node ../old/src/cli/main.ts' new='node src/cli/main.ts'

@@ -11,7 +11,7 @@ import { errorCodes, writeBatch } from '../src/kafka/codec/index.ts'
 import { Arguments } from '../test/support/arguments.ts'
 import { type Brokers, startBrokers } from './kafka-servers.ts'
 
-const usage = `npm run bench:partitions -- [--command bin/quorate]
+const usage = `npm run bench -- partitions [--command bin/quorate]
   --partitions 20000   of all topics
   --topics 1,2000      one run for each number of topics
   --idle 30            seconds without requests`

@@ -91,7 +91,7 @@ export type RandomLoadResult = LoadResult & { p999Ms: number; generatorBusy: num
 
 export type RandomLoad = { connections: number; streams: number; keyCount: number; countedMs: number }
 
-/** Runs the load of `npm run load` on the leader of a filled cluster and checks by the revisions that every put was done. */
+/** Runs the load generator on the leader of a filled cluster and checks by the revisions that every put was done. */
 export async function runRandomLoad(
   cluster: ProcessCluster,
   operation: KeyOperationName,

@@ -13,7 +13,7 @@ import { minimalCommand } from './minimal/start.ts'
 import { type JobPlan, measureJobs } from './redis-jobs.ts'
 import { type RedisLoad, runRedisBenchmark, syncAlways, untilPong } from './redis-parts.ts'
 
-const usage = `npm run bench:redis -- [options] [NAME=COMMAND ...]
+const usage = `npm run bench -- redis [options] [NAME=COMMAND ...]
   NAME=COMMAND      a node of Quorate, with a name for the output: before='node ../before/dist/quorate.cjs'
                     Default: quorate=bin/quorate. With the word PORT in it, any other server, which gets no flags
   --redis both      beside them: redis-server as it comes (default), with appendfsync always (always), both or none

@@ -12,7 +12,7 @@ import { storeResult } from './result-file.ts'
 import type { Sample, Task } from './sdk-clients.ts'
 import { tableOf } from './table.ts'
 
-const usage = `npm run bench:sdk -- [options]
+const usage = `npm run bench -- sdk [options]
   --parts publish,consume,load   default: all
   --clients quorate,kafkajs,platformatic
   --rounds 3                after one that warms up; the median counts, and the order of the clients changes with each round

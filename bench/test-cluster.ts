@@ -1,4 +1,4 @@
-// How long a cluster inside a test takes to start and to return to a saved state: `npm run bench:test-cluster`. Uses the built
+// How long a cluster inside a test takes to start and to return to a saved state: `npm run bench -- test-cluster`. Uses the built
 // package in one process, as a test file does. Prints milliseconds and stores them in bench/results, unless `--out none` is
 // given.
 import { parseArgs } from 'node:util'

@@ -300,7 +300,11 @@ test('the pictures of the patterns are as described', () => {
     .join('')
   for (const [name, svg] of pictures) {
     assert.ok(pages.includes(`](pictures/${name}.svg)`), `no page shows ${name}`)
-    assert.equal(readFileSync(`${folder}/${name}.svg`, 'utf8'), svg, `${name}.svg is old: npm run pictures`)
+    assert.equal(
+      readFileSync(`${folder}/${name}.svg`, 'utf8'),
+      svg,
+      `${name}.svg is old: npm run tool -- pictures`,
+    )
   }
   assert.equal(filesBelow(folder, '.svg').length, pictures.size)
 })

@@ -1,4 +1,4 @@
-// Prints the files of `src` that a put and a get pass through: npm run call-path
+// Prints the files of `src` that a put and a get pass through: npm run tool -- call-path
 //
 // It starts a node and sends requests from another process, one at a time. A file is listed if one of its functions runs for
 // every request. The commit to the store, about ten times a second, is not part of that, so each get reads a new value.

@@ -1,10 +1,10 @@
 // Tests the checkers of histories on random histories of up to 7 calls. Some are correct and some are not; calls overlap, touch
 // or have unknown outcomes. Each checker must agree with a search through all orders. Exit code 1: two verdicts differ.
-//   npm run check-checkers -- --histories 100000 --from 1
+//   npm run suite -- checkers --histories 100000 --from 1
 import { Arguments } from '../test/support/arguments.ts'
 import { compareCheckers } from '../test/support/simulator/compare-checkers.ts'
 
-const usage = `npm run check-checkers -- [options]
+const usage = `npm run suite -- checkers [options]
   --histories 100000   random histories to test the checkers with
   --from 1             seed of the first one`
 const options = new Arguments(usage)

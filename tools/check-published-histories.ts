@@ -1,7 +1,7 @@
 // Tests the search for linearizability on published histories with known verdicts. They come with the Go module
 // github.com/anishathalye/porcupine in test_data: runs of etcd under Jepsen with one register, and runs of a store with get, put
 // and append. This repository contains no copy.
-//   npm run check-published-histories -- [--directory FOLDER OF THE MODULE]
+//   npm run suite -- published-histories [--directory FOLDER OF THE MODULE]
 // Without a folder, Go downloads the module. Exit code 1: a verdict differs or is unknown. Exit code 2: there are no histories.
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'

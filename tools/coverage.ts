@@ -1,4 +1,4 @@
-// Measures which lines and branches of the modules below are covered by their own tests: npm run coverage
+// Measures which lines and branches of the modules below are covered by their own tests: npm run tool -- coverage
 // Prints each branch that is not covered. Exit code 1: a test failed, or a module is below the minimum. Coverage by other tests
 // does not count, because whole nodes cover code only by chance.
 import { spawnSync } from 'node:child_process'

@@ -151,8 +151,8 @@ stage_kubernetes() {
   suite test/clients/production/monitoring.ts
 }
 
-stage_kafka_kill() { npm run kafka:kill-test -- --seconds 40; }
-stage_kafka_packages() { npm run kafka:packages -- --megabytes 200; }
+stage_kafka_kill() { npm run suite -- kafka-kill --seconds 40; }
+stage_kafka_packages() { npm run suite -- kafka-packages --megabytes 200; }
 stage_engines() { suite test/clients/engines/main.ts; }
 stage_streams_packages() { npx node test/real-input/streams/main.ts --megabytes 100 --deadline 300; }
 stage_kafka_overload() { npx node test/clients/kafka/overload-test.ts; }
@@ -165,7 +165,7 @@ stage_simulation() {
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
 }
 
-stage_groups() { npm run bench:groups; }
+stage_groups() { npm run bench -- groups; }
 
 stage_system_calls() {
   need_debian nghttp2-client
@@ -173,23 +173,23 @@ stage_system_calls() {
 }
 
 stage_models() {
-  npm run explore -- --minutes 2
-  npm run check-checkers -- --histories 100000
+  npm run suite -- explore --minutes 2
+  npm run suite -- checkers --histories 100000
 }
 
 stage_fuzz() {
-  npm run fuzz -- --minutes 2 --seed "$seed"
-  npm run fuzz:sockets -- --minutes 1 --seed "$seed"
+  npm run suite -- fuzz --minutes 2 --seed "$seed"
+  npm run suite -- fuzz-sockets --minutes 1 --seed "$seed"
 }
 
-stage_kernel() { npm run kernel -- --minutes 6 --seed "$seed"; }
-stage_clusters() { npm run clusters -- --system quorate --histories 3 --samples 1 --seed "$seed"; }
+stage_kernel() { npm run suite -- kernel --minutes 6 --seed "$seed"; }
+stage_clusters() { npm run suite -- clusters --system quorate --histories 3 --samples 1 --seed "$seed"; }
 
 stage_etcd_compare() {
   need_newer_etcd
   export PATH=$newer_etcd:$PATH
   npx node tools/compare-with-etcd.ts gateway
-  npm run real-input -- --start --packages 3000 --random 20 --seed "$seed"
+  npm run suite -- real-input --start --packages 3000 --random 20 --seed "$seed"
 }
 
 stage_install() {

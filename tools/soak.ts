@@ -7,7 +7,7 @@ import { runCampaign } from './simulation/campaign.ts'
 import { type Plan, seedAfter } from './simulation/plan.ts'
 import { Tally } from './simulation/tally.ts'
 
-const usage = `npm run soak -- --hours 8        simulate with new seeds, and add the results to the running totals
+const usage = `npm run suite -- soak --hours 8        simulate with new seeds, and add the results to the running totals
 
   --hours N, --minutes N  duration
   --jobs ${availableParallelism()}                seeds that run at the same time (default: the number of cores)

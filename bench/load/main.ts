@@ -3,7 +3,7 @@ import { Arguments } from '../../test/support/arguments.ts'
 import { operationNames } from './requests.ts'
 import { LoadRun } from './run.ts'
 
-const usage = `npm run load -- --endpoint 127.0.0.1:2379 [options]
+const usage = `npm run bench -- load --endpoint 127.0.0.1:2379 [options]
   --operation put      or ${operationNames.filter((name) => name !== 'put').join(', ')}
   --connections 100    sockets
   --streams 10         requests in flight on each: each response is followed by the next request

@@ -16,7 +16,7 @@ import { median } from '../median.ts'
 import { storeResult } from '../result-file.ts'
 import { tableOf } from '../table.ts'
 
-const usage = `npm run bench:streams -- [options]
+const usage = `npm run bench -- streams [options]
   --systems quorate,quorate-2,kafka-streams,quix   quorate-2 has two workers; the others have one thread for records
   --records 2000000         of about 80 bytes of JSON, one for each millisecond of event time. Quix Streams gets a tenth
   --customers 1000

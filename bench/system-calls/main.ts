@@ -9,7 +9,7 @@ import { startWholeNode } from '../targets/servers.ts'
 import { type Counts, countsOf, kinds, leastOf, regressionsOf } from './counts.ts'
 import { etcdPath, type Path, pathsOf } from './paths.ts'
 
-const usage = `npm run bench:system-calls -- [options]
+const usage = `npm run bench -- system-calls [options]
   --record               stores the counts in bench/system-calls/recorded.json, instead of comparing with them
   --quorate bin/quorate  the command of Quorate
 Needs h2load, and strace with the right to attach to a process.
@@ -76,7 +76,7 @@ function report(counted: Record<string, Counts>, recorded: Record<string, Counts
     regressionsOf(counts, recorded[name]).map((text) => `${name}: ${text}`),
   )
   if (problems.length === 0) return
-  console.error(`\n${problems.join('\n')}\nIf that is intended: npm run bench:system-calls -- --record`)
+  console.error(`\n${problems.join('\n')}\nIf that is intended: npm run bench -- system-calls --record`)
   process.exitCode = 1
 }
 

@@ -1,5 +1,5 @@
 // Real clients write to three nodes while `kill -9` hits a random node, often the leader, every few seconds.
-//   npm run kill-test -- --command bin/quorate --seconds 60
+//   npm run suite -- etcd-kill --command bin/quorate --seconds 60
 // At the end, kill-check.ts checks the history of each node, and the longest time without an acknowledged write is limited.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Etcd3 } from 'etcd3'
@@ -16,7 +16,7 @@ import {
   type NodeHistory,
 } from './kill-check.ts'
 
-const usage = `npm run kill-test -- [--command bin/quorate] [--supervisor "bin/quorate cluster" --endpoints a,b,c]
+const usage = `npm run suite -- etcd-kill [--command bin/quorate] [--supervisor "bin/quorate cluster" --endpoints a,b,c]
   --command      started three times with etcd's flags; this script restarts what it killed (default bin/quorate)
   --supervisor   starts three nodes and restarts them itself; nodes are found by the ports of --endpoints
   --seconds 60 --interval 4   how long, and seconds from a node's return to the next kill

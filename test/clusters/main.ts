@@ -1,4 +1,4 @@
-// Tests real clusters under real faults: `npm run clusters -- --help`.
+// Tests real clusters under real faults: `npm run suite -- clusters --help`.
 import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ const factsLengthMax = 400
 /** Tasks mostly wait, so one more than there are cores can run. */
 const jobsDefault = availableParallelism() + 1
 
-const usage = `npm run clusters -- [--system quorate|etcd|both] [--only NAME,...] [--histories N] [--seed S]
+const usage = `npm run suite -- clusters [--system quorate|etcd|both] [--only NAME,...] [--histories N] [--seed S]
   Runs three real nodes in network namespaces, with recorded clients and random faults. The simulator's checkers test the records.
   Needs root on Debian with iproute2, iptables, strace, e2fsprogs, mount, libfaketime, and etcd-server for --system etcd.
   --system       default both

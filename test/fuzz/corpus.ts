@@ -5,7 +5,7 @@ import { bytesFromHex, hexFromBytes } from '../../src/base/util/index.ts'
 
 /** Inputs that found a bug or have their own behaviour. There is a file for each target with an input per line, in hex. */
 const corpusDirectory = join(import.meta.dirname, 'testdata')
-/** The findings of `npm run fuzz`; ignored by git. */
+/** The findings of `npm run suite -- fuzz`; ignored by git. */
 export const findingsDirectory: string = join(import.meta.dirname, 'findings')
 
 export function readCorpus(target: string): Uint8Array[] {

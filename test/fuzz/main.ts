@@ -1,4 +1,4 @@
-// Fuzzes every decoder in this process. `npm run fuzz -- --help` lists the options.
+// Fuzzes every decoder in this process. `npm run suite -- fuzz --help` lists the options.
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -10,7 +10,7 @@ import { currentInput, type Report, type Share, sharedBytes } from './report.ts'
 import { tryInput } from './target.ts'
 import { allTargets } from './targets.ts'
 
-const help = `npm run fuzz -- [options]
+const help = `npm run suite -- fuzz [options]
 
 Changes encoded bytes and passes them to every decoder: messages of clients and peers, the log, snapshots and the state on
 disk, and flags. A decoder has to accept an input or refuse it with one of its error codes. An accepted value must stay the same
@@ -155,7 +155,7 @@ function conclude(reports: readonly Report[], seed: number, seconds: number): vo
   }
   for (const { target, what, input } of findings) {
     console.log(
-      `FOUND ${target}: ${what}\n  repeat: npm run fuzz -- --replay ${writeFinding(target, what, input)}`,
+      `FOUND ${target}: ${what}\n  repeat: npm run suite -- fuzz --replay ${writeFinding(target, what, input)}`,
     )
   }
   const count = (pattern: RegExp): number => findings.filter(({ what }) => pattern.test(what)).length

@@ -1,4 +1,4 @@
-// Fuzzes the etcd, Redis and peer ports of two real processes. `npm run fuzz:sockets -- --help` lists the options.
+// Fuzzes the etcd, Redis and peer ports of two real processes. `npm run suite -- fuzz-sockets --help` lists the options.
 import { readdirSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ import { mutate } from './mutate.ts'
 import { peerMessageSeeds } from './peer-targets.ts'
 import { redisConversations } from './redis-targets.ts'
 
-const help = `npm run fuzz:sockets -- [options]
+const help = `npm run suite -- fuzz-sockets [options]
 
 Sends changed conversations to the etcd, Redis and peer ports of two real processes. Meanwhile, a good client must get its answers
 in time, find everything that it wrote, and see no change of the leader. No process may end, or keep connections or memory.

@@ -1,4 +1,4 @@
-// A thread of `npm run fuzz`. Runs its share of the targets one after another, each for the same time.
+// A thread of `npm run suite -- fuzz`. Runs its share of the targets one after another, each for the same time.
 import { parentPort, workerData } from 'node:worker_threads'
 import { readCorpus } from './corpus.ts'
 import { Fuzzer } from './fuzzer.ts'

@@ -1,6 +1,6 @@
 // A cluster of real processes grows under a steady load of Kafka and Redis Cluster clients.
-//   npm run grow                    three nodes grow to six
-//   npm run grow -- --measure cpu   the CPU time of the busiest node on three, six and nine nodes
+//   npm run suite -- grow                 three nodes grow to six
+//   npm run suite -- grow --measure cpu   the CPU time of the busiest node on three, six and nine nodes
 // Lost or reordered data fails the run, and so does a missed target of bytes. Times fail it only with --strict: they need a quiet
 // machine, and all nodes share its cores.
 import { writeFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { processorMs } from '../support/processes.ts'
 import { realNetwork, realTime } from '../support/real-world.ts'
 import { GrowingCluster } from './growing-cluster.ts'
 
-const usage = `npm run grow -- [--measure growth|cpu]
+const usage = `npm run suite -- grow [--measure growth|cpu]
   --megabytes N     data before the growth, a tenth of it in Redis; default: 300 for growth, 30 for cpu
   --rate N          Redis writes a second, and Kafka records of 200 bytes; default: 200
   --seconds 15      length of each measurement at rest

@@ -1,4 +1,4 @@
-// Runs all attacks at once, small and briefly. `npm run hostile` is the real measurement.
+// Runs all attacks at once, small and briefly. `npm run suite -- hostile` is the real measurement.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readdirSync, writeFileSync } from 'node:fs'

@@ -18,7 +18,7 @@ import {
   startServers,
 } from './run.ts'
 
-const usage = `npm run hostile -- [options]
+const usage = `npm run suite -- hostile [options]
   --ms 12000        duration of each attack
   --attacks a,b     some of: ${attackNames.join(', ')}
   --rounds 1        repetitions of all attacks

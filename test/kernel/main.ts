@@ -80,7 +80,7 @@ const sweeps: Readonly<Record<string, Sweep>> = {
   },
 }
 
-const usage = `npm run kernel -- [--only NAME,...] [--all] [--minutes N] [--seed S] [--totals] [--tree DIR]
+const usage = `npm run suite -- kernel [--only NAME,...] [--all] [--minutes N] [--seed S] [--totals] [--tree DIR]
   --only      names of ${Object.keys(sweeps).join(', ')}
   --minutes   time for all sweeps together (default 4); the seed decides where each begins
   --all       test every point of every sweep, without a time limit

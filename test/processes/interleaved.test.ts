@@ -1,4 +1,4 @@
-// `npm run bench:interleaved`: its arguments, its output, and that it never leaves a server behind.
+// `npm run bench -- interleaved`: its arguments, its output, and that it never leaves a server behind.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -73,7 +73,7 @@ for (const [line, problem] of [
     const run = start(t, line === '' ? [] : line.split(' '))
     assert.equal(await codeOf(run), 2)
     assert.match(run.stderr, problem)
-    assert.match(run.stderr, /^npm run bench:interleaved/m)
+    assert.match(run.stderr, /^npm run bench -- interleaved/m)
   })
 }
 

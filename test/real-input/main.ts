@@ -17,7 +17,7 @@ import {
 } from './queries.ts'
 import { runRandom } from './random.ts'
 
-const usage = `npm run real-input -- (--a HOST:PORT --b HOST:PORT | --start [--command-a etcd] [--command-b bin/quorate])
+const usage = `npm run suite -- real-input (--a HOST:PORT --b HOST:PORT | --start [--command-a etcd] [--command-b bin/quorate])
   --packages N|all   load Debian's package index and compare every kind of answer
   --random N         compare N random request sequences (may stand beside --packages; runs first)
   --seed S           first seed of the random sequences (default: from the clock, printed)

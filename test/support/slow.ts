@@ -1,4 +1,4 @@
-// `npm test` finishes within two minutes. `npm run test:all` also runs the slow tests, and uses more seeds for random tests.
+// `npm test` finishes within two minutes. `npm test -- --all` also runs the slow tests, and uses more seeds for random tests.
 // Only test files import this file: `node tools/run-tests.ts --slow` finds by it those that differ then.
 import type { TestContext } from 'node:test'
 
@@ -6,6 +6,6 @@ export const isThorough: boolean = process.env.TEST_SLOW === '1'
 
 /** Skips a slow test in `npm test`. Its first line must be `if (isLeftOut(t)) return`. */
 export function isLeftOut(t: Pick<TestContext, 'skip'>): boolean {
-  if (!isThorough) t.skip('npm run test:all')
+  if (!isThorough) t.skip('npm test -- --all')
   return !isThorough
 }

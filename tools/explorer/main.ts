@@ -8,7 +8,7 @@ import { storyOf } from './story.ts'
 const progressEveryMs = 10_000
 const statesAtOnce = 2_000
 
-const usage = `usage: npm run explore -- [--model NAME|all] [--minutes N] [--states N] [--totals]
+const usage = `usage: npm run suite -- explore [--model NAME|all] [--minutes N] [--states N] [--totals]
 models: ${models.map(({ name }) => name).join(' ')}`
 
 export function explore(): void {

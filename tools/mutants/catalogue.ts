@@ -21,7 +21,7 @@ export interface Mutant {
   readonly rows: readonly string[]
   readonly file: string
   readonly by: CheckKind
-  /** Options of `npm run kernel`; empty for the other checks. */
+  /** Options of `npm run suite -- kernel`; empty for the other checks. */
   readonly sweep: readonly string[]
   readonly expect: string
   readonly what: string

@@ -1,5 +1,5 @@
 // Runs one check in a copy of the tree until its first failure: tests of one file, seeds of the simulator, or a sweep of
-// `npm run kernel`.
+// `npm run suite -- kernel`.
 import { join } from 'node:path'
 import { eachLine } from './children.ts'
 import type { TestReport } from './reporter.ts'
@@ -30,7 +30,7 @@ interface SeedCheck {
   readonly seed?: number | undefined
 }
 
-/** `sweep` holds options of `npm run kernel`. */
+/** `sweep` holds options of `npm run suite -- kernel`. */
 interface SweepCheck {
   readonly by: 'kernel'
   readonly sweep: readonly string[]
@@ -105,7 +105,7 @@ async function runSeeds(tree: Tree, { seed }: SeedCheck): Promise<Result> {
 }
 
 async function runSweep(tree: Tree, check: SweepCheck): Promise<Result> {
-  const title = `npm run kernel -- ${check.sweep.join(' ')}`
+  const title = `npm run suite -- kernel ${check.sweep.join(' ')}`
   // The seed is fixed, so that each run tests the same points.
   const options = [
     'test/kernel/main.ts',

@@ -17,7 +17,7 @@ fails. A failure counts only if the same test, seed or sweep passes without the 
 
 First, each bug meets the check that noticed it in the last run (tools/mutants/noticed.json) and the test that it expects to
 fail. The bugs that remain then meet all standard checks: ${standardSeeds} seeds of the simulator, and all tests.
-A bug with a sweep of \`npm run kernel\` meets that instead, if it runs here. The last line is \`noticed N of M\`.
+A bug with a sweep of \`npm run suite -- kernel\` meets that instead, if it runs here. The last line is \`noticed N of M\`.
 The exit code is 1 if a bug was not noticed.
 
 The bugs stand for mistakes that toy implementations make, for known faults of etcd, and for defects in published samples

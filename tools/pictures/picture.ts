@@ -1,4 +1,4 @@
-// Draws the pictures of docs/patterns from their descriptions in pictures.txt there. `npm run pictures` writes them.
+// Draws the pictures of docs/patterns from their descriptions in pictures.txt there. `npm run tool -- pictures` writes them.
 //
 //   # NAME                    begins the picture NAME.svg
 //   alt SENTENCE              what a reader who does not see the picture should know

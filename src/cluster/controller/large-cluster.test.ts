@@ -1,4 +1,4 @@
-// `npm run bench:scale` tells the same story with 100 nodes and 1,000 groups, which takes minutes.
+// `npm run bench -- scale` tells the same story with 100 nodes and 1,000 groups, which takes minutes.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { LargeCluster } from '../../../test/support/large-cluster.ts'

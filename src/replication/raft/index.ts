@@ -49,7 +49,7 @@
  * `progress` and `configuration` are the data structures.
  * `disasters` has the steps outside Raft's assumptions: after an old copy of the disk, and after the loss of a majority.
  * Tests: `invariants` has the safety rules. test/support/raft runs several nodes through the cases in `testdata/` and
- * through random schedules. `npm run explore` visits every state of small models (docs/internals/verification.md).
+ * through random schedules. `npm run suite -- explore` visits every state of small models (docs/internals/verification.md).
  *
  * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (sections 5 to 8). Ongaro's
  * dissertation (3.10 transfer, 4 membership, 6.4 read index, 9.6 pre-vote) and his note of 2015 on single-server

@@ -1,4 +1,4 @@
-// Compares the checkers with a search through all orders. For more histories: npm run check-checkers -- --histories 100000
+// Compares the checkers with a search through all orders. For more histories: npm run suite -- checkers --histories 100000
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { compareCheckers } from '../../../test/support/simulator/compare-checkers.ts'

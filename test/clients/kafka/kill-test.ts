@@ -1,5 +1,5 @@
 // Idempotent producers and consumer groups of every kind work with three nodes while `kill -9` hits one every few seconds.
-//   npm run kafka:kill-test -- --seconds 60
+//   npm run suite -- kafka-kill --seconds 60
 // The clients have to continue by themselves. At the end, kill-check.ts checks the topic and what each group has received.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SeededRandom } from '../../../src/base/util/index.ts'
@@ -12,7 +12,7 @@ import { kafkajsGroup, kcatGroup, platformaticGroup } from './kill-consumers.ts'
 import { kafkajsProducer, kcatProducer, platformaticProducer, type TestProducer } from './kill-producers.ts'
 import type { StoredRecord } from './records.ts'
 
-const usage = `npm run kafka:kill-test -- [--command "bin/quorate cluster"]
+const usage = `npm run suite -- kafka-kill [--command "bin/quorate cluster"]
   --seconds 40 --interval 3   how long, and seconds from a node's return to the next kill
   --gap-max 15                fail when a producer had no acknowledgement for more seconds than this
   --seed S                    of the choice of nodes and moments`

@@ -1,7 +1,7 @@
 // What happens when more arrives than is read. A node gets a backlog that is larger than its memory. Then three nodes have a
 // topic for each `quorate.backlog.policy`, with producers that are ten times as fast as its consumer group. Every record is
 // compared.
-//   npm run kafka:overload -- --seconds 300 --megabytes 2000
+//   npm run suite -- kafka-overload --seconds 300 --megabytes 2000
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from 'kafkajs'
 import { Arguments } from '../../support/arguments.ts'
@@ -11,7 +11,7 @@ import { OverloadNodes } from './overload-nodes.ts'
 import { type CallTimes, Probes } from './overload-probes.ts'
 import { newName } from './records.ts'
 
-const usage = `npm run kafka:overload
+const usage = `npm run suite -- kafka-overload
   --seconds 5      how long producers are too fast; 0: only the backlog
   --megabytes 150  size of the backlog; 0: none`
 

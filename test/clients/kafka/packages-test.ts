@@ -1,6 +1,6 @@
 // Debian's package index as a stream: one record for each package, keyed by its name. One client produces it, while a consumer
 // group reads it whose members are killed, stopped and added. Every record is compared.
-//   npm run kafka:packages -- --megabytes 200
+//   npm run suite -- kafka-packages --megabytes 200
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -12,7 +12,7 @@ import { KcatMember } from './kcat.ts'
 import { PackageStream, type SourcePackage, StreamCheck } from './packages-check.ts'
 import { newName } from './records.ts'
 
-const usage = `npm run kafka:packages -- [--brokers a,b,c]
+const usage = `npm run suite -- kafka-packages [--brokers a,b,c]
   --brokers        use these; otherwise three nodes are started
   --megabytes 200  the index is repeated until the records have this size
   --packages N     only the first packages of the index

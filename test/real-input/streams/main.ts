@@ -14,7 +14,7 @@ import { Arguments } from '../../support/arguments.ts'
 import { killTree, processTree } from '../../support/processes.ts'
 import { loadIndex } from './package-index.ts'
 
-const usage = `npm run streams:packages -- [options]
+const usage = `npm run suite -- streams-packages [options]
   --megabytes 1000   the index is repeated or cut to this size
   --parts stream,batch,kafka-streams
   --deadline 900     seconds for each wait`
