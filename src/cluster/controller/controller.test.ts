@@ -5,6 +5,7 @@ import { LargeCluster } from '../../../test/support/large-cluster.ts'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present } from '../../base/util/index.ts'
+import { Observations } from './observations.ts'
 import type { MoveView, PlacementView } from './view.ts'
 
 const refused = (message: RegExp): object => ({ code: 'placement-refused', message })
@@ -179,6 +180,30 @@ test('a live node is drained before its removal, and a dead one is repaired righ
   await remove(dead, 100)
   await cluster.untilView((view) => isWhole(view) && view.moves.length === 0, 'all is repaired', 30_000)
   await cluster.checkRecords()
+})
+
+test('a node that has just joined is not taken for dead before its first report is due', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await grown(['d1'])
+  const known = new Set(['n1', 'n2', 'n3', 'd1'].map((name) => cluster.idOf(name)))
+  const { hear } = Observations.prototype
+  t.mock.method(
+    Observations.prototype,
+    'hear',
+    function (this: Observations, ...args: Parameters<typeof hear>) {
+      if (known.has(args[0])) hear.apply(this, args)
+    },
+  )
+  await cluster.addDataNodes(['d2'], ['--listen-redis-urls=', '--roles=kafka'])
+  const id = cluster.idOf('d2')
+  // Only the controller knows who has reported, so another node places replicas on the new one.
+  const topic = { name: 'more', partitions: 12, configuration: {} }
+  await cluster.scheduler.complete(cluster.wired('d2').broker.createTopic(topic, 30_000))
+  assert.ok(cluster.placements.some(({ voters }) => voters.includes(id)))
+  const prepare = (timeoutMs: number): Promise<void> =>
+    cluster.ask((control) => control.beforeRemoval(id, timeoutMs), 'n1')
+  await assert.rejects(prepare(100), refused(/has \d+ replicas left/))
+  await prepare(7_000)
 })
 
 test('a cancelled move goes back and does not begin again, also after a failover; a pause stops the others', async (t) => {

@@ -82,6 +82,12 @@ export class Observations {
     return known?.report === undefined ? Math.max(sinceMs, quietMsMax + 1) : sinceMs
   }
 
+  /** The node has not had the time for its first report, so its silence does not show that it is down. */
+  isNew(id: NodeId, nowMs: number): boolean {
+    const known = this.#nodes.get(id)
+    return known === undefined || (known.report === undefined && nowMs - known.atMs <= quietMsMax)
+  }
+
   /** For how long the reports of a node have lacked a replica that it should have, as after a failure of its files. */
   absentMs(id: NodeId, group: number): number {
     const sinceMs = this.#absent.get(id)?.get(group)

@@ -1,4 +1,5 @@
 // What an operator can ask of the controller. Each may be repeated, and checks the request against what the controller has heard.
+import type { Time } from '../../base/io/index.ts'
 import { type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
@@ -16,6 +17,7 @@ export interface OperationOptions {
   readonly nodes: Pick<NodeTable, 'get' | 'setDraining'>
   readonly catalog: Catalog
   readonly placements: PlacementTable
+  readonly time: Pick<Time, 'monotonicMs'>
 }
 
 const timeoutMs = 5_000
@@ -54,7 +56,7 @@ export async function setDraining(
  * Error `placement-refused`.
  */
 export async function prepareRemoval(
-  { nodes, placements }: OperationOptions,
+  { nodes, placements, time }: OperationOptions,
   controller: Controller,
   id: NodeId,
 ): Promise<number> {
@@ -64,6 +66,8 @@ export async function prepareRemoval(
     ({ voters, move }) => voters.includes(id) || move?.former.includes(id),
   ).length
   if (node === undefined || held === 0 || controller.abandoned.has(id)) return 0
+  // A node that is still starting may have replicas already. One without roles is never asked for a report.
+  if (node.roles.length > 0 && controller.observations.isNew(id, time.monotonicMs())) return held
   const isLive = node.silentMs <= quietMsMax
   const reason = refusalOfDrain(situation, id, true)
   if (reason !== undefined && nodes.get(id)?.role === 'voter') {
