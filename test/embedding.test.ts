@@ -25,15 +25,15 @@ for (const name of ['@platformatic', '@types', 'kafkajs'])
   symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name))
 const manual = [
   'README.md',
-  ...['embedding', 'coordination', 'client', 'topics', 'jobs', 'channels', 'migrating'].map(
+  ...['embedding', 'coordination', 'client', 'topics', 'jobs', 'channels', 'migrating', 'schemas'].map(
     (page) => `docs/use/${page}.md`,
   ),
 ]
   .map((path) => readFileSync(path, 'utf8'))
   .join('\n')
-const examples = [...manual.matchAll(/^```ts\n(.*?)^```\n\n```text\n(.*?)^```/gms)].map(
-  ([, program = '', output = '']) => ({ program, output }),
-)
+// The page about streams also has fragments, and a program that never ends, which examples.test.ts runs.
+const streamExamples = examplesOf(readFileSync('docs/use/streams.md', 'utf8'))
+const examples = [...examplesOf(manual), ...streamExamples]
 
 /** A program for version 0.1.0, which sets every field. It must still compile. */
 const olderProgram = `
@@ -132,18 +132,32 @@ test('every type that an export mentions can be imported from the same entry', (
 
 test('the examples of the manual print the output shown there', async (t) => {
   if (isLeftOut(t)) return
-  assert.equal(examples.length, manual.split('```ts\n').length - 1, 'each example has its output')
+  assert.ok(streamExamples.length > 0)
+  assert.equal(examplesOf(manual).length, manual.split('```ts\n').length - 1, 'each example has its output')
   process.chdir(project)
   for (const [i, { program, output }] of examples.entries()) {
     const file = join(project, `run-${i}.ts`)
-    const entry = pathToFileURL(join(root, 'src', 'index.ts')).href
     const runnable = await withFreePorts(program)
-    writeFileSync(file, runnable.replaceAll("'quorate'", `'${entry}'`))
+    writeFileSync(file, importingSources(runnable))
     const server = await serverOf(runnable)
     assert.equal(await printedBy(t, file), output, program)
     await server?.close()
   }
 })
+
+/** The `ts` blocks that are followed by a `text` block with their output. */
+function examplesOf(page: string): { program: string; output: string }[] {
+  return [...page.matchAll(/^```ts\n((?:(?!^```).)*)^```\n\n```text\n(.*?)^```/gms)].map(
+    ([, program = '', output = '']) => ({ program, output }),
+  )
+}
+
+function importingSources(program: string): string {
+  const source = (name: string): string => `'${pathToFileURL(join(root, 'src', name)).href}'`
+  return program
+    .replaceAll("'quorate'", source('index.ts'))
+    .replaceAll("'quorate/streams'", source('streams.ts'))
+}
 
 async function printedBy(t: TestContext, file: string): Promise<string> {
   const lines: string[] = []

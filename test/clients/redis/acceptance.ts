@@ -52,7 +52,7 @@ for (const name of programs) await import(join(project, 'programs', `${name}.mjs
 test('the examples of docs/use/redis.md print what the page shows, and end', async () => {
   const page = readFileSync(resolve(import.meta.dirname, '../../../docs/use/redis.md'), 'utf8')
   const examples = [...page.matchAll(/^```js\n(.*?)^```\n\n```text\n(.*?)^```/gms)]
-  assert.equal(examples.length, 1)
+  assert.equal(examples.length, 2)
   const file = join(project, 'example.mjs')
   for (const [, example = '', output] of examples) {
     writeFileSync(file, example.replace('redis://127.0.0.1:6379', process.env.REDIS_URL ?? ''))
