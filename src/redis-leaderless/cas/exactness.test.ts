@@ -5,9 +5,10 @@ import { type Client, LeaderlessCluster } from '../../../test/support/leaderless
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
+import { commandFacts } from '../../redis/commands/index.ts'
 import { isError, Request } from '../../redis/server/index.ts'
 import { Scheduler } from '../../testing/simulator/index.ts'
-import { exactnessOf, exactWrites } from './exactness.ts'
+import { exactnessOf } from './exactness.ts'
 
 const lock = `if redis.call('EXISTS', KEYS[1]) == 1 then return 0 end redis.call('SETEX', KEYS[1], 60, 'me') return 1`
 const sell = `if redis.call('GET', KEYS[1]) + 0 < 1 then return 0 end redis.call('DECR', KEYS[1]) return 1`
@@ -38,8 +39,10 @@ test('the page shows the table of exact writes', () => {
   const page = readFileSync('docs/use/redis-always-writable.md', 'utf8')
   const table = /## Exact commands\n[^|]*((?:\|.*\n)+)/.exec(page)?.[1] ?? ''
   const rows = table.split('\n').slice(2, 5)
-  const shown = rows.map((row) => row.split('|')[1]?.trim().split(' '))
-  assert.deepEqual(shown, Object.values(exactWrites))
+  const shown = rows.map((row) => row.split('|')[1]?.trim().split(' ').sort())
+  const namesOf = (exactness: string): string[] =>
+    [...commandFacts.keys()].filter((name) => exactnessOf(new Request([name])) === exactness).sort()
+  assert.deepEqual(shown, ['decided', 'tried', 'merged'].map(namesOf))
 })
 
 test('options and the type of the data decide whether a write is exact', () => {

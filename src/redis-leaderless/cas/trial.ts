@@ -1,6 +1,6 @@
 import { isSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { isMergeRefusal } from '../../redis/commands/index.ts'
+import { factOf, isMergeRefusal, type LockStep } from '../../redis/commands/index.ts'
 import { type Database, isError, type Request } from '../../redis/server/index.ts'
 
 /** A database that records what the commands of a script do on it. */
@@ -44,22 +44,22 @@ export class Trial implements Database {
   #record(request: Request, reply: Reply): Reply {
     if (isMergeRefusal(reply)) this.mergeRefusal = reply
     if (isError(reply)) return reply
-    const { name, access } = request.command
+    const { data, access } = request.command
+    const step = factOf(data?.lockStep, request.args)
     const isStatus = typeof reply === 'object' && reply !== null && 'status' in reply
     this.hasWritten ||= access === 'write'
     this.hasRead ||= access !== 'write' || !isStatus || request.isConditional
     this.hasStrayed ||= request.keys?.every((key) => this.#named.has(key)) !== true
-    this.hasClaimed ||= this.#isClaim(request)
-    this.#hasTested ||= name === 'GET' || name === 'EXISTS'
-    this.#hasFoundFree ||= name === 'EXISTS' && reply === 0
+    this.hasClaimed ||= this.#isClaim(step)
+    this.#hasTested ||= step === 'get' || step === 'exists'
+    this.#hasFoundFree ||= step === 'exists' && reply === 0
     return reply
   }
 
   /** GET and then SETEX is how caches and token buckets work, which should go on without a majority. */
-  #isClaim({ command: { name }, args }: Request): boolean {
-    if (name === 'SET') return this.#hasTested || args.slice(3).some((option) => /^nx$/i.test(option))
-    if (name === 'SETEX' || name === 'PSETEX')
-      return this.#hasFoundFree && this.#named.size === 1 && !this.hasStrayed
-    return name === 'SETNX'
+  #isClaim(step: LockStep | undefined): boolean {
+    if (step === 'set') return this.#hasTested
+    if (step === 'setWithTtl') return this.#hasFoundFree && this.#named.size === 1 && !this.hasStrayed
+    return step === 'setIfMissing'
   }
 }

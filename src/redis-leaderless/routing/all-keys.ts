@@ -22,7 +22,7 @@ export async function runOnAllKeys(
   user: string | undefined,
   random: () => number,
 ): Promise<Reply> {
-  const name = request.command.name
+  const { name, flags } = request.command
   const { replicas, replies } = await forwarder.toAll(
     name === 'DBSIZE' ? { kind: 'counts' } : forwardedRequest(request, user),
   )
@@ -49,7 +49,7 @@ export async function runOnAllKeys(
     const found = shares.filter(({ reply }) => reply !== null)
     if (found.length > 0) return found[Math.floor(random() * found.length)]?.reply ?? null
   }
-  if (!isWhole(0, slotCount)) return name.startsWith('FLUSH') ? partlyFlushed : problems.replica
+  if (!isWhole(0, slotCount)) return flags.has('flushes') ? partlyFlushed : problems.replica
   if (name === 'KEYS') return shares.flatMap(keysIn)
   if (name === 'DBSIZE') return shares.reduce((sum, share) => sum + countIn(share), 0)
   return name === 'RANDOMKEY' ? null : ok

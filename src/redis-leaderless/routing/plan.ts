@@ -1,4 +1,5 @@
 import type { Reply } from '../../redis/codec/index.ts'
+import { factOf } from '../../redis/commands/index.ts'
 import { slotOf } from '../../redis/crdt/index.ts'
 import { commonSlot, ok, Request } from '../../redis/server/index.ts'
 
@@ -18,16 +19,12 @@ interface Part {
 }
 
 const here: Plan = { kind: 'here' }
-/** Their effect merges with any state of the replicas. */
-const blindWrites = /^(SETEX|PSETEX|MSET|INCR|INCRBY|DECR|DECRBY|HSET|HMSET|HINCRBY|SADD|ZINCRBY|S?PUBLISH)$/
-/** With these, a client can read its own hinted write and extend its TTL. */
-const onHintedStrings = /^(GET|MGET|EXISTS|EXPIRE|PEXPIRE|TTL|PTTL)$/
 
 export function planRequest(request: Request): Plan {
   const { args, command } = request
   if (request.problem !== undefined) return here
   if (command.flags.has('allKeys')) return { kind: 'allKeys' }
-  if (hasPatterns(request))
+  if (request.hasKeyPatterns)
     return refused('ERR SORT cannot look up keys by a pattern, because other members keep them')
   const plan = planKeys(request.routingKeys)
   if (plan.kind !== 'refused' || !command.flags.has('splittable')) return plan
@@ -41,7 +38,7 @@ export function planTransaction(requests: readonly Request[], watched: readonly 
   const stray = requests.find(
     (request) =>
       request.command.flags.has('allKeys') ||
-      hasPatterns(request) ||
+      request.hasKeyPatterns ||
       (plan.kind === 'slot' && !isForwardable(request)),
   )
   if (stray === undefined) return plan
@@ -65,23 +62,12 @@ export function mayWrite({ command }: Request): boolean {
 /** Whether a node can run the request as a hinted handoff, without a replica. `hasString`: it holds a hint for this key. */
 export function needsNoReplica(request: Request, hasString: (key: string) => boolean): boolean {
   const { args, command } = request
-  if (command.name === 'SET') return !args.slice(3).some((option) => /^(NX|XX|GET)$/i.test(option))
-  if (command.name === 'ZADD') return !/^(NX|XX|GT|LT|CH|INCR)$/i.test(args[2] ?? '')
-  return (
-    blindWrites.test(command.name) ||
-    (onHintedStrings.test(command.name) && request.routingKeys.every(hasString))
-  )
+  if (factOf(command.facts.isBlind, args)) return true
+  return command.flags.has('onHints') && request.routingKeys.every(hasString)
 }
 
 function refused(error: string): Plan {
   return { kind: 'refused', reply: { error } }
-}
-
-/** SORT with BY or GET patterns. */
-function hasPatterns({ command, keys, args }: Request): boolean {
-  return (
-    keys === undefined && command.name.startsWith('SORT') && args.slice(2).some((arg) => arg.includes('*'))
-  )
 }
 
 /** The other commands concern the connection, which stays on this node. */

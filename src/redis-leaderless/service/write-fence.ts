@@ -1,7 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { commandNames } from '../../redis/commands/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { Request } from '../../redis/server/index.ts'
 import type { CasRequest, PaxosNode } from '../cas/index.ts'
@@ -17,10 +16,6 @@ interface WriteFenceOptions {
 export const frozenReply: Reply = {
   error: 'TRYAGAIN Database 0 is being converted to the consistent mode. Nothing was changed.',
 }
-/** A blocking pop runs as one of these. */
-const queueCommands: ReadonlySet<string> = new Set(
-  commandNames.filter((name) => /^(?:[LR](?:PUSH|POP)|LM(?:OVE|POP)|X(?:ADD|READ|GROUP))/.test(name)),
-)
 const keysPerTurn = 10_000
 const turnMsMax = 5
 
@@ -38,7 +33,8 @@ export class WriteFence {
 
   /** Call it for each request that runs on the replica. */
   refusalOf({ command }: Request): Reply | undefined {
-    this.#hasSeenQueue ||= queueCommands.has(command.name)
+    // A blocking pop arrives as the non-blocking one.
+    this.#hasSeenQueue ||= command.flags.has('queue')
     return this.#isFrozen && command.access === 'write' ? frozenReply : undefined
   }
 

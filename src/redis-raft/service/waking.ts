@@ -6,17 +6,12 @@ import type { Call } from './call.ts'
 /** Whether a client is blocked on the key. */
 type Awaits = (databaseNumber: number, key: string) => boolean
 
-/** They need no more memory, and add to a key nevertheless. */
-const moves: ReadonlySet<string> = new Set(
-  'LMOVE RPOPLPUSH BLMOVE BRPOPLPUSH RENAME RENAMENX XGROUP'.split(' '),
-)
-
 /** Whether the call names a key with blocked clients in a request that can add to it. */
 export function mayWake({ batches, databaseNumber }: Call, awaits: Awaits): boolean {
   const wakes = (request: Request): boolean =>
     request.command.access !== 'read' &&
     keysOf(request).some((key) => awaits(databaseNumber, key)) &&
-    (request.command.kind === 'script' || moves.has(request.command.name) || mayGrow(request.args))
+    (request.command.kind === 'script' || request.command.flags.has('wakes') || mayGrow(request.args))
   return batches.some(({ requests }) => requests.some(wakes))
 }
 

@@ -13,14 +13,7 @@
  * Sources: `evict.c` and the replies of Redis 7.0.
  */
 export { planDeleteUsers, planSetUser, readUserRules, type UserPlan } from './acl-rules.ts'
-export {
-  categories,
-  categoriesOf,
-  flagsOf,
-  groupOf,
-  isAdministrative,
-  keyFlagsOf,
-} from './command-classes.ts'
+export { categories, categoriesOf, flagsOf, groupOf, isAdministrative } from './command-classes.ts'
 export {
   type Among,
   amongOf,

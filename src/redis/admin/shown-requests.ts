@@ -1,5 +1,6 @@
 // Requests as the slow log and MONITOR show them: without passwords, and of bounded size.
 import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
+import { serverCommands } from '../commands/index.ts'
 
 interface Limits {
   readonly argumentCountMax: number
@@ -42,29 +43,11 @@ function escaped(byte: string): string {
 
 function shown(args: readonly string[], { argumentCountMax, argumentSizeMax }: Limits): readonly string[] {
   const count = args.length > argumentCountMax ? argumentCountMax - 1 : args.length
+  const isSecret = serverCommands.get((args[0] ?? '').toUpperCase())?.isSecret
   const kept = args.slice(0, count).map((arg, at) => {
-    if (isSecret(args, at)) return redacted
+    if (isSecret?.(args, at)) return redacted
     const more = arg.length - argumentSizeMax
     return more > 0 ? `${arg.slice(0, argumentSizeMax)}... (${more} more bytes)` : arg
   })
   return count < args.length ? [...kept, `... (${args.length - count} more arguments)`] : kept
-}
-
-/** Also for commands that are refused here: their passwords may be valid elsewhere. */
-function isSecret(args: readonly string[], at: number): boolean {
-  const follows = (word: RegExp, distance: number): boolean =>
-    at > distance && word.test(args[at - distance] ?? '')
-  switch (args[0]?.toUpperCase()) {
-    case 'AUTH':
-      return at > 0
-    case 'HELLO':
-      return follows(/^auth$/i, 1) || follows(/^auth$/i, 2)
-    case 'MIGRATE':
-      return follows(/^auth2?$/i, 1) || follows(/^auth2$/i, 2)
-    case 'ACL':
-      return at > 1 && /^setuser$/i.test(args[1] ?? '')
-    case 'CONFIG':
-      return follows(/^(requirepass|masterauth|masteruser|tls-.*-pass)$/i, 1)
-  }
-  return false
 }

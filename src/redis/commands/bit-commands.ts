@@ -1,10 +1,10 @@
 import { eachInSteps, latin1FromBytes, type Steps, StringMap, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { setsBits, stores } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
-
-const read = { keys: [1, 1, 1], type: 'string' } as const
+import { presets } from './presets.ts'
 
 const pageSize = 64 * 1024
 
@@ -25,20 +25,35 @@ interface Page extends Range {
 
 export const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
 
+const { read, fastRead, change, storing } = presets({ group: 'bitmap', type: 'string' })
+
 /** Bit 0 is the most significant bit of a string's first byte. */
 export const bitCommands: Readonly<Record<string, Command>> = {
   GETBIT: {
-    ...read,
+    ...fastRead,
     arity: 3,
     run: (keyspace, [key = '', arg = '']) => {
       const offset = readOffset(keyspace, arg)
       return offset === undefined ? wrongOffset : bitAt(byteWith(keyspace, key, offset), offset % 8)
     },
   },
-  SETBIT: { ...read, isWrite: true, arity: 4, run: setBit },
+  SETBIT: {
+    ...change,
+    arity: 4,
+    merge: 'inexact',
+    events: setsBits(([, key = '', offset = '']) => ['GETBIT', key, offset]),
+    run: setBit,
+  },
   BITCOUNT: { ...read, arity: -2, run: countBits },
   BITPOS: { ...read, arity: -3, run: findBit },
-  BITOP: { keys: [2, -1, 1], isWrite: true, arity: -4, run: combine },
+  BITOP: {
+    ...storing,
+    arity: -4,
+    keys: [2, -1, 1],
+    merge: 'inexact',
+    events: stores('$', 'set', (args) => args.slice(2, 3)),
+    run: combine,
+  },
 }
 
 function* countBits(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {

@@ -3,13 +3,21 @@ import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { wrongOffset } from './bit-commands.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { setsBitFields } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
+import { presets } from './presets.ts'
 
-const read = { keys: [1, 1, 1], type: 'string' } as const
+const { fastRead, change } = presets({ group: 'bitmap', type: 'string' })
 
 export const bitFieldCommands: Readonly<Record<string, Command>> = {
-  BITFIELD: { ...read, isWrite: true, arity: -2, run: (keyspace, args) => run(keyspace, args, true) },
-  BITFIELD_RO: { ...read, arity: -2, run: (keyspace, args) => run(keyspace, args, false) },
+  BITFIELD: {
+    ...change,
+    arity: -2,
+    merge: 'inexact',
+    events: setsBitFields,
+    run: (keyspace, args) => run(keyspace, args, true),
+  },
+  BITFIELD_RO: { ...fastRead, arity: -2, run: (keyspace, args) => run(keyspace, args, false) },
 }
 
 /** An integer within a string. */

@@ -1,24 +1,45 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { TypeName } from '../structures/index.ts'
+import type { EventRule } from './event-rules.ts'
+import type { ByRequest, Facts, KeyFlags, KeyRange, MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 
-/** One command of the protocol. */
-export interface Command {
-  /** As in COMMAND INFO: the number of arguments including the name, or the minimum if it is negative. */
-  readonly arity: number
-  /** Positions of the keys among the arguments: the first, the last (-1 is the last argument), and the step between them. */
-  readonly keys?: readonly [first: number, last: number, step: number]
-  /** The type that all existing keys of the request must have. Any type if it is missing. */
-  readonly type?: TypeName
-  readonly isWrite?: boolean
+/** The record of a command that reads or writes keys. Most begin with one of `presets`. */
+export type Command = ReadCommand | WriteCommand
+
+interface DataCommand extends Facts {
+  /** The type that all existing `keys` must have. Without it, any type will do, or `run` checks it. */
+  readonly type?: TypeName | undefined
   /** A read that is neither a hit nor a miss. */
   readonly isUncounted?: boolean
-  /** It changes nothing in the always-writable database, where it replies with the remedy. */
-  readonly isConsistentOnly?: boolean
+  /** Its part in a script that takes a lock. In the always-writable database, such a script needs a majority. */
+  readonly lockStep?: ByRequest<LockStep>
+  /** The error with which the sharded database refuses it. */
+  readonly shardedError?: ByRequest<string | undefined>
   /** `args` has the arguments after the name. Work that grows with them or with the data is done in steps. */
   readonly run: (keyspace: Keyspace, args: readonly string[]) => Reply | Steps<Reply>
 }
+
+interface ReadCommand extends DataCommand {
+  readonly isWrite?: never
+  readonly mayGrow?: never
+  readonly events?: never
+}
+
+/** No default would be right for every write, so it must state these facts. */
+export interface WriteCommand extends DataCommand {
+  readonly isWrite: true
+  readonly keys: KeyRange | undefined
+  readonly keyFlags: ByRequest<KeyFlags>
+  /** A full node refuses it. False if it removes or moves data, or if a consumer needs it in order to remove some. */
+  readonly mayGrow: ByRequest<boolean>
+  readonly merge: ByRequest<MergeClass>
+  /** Its keyspace events. */
+  readonly events: EventRule
+}
+
+export type LockStep = 'get' | 'exists' | 'set' | 'setWithTtl' | 'setIfMissing'
 
 export type Refusal = { readonly error: string }
 

@@ -2,9 +2,11 @@ import { isQuorateError, type Steps, StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { dumpValue, type Group, openPayload, type Part, type Payload, readPayload } from '../rdb/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
+import { restoresKey } from './event-rules.ts'
 import { TooLargeError, tooMuchWritten } from './journal.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 import { addGroup, addPart, copyValue } from './rdb-values.ts'
 import { nameProblem } from './stream-requests.ts'
 import { stringSizeMax } from './string-sizes.ts'
@@ -26,13 +28,22 @@ const noFieldTtls: Refusal = {
   error: 'ERR The hash has fields with a TTL, which need a consistent database: use one of 1 to 15',
 }
 
-const restoreCommand: Command = { arity: -4, keys: [1, 1, 1], isWrite: true, run: restore }
+const { read, overwrite } = presets({ group: 'keyspace' })
+
+const restoreCommand: Command = {
+  ...overwrite,
+  arity: -4,
+  flags: ['dangerous'],
+  merge: 'inexact',
+  events: restoresKey,
+  run: restore,
+}
 
 export const dumpCommands: Readonly<Record<string, Command>> = {
-  DUMP: { arity: 2, keys: [1, 1, 1], run: dump },
+  DUMP: { ...read, arity: 2, run: dump },
   RESTORE: restoreCommand,
   // What MIGRATE sends from a node of Redis Cluster.
-  'RESTORE-ASKING': restoreCommand,
+  'RESTORE-ASKING': { ...restoreCommand, keyFlags: ['RW access update'] },
 }
 
 function* dump(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Reply> {

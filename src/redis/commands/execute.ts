@@ -1,84 +1,11 @@
-import { finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
+import { finish, isSteps, present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { bitCommands } from './bit-commands.ts'
-import { bitFieldCommands } from './bit-field-commands.ts'
 import { type Command, errors } from './command.ts'
-import { dumpCommands } from './dump-commands.ts'
-import { fieldExpiryCommands } from './field-expiry-commands.ts'
-import { geoCommands } from './geo-commands.ts'
-import { keysOfSearch } from './geo-requests.ts'
-import { hashCommands } from './hash-commands.ts'
-import { hyperLogLogCommands } from './hyperloglog-commands.ts'
-import { keyCommands } from './key-commands.ts'
+import { factOf, keysIn } from './facts.ts'
 import { fitsName, type KeyCounts, type Keyspace } from './keyspace.ts'
-import { listCommands } from './list-commands.ts'
-import { moveCommands } from './move-commands.ts'
-import { objectCommands } from './object-commands.ts'
-import { peekCommands } from './peek-command.ts'
-import { scanCommands } from './scan-commands.ts'
-import { setCommands } from './set-commands.ts'
-import { sortCommands } from './sort-commands.ts'
-import { sortedSetAlgebra } from './sorted-set-algebra.ts'
-import { sortedSetCommands } from './sorted-set-commands.ts'
-import { sortedSetRanges } from './sorted-set-ranges.ts'
-import { streamClaims } from './stream-claims.ts'
-import { streamCommands } from './stream-commands.ts'
-import { streamGroupCommands } from './stream-group-commands.ts'
-import { streamInformation } from './stream-information.ts'
-import { streamReads } from './stream-reads.ts'
-import { stringCommands } from './string-commands.ts'
-import { subsequenceCommands } from './subsequence-commands.ts'
-import { versionCommands } from './version-commands.ts'
-
-/** All commands that read or write keys, by their uppercase names. */
-const commands: ReadonlyMap<string, Command> = new Map(
-  Object.entries({
-    ...stringCommands,
-    ...subsequenceCommands,
-    ...keyCommands,
-    ...moveCommands,
-    ...hashCommands,
-    ...fieldExpiryCommands,
-    ...setCommands,
-    ...sortedSetCommands,
-    ...sortedSetRanges,
-    ...sortedSetAlgebra,
-    ...geoCommands,
-    ...listCommands,
-    ...streamCommands,
-    ...streamReads,
-    ...streamGroupCommands,
-    ...streamClaims,
-    ...streamInformation,
-    ...scanCommands,
-    ...bitCommands,
-    ...bitFieldCommands,
-    ...sortCommands,
-    ...objectCommands,
-    ...hyperLogLogCommands,
-    ...versionCommands,
-    ...dumpCommands,
-    ...peekCommands,
-  }),
-)
-
-/** Writes that remove or move data, or that a consumer needs in order to remove some. */
-const shrinking: ReadonlySet<string> = new Set(
-  `DEL UNLINK FLUSHALL FLUSHDB EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST GETDEL GETEX RENAME RENAMENX HDEL SREM SPOP SMOVE
-  LPOP RPOP LMOVE RPOPLPUSH LMPOP LREM LTRIM ZREM ZPOPMIN ZPOPMAX ZMPOP ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX
-  XDEL XTRIM XACK XCLAIM XAUTOCLAIM XREADGROUP VDEL MOVE SWAPDB HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT HPERSIST`.split(
-    /\s+/,
-  ),
-)
+import { findCommand } from './records.ts'
 
 const uncounted: KeyCounts = { hits: 0, misses: 0, expired: 0 }
-
-export const commandNames: readonly string[] = [...commands.keys()]
-
-/** `name` is in any letter case. */
-export function findCommand(name: string): Command | undefined {
-  return commands.get(name) ?? commands.get(name.toUpperCase())
-}
 
 /** Runs one request without a pause. Its first argument is the name of the command, in any letter case. */
 export function execute(keyspace: Keyspace, args: readonly string[]): Reply {
@@ -119,7 +46,7 @@ function* runPrepared(
   args: readonly string[],
   counts: KeyCounts,
 ): Steps<Reply> {
-  for (const key of keysOf(command, args)) {
+  for (const key of keysIn(present(command.keys, 'a prepared command has keys'), args)) {
     if (command.isWrite && keyspace.isLargeAndExpired(key)) yield* keyspace.remove(key)
     const refusal = refusalOf(keyspace, command, key, args, counts)
     if (refusal !== undefined) return refusal
@@ -152,7 +79,7 @@ function refusalOf(
     return type === 'list' ? errors.noLists : errors.noStreams
   }
   const fits = fitsName(key, keyspace.count(key, type) + args.length)
-  return fits || !mayGrow(args) ? undefined : errors.keyTooLong
+  return fits || !factOf(command.mayGrow, args) ? undefined : errors.keyTooLong
 }
 
 /** The error for an unknown command or a wrong arity. `arity` is for a command of another module. */
@@ -169,29 +96,6 @@ function isWrongCount(args: readonly string[], arity: number): boolean {
 
 function wrongCount(name: string): Reply {
   return { error: `ERR wrong number of arguments for '${name.toLowerCase()}' command` }
-}
-
-/** Whether the request would change something. */
-export function isWriteRequest([name = '']: readonly string[]): boolean {
-  return findCommand(name)?.isWrite === true
-}
-
-/** Whether the request can add data, and so needs memory and disk space. */
-export function mayGrow(args: readonly string[]): boolean {
-  const name = (args[0] ?? '').toUpperCase()
-  if (name === 'XGROUP') return /^create/i.test(args[1] ?? '')
-  if (name === 'SORT') return args.some((arg) => /^store$/i.test(arg))
-  const search = keysOfSearch(name, args)
-  if (search !== undefined) return search.length > 1
-  return isWriteRequest(args) && !shrinking.has(name)
-}
-
-export function keysOf({ keys }: Command, args: readonly string[]): readonly string[] {
-  if (keys === undefined) return []
-  const [first, last, step] = keys
-  if (first === last && first < args.length) return [args[first] as string]
-  const end = last < 0 ? args.length + last : last
-  return args.filter((_, at) => at >= first && at <= end && (at - first) % step === 0)
 }
 
 /** As in Redis, the error shows the first arguments, because a wrong client is the likely cause. */

@@ -2,8 +2,10 @@
 import { mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { expiresFields, persistsFields } from './event-rules.ts'
 import type { FieldExpiries, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 
 const never = Number.POSITIVE_INFINITY
 /** Redis's limit, in Unix milliseconds. */
@@ -25,6 +27,9 @@ const noFieldExpiry: Refusal = {
 }
 const wrongFieldCount: Refusal = { error: 'ERR Number of fields must be a positive integer' }
 
+const { fastRead, ttlUpdate } = presets({ group: 'hash', type: 'hash' })
+const write = { ...ttlUpdate, flags: ['fast'], merge: 'none' } as const
+
 export const fieldExpiryCommands: Readonly<Record<string, Command>> = {
   HEXPIRE: expireWith('hexpire', 1_000),
   HPEXPIRE: expireWith('hpexpire', 1),
@@ -34,33 +39,30 @@ export const fieldExpiryCommands: Readonly<Record<string, Command>> = {
   HPTTL: timeLeft((expiry, nowMs) => expiry - nowMs),
   HEXPIRETIME: timeLeft((expiry) => Math.ceil(expiry / 1_000)),
   HPEXPIRETIME: timeLeft((expiry) => expiry),
-  HPERSIST: command(-5, true, (keyspace, expiries, [key = '', ...args]) =>
-    forFields(keyspace, key, readFields(args, wrongFieldCount), (field) => {
-      if (expiries.get(key, field) === never) return noExpiry
-      expiries.set(key, field, never)
-      return changed
-    }),
-  ),
+  HPERSIST: {
+    ...write,
+    arity: -5,
+    events: persistsFields,
+    run: withExpiries((keyspace, expiries, [key = '', ...args]) =>
+      forFields(keyspace, key, readFields(args, wrongFieldCount), (field) => {
+        if (expiries.get(key, field) === never) return noExpiry
+        expiries.set(key, field, never)
+        return changed
+      }),
+    ),
+  },
 }
 
-function command(
-  arity: number,
-  isWrite: boolean,
+/** The always-writable database replies with the remedy instead. */
+function withExpiries(
   run: (keyspace: Keyspace, expiries: FieldExpiries, args: readonly string[]) => Reply | Steps<Reply>,
-): Command {
-  return {
-    arity,
-    keys: [1, 1, 1],
-    type: 'hash',
-    isWrite,
-    isConsistentOnly: true,
-    run: (keyspace, args) =>
-      keyspace.fieldExpiries === undefined ? noFieldExpiry : run(keyspace, keyspace.fieldExpiries, args),
-  }
+): Command['run'] {
+  return (keyspace, args) =>
+    keyspace.fieldExpiries === undefined ? noFieldExpiry : run(keyspace, keyspace.fieldExpiries, args)
 }
 
 function expireWith(name: string, unitMs: number): Command {
-  return command(-6, true, (keyspace, expiries, [key = '', time = '', ...args]) => {
+  const run = withExpiries((keyspace, expiries, [key = '', time = '', ...args]) => {
     const amount = parseIndex(time)
     if (amount === undefined) return errors.notInteger
     if (amount < 0) return { error: 'ERR invalid expire time, must be >= 0' }
@@ -83,15 +85,17 @@ function expireWith(name: string, unitMs: number): Command {
       },
     )
   })
+  return { ...write, arity: -6, events: expiresFields, run }
 }
 
 function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
-  return command(-5, false, (keyspace, expiries, [key = '', ...args]) =>
+  const run = withExpiries((keyspace, expiries, [key = '', ...args]) =>
     forFields(keyspace, key, readFields(args, wrongFieldCount), (field) => {
       const expiry = expiries.get(key, field)
       return expiry === never ? noExpiry : measure(expiry, keyspace.nowMs)
     }),
   )
+  return { ...fastRead, arity: -5, run }
 }
 
 /** `visit` gets the fields that exist. */

@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
 import { SeededRandom } from '../../base/util/index.ts'
-import { mayGrow } from './execute.ts'
 import { metersWithin, positionOf, scoreAt, scoreRanges } from './geohash.ts'
-import { requestKeys } from './request-keys.ts'
+import { mayGrow, requestKeys } from './records.ts'
 
 test('positions, distances and searches have the replies that Redis gives', () => {
   const member = new Member()

@@ -1,14 +1,16 @@
 import { eachInSteps, present, type Steps, someInSteps, sortInSteps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
-import { type Command, errors } from './command.ts'
+import { type Command, errors, type WriteCommand } from './command.ts'
+import { firstKey, setsScores, stores, targetOf } from './event-rules.ts'
+import type { Args } from './facts.ts'
 import {
+  keysOfSearch,
   readPosition,
   readSearch,
   readUnit,
   type Search,
   type SearchForm,
-  searchForms,
   searchKeys,
 } from './geo-requests.ts'
 import {
@@ -21,10 +23,10 @@ import {
   scoreRanges,
 } from './geohash.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
+import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
-import { sortedSetCommands } from './sorted-set-commands.ts'
+import { mergeOfScores, sortedSetCommands } from './sorted-set-commands.ts'
 
-const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
 /** A search takes so many members from the order at a time. */
 const pageSize = 512
 
@@ -33,9 +35,11 @@ interface Found extends Scored {
   readonly distance: number
 }
 
+const { read, update, storing } = presets({ group: 'geo', type: 'sortedSet' })
+
 /** A geographic index is a sorted set whose scores are positions. */
 export const geoCommands: Readonly<Record<string, Command>> = {
-  GEOADD: { ...read, isWrite: true, arity: -5, run: add },
+  GEOADD: { ...update, arity: -5, merge: mergeOfScores, events: setsScores(3, 'zadd'), run: add },
   GEODIST: { ...read, arity: -4, run: distance },
   GEOHASH: {
     ...read,
@@ -55,18 +59,42 @@ export const geoCommands: Readonly<Record<string, Command>> = {
         return position === undefined ? { noList: true } : positionReply(position)
       }),
   },
-  ...Object.fromEntries(searchForms.map((form) => [form.name, searchCommand(form)])),
+  GEOSEARCH: { ...searchWith({ name: 'GEOSEARCH' }), arity: -7 },
+  GEOSEARCHSTORE: {
+    ...storing,
+    ...searchWith({ name: 'GEOSEARCHSTORE', store: 'first' }),
+    arity: -8,
+    keys: [1, 2, 1],
+    merge: 'inexact',
+    events: stores('z', 'geosearchstore'),
+  },
+  GEORADIUS: searchOrStore(-6, { name: 'GEORADIUS', centre: 'FROMLONLAT', store: 'option' }),
+  GEORADIUS_RO: { ...searchWith({ name: 'GEORADIUS_RO', centre: 'FROMLONLAT' }), arity: -6 },
+  GEORADIUSBYMEMBER: searchOrStore(-5, { name: 'GEORADIUSBYMEMBER', centre: 'FROMMEMBER', store: 'option' }),
+  GEORADIUSBYMEMBER_RO: { ...searchWith({ name: 'GEORADIUSBYMEMBER_RO', centre: 'FROMMEMBER' }), arity: -5 },
 }
 
-function searchCommand(form: SearchForm): Command {
-  const hasTargetFirst = form.store === 'first'
-  const arity =
-    form.centre === undefined ? (hasTargetFirst ? -8 : -7) : form.centre === 'FROMMEMBER' ? -5 : -6
+function searchWith(form: SearchForm): Pick<WriteCommand, 'group' | 'keys' | 'findKeys' | 'run'> {
   return {
-    arity,
-    keys: [1, hasTargetFirst ? 2 : 1, 1],
-    isWrite: form.store !== undefined,
+    group: 'geo',
+    keys: [1, 1, 1],
+    findKeys: (args) => keysOfSearch(form, args),
     run: (keyspace, args) => search(keyspace, args, form),
+  }
+}
+
+/** A search that writes only with the option STORE or STOREDIST. */
+function searchOrStore(arity: number, form: SearchForm): Command {
+  const hasTarget = (args: Args): boolean => keysOfSearch(form, args).length > 1
+  return {
+    ...searchWith(form),
+    arity,
+    hasMovableKeys: true,
+    keyFlags: ['RO access', 'OW update'],
+    isWrite: true,
+    mayGrow: hasTarget,
+    merge: (args) => (hasTarget(args) ? 'inexact' : 'none'),
+    events: stores('z', 'georadiusstore', (args) => targetOf(args, 5, /^store(dist)?$/i), firstKey),
   }
 }
 

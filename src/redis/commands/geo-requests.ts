@@ -18,15 +18,6 @@ export interface SearchForm {
   readonly store?: 'option' | 'first'
 }
 
-export const searchForms: readonly SearchForm[] = [
-  { name: 'GEOSEARCH' },
-  { name: 'GEOSEARCHSTORE', store: 'first' },
-  { name: 'GEORADIUS', centre: 'FROMLONLAT', store: 'option' },
-  { name: 'GEORADIUS_RO', centre: 'FROMLONLAT' },
-  { name: 'GEORADIUSBYMEMBER', centre: 'FROMMEMBER', store: 'option' },
-  { name: 'GEORADIUSBYMEMBER_RO', centre: 'FROMMEMBER' },
-]
-
 export interface Area extends Shape {
   /** The unit of the distances in the reply. */
   readonly unitMeters: number
@@ -42,10 +33,8 @@ export interface Search {
   readonly flags: ReadonlySet<string>
 }
 
-/** The keys of a request in their order, or undefined if it is no search. `name` is that of its command, in upper case. */
-export function keysOfSearch(name: string, request: readonly string[]): readonly string[] | undefined {
-  const form = name.startsWith('GEO') ? searchForms.find((one) => one.name === name) : undefined
-  if (form === undefined) return undefined
+/** The keys of a request in their order. */
+export function keysOfSearch(form: SearchForm, request: readonly string[]): readonly string[] {
   const [from, to] = searchKeys(form, request.slice(1))
   return to === undefined ? [from] : form.store === 'first' ? [to, from] : [from, to]
 }

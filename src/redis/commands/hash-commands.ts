@@ -2,18 +2,21 @@ import { countInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors, ok } from './command.ts'
+import { adds, hasResult, removes } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'
+import { presets } from './presets.ts'
 import { pickRandom } from './random-members.ts'
 import { listOf, pairsOf } from './reply-list.ts'
 
-const read = { keys: [1, 1, 1], type: 'hash' } as const
-const change = { ...read, isWrite: true } as const
+const { read, fastRead, insertion, update, change, removal } = presets({ group: 'hash', type: 'hash' })
+const setting = { ...update, merge: 'merged', isBlind: true, events: adds('h', 'hset') } as const
 
 export const hashCommands: Readonly<Record<string, Command>> = {
   HSET: {
-    ...change,
+    ...setting,
     arity: -4,
+    flags: ['fast', 'quick'],
     // One field needs no steps.
     run: (keyspace, args) =>
       args.length === 3
@@ -21,25 +24,34 @@ export const hashCommands: Readonly<Record<string, Command>> = {
         : setFields(keyspace, args, 'hset'),
   },
   HMSET: {
-    ...change,
+    ...setting,
     arity: -4,
+    flags: ['fast'],
     *run(keyspace, args) {
       const reply = yield* setFields(keyspace, args, 'hmset')
       return typeof reply === 'number' ? ok : reply
     },
   },
   HSETNX: {
-    ...change,
+    ...insertion,
     arity: 4,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: adds('h', 'hset', hasResult),
     run: (keyspace, [key = '', field = '', value = '']) => {
       if (keyspace.has(key, 'hash', field)) return 0
       keyspace.setField(key, field, value)
       return 1
     },
   },
-  HGET: { ...read, arity: 3, run: (keyspace, [key = '', field = '']) => keyspace.field(key, field) ?? null },
-  HMGET: {
+  HGET: {
     ...read,
+    arity: 3,
+    flags: ['fast', 'quick'],
+    run: (keyspace, [key = '', field = '']) => keyspace.field(key, field) ?? null,
+  },
+  HMGET: {
+    ...fastRead,
     arity: -3,
     run: (keyspace, [key = '', ...fields]) => listOf(fields, (field) => keyspace.field(key, field) ?? null),
   },
@@ -51,25 +63,50 @@ export const hashCommands: Readonly<Record<string, Command>> = {
     run: (keyspace, [key = '']) =>
       listOf(keyspace.fields(key, 'hash'), (field) => keyspace.field(key, field) ?? null),
   },
-  HLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'hash') },
+  HLEN: {
+    ...fastRead,
+    arity: 2,
+    keyFlags: ['RO'],
+    run: (keyspace, [key = '']) => keyspace.count(key, 'hash'),
+  },
   HEXISTS: {
-    ...read,
+    ...fastRead,
     arity: 3,
+    keyFlags: ['RO'],
     run: (keyspace, [key = '', field = '']) => Number(keyspace.has(key, 'hash', field)),
   },
   HSTRLEN: {
-    ...read,
+    ...fastRead,
     arity: 3,
+    keyFlags: ['RO'],
     run: (keyspace, [key = '', field = '']) => (keyspace.field(key, field) ?? '').length,
   },
   HDEL: {
-    ...change,
+    ...removal,
     arity: -3,
+    flags: ['fast'],
+    merge: 'merged',
+    events: removes('h', 'hdel'),
     run: (keyspace, [key = '', ...fields]) =>
       countInSteps(fields, (field) => keyspace.removeField(key, 'hash', field)),
   },
-  HINCRBY: { ...change, arity: 4, run: addInteger },
-  HINCRBYFLOAT: { ...change, arity: 4, run: addFloat },
+  HINCRBY: {
+    ...change,
+    arity: 4,
+    flags: ['fast', 'quick'],
+    merge: 'inexact',
+    isBlind: true,
+    events: adds('h', 'hincrby'),
+    run: addInteger,
+  },
+  HINCRBYFLOAT: {
+    ...change,
+    arity: 4,
+    flags: ['fast'],
+    merge: 'tried',
+    events: adds('h', 'hincrbyfloat'),
+    run: addFloat,
+  },
   HRANDFIELD: {
     ...read,
     arity: -2,

@@ -1,6 +1,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, ok, type Refusal } from './command.ts'
+import { adds, allKeys, hasResult } from './event-rules.ts'
 import {
   encode,
   encodeEarly,
@@ -10,6 +11,7 @@ import {
   runMax,
 } from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
+import { presets } from './presets.ts'
 import { distinct } from './set-commands.ts'
 
 /**
@@ -24,22 +26,35 @@ const mask = 2n ** 64n - 1n
 const factor = 0xc6a4a7935bd1e995n
 const seed = 0xadc83b19n
 
+const { read, insertion } = presets({ group: 'hyperloglog', type: 'string' })
+
 export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
-  PFADD: { keys: [1, 1, 1], type: 'string', isWrite: true, arity: -2, run: add },
-  PFCOUNT: {
-    keys: [1, -1, 1],
-    type: 'string',
+  PFADD: {
+    ...insertion,
     arity: -2,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: adds('$', 'pfadd', hasResult),
+    run: add,
+  },
+  PFCOUNT: {
+    ...read,
+    arity: -2,
+    // Redis pauses it too, because it updates a cache there.
+    flags: ['paused'],
+    keys: [1, -1, 1],
     *run(keyspace, keys) {
       const registers = yield* merged(keyspace, keys)
       return 'error' in registers ? registers : estimate(registers)
     },
   },
   PFMERGE: {
-    keys: [1, -1, 1],
-    type: 'string',
-    isWrite: true,
+    ...insertion,
     arity: -2,
+    keys: [1, -1, 1],
+    keyFlags: ['RW access insert', 'RO access'],
+    merge: 'inexact',
+    events: { ...adds('$', 'pfadd'), sources: allKeys },
     *run(keyspace, keys) {
       const registers = yield* merged(keyspace, keys)
       if ('error' in registers) return registers

@@ -1,32 +1,31 @@
 /**
- * commands: the Redis commands that read and write keys. They run on a `Keyspace`: that over the CRDTs of `redis/crdt`, or one of
- * `redis/dataset`. Pure: requests in, replies and changes out.
+ * commands: one record for each Redis command, and the code of those that read and write keys. That code runs on a `Keyspace`:
+ * that over the CRDTs of `redis/crdt`, or one of `redis/dataset`. Pure: requests in, replies and changes out.
  *
- * To add a command, add a `Command` to the table of its type, such as `stringCommands`. `execute` lists the tables.
+ * Routing, permissions, keyspace events, memory limits, COMMAND and ACL CAT all follow from the records. To add a command, add a
+ * `Command` to the table of its type, such as `stringCommands`: see docs/internals/changing.md.
  *
  * Invariants
  * 1. A command that replies with an error has changed nothing.
  * 2. Replies and errors have Redis's wording, because clients compare them.
  * 3. Work that grows with a request or with the data is done in steps, between which the node does other work.
+ * 4. A write states its keys, its memory effect, its merge class and its events, or it does not compile.
  *
- * Files in reading order: `command`, `keyspace`, `journal`, `crdt-keyspace`, `watches`, `execute`, `request-keys`, then the
- * commands of each type. They share `numbers`, `long-double`, `glob`, `reply-list`, `expiry-options` and `random-members`. Stream
- * commands begin with `stream`, and geographic ones with `geohash`. Redis lacks those of `version-commands` and
- * `peek-command`.
+ * Files in reading order: `facts`, `command`, `presets`, `event-rules`, `subcommands`, `records`, `keyspace`, `journal`,
+ * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
+ * `reply-list`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with `geohash`.
+ * Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs: `server-commands` with
+ * `blocking-pops`.
  *
  * Source: the command reference of Redis.
  */
-export { type Command, databaseCount, isMergeRefusal } from './command.ts'
+
+export type { BlockingOperation } from './blocking-pops.ts'
+export { type Command, databaseCount, isMergeRefusal, type LockStep } from './command.ts'
 export { CrdtKeyspace, type KeyspaceOwner } from './crdt-keyspace.ts'
-export {
-  commandNames,
-  execute,
-  findCommand,
-  isWriteRequest,
-  mayGrow,
-  requestProblem,
-  start,
-} from './execute.ts'
+export type { EventClass, KeyEvent } from './event-rules.ts'
+export { execute, requestProblem, start } from './execute.ts'
+export { type Facts, type Flag, factOf, type Group, keysIn, type MergeClass } from './facts.ts'
 export { type Lfu, newKeyFrequency, raisedFrequency } from './frequency.ts'
 export { Glob } from './glob.ts'
 export { changeBytes, isTooMuchWritten, TooLargeError, tooMuchWritten } from './journal.ts'
@@ -42,10 +41,11 @@ export type {
   Versions,
 } from './keyspace.ts'
 export { copyKey } from './move-commands.ts'
-export { parseFloatArgument, parseIndex } from './numbers.ts'
+export { parseIndex } from './numbers.ts'
 export { copyValue } from './rdb-values.ts'
+export { commandFacts, findCommand, isWriteRequest, mayGrow, requestKeys } from './records.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
-export { requestKeys } from './request-keys.ts'
+export { type ServerCommand, serverCommands } from './server-commands.ts'
 export { pack, unpack } from './stream.ts'
 export { readStreamsRequest } from './stream-requests.ts'
 export { alwaysWritableStringSizeMax, stringSizeMax } from './string-sizes.ts'

@@ -2,36 +2,47 @@ import { countInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { type Command, databaseCount, errors, ok, typeNames } from './command.ts'
+import { adds, deletesKeys, expiresKey, hasResult, noEvents } from './event-rules.ts'
 import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'
 import type { Keyspace } from './keyspace.ts'
+import { presets } from './presets.ts'
 import { ReplyList } from './reply-list.ts'
 
+const { read, fastRead, ttlUpdate, removal } = presets({ group: 'keyspace' })
+
 const removeKeys: Command = {
+  ...removal,
   arity: -2,
   keys: [1, -1, 1],
-  isWrite: true,
+  keyFlags: ['RM delete'],
+  merge: 'merged',
+  events: deletesKeys,
   run: removeEach,
 }
 
 const countKeys: Command = {
+  ...read,
   arity: -2,
   keys: [1, -1, 1],
+  keyFlags: ['RO'],
   run: (keyspace, keys) => countInSteps(keys, (key) => keyspace.isTaken(key)),
 }
 
 export const keyCommands: Readonly<Record<string, Command>> = {
-  DEL: removeKeys,
-  UNLINK: removeKeys,
-  EXISTS: countKeys,
+  DEL: { ...removeKeys, flags: ['splittable'] },
+  UNLINK: { ...removeKeys, flags: ['fast', 'splittable'] },
+  EXISTS: { ...countKeys, flags: ['fast', 'quick', 'splittable', 'onHints'], lockStep: 'exists' },
   TOUCH: {
     ...countKeys,
+    flags: ['fast', 'splittable'],
     run: (keyspace, keys) =>
       countInSteps(keys, (key) => keyspace.typeOf(key) !== undefined || keyspace.isTaken(key)),
   },
   TYPE: {
+    ...fastRead,
     arity: 2,
-    keys: [1, 1, 1],
+    keyFlags: ['RO'],
     // The server itself asks for types, to serve blocked clients.
     isUncounted: true,
     run: (keyspace, [key = '']) => {
@@ -39,27 +50,50 @@ export const keyCommands: Readonly<Record<string, Command>> = {
       return { status: type === undefined ? 'none' : typeNames[type] }
     },
   },
-  EXPIRE: expireWith('EX'),
-  PEXPIRE: expireWith('PX'),
+  EXPIRE: { ...expireWith('EX'), flags: ['fast', 'onHints'] },
+  PEXPIRE: { ...expireWith('PX'), flags: ['fast', 'onHints'] },
   EXPIREAT: expireWith('EXAT'),
   PEXPIREAT: expireWith('PXAT'),
-  TTL: timeLeft((expiry, nowMs) => Math.floor((expiry - nowMs + 500) / 1_000)),
-  PTTL: timeLeft((expiry, nowMs) => expiry - nowMs),
+  TTL: {
+    ...timeLeft((expiry, nowMs) => Math.floor((expiry - nowMs + 500) / 1_000)),
+    flags: ['fast', 'onHints'],
+  },
+  PTTL: { ...timeLeft((expiry, nowMs) => expiry - nowMs), flags: ['fast', 'onHints'] },
   EXPIRETIME: timeLeft((expiry) => Math.floor((expiry + 500) / 1_000)),
   PEXPIRETIME: timeLeft((expiry) => expiry),
   PERSIST: {
+    ...ttlUpdate,
     arity: 2,
-    keys: [1, 1, 1],
-    isWrite: true,
+    flags: ['fast'],
+    merge: 'merged',
+    events: adds('g', 'persist', hasResult),
     run: (keyspace, [key = '']) => {
       if (!Number.isFinite(keyspace.expiryOf(key) ?? Number.POSITIVE_INFINITY)) return 0
       keyspace.setExpiry(key, Number.POSITIVE_INFINITY)
       return 1
     },
   },
-  KEYS: { arity: 2, run: findKeys },
-  RANDOMKEY: { arity: 1, run: randomKey },
-  DBSIZE: { arity: 1, run: (keyspace) => keyspace.keyCount() },
+  KEYS: {
+    group: 'keyspace',
+    arity: 2,
+    flags: ['dangerous', 'allKeys'],
+    needs: ([, pattern = '']) => ({ kind: 'read', of: 'keys', names: [pattern], arePatterns: true }),
+    run: findKeys,
+  },
+  RANDOMKEY: {
+    group: 'keyspace',
+    arity: 1,
+    flags: ['allKeys'],
+
+    run: randomKey,
+  },
+  DBSIZE: {
+    group: 'keyspace',
+    arity: 1,
+    flags: ['fast', 'allKeys'],
+
+    run: (keyspace) => keyspace.keyCount(),
+  },
   FLUSHDB: flushWith((keyspace) => [keyspace]),
   FLUSHALL: flushWith((keyspace) => {
     const { databases } = keyspace
@@ -71,8 +105,12 @@ export const keyCommands: Readonly<Record<string, Command>> = {
 
 function flushWith(select: (keyspace: Keyspace) => readonly (Keyspace | undefined)[]): Command {
   return {
+    ...removal,
     arity: -1,
-    isWrite: true,
+    flags: ['dangerous', 'allKeys', 'flushes'],
+    keys: undefined,
+    merge: 'merged',
+    events: noEvents,
     *run(keyspace, [mode, ...rest]) {
       if (rest.length > 0 || (mode !== undefined && !/^(a?sync)$/i.test(mode))) return errors.syntax
       for (const one of select(keyspace)) if (one !== undefined) yield* one.flush()
@@ -105,9 +143,12 @@ function* findKeys(keyspace: Keyspace, [pattern = '']: readonly string[]): Steps
 
 function expireWith(unit: string): Command {
   return {
+    ...ttlUpdate,
     arity: -3,
-    keys: [1, 1, 1],
-    isWrite: true,
+    flags: ['fast'],
+    // Each option tests the old TTL.
+    merge: (args) => (args.length > 3 ? 'inexact' : 'merged'),
+    events: expiresKey,
     run: (keyspace, [key = '', time = '', ...options]) => {
       const command = `${unit.startsWith('P') ? 'p' : ''}expire${unit.endsWith('AT') ? 'at' : ''}`
       const rules = new Set(options.map((option) => option.toUpperCase()))
@@ -135,8 +176,8 @@ function expireWith(unit: string): Command {
 
 function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
   return {
+    ...fastRead,
     arity: 2,
-    keys: [1, 1, 1],
     run: (keyspace, [key = '']) => {
       const expiry = keyspace.expiryOf(key)
       if (expiry === undefined) return -2

@@ -1,28 +1,72 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok } from './command.ts'
+import { adds, hasExisted, hasResult, movesElement, popsFirst, removes } from './event-rules.ts'
 import type { Keyspace, ListView, Side } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
-
-const read = { keys: [1, 1, 1], type: 'list' } as const
-const change = { ...read, isWrite: true } as const
+import { countedKeys, presets } from './presets.ts'
 
 /** The elements that one step of a search compares. */
 const batchSize = 500
 const removedPerStep = 16
 
+const { read, fastRead, insertion, update, removal, extraction, transfer } = presets({
+  group: 'list',
+  type: 'list',
+})
+const pushLeft = { ...insertion, arity: -3, merge: 'none', events: adds('l', 'lpush', hasResult) } as const
+const pushRight = { ...pushLeft, events: adds('l', 'rpush', hasResult) } as const
+const moving = { ...transfer, flags: ['queue', 'wakes'], merge: 'inexact', events: movesElement } as const
+
 export const listCommands: Readonly<Record<string, Command>> = {
-  LPUSH: { ...change, arity: -3, run: (keyspace, args) => push(keyspace, args, 'LEFT') },
-  RPUSH: { ...change, arity: -3, run: (keyspace, args) => push(keyspace, args, 'RIGHT') },
-  LPUSHX: { ...change, arity: -3, run: (keyspace, args) => pushIfExists(keyspace, args, 'LEFT') },
-  RPUSHX: { ...change, arity: -3, run: (keyspace, args) => pushIfExists(keyspace, args, 'RIGHT') },
-  LPOP: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, 'LEFT') },
-  RPOP: { ...change, arity: -2, run: (keyspace, args) => pop(keyspace, args, 'RIGHT') },
-  LMPOP: { arity: -4, isWrite: true, run: popFirst },
+  LPUSH: {
+    ...pushLeft,
+    flags: ['fast', 'quick', 'queue'],
+    run: (keyspace, args) => push(keyspace, args, 'LEFT'),
+  },
+  RPUSH: {
+    ...pushRight,
+    flags: ['fast', 'quick', 'queue'],
+    run: (keyspace, args) => push(keyspace, args, 'RIGHT'),
+  },
+  LPUSHX: {
+    ...pushLeft,
+    flags: ['fast', 'queue'],
+    run: (keyspace, args) => pushIfExists(keyspace, args, 'LEFT'),
+  },
+  RPUSHX: {
+    ...pushRight,
+    flags: ['fast', 'queue'],
+    run: (keyspace, args) => pushIfExists(keyspace, args, 'RIGHT'),
+  },
+  LPOP: {
+    ...extraction,
+    arity: -2,
+    flags: ['fast', 'queue'],
+    merge: 'none',
+    events: removes('l', 'lpop'),
+    run: (keyspace, args) => pop(keyspace, args, 'LEFT'),
+  },
+  RPOP: {
+    ...extraction,
+    arity: -2,
+    flags: ['fast', 'queue'],
+    merge: 'none',
+    events: removes('l', 'rpop'),
+    run: (keyspace, args) => pop(keyspace, args, 'RIGHT'),
+  },
+  LMPOP: {
+    ...extraction,
+    ...countedKeys(1),
+    arity: -4,
+    flags: ['queue'],
+    merge: 'inexact',
+    events: popsFirst('l', (side) => `${side[0]}pop`),
+    run: popFirst,
+  },
   LMOVE: {
-    keys: [1, 2, 1],
-    isWrite: true,
+    ...moving,
     arity: 5,
     run: (keyspace, [from = '', to = '', fromSide = '', toSide = '']) => {
       const [first, second] = [sideOf(fromSide), sideOf(toSide)]
@@ -32,13 +76,17 @@ export const listCommands: Readonly<Record<string, Command>> = {
     },
   },
   RPOPLPUSH: {
-    keys: [1, 2, 1],
-    isWrite: true,
+    ...moving,
     arity: 3,
     run: (keyspace, [from = '', to = '']) =>
       move(keyspace, { key: from, side: 'RIGHT' }, { key: to, side: 'LEFT' }),
   },
-  LLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'list') },
+  LLEN: {
+    ...fastRead,
+    arity: 2,
+    keyFlags: ['RO'],
+    run: (keyspace, [key = '']) => keyspace.count(key, 'list'),
+  },
   LRANGE: {
     ...read,
     arity: 4,
@@ -48,8 +96,10 @@ export const listCommands: Readonly<Record<string, Command>> = {
     },
   },
   LTRIM: {
-    ...change,
+    ...removal,
     arity: 4,
+    merge: 'none',
+    events: removes('l', 'ltrim', hasExisted),
     *run(keyspace, [key = '', ...args]) {
       const count = keyspace.count(key, 'list')
       const range = readRange(args, count)
@@ -72,8 +122,10 @@ export const listCommands: Readonly<Record<string, Command>> = {
     },
   },
   LSET: {
-    ...change,
+    ...update,
     arity: 4,
+    merge: 'none',
+    events: adds('l', 'lset'),
     run: (keyspace, [key = '', arg = '', value = '']) => {
       if (keyspace.typeOf(key) === undefined) return errors.noKey
       const index = readIndex(keyspace, key, arg)
@@ -83,10 +135,12 @@ export const listCommands: Readonly<Record<string, Command>> = {
       return ok
     },
   },
-  LINSERT: { ...change, arity: 5, run: insert },
+  LINSERT: { ...insertion, arity: 5, merge: 'none', events: adds('l', 'linsert', hasResult), run: insert },
   LREM: {
-    ...change,
+    ...removal,
     arity: 4,
+    merge: 'none',
+    events: removes('l', 'lrem'),
     *run(keyspace, [key = '', count = '', value = '']) {
       const number = parseIndex(count)
       if (number === undefined) return errors.notInteger

@@ -2,8 +2,10 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, databaseCount, errors, ok, type Refusal } from './command.ts'
+import { copiesKey, movesKey, noEvents, renamesKey } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 
 /** A key in a database. */
 interface Place {
@@ -19,14 +21,55 @@ const acrossModes: Refusal = {
     'Use databases from 1 to 15, or --redis-mode consistent',
 }
 
-const twoKeys = { keys: [1, 2, 1], isWrite: true } as const
+const { change, overwrite, transfer } = presets({ group: 'keyspace' })
+const renaming = { ...transfer, merge: 'inexact', events: renamesKey } as const
+const betweenDatabases = { ...change, mayGrow: false, merge: 'none' } as const
 
 export const moveCommands: Readonly<Record<string, Command>> = {
-  RENAME: { ...twoKeys, arity: 3, run: (keyspace, args) => rename(keyspace, args, true) },
-  RENAMENX: { ...twoKeys, arity: 3, run: (keyspace, args) => rename(keyspace, args, false) },
-  COPY: { ...twoKeys, arity: -3, run: copy },
-  MOVE: { arity: 3, keys: [1, 1, 1], isWrite: true, isConsistentOnly: true, run: move },
-  SWAPDB: { arity: 3, isWrite: true, isConsistentOnly: true, run: swap },
+  RENAME: {
+    ...renaming,
+    arity: 3,
+    flags: ['wakes'],
+    keyFlags: ['RW access delete', 'OW update'],
+    run: (keyspace, args) => rename(keyspace, args, true),
+  },
+  RENAMENX: {
+    ...renaming,
+    arity: 3,
+    flags: ['fast', 'wakes'],
+    keyFlags: ['RW access delete', 'OW insert'],
+    run: (keyspace, args) => rename(keyspace, args, false),
+  },
+  COPY: {
+    ...overwrite,
+    arity: -3,
+    keys: [1, 2, 1],
+    keyFlags: ['RO access', 'OW update'],
+    merge: 'inexact',
+    events: copiesKey,
+    shardedError: (args) =>
+      args.some((arg, at) => at > 2 && /^db$/i.test(arg) && (args[at + 1] ?? '0') !== '0')
+        ? 'ERR Copying to another database is not allowed in cluster mode'
+        : undefined,
+    run: copy,
+  },
+  MOVE: {
+    ...betweenDatabases,
+    arity: 3,
+    flags: ['fast'],
+    events: movesKey,
+    shardedError: 'ERR MOVE is not allowed in cluster mode',
+    run: move,
+  },
+  SWAPDB: {
+    ...betweenDatabases,
+    arity: 3,
+    flags: ['fast', 'dangerous'],
+    keys: undefined,
+    events: noEvents,
+    shardedError: 'ERR SWAPDB is not allowed in cluster mode',
+    run: swap,
+  },
 }
 
 function* rename(

@@ -2,12 +2,40 @@ import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
-import { withHelp } from './subcommands.ts'
+import { type SubcommandRow, withHelp } from './subcommands.ts'
+
+const objectSubcommands: readonly SubcommandRow[] = [
+  [3, 'ENCODING <key>', 'Returns how Redis would store the key.'],
+  [3, 'FREQ <key>', 'Returns the logarithmic access counter of an LFU policy.'],
+  [3, 'IDLETIME <key>', 'Returns the seconds since the last access.'],
+  [3, 'REFCOUNT <key>', 'Returns 1.'],
+]
 
 export const objectCommands: Readonly<Record<string, Command>> = {
-  OBJECT: { keys: [2, 2, 1], arity: -2, run: withHelp('OBJECT', describe) },
-  // The server has the other subcommands.
-  MEMORY: { keys: [2, 2, 1], arity: -2, run: measure },
+  OBJECT: {
+    group: 'keyspace',
+    arity: -2,
+    flags: ['noKeyMiss'],
+    keys: [2, 2, 1],
+    keyFlags: ['RO'],
+    subcommands: objectSubcommands,
+    run: withHelp('OBJECT', objectSubcommands, describe),
+  },
+  // The server runs the subcommands that have no key.
+  MEMORY: {
+    group: 'server',
+    arity: -2,
+    keys: [2, 2, 1],
+    keyFlags: ['RO'],
+    subcommands: [
+      [2, 'DOCTOR', 'Describes problems with memory in words.', 'noKey'],
+      [2, 'MALLOC-STATS', 'Tells that the allocator has no statistics.', 'noKey'],
+      [2, 'PURGE', 'Has nothing to do: the garbage collector returns memory.', 'noKey'],
+      [2, 'STATS', 'Returns figures about memory.', 'noKey'],
+      [-3, 'USAGE <key> [SAMPLES <count>]', 'Estimates the bytes that a key takes.'],
+    ],
+    run: measure,
+  },
 }
 
 /** Above these sizes, Redis uses another encoding. */

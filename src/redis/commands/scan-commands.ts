@@ -11,7 +11,13 @@ import { listOf, pairsOf, ReplyList } from './reply-list.ts'
 const smallCountMax = 128
 
 export const scanCommands: Readonly<Record<string, Command>> = {
-  SCAN: { arity: -2, run: scanKeys },
+  SCAN: {
+    group: 'keyspace',
+    arity: -2,
+    flags: ['allKeys'],
+    needs: (args) => ({ kind: 'read', of: 'keys', names: [patternOfScan(args)], arePatterns: true }),
+    run: scanKeys,
+  },
   HSCAN: scanWith('hash', (keyspace, key, field) => keyspace.field(key, field) ?? ''),
   SSCAN: scanWith('set'),
   ZSCAN: scanWith('sortedSet', (keyspace, key, member) => formatDouble(keyspace.score(key, member) ?? 0)),
@@ -47,6 +53,7 @@ function scanWith(
   detailOf?: (keyspace: Keyspace, key: string, field: string) => string,
 ): Command {
   return {
+    group: part === 'sortedSet' ? 'sortedset' : part,
     keys: [1, 1, 1],
     type: part,
     arity: -3,
@@ -117,4 +124,12 @@ function readOptions(options: readonly string[]): ScanOptions | Refusal {
   }
   const glob = pattern === undefined ? undefined : Glob.parse(pattern)
   return glob !== undefined && 'error' in glob ? glob : { count, glob, type }
+}
+
+/** Each option has a value, and the last pattern counts. */
+function patternOfScan([, , ...options]: readonly string[]): string {
+  let pattern = ''
+  for (let i = 0; i < options.length; i += 2)
+    if (/^match$/i.test(options[i] ?? '')) pattern = options[i + 1] ?? ''
+  return pattern
 }

@@ -10,45 +10,70 @@ import {
 } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors } from './command.ts'
+import { adds, hasResult, movesMember, removes, stores } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { countedKeys, presets } from './presets.ts'
 import { pickRandom, randomFields } from './random-members.ts'
 import { listOf } from './reply-list.ts'
 
-const read = { keys: [1, 1, 1], type: 'set' } as const
-const change = { ...read, isWrite: true } as const
-const readMany = { keys: [1, -1, 1], type: 'set' } as const
-
 type Combine = (keyspace: Keyspace, keys: readonly string[]) => Steps<readonly string[]>
+
+const { read, fastRead, insertion, storing, removal, extraction, transfer } = presets({
+  group: 'set',
+  type: 'set',
+})
+const readMany = { ...read, keys: [1, -1, 1] } as const
 
 export const setCommands: Readonly<Record<string, Command>> = {
   SADD: {
-    ...change,
+    ...insertion,
     arity: -3,
+    flags: ['fast', 'quick'],
+    merge: 'merged',
+    isBlind: true,
+    events: adds('s', 'sadd', hasResult),
     run: (keyspace, [key = '', ...members]) =>
       countInSteps(members, (member) => keyspace.addMember(key, member)),
   },
   SREM: {
-    ...change,
+    ...removal,
     arity: -3,
+    flags: ['fast'],
+    merge: 'merged',
+    events: removes('s', 'srem'),
     run: (keyspace, [key = '', ...members]) =>
       countInSteps(members, (member) => keyspace.removeField(key, 'set', member)),
   },
   SMEMBERS: { ...read, arity: 2, run: (keyspace, [key = '']) => asSet(membersOf(keyspace, key)) },
-  SCARD: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'set') },
+  SCARD: {
+    ...fastRead,
+    arity: 2,
+    keyFlags: ['RO'],
+    run: (keyspace, [key = '']) => keyspace.count(key, 'set'),
+  },
   SISMEMBER: {
     ...read,
     arity: 3,
+    flags: ['fast', 'quick'],
+    keyFlags: ['RO'],
     run: (keyspace, [key = '', member = '']) => Number(keyspace.has(key, 'set', member)),
   },
   SMISMEMBER: {
-    ...read,
+    ...fastRead,
     arity: -3,
     run: (keyspace, [key = '', ...members]) =>
       listOf(members, (member) => Number(keyspace.has(key, 'set', member))),
   },
-  SMOVE: { keys: [1, 2, 1], isWrite: true, arity: 4, run: move },
-  SPOP: { ...change, arity: -2, run: pop },
+  SMOVE: { ...transfer, arity: 4, flags: ['fast'], merge: 'inexact', events: movesMember, run: move },
+  SPOP: {
+    ...extraction,
+    arity: -2,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: removes('s', 'spop'),
+    run: pop,
+  },
   SRANDMEMBER: {
     ...read,
     arity: -2,
@@ -57,10 +82,10 @@ export const setCommands: Readonly<Record<string, Command>> = {
   SUNION: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(union(keyspace, keys)) },
   SINTER: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(intersection(keyspace, keys)) },
   SDIFF: { ...readMany, arity: -2, run: (keyspace, keys) => asSet(difference(keyspace, keys)) },
-  SUNIONSTORE: storeWith(union),
-  SINTERSTORE: storeWith(intersection),
-  SDIFFSTORE: storeWith(difference),
-  SINTERCARD: { arity: -3, run: intersectionCount },
+  SUNIONSTORE: storeWith('sunionstore', union),
+  SINTERSTORE: storeWith('sinterstore', intersection),
+  SDIFFSTORE: storeWith('sdiffstore', difference),
+  SINTERCARD: { ...read, ...countedKeys(1), arity: -3, run: intersectionCount },
 }
 
 function move(keyspace: Keyspace, [from = '', to = '', member = '']: readonly string[]): Reply {
@@ -83,12 +108,17 @@ function* pop(keyspace: Keyspace, [key = '', count, ...rest]: readonly string[])
 }
 
 /** The key for the result may have any type: it is replaced. */
-function storeWith(combine: Combine): Command {
+function storeWith(event: string, combine: Combine): Command {
   return {
+    ...storing,
+    arity: -3,
+    // The destination may have any type, so `keys` leaves it out.
     keys: [2, -1, 1],
     type: 'set',
-    isWrite: true,
-    arity: -3,
+    findKeys: (args) => args.slice(1),
+    shownKeys: [1, -1, 1],
+    merge: 'inexact',
+    events: stores('s', event),
     *run(keyspace, [to = '', ...keys]) {
       const members = yield* combine(keyspace, keys)
       if (!fitsName(to, members.length)) return errors.keyTooLong

@@ -1,17 +1,37 @@
 import { eachInSteps, mapInSteps, type Steps, someInSteps, sortInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { firstKey, stores, targetOf } from './event-rules.ts'
+import { type Args, hasOption } from './facts.ts'
 import { tooMuchWritten } from './journal.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { ReplyList } from './reply-list.ts'
 
+const sorting = {
+  group: 'generic',
+  flags: ['dangerous', 'keyPatterns'],
+  keys: [1, 1, 1],
+  hasMovableKeys: true,
+  findKeys,
+  listKeys,
+} as const
+
 export const sortCommands: Readonly<Record<string, Command>> = {
-  SORT: { keys: [1, 1, 1], isWrite: true, arity: -2, run: (keyspace, args) => sort(keyspace, args, true) },
-  SORT_RO: { keys: [1, 1, 1], arity: -2, run: (keyspace, args) => sort(keyspace, args, false) },
+  SORT: {
+    ...sorting,
+    arity: -2,
+    keyFlags: ['RO access', 'OW update'],
+    isWrite: true,
+    mayGrow: (args) => hasOption(args, 1, /^store$/i),
+    merge: 'none',
+    events: stores('l', 'sortstore', (args) => targetOf(args, 2, /^store$/i), firstKey),
+    run: (keyspace, args) => sort(keyspace, args, true),
+  },
+  SORT_RO: { ...sorting, arity: -2, run: (keyspace, args) => sort(keyspace, args, false) },
 }
 
-export interface SortOptions {
+interface SortOptions {
   /** The BY pattern: it names the keys whose values are compared instead of the elements. */
   readonly by: string | undefined
   readonly isReverse: boolean
@@ -36,7 +56,7 @@ interface Item {
 }
 
 /** `args`: those after the key. */
-export function readSortOptions(args: readonly string[], mayStore: boolean): SortOptions | Refusal {
+function readSortOptions(args: readonly string[], mayStore: boolean): SortOptions | Refusal {
   let options: SortOptions = {
     ...{ by: undefined, isReverse: false, isAlpha: false },
     ...{ limit: [0, -1], shown: [], target: undefined },
@@ -62,6 +82,20 @@ export function readSortOptions(args: readonly string[], mayStore: boolean): Sor
     }
   }
   return { ...options, shown }
+}
+
+/** With a pattern, the request can read any key. */
+function findKeys([, key = '', ...args]: Args): Args | undefined {
+  const options = readSortOptions(args, true)
+  if ('error' in options || options.by?.includes('*') || options.shown.some((one) => one.includes('*')))
+    return undefined
+  return options.target === undefined ? [key] : [key, options.target]
+}
+
+/** The source and the target, whatever patterns there are. */
+function listKeys(args: Args): Args {
+  const store = args.findLastIndex((arg, at) => at > 1 && /^store$/i.test(arg))
+  return [args[1] ?? '', ...(store < 0 ? [] : args.slice(store + 1, store + 2))]
 }
 
 function* sort(keyspace: Keyspace, [key = '', ...args]: readonly string[], mayStore: boolean): Steps<Reply> {

@@ -10,8 +10,10 @@ import {
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { stores } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
+import { countedKeys, presets } from './presets.ts'
 import { distinct, subtract } from './set-commands.ts'
 import { scoredReply } from './sorted-set-commands.ts'
 
@@ -37,26 +39,29 @@ const joins: Readonly<Record<string, Join>> = {
   MAX: Math.max,
 }
 
+const { read, storing } = presets({ group: 'sortedset' })
+const readMany = { ...read, ...countedKeys(1) }
+
 export const sortedSetAlgebra: Readonly<Record<string, Command>> = {
-  ZUNION: { arity: -3, run: (keyspace, args) => show(keyspace, args, 'zunion', union) },
-  ZINTER: { arity: -3, run: (keyspace, args) => show(keyspace, args, 'zinter', intersection) },
-  ZDIFF: { arity: -3, run: (keyspace, args) => show(keyspace, args, 'zdiff', difference) },
-  ZINTERCARD: { arity: -3, run: intersectionCount },
-  ZUNIONSTORE: {
+  ZUNION: { ...readMany, arity: -3, run: (keyspace, args) => show(keyspace, args, 'zunion', union) },
+  ZINTER: { ...readMany, arity: -3, run: (keyspace, args) => show(keyspace, args, 'zinter', intersection) },
+  ZDIFF: { ...readMany, arity: -3, run: (keyspace, args) => show(keyspace, args, 'zdiff', difference) },
+  ZINTERCARD: { ...readMany, arity: -3, run: intersectionCount },
+  ZUNIONSTORE: storeWith('zunionstore', union),
+  ZINTERSTORE: storeWith('zinterstore', intersection),
+  ZDIFFSTORE: storeWith('zdiffstore', difference),
+}
+
+function storeWith(name: string, combine: Combine): Command {
+  return {
+    ...storing,
+    ...countedKeys(2, { hasTarget: true }),
     arity: -4,
-    isWrite: true,
-    run: (keyspace, args) => store(keyspace, args, 'zunionstore', union),
-  },
-  ZINTERSTORE: {
-    arity: -4,
-    isWrite: true,
-    run: (keyspace, args) => store(keyspace, args, 'zinterstore', intersection),
-  },
-  ZDIFFSTORE: {
-    arity: -4,
-    isWrite: true,
-    run: (keyspace, args) => store(keyspace, args, 'zdiffstore', difference),
-  },
+    shownKeys: [1, 1, 1],
+    merge: 'inexact',
+    events: stores('z', name),
+    run: (keyspace, args) => store(keyspace, args, name, combine),
+  }
 }
 
 function* show(keyspace: Keyspace, args: readonly string[], command: string, combine: Combine): Steps<Reply> {

@@ -2,23 +2,41 @@ import { countInSteps, eachInSteps, mapInSteps, type Steps } from '../../base/ut
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
+import { popsFirst, removes, setsScores } from './event-rules.ts'
+import type { Args, MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
+import { countedKeys, presets } from './presets.ts'
 import { pickRandom } from './random-members.ts'
 import { listOf } from './reply-list.ts'
 
-const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
-const change = { ...read, isWrite: true } as const
-/** The command checks the type itself, because Redis reports a wrong count first. */
-const untyped = { keys: [1, 1, 1], isWrite: true } as const
 const noNumber = { error: 'ERR resulting score is not a number (NaN)' }
 
+const { read, fastRead, update, change, removal, extraction } = presets({
+  group: 'sortedset',
+  type: 'sortedSet',
+})
+/** The command checks the type itself, because Redis reports a wrong count first. */
+const popping = { ...extraction, type: undefined, flags: ['fast'], merge: 'inexact' } as const
+
 export const sortedSetCommands: Readonly<Record<string, Command>> = {
-  ZADD: { ...change, arity: -4, run: addScore },
+  ZADD: {
+    ...update,
+    arity: -4,
+    flags: ['fast', 'quick'],
+    merge: mergeOfScores,
+    isBlind: ([, , option = '']) => !/^(nx|xx|gt|lt|ch|incr)$/i.test(option),
+    events: setsScores(2, 'zadd'),
+    run: addScore,
+  },
   ZINCRBY: {
     ...change,
     arity: 4,
+    flags: ['fast'],
+    merge: 'inexact',
+    isBlind: true,
+    events: setsScores(2, 'zincr'),
     run: (keyspace, [key = '', amount = '', member = '']) => {
       const number = parseFloatArgument(amount)
       if (number === undefined) return errors.notFloat
@@ -27,27 +45,53 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     },
   },
   ZREM: {
-    ...change,
+    ...removal,
     arity: -3,
+    flags: ['fast'],
+    merge: 'merged',
+    events: removes('z', 'zrem'),
     run: (keyspace, [key = '', ...members]) =>
       countInSteps(members, (member) => keyspace.removeField(key, 'sortedSet', member)),
   },
-  ZCARD: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.count(key, 'sortedSet') },
+  ZCARD: {
+    ...fastRead,
+    arity: 2,
+    keyFlags: ['RO'],
+    run: (keyspace, [key = '']) => keyspace.count(key, 'sortedSet'),
+  },
   ZSCORE: {
     ...read,
     arity: 3,
+    flags: ['fast', 'quick'],
     run: (keyspace, [key = '', member = '']) => scoreReply(keyspace, key, member),
   },
   ZMSCORE: {
-    ...read,
+    ...fastRead,
     arity: -3,
     run: (keyspace, [key = '', ...members]) => listOf(members, (member) => scoreReply(keyspace, key, member)),
   },
-  ZRANK: { ...read, arity: 3, run: (keyspace, args) => rank(keyspace, args, false) },
-  ZREVRANK: { ...read, arity: 3, run: (keyspace, args) => rank(keyspace, args, true) },
-  ZPOPMIN: { ...untyped, arity: -2, run: (keyspace, args) => pop(keyspace, args, false) },
-  ZPOPMAX: { ...untyped, arity: -2, run: (keyspace, args) => pop(keyspace, args, true) },
-  ZMPOP: { arity: -4, isWrite: true, run: popFirst },
+  ZRANK: { ...fastRead, arity: 3, run: (keyspace, args) => rank(keyspace, args, false) },
+  ZREVRANK: { ...fastRead, arity: 3, run: (keyspace, args) => rank(keyspace, args, true) },
+  ZPOPMIN: {
+    ...popping,
+    arity: -2,
+    events: removes('z', 'zpopmin'),
+    run: (keyspace, args) => pop(keyspace, args, false),
+  },
+  ZPOPMAX: {
+    ...popping,
+    arity: -2,
+    events: removes('z', 'zpopmax'),
+    run: (keyspace, args) => pop(keyspace, args, true),
+  },
+  ZMPOP: {
+    ...extraction,
+    ...countedKeys(1),
+    arity: -4,
+    merge: 'inexact',
+    events: popsFirst('z', (side) => `zpop${side}`),
+    run: popFirst,
+  },
   ZRANDMEMBER: {
     ...read,
     arity: -2,
@@ -169,4 +213,10 @@ function isAllowed(options: ReadonlySet<string>, before: number | undefined, sco
   return (
     !options.has('NX') && !(options.has('GT') && score <= before) && !(options.has('LT') && score >= before)
   )
+}
+
+/** For ZADD and GEOADD. Each option but CH makes the effect depend on the old score. */
+export function mergeOfScores(args: Args): MergeClass {
+  const option = args[/^ch$/i.test(args[2] ?? '') ? 3 : 2] ?? ''
+  return args.length > 3 && /^(nx|xx|gt|lt|incr)$/i.test(option) ? 'inexact' : 'merged'
 }

@@ -2,13 +2,12 @@ import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored, ScoreOrder } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { removes, stores } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 import { memberBound, notFloat, notLexRange, scoreBound } from './range-bounds.ts'
 import { scoredReply } from './sorted-set-commands.ts'
-
-const read = { keys: [1, 1, 1], type: 'sortedSet' } as const
-const change = { ...read, isWrite: true } as const
 
 /** How the ends of a range are given: as positions, scores, or members of one score. */
 type By = 'position' | 'score' | 'member'
@@ -21,6 +20,8 @@ interface RangeOptions {
   /** Below 0 for all. */
   limit: number
 }
+
+const { read, fastRead, storing, removal } = presets({ group: 'sortedset', type: 'sortedSet' })
 
 export const sortedSetRanges: Readonly<Record<string, Command>> = {
   ZRANGE: {
@@ -53,16 +54,37 @@ export const sortedSetRanges: Readonly<Record<string, Command>> = {
     arity: -4,
     run: (keyspace, args) => range(keyspace, args, 'LIMIT', { by: 'member', isReverse: true }),
   },
-  ZRANGESTORE: { keys: [1, 2, 1], isWrite: true, arity: -5, run: storeRange },
-  ZCOUNT: { ...read, arity: 4, run: (keyspace, args) => count(keyspace, args, 'score') },
-  ZLEXCOUNT: { ...read, arity: 4, run: (keyspace, args) => count(keyspace, args, 'member') },
+  ZRANGESTORE: {
+    ...storing,
+    arity: -5,
+    keys: [1, 2, 1],
+    merge: 'inexact',
+    events: stores('z', 'zrangestore'),
+    run: storeRange,
+  },
+  ZCOUNT: { ...fastRead, arity: 4, run: (keyspace, args) => count(keyspace, args, 'score') },
+  ZLEXCOUNT: { ...fastRead, arity: 4, run: (keyspace, args) => count(keyspace, args, 'member') },
   ZREMRANGEBYRANK: {
-    ...change,
+    ...removal,
     arity: 4,
+    merge: 'inexact',
+    events: removes('z', 'zremrangebyrank'),
     run: (keyspace, args) => removeRange(keyspace, args, 'position'),
   },
-  ZREMRANGEBYSCORE: { ...change, arity: 4, run: (keyspace, args) => removeRange(keyspace, args, 'score') },
-  ZREMRANGEBYLEX: { ...change, arity: 4, run: (keyspace, args) => removeRange(keyspace, args, 'member') },
+  ZREMRANGEBYSCORE: {
+    ...removal,
+    arity: 4,
+    merge: 'merged',
+    events: removes('z', 'zremrangebyscore'),
+    run: (keyspace, args) => removeRange(keyspace, args, 'score'),
+  },
+  ZREMRANGEBYLEX: {
+    ...removal,
+    arity: 4,
+    merge: 'merged',
+    events: removes('z', 'zremrangebylex'),
+    run: (keyspace, args) => removeRange(keyspace, args, 'member'),
+  },
 }
 
 function range(

@@ -2,24 +2,33 @@ import { countInSteps, mapInSteps, type Steps, someInSteps } from '../../base/ut
 import type { Reply } from '../codec/index.ts'
 import { type Delivery, deliveryField, encodeDelivery, type StreamGroup } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { type EventRule, firstKey, newConsumers, noEvents } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 import { findEntry, showEachOnce, showEntry } from './stream.ts'
 import { findGroup, type GroupName, groupState, saveGroup, touchConsumer } from './stream-groups.ts'
 import { firstId, noId, readBound, readId, showId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 
-const read = { keys: [1, 1, 1], type: 'stream' } as const
-const change = { ...read, isWrite: true } as const
 /** XAUTOCLAIM scans this many pending entries for each one that it may claim. */
 const attemptsPerClaim = 10
 
+const { read, update } = presets({ group: 'stream', type: 'stream' })
+/** A consumer needs these in order to remove entries, so they run on a full node. */
+const consuming = { ...update, flags: ['fast'], mayGrow: false, merge: 'none' } as const
+const claims: EventRule = {
+  sources: firstKey,
+  probes: ([, key = '', group = '']) => [['XINFO', 'CONSUMERS', key, group]],
+  events: newConsumers,
+}
+
 /** The commands on the pending entries list (PEL): entries that were delivered and not acknowledged. */
 export const streamClaims: Readonly<Record<string, Command>> = {
-  XACK: { ...change, arity: -4, run: acknowledge },
+  XACK: { ...consuming, arity: -4, events: noEvents, run: acknowledge },
   XPENDING: { ...read, arity: -3, run: listPending },
-  XCLAIM: { ...change, arity: -6, run: claim },
-  XAUTOCLAIM: { ...change, arity: -6, run: claimNext },
+  XCLAIM: { ...consuming, arity: -6, events: claims, run: claim },
+  XAUTOCLAIM: { ...consuming, arity: -6, keyFlags: ['RW delete'], events: claims, run: claimNext },
 }
 
 function* acknowledge(keyspace: Keyspace, [key = '', group = '', ...args]: readonly string[]): Steps<Reply> {

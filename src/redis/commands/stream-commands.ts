@@ -1,19 +1,25 @@
 import { filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
+import { adds, addsEntry, hasResult } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
 import { entriesIn, pack, removeEntries, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
 import { firstId, idOf, nextId, noId, partsOf, readBound, readId, readNumber, showId } from './stream-ids.ts'
 import { readTrimOptions, trim } from './stream-trim.ts'
 
-const read = { keys: [1, 1, 1], type: 'stream' } as const
-const change = { ...read, isWrite: true } as const
+const { read, fastRead, update, removal } = presets({ group: 'stream', type: 'stream' })
 
 export const streamCommands: Readonly<Record<string, Command>> = {
-  XADD: { ...change, arity: -5, run: add },
-  XLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.entries(key).count },
+  XADD: { ...update, arity: -5, flags: ['fast', 'queue'], merge: 'none', events: addsEntry, run: add },
+  XLEN: {
+    ...fastRead,
+    arity: 2,
+    keyFlags: ['RO'],
+    run: (keyspace, [key = '']) => keyspace.entries(key).count,
+  },
   XRANGE: {
     ...read,
     arity: -4,
@@ -26,16 +32,32 @@ export const streamCommands: Readonly<Record<string, Command>> = {
     run: (keyspace, [key = '', last = '', first = '', ...options]) =>
       range(keyspace, key, { first, last, options, isReverse: true }),
   },
-  XDEL: { ...change, arity: -3, run: remove },
+  XDEL: {
+    ...removal,
+    arity: -3,
+    flags: ['fast'],
+    merge: 'none',
+    events: adds('t', 'xdel', hasResult),
+    run: remove,
+  },
   XTRIM: {
-    ...change,
+    ...removal,
     arity: -4,
+    merge: 'none',
+    events: adds('t', 'xtrim', hasResult),
     run: (keyspace, [key = '', ...args]) => {
       const options = readTrimOptions(args, 'XTRIM')
       return 'error' in options ? options : trim(keyspace, key, options)
     },
   },
-  XSETID: { ...change, arity: -3, run: setLastId },
+  XSETID: {
+    ...update,
+    arity: -3,
+    flags: ['fast'],
+    merge: 'none',
+    events: adds('t', 'xsetid'),
+    run: setLastId,
+  },
 }
 
 function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {

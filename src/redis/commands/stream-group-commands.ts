@@ -1,6 +1,8 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
+import { managesGroup } from './event-rules.ts'
+import type { Args, KeyFlags } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { saveState, stateOf } from './stream.ts'
@@ -14,7 +16,7 @@ import {
 } from './stream-groups.ts'
 import { noId, readId, readLooseId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
-import { withHelp } from './subcommands.ts'
+import { type SubcommandRow, withHelp } from './subcommands.ts'
 
 /** How many arguments follow the name of the group, at least. */
 const argumentCounts: Readonly<Record<string, number>> = {
@@ -29,13 +31,28 @@ const noStream =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option ' +
   'to create an empty stream automatically.'
 
+const subcommands: readonly SubcommandRow[] = [
+  [-5, 'CREATE <key> <group> (<id>|$) [MKSTREAM] [ENTRIESREAD <count>]', 'Creates a consumer group.'],
+  [5, 'CREATECONSUMER <key> <group> <consumer>', 'Adds a consumer.'],
+  [5, 'DELCONSUMER <key> <group> <consumer>', 'Removes a consumer and its pending entries.'],
+  [4, 'DESTROY <key> <group>', 'Deletes a group.'],
+  [-5, 'SETID <key> <group> (<id>|$) [ENTRIESREAD <count>]', 'Sets the last delivered id of a group.'],
+]
+
 export const streamGroupCommands: Readonly<Record<string, Command>> = {
   XGROUP: {
+    group: 'stream',
+    arity: -2,
+    flags: ['queue', 'wakes'],
+    subcommands,
     keys: [2, 2, 1],
     type: 'stream',
+    keyFlags: keyFlagsOf,
     isWrite: true,
-    arity: -2,
-    run: withHelp('XGROUP', manage),
+    mayGrow: creates,
+    merge: 'none',
+    events: managesGroup,
+    run: withHelp('XGROUP', subcommands, manage),
   },
 }
 
@@ -115,4 +132,13 @@ function setId(keyspace: Keyspace, name: GroupName, arg: string, { readCount }: 
 
 export function noGroupFor({ key, group }: GroupName): Refusal {
   return { error: `NOGROUP No such consumer group '${group}' for key name '${key}'` }
+}
+
+function creates([, action = '']: Args): boolean {
+  return /^create/i.test(action)
+}
+
+function keyFlagsOf(args: Args): KeyFlags {
+  if (creates(args)) return ['RW insert']
+  return /^setid$/i.test(args[1] ?? '') ? ['RW update'] : ['RW delete']
 }

@@ -8,10 +8,23 @@ import { entriesIn, showEntry } from './stream.ts'
 import { noGroupFor } from './stream-group-commands.ts'
 import { countsOf, findGroup, groupState, lagOf } from './stream-groups.ts'
 import { firstId, lastId, showId } from './stream-ids.ts'
-import { withHelp } from './subcommands.ts'
+import { type SubcommandRow, withHelp } from './subcommands.ts'
+
+const subcommands: readonly SubcommandRow[] = [
+  [4, 'CONSUMERS <key> <group>', 'Describes the consumers of a group.'],
+  [3, 'GROUPS <key>', 'Describes the groups of a stream.'],
+  [-3, 'STREAM <key> [FULL [COUNT <count>]]', 'Describes a stream.'],
+]
 
 export const streamInformation: Readonly<Record<string, Command>> = {
-  XINFO: { keys: [2, 2, 1], type: 'stream', arity: -2, run: withHelp('XINFO', describe) },
+  XINFO: {
+    group: 'stream',
+    arity: -2,
+    subcommands,
+    keys: [2, 2, 1],
+    type: 'stream',
+    run: withHelp('XINFO', subcommands, describe),
+  },
 }
 
 /** How many entries and deliveries XINFO STREAM FULL shows. */

@@ -2,6 +2,8 @@ import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { StreamConsumer, StreamEntry, StreamGroup } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
+import { allKeys, newConsumers } from './event-rules.ts'
+import type { Args } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { entriesIn, findEntry, showEachOnce } from './stream.ts'
 import { deliver } from './stream-claims.ts'
@@ -17,12 +19,26 @@ import {
 import { lastId, nextId, noId, readId, showId } from './stream-ids.ts'
 import { readStreamsRequest, type StreamsRequest } from './stream-requests.ts'
 
+const reading = {
+  group: 'stream',
+  flags: ['queue'],
+  keys: undefined,
+  hasMovableKeys: true,
+  findKeys,
+  withTimeout: (args: Args, timeoutMs: number) => args.with(blockOptionAt(args) + 1, `${timeoutMs}`),
+} as const
+
 /** They reply at once. `redis/server` implements BLOCK. */
 export const streamReads: Readonly<Record<string, Command>> = {
-  XREAD: { arity: -4, run: (keyspace, args) => readStreams(keyspace, ['XREAD', ...args]) },
+  XREAD: { ...reading, arity: -4, run: (keyspace, args) => readStreams(keyspace, ['XREAD', ...args]) },
   XREADGROUP: {
+    ...reading,
     arity: -7,
+    keyFlags: ['RW access update'],
     isWrite: true,
+    mayGrow: false,
+    merge: 'none',
+    events: { keys: allKeys, probes: consumersOfRead, events: newConsumers },
     run: (keyspace, args) => readStreams(keyspace, ['XREADGROUP', ...args]),
   },
 }
@@ -147,4 +163,26 @@ function* readAgain(
     deliver(keyspace, name, { ...delivery, atMs: keyspace.nowMs, count: delivery.count + 1 })
     return show(entry)
   })
+}
+
+function findKeys(args: Args): Args | undefined {
+  const request = readStreamsRequest(args)
+  return 'error' in request ? undefined : request.streams.map(({ key }) => key)
+}
+
+function consumersOfRead(args: Args): readonly Args[] {
+  const request = readStreamsRequest(args)
+  if ('error' in request) return []
+  return request.streams.map(({ key }) => ['XINFO', 'CONSUMERS', key, request.reader?.group ?? ''])
+}
+
+/** The last one counts. A group, a consumer or a stream may have the name of an option. */
+function blockOptionAt(args: readonly string[]): number {
+  let found = 0
+  for (let at = 1; !/^streams$/i.test(args[at] ?? 'streams'); ) {
+    const option = (args[at] ?? '').toUpperCase()
+    if (option === 'BLOCK') found = at
+    at += option === 'NOACK' ? 1 : option === 'GROUP' ? 3 : 2
+  }
+  return found
 }

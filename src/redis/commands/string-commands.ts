@@ -2,36 +2,90 @@ import { eachInSteps, finish, type Steps, someInSteps } from '../../base/util/in
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors, ok } from './command.ts'
+import {
+  adds,
+  deletesKeys,
+  firstKey,
+  getsAndExpires,
+  hasResult,
+  setsString,
+  setsStrings,
+  setsWithTtl,
+} from './event-rules.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
+import { type Args, hasOption, type MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'
 import { parseIndex } from './numbers.ts'
+import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
-
-const read = { keys: [1, 1, 1], type: 'string' } as const
-const change = { ...read, isWrite: true } as const
-/** A write that replaces a key of any type. */
-const overwrite = { keys: [1, 1, 1], isWrite: true } as const
 
 const tooLong = { error: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)' }
 
+const { read, fastRead, insertion, update, change, overwrite, extraction } = presets({
+  group: 'string',
+  type: 'string',
+})
+const ifMissing = { ...overwrite, keyFlags: ['OW insert'], merge: 'decided' } as const
+const withTtl = {
+  ...overwrite,
+  merge: 'merged',
+  isBlind: true,
+  lockStep: 'setWithTtl',
+  events: setsWithTtl,
+} as const
+const counting = {
+  ...change,
+  flags: ['fast', 'quick'],
+  merge: 'inexact',
+  isBlind: true,
+  events: adds('$', 'incrby'),
+} as const
+
 export const stringCommands: Readonly<Record<string, Command>> = {
-  GET: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.string(key) ?? null },
-  SET: { ...overwrite, arity: -3, run: set },
-  SETNX: {
+  GET: {
+    ...read,
+    arity: 2,
+    flags: ['fast', 'quick', 'onHints'],
+    lockStep: 'get',
+    run: (keyspace, [key = '']) => keyspace.string(key) ?? null,
+  },
+  SET: {
     ...overwrite,
+    arity: -3,
+    flags: ['quick'],
+    keyFlags: (args) => (hasOption(args, 3, /^get$/i) ? ['RW access update'] : ['OW update']),
+    merge: mergeOfSet,
+    isBlind: isPlainSet,
+    lockStep: (args) => (hasOption(args, 3, /^nx$/i) ? 'setIfMissing' : 'set'),
+    events: setsString,
+    run: set,
+  },
+  SETNX: {
+    ...ifMissing,
     arity: 3,
+    flags: ['fast'],
+    lockStep: 'setIfMissing',
+    events: adds('$', 'set', hasResult),
     run: (keyspace, [key = '', value = '']) => {
       if (keyspace.isTaken(key)) return 0
       keyspace.setString(key, value)
       return 1
     },
   },
-  SETEX: { ...overwrite, arity: 4, run: (keyspace, args) => setFor(keyspace, args, 'EX', 'setex') },
-  PSETEX: { ...overwrite, arity: 4, run: (keyspace, args) => setFor(keyspace, args, 'PX', 'psetex') },
+  SETEX: {
+    ...withTtl,
+    arity: 4,
+    flags: ['quick'],
+    run: (keyspace, args) => setFor(keyspace, args, 'EX', 'setex'),
+  },
+  PSETEX: { ...withTtl, arity: 4, run: (keyspace, args) => setFor(keyspace, args, 'PX', 'psetex') },
   GETSET: {
     ...change,
     arity: 3,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: { ...adds('$', 'set'), sources: firstKey },
     run: (keyspace, [key = '', value = '']) => {
       const before = keyspace.string(key) ?? null
       keyspace.setString(key, value)
@@ -39,37 +93,63 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     },
   },
   GETDEL: {
-    ...change,
+    ...extraction,
     arity: 2,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: { ...deletesKeys, sources: firstKey },
     run: (keyspace, [key = '']) => {
       const value = keyspace.string(key) ?? null
       finish(keyspace.remove(key))
       return value
     },
   },
-  GETEX: { ...change, arity: -2, run: getAndExpire },
-  MGET: {
+  GETEX: {
+    ...change,
     arity: -2,
+    flags: ['fast'],
+    mayGrow: false,
+    merge: 'merged',
+    events: getsAndExpires,
+    run: getAndExpire,
+  },
+  MGET: {
+    group: 'string',
+    arity: -2,
+    flags: ['fast', 'splittable', 'onHints'],
     keys: [1, -1, 1],
     run: (keyspace, keys) =>
       listOf(keys, (key) => (keyspace.typeOf(key) === 'string' ? (keyspace.string(key) ?? null) : null)),
   },
   MSET: {
+    ...overwrite,
     arity: -3,
+    flags: ['splittable'],
     keys: [1, -1, 2],
-    isWrite: true,
+    merge: 'merged',
+    isBlind: true,
+    events: setsStrings,
     run: (keyspace, args) => setMany(keyspace, args, 'mset'),
   },
   MSETNX: {
+    ...ifMissing,
     arity: -3,
     keys: [1, -1, 2],
-    isWrite: true,
+    events: setsStrings,
     run: (keyspace, args) => setMany(keyspace, args, 'msetnx'),
   },
-  STRLEN: { ...read, arity: 2, run: (keyspace, [key = '']) => keyspace.stringSize(key) },
+  STRLEN: {
+    ...fastRead,
+    arity: 2,
+    keyFlags: ['RO'],
+    run: (keyspace, [key = '']) => keyspace.stringSize(key),
+  },
   APPEND: {
-    ...change,
+    ...insertion,
     arity: 3,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: adds('$', 'append'),
     run: (keyspace, [key = '', value = '']) => {
       const size = keyspace.stringSize(key)
       if (size + value.length > keyspace.stringSizeMax) return tooLong
@@ -79,11 +159,17 @@ export const stringCommands: Readonly<Record<string, Command>> = {
   },
   GETRANGE: { ...read, arity: 4, run: getRange },
   SUBSTR: { ...read, arity: 4, run: getRange },
-  SETRANGE: { ...change, arity: 4, run: setRange },
-  INCR: { ...change, arity: 2, run: (keyspace, [key = '']) => add(keyspace, key, 1n) },
-  DECR: { ...change, arity: 2, run: (keyspace, [key = '']) => add(keyspace, key, -1n) },
+  SETRANGE: {
+    ...update,
+    arity: 4,
+    merge: 'inexact',
+    events: adds('$', 'setrange', ({ args }) => args[3] !== ''),
+    run: setRange,
+  },
+  INCR: { ...counting, arity: 2, run: (keyspace, [key = '']) => add(keyspace, key, 1n) },
+  DECR: { ...counting, arity: 2, run: (keyspace, [key = '']) => add(keyspace, key, -1n) },
   INCRBY: {
-    ...change,
+    ...counting,
     arity: 3,
     run: (keyspace, [key = '', amount = '']) => {
       const number = parseInteger(amount)
@@ -91,7 +177,7 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     },
   },
   DECRBY: {
-    ...change,
+    ...counting,
     arity: 3,
     run: (keyspace, [key = '', amount = '']) => {
       const number = parseInteger(amount)
@@ -100,7 +186,14 @@ export const stringCommands: Readonly<Record<string, Command>> = {
       return add(keyspace, key, -number)
     },
   },
-  INCRBYFLOAT: { ...change, arity: 3, run: addFloat },
+  INCRBYFLOAT: {
+    ...change,
+    arity: 3,
+    flags: ['fast'],
+    merge: 'tried',
+    events: adds('$', 'incrbyfloat'),
+    run: addFloat,
+  },
 }
 
 function set(keyspace: Keyspace, [key = '', value = '', ...options]: readonly string[]): Reply {
@@ -211,4 +304,14 @@ function addFloat(keyspace: Keyspace, [key = '', amount = '']: readonly string[]
   if (value === undefined) return { error: 'ERR increment would produce NaN or Infinity' }
   keyspace.setString(key, value, 'keep')
   return value
+}
+
+/** No option tests or returns the old value. */
+function isPlainSet(args: Args): boolean {
+  return args.length <= 3 || !hasOption(args, 3, /^(nx|xx|get)$/i)
+}
+
+function mergeOfSet(args: Args): MergeClass {
+  if (isPlainSet(args)) return 'merged'
+  return hasOption(args, 3, /^(nx|xx)$/i) ? 'decided' : 'inexact'
 }

@@ -17,7 +17,7 @@ interface Run {
 }
 
 export const subsequenceCommands: Readonly<Record<string, Command>> = {
-  LCS: { keys: [1, 2, 1], arity: -3, run: longestCommonSubsequence },
+  LCS: { group: 'string', arity: -3, keys: [1, 2, 1], run: longestCommonSubsequence },
 }
 
 function* longestCommonSubsequence(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {

@@ -6,8 +6,10 @@ import { bytesFromLatin1, crc32c, finish } from '../../base/util/index.ts'
 import type { Seen } from '../clocks/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors } from './command.ts'
+import { deletesKeys, setsVersion } from './event-rules.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
+import { presets } from './presets.ts'
 
 /** A client that never reads would add a sibling with each write. Their total size has the limit of one string. */
 const versionCountMax = 100
@@ -25,10 +27,12 @@ const tooManyVersions: Reply = {
 }
 const unseenIncrements: Reply = { error: 'CONFLICT The key has increments that the context has not seen' }
 
+const { read, change } = presets({ group: 'string', type: 'string' })
+
 export const versionCommands: Readonly<Record<string, Command>> = {
-  VGET: { arity: 2, keys: [1, 1, 1], type: 'string', run: getVersions },
-  VSET: { arity: -4, keys: [1, 1, 1], type: 'string', isWrite: true, run: setVersion },
-  VDEL: { arity: 3, keys: [1, 1, 1], type: 'string', isWrite: true, run: removeVersions },
+  VGET: { ...read, arity: 2, run: getVersions },
+  VSET: { ...change, arity: -4, merge: 'merged', events: setsVersion, run: setVersion },
+  VDEL: { ...change, arity: 3, mayGrow: false, merge: 'merged', events: deletesKeys, run: removeVersions },
 }
 
 /** Shape: `[context, [[value, Unix milliseconds], ...]]`. The last version is the one that GET returns. */

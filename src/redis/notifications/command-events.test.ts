@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
-import { finish } from '../../base/util/index.ts'
-import { commandNames, findCommand, start } from '../commands/index.ts'
+import { finish, present } from '../../base/util/index.ts'
+import { findCommand, start } from '../commands/index.ts'
 import { runWithEvents } from './command-events.ts'
 import { EventClasses, normalEventClasses } from './event-classes.ts'
-import { eventRules } from './event-rules.ts'
 
 /** Requests in order, each with the events that Redis 7.0.15 published for it. */
 const recorded = `
@@ -161,7 +160,7 @@ test('commands have the events of Redis, in its order', () => {
       const events: string[] = []
       const steps = runWithEvents(
         {
-          name: args[0] as string,
+          record: present(findCommand(args[0] ?? ''), 'a known command'),
           args,
           run: () => start(keyspace, args),
           probe: (probe) => start(keyspace, probe),
@@ -176,13 +175,6 @@ test('commands have the events of Redis, in its order', () => {
       return `${args.join(' ')} => ${events.join(', ')}`.trim()
     })
   assert.deepEqual(replayed, recorded.trim().split('\n'))
-})
-
-test('every write has a rule for its events', () => {
-  assert.deepEqual(
-    commandNames.filter((name) => findCommand(name)?.isWrite && !eventRules.has(name)),
-    [],
-  )
 })
 
 test('the setting is shown in one form, and selects classes and channels', () => {

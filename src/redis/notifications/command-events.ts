@@ -1,15 +1,13 @@
 import { type Steps, StringSet, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { requestKeys } from '../commands/index.ts'
-import type { EventClasses, KeyEvent } from './event-classes.ts'
-import { eventRules } from './event-rules.ts'
+import { type Command, type KeyEvent, requestKeys } from '../commands/index.ts'
+import type { EventClasses } from './event-classes.ts'
 
 type Work = Reply | Steps<Reply>
 
 /** A data command that is about to run. */
 interface ObservedCommand {
-  /** In upper case. */
-  readonly name: string
+  readonly record: Command
   readonly args: readonly string[]
   run(): Work
   /** Runs a read on the same database. */
@@ -19,14 +17,11 @@ interface ObservedCommand {
 
 /** Runs the command, raises its events in order, and returns its reply. It may raise some that `classes` lacks. */
 export function* runWithEvents(command: ObservedCommand, classes: EventClasses): Steps<Reply> {
-  const { name, args } = command
-  const rule = eventRules.get(name)
-  const sources = !classes.has('m')
-    ? []
-    : rule === undefined
-      ? keysOfRead(command)
-      : (rule.sources?.(args) ?? [])
-  const keys = rule === undefined ? [] : (rule.keys?.(args) ?? args.slice(1, 2))
+  const { record, args } = command
+  const rule = record.events
+  const named = requestKeys(args, record) ?? []
+  const sources = classes.has('m') ? sourcesOf(command, named) : []
+  const keys = rule === undefined ? [] : (rule.keys?.(args, named) ?? args.slice(1, 2))
   const probes = rule?.probes?.(args) ?? []
   const existed = yield* existing(command, sources.concat(keys))
   const before = yield* repliesTo(command, probes)
@@ -46,9 +41,10 @@ export function* runWithEvents(command: ObservedCommand, classes: EventClasses):
   return reply
 }
 
-/** OBJECT only describes a key, so Redis reports no miss. So does PEEK. */
-function keysOfRead({ name, args }: ObservedCommand): readonly string[] {
-  return name === 'OBJECT' || name === 'PEEK' ? [] : (requestKeys(args) ?? [])
+/** The keys that raise a `keymiss` if they are missing. */
+function sourcesOf({ record, args }: ObservedCommand, named: readonly string[]): readonly string[] {
+  if (record.isWrite) return record.events.sources?.(args, named) ?? []
+  return record.flags?.includes('noKeyMiss') ? [] : named
 }
 
 /** TYPE leaves the idle time of a key as it is. */

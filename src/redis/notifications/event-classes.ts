@@ -1,13 +1,4 @@
-/** The letter of a class in the setting `notify-keyspace-events`. */
-export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 'x' | 'e' | 't' | 'm' | 'n'
-
-export interface KeyEvent {
-  readonly class: EventClass
-  readonly name: string
-  readonly key: string
-  /** Default: the database of the command. */
-  readonly database?: number
-}
+import type { EventClass, KeyEvent } from '../commands/index.ts'
 
 /** What `A` stands for. `d` is for modules, and so has no events here. */
 const allClasses = 'g$lshzxetd'

@@ -1,17 +1,19 @@
 /**
  * notifications: what clients are told about changed keys. Pure: requests and changed keys in, events and invalidations out.
  *
- * The events of a command follow from its request, its reply, and a few reads before and after it. So commands know nothing of
- * them, both keyspaces have the same ones, and they cost nothing while they are switched off.
+ * The events of a command follow from its request, its reply, and a few reads before and after it. The rule for that is
+ * `events` in its record. So its `run` knows nothing of them, both keyspaces have the same ones, and they cost nothing while they
+ * are switched off.
  *
  * Invariants
  * 1. Events have the names and the order of Redis 7.0, and those of hash field expiry follow 7.4. A command that fails has none.
  * 2. A key leaves the tracking table only with an invalidation for its readers. An invalidation too many is harmless.
  *
- * Files in reading order: `event-classes`, `event-rules`, `command-events`, `tracking-table`.
+ * Files in reading order: `event-classes`, `command-events`, `tracking-table`.
  *
  * Sources: `notify.c` and `tracking.c` of Redis 7.0.15, and the callers of `notifyKeyspaceEvent` in 7.4.1.
  */
+export type { KeyEvent } from '../commands/index.ts'
 export { runWithEvents } from './command-events.ts'
-export { EventClasses, type KeyEvent, normalEventClasses } from './event-classes.ts'
+export { EventClasses, normalEventClasses } from './event-classes.ts'
 export { type Reader, TrackingTable } from './tracking-table.ts'

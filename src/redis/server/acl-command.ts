@@ -104,7 +104,7 @@ function dryRun(access: RedisAccess | undefined, user: string, request: Request)
   if (command.kind === 'unknown') return { error: `ERR Command '${args[0]?.slice(0, 128)}' not found` }
   if (problem !== undefined) return problem
   const login = new Login(access, inUnicode(user))
-  const isForRoot = subcommand !== undefined && needsRoot(subcommand.name) && !login.isAdministrator
+  const isForRoot = subcommand !== undefined && needsRoot(subcommand) && !login.isAdministrator
   const refusal = isForRoot ? notAllowed(subcommand.name) : login.refusalOf(request)
   return refusal === undefined ? ok : refusal.error.replace('NOPERM this', 'This')
 }

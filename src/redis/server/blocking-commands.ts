@@ -1,7 +1,6 @@
 import { finish, type Steps, StringMap, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { parseIndex, readStreamsRequest } from '../commands/index.ts'
-import { type BlockingOperation, parseBlockingPop } from './blocking-pops.ts'
+import { type BlockingOperation, parseIndex, readStreamsRequest } from '../commands/index.ts'
 import type { Call } from './client.ts'
 import { Request } from './request.ts'
 import type { Database, Replies } from './store.ts'
@@ -13,7 +12,7 @@ const noStream: Reply = { error: 'UNBLOCKED the stream key no longer exists' }
 /** Runs a blocking pop, XREAD or XREADGROUP. */
 export function* runBlockingCommand(call: Call, request: Request): Steps<Replies> {
   const { args, command } = request
-  const operation = parseBlockingPop(command.name, args) ?? (yield* parseStreamRead(call.database, args))
+  const operation = command.server?.parsePop?.(args.slice(1)) ?? (yield* parseStreamRead(call.database, args))
   if (operation === undefined) return [yield* stepsOf(call.database.start(request))]
   return 'error' in operation ? [operation] : yield* call.client.server.blocking.take(operation, call)
 }

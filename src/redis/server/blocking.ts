@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import { finish, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { BlockingOperation } from './blocking-pops.ts'
+import type { BlockingOperation } from '../commands/index.ts'
 import { holdsTooMuch } from './errors.ts'
 import type { Login } from './login.ts'
 import { Request } from './request.ts'

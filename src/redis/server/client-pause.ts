@@ -9,15 +9,13 @@ import type { Request } from './request.ts'
 import type { Replies } from './store.ts'
 
 const notRun: Reply = { error: 'ERR The connection has ended during CLIENT PAUSE. Nothing was changed.' }
-/** Besides the writes to keys. Redis counts PFCOUNT too, because it updates a cache. */
-const otherWrites = /^(pfcount|migrate|function\|(load|delete|flush|restore))$/
 const noWrites = /^#!lua[^\n]*[=,]no-writes/
 
 /** Whether CLIENT PAUSE WRITE holds it back. A script counts as a write unless it declares otherwise. */
 export function isPausedWrite({ server }: Client, { command, subcommand, args }: Request): boolean {
   if (command.kind !== 'script') {
     const isPop = command.kind === 'blocking' && command.access !== 'read'
-    const isOther = command.kind === 'publish' || otherWrites.test(subcommand?.name ?? command.lowerName)
+    const isOther = command.flags.has('paused') || subcommand?.flags.includes('paused') === true
     return command.access === 'write' || isPop || isOther
   }
   const source = command.name === 'EVAL' ? args[1] : server.scripts.sourceOf(args[1] ?? '')

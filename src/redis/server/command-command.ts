@@ -1,8 +1,8 @@
 // COMMAND: what clients, proxies and shells learn about the commands.
 import type { Steps } from '../../base/util/index.ts'
-import { categoriesOf, flagsOf, groupOf, keyFlagsOf } from '../admin/index.ts'
+import { categoriesOf, flagsOf, groupOf } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { Glob, listOf, mayGrow, type Subcommand } from '../commands/index.ts'
+import { factOf, Glob, listOf, mayGrow, type Subcommand } from '../commands/index.ts'
 import { type CommandInfo, commandTable } from './command-table.ts'
 import { syntaxError } from './errors.ts'
 import { readMigrateRequest } from './migrate-request.ts'
@@ -83,7 +83,7 @@ function allFlagsOf({ name, command, subcommand }: Entry): readonly string[] {
   const isPop = kind === 'blocking' && data === undefined
   const own = {
     write: access === 'write' || isPop || name === 'migrate',
-    readonly: access === 'read' && (command.name !== 'MEMORY' || name === 'memory|usage'),
+    readonly: access === 'read' && subcommand?.flags.includes('noKey') !== true,
     denyoom: mayGrow(name === 'sort' ? [name, 'store'] : name.split('|')),
     noscript: data === undefined && !flags.has('inScripts'),
     blocking: kind === 'blocking',
@@ -94,14 +94,10 @@ function allFlagsOf({ name, command, subcommand }: Entry): readonly string[] {
 
 /** The first key, the last one, and the step between them. */
 function keyPositionsOf(entry: Entry): readonly number[] {
-  const { name, command } = entry
-  if (/^(s(union|inter|diff)store|watch|ssubscribe|sunsubscribe)$/.test(name)) return [1, -1, 1]
-  if (/^b(lpop|rpop|zpopmin|zpopmax)$/.test(name)) return [1, -2, 1]
-  if (name === 'migrate') return [3, 3, 1]
-  if (/^(blmove|brpoplpush)$/.test(name)) return [1, 2, 1]
-  if (/^(z(union|inter|diff)store|spublish)$/.test(name)) return [1, 1, 1]
+  const { shownKeys, keys } = entry.command.facts
+  if (shownKeys !== undefined) return shownKeys
   const hasKeys = allFlagsOf(entry).some((flag) => flag === 'write' || flag === 'readonly')
-  return (hasKeys ? command.data?.keys : undefined) ?? [0, 0, 0]
+  return (hasKeys ? keys : undefined) ?? [0, 0, 0]
 }
 
 function documentationOf(all: readonly Entry[]): Reply {
@@ -139,21 +135,18 @@ function* describeKeys(request: Request, toReply: (key: string, at: number) => R
 
 function keysOf(request: Request): readonly string[] {
   const { command, args } = request
-  if (command.name === 'WATCH') return args.slice(1)
   if (command.name === 'MIGRATE') {
     const migrate = readMigrateRequest(args)
     return 'keys' in migrate ? migrate.keys : []
   }
-  if (!command.name.startsWith('SORT')) return request.routingKeys
-  // With a pattern, the request can read any key, so it has no `keys`.
-  const store = args.findLastIndex((arg, at) => at > 1 && /^store$/i.test(arg))
-  return [args[1] ?? '', ...(store < 0 ? [] : args.slice(store + 1, store + 2))]
+  return command.facts.listKeys?.(args) ?? request.routingKeys
 }
 
-function usesOf({ command, subcommand, args }: Request, at: number): readonly string[] {
-  const isExchange = command.name === 'SET' && args.slice(3).some((option) => /^get$/i.test(option))
-  const name = isExchange ? 'getset' : (subcommand?.name ?? command.name.toLowerCase())
-  return keyFlagsOf(name, at, command.access === 'read')
+/** The flags of the key at this position among the keys. */
+function usesOf({ command, args }: Request, at: number): readonly string[] {
+  const usual = command.access === 'read' ? 'RO access' : 'RW access update'
+  const [first, others = first] = factOf(command.facts.keyFlags, args) ?? [usual]
+  return (at === 0 ? first : others).split(' ')
 }
 
 function statuses(texts: readonly string[]): Reply {

@@ -7,8 +7,6 @@ import type { Client } from './client.ts'
 import { isPausedWrite } from './client-pause.ts'
 import type { Request } from './request.ts'
 
-/** Other administrative commands only read this node, and must work without a majority to rescue its data. */
-const administration = /^(config\|set|script\|flush|client\|(kill|pause|unpause|unblock))$/
 const retryMs = 250
 
 /** Writes, administration and linearizable reads need it. Reads that may be stale may also have stale permissions. */
@@ -16,8 +14,7 @@ export function needsLease(client: Client, request: Request): boolean {
   const { kind } = request.command
   const usesData = kind === 'data' || kind === 'blocking' || kind === 'script'
   if (usesData && client.isConsistent && !client.isReadOnly) return true
-  const { subcommand } = request
-  return isPausedWrite(client, request) || (subcommand !== undefined && administration.test(subcommand.name))
+  return isPausedWrite(client, request) || request.subcommand?.flags.includes('leased') === true
 }
 
 /**

@@ -16,29 +16,12 @@ export interface Need {
  * a rule. A write needs the permission to read too, because most writes reveal the old value.
  */
 export function needsOf(request: Request): Iterable<Need> | 'nothing' | 'root' {
-  const { name, flags, data, access } = request.command
+  const { facts, flags, data, access } = request.command
   if (flags.has('noLogin')) return 'nothing'
   if (flags.has('anyUser')) return []
-  const rest = request.args.slice(1)
-  switch (name) {
-    case 'WATCH':
-      return needsFor(rest, (key) => [need('read', 'keys', key)])
-    case 'SUBSCRIBE':
-    case 'SSUBSCRIBE':
-      return needsFor(rest, (channel) => [need('read', 'channels', channel)])
-    case 'PSUBSCRIBE':
-      return needsFor(rest, (pattern) => [needOfPattern('channels', pattern)])
-    case 'PUBLISH':
-    case 'SPUBLISH':
-      return rest.slice(0, 1).map((channel) => need('write', 'channels', channel))
-    case 'PUBSUB':
-      return /^(shard)?numsub$/i.test(rest[0] ?? '')
-        ? needsFor(rest.slice(1), (channel) => [need('read', 'channels', channel)])
-        : [needOfPattern('channels', rest[1] ?? '')]
-    case 'KEYS':
-      return [needOfPattern('keys', rest[0] ?? '')]
-    case 'SCAN':
-      return [needOfPattern('keys', patternOfScan(rest))]
+  if (facts.needs !== undefined) {
+    const { kind, of, names, arePatterns } = facts.needs(request.args)
+    return needsFor(names, (name) => [arePatterns ? needOfPattern(kind, of, name) : need(kind, of, name)])
   }
   const { pops, keys } = request
   if (pops !== undefined) return needsFor(pops, (pop) => needsOf(pop) as Iterable<Need>)
@@ -57,15 +40,7 @@ function need(kind: AccessKind, of: Need['of'], name: string): Need {
   return { kind, of, interval: { key: bytesFromLatin1(name), rangeEnd: new Uint8Array(0) } }
 }
 
-/** Each option has a value, and the last pattern counts. */
-function patternOfScan([, ...options]: readonly string[]): string {
-  let pattern = ''
-  for (let i = 0; i < options.length; i += 2)
-    if (/^match$/i.test(options[i] ?? '')) pattern = options[i + 1] ?? ''
-  return pattern
-}
-
 /** A pattern needs its literal prefix: everything before the first special character. */
-function needOfPattern(of: Need['of'], pattern: string): Need {
-  return { kind: 'read', of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
+function needOfPattern(kind: AccessKind, of: Need['of'], pattern: string): Need {
+  return { kind, of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
 }

@@ -133,11 +133,11 @@ export class Publisher {
         const { classes } = this
         const { command, args } = request
         const isObserved = command.access === 'write' ? classes.concernCommands : classes.has('m')
-        if (!isObserved || request.isProbe) return database.start(request)
+        if (!isObserved || request.isProbe || command.data === undefined) return database.start(request)
         const run = (): Reply | Steps<Reply> => database.start(request)
         const probe = (read: readonly string[]): Reply | Steps<Reply> => database.start(Request.probe(read))
         const raise = (event: KeyEvent): Steps<void> => this.#raise(event, number)
-        return runWithEvents({ name: command.name, args, run, probe, raise }, classes)
+        return runWithEvents({ record: command.data, args, run, probe, raise }, classes)
       },
       atOnce: (run) => {
         let messages: readonly Message[] = []

@@ -1,7 +1,14 @@
 import type { Reply } from '../codec/index.ts'
-import { readStreamsRequest, requestKeys, requestProblem, type Subcommand } from '../commands/index.ts'
+import {
+  type BlockingOperation,
+  factOf,
+  keysIn,
+  readStreamsRequest,
+  requestKeys,
+  requestProblem,
+  type Subcommand,
+} from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
-import { type BlockingOperation, parseBlockingPop } from './blocking-pops.ts'
 import { type CommandInfo, lookUpCommand } from './command-table.ts'
 
 /** The memory of a string in an array, besides its characters. */
@@ -57,14 +64,13 @@ export class Request {
 
   /** The keys that a data command or script names. Undefined if it names none, or can touch any key. */
   get keys(): readonly string[] | undefined {
-    if (this.#keys === null) this.#keys = requestKeys(this.args)
+    if (this.#keys === null) this.#keys = requestKeys(this.args, this.command.facts)
     return this.#keys
   }
 
   /** The operation of a well-formed blocking pop. */
   get blockingPop(): BlockingOperation | undefined {
-    if (this.command.kind !== 'blocking') return undefined
-    const pop = parseBlockingPop(this.command.name, this.args)
+    const pop = this.command.server?.parsePop?.(this.args.slice(1))
     return pop === undefined || 'error' in pop ? undefined : pop
   }
 
@@ -82,10 +88,8 @@ export class Request {
   /** The slot in Redis Cluster, where shard channels count as keys. */
   get slot(): ReturnType<typeof commonSlot> {
     if (this.#slot !== undefined) return this.#slot
-    const { name } = this.command
-    const namesEnd =
-      name === 'SPUBLISH' ? 2 : name === 'WATCH' || name === 'SSUBSCRIBE' ? this.args.length : 0
-    this.#slot = commonSlot(namesEnd === 0 ? this.routingKeys : this.args.slice(1, namesEnd))
+    const range = this.command.server?.slotKeys
+    this.#slot = commonSlot(range === undefined ? this.routingKeys : keysIn(range, this.args))
     return this.#slot
   }
 
@@ -99,10 +103,13 @@ export class Request {
 
   /** It writes strings only if their keys are missing, or only if they exist. */
   get isConditional(): boolean {
-    const { args, command } = this
-    if (command.flags.has('conditional')) return true
-    if (args.length <= 3 || !command.flags.has('takesCondition')) return false
-    return args.slice(3).some((option) => /^(nx|xx)$/i.test(option))
+    return factOf(this.command.data?.merge, this.args) === 'decided'
+  }
+
+  /** It names keys by a pattern, as SORT does with BY or GET. */
+  get hasKeyPatterns(): boolean {
+    if (this.keys !== undefined || !this.command.flags.has('keyPatterns')) return false
+    return this.args.some((arg, at) => at > 1 && arg.includes('*'))
   }
 
   /** An estimate of its memory. */

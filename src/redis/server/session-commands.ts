@@ -8,7 +8,6 @@ import { clientNameError, isClientName } from './client-command.ts'
 import { syntaxError } from './errors.ts'
 import { functionSubcommands } from './function-commands.ts'
 import { modeOf, redisVersion } from './information.ts'
-import { refusalOfCommand, refusedCommands } from './refused-commands.ts'
 import type { Request } from './request.ts'
 import { scriptSubcommands } from './script-cache-commands.ts'
 import { ok, type Replies, type Work } from './store.ts'
@@ -28,7 +27,7 @@ const noSave: Reply = {
     'ERR Quorate writes no RDB file: each write is durable before its reply. For a backup, run "quorate backup save DIRECTORY"',
 }
 
-/** `Client` has the commands that control transactions. */
+/** `Session` has the commands that control transactions. */
 const handlers: Readonly<Record<string, Handler>> = {
   PING: ping,
   ECHO: (_, [text = '']) => [text],
@@ -40,8 +39,6 @@ const handlers: Readonly<Record<string, Handler>> = {
   REPLCONF: (client, args) => [configureSync(client, args)],
   QUIT: quit,
   ROLE: () => [['master', 0, []]],
-  // Other nodes and the clients of other protocols need this process.
-  SHUTDOWN: () => [{ error: 'ERR SHUTDOWN is refused: stop the process of the member' }],
   // An OK would make an operator believe that there is a backup.
   SAVE: () => [noSave],
   BGSAVE: () => [noSave],
@@ -58,7 +55,7 @@ const handlers: Readonly<Record<string, Handler>> = {
   SUNSUBSCRIBE: (client, names) => unsubscribe(client, 'shardChannels', names),
 }
 
-/** Runs a well-formed request of kind `client`. */
+/** Runs a well-formed request of kind `session`. */
 export function runSessionCommand(client: Client, request: Request): Work {
   const { command, args } = request
   const administer = adminCommands[command.name]
@@ -67,7 +64,10 @@ export function runSessionCommand(client: Client, request: Request): Work {
   if (command.name === 'FUNCTION') return runSubcommand(functionSubcommands, client, request)
   // No slot is ever being imported, so there is nothing to ask for.
   if (command.name === 'ASKING' && client.sharding !== undefined) return [ok]
-  if (command.name in refusedCommands) return [refusalOfCommand(command.name, args.slice(1))]
+  // Tools ask for the list of modules when they connect.
+  if (command.name === 'MODULE' && args.length === 2 && /^list$/i.test(args[1] ?? '')) return [[]]
+  const refusal = command.server?.refusal
+  if (refusal !== undefined) return [{ error: `ERR ${command.name} is refused: ${refusal}` }]
   return present(handlers[command.name], 'a client command has a handler')(client, args.slice(1))
 }
 

@@ -1,5 +1,6 @@
 // The rules for clients of the sharded database. Keys must share a slot, and not only a shard, so no split breaks a program.
 import type { Reply } from '../codec/index.ts'
+import { factOf } from '../commands/index.ts'
 import type { Topology } from '../slots/index.ts'
 import type { Request } from './request.ts'
 
@@ -61,21 +62,8 @@ function notAtomic({ command }: Request): Refusal {
 }
 
 function refusalAnywhere(request: Request): Refusal | undefined {
-  const { command, args } = request
-  switch (command.name) {
-    case 'MOVE':
-    case 'SWAPDB':
-      return { error: `ERR ${command.name} is not allowed in cluster mode` }
-    case 'COPY':
-      return args.some((arg, at) => at > 2 && /^db$/i.test(arg) && (args[at + 1] ?? '0') !== '0')
-        ? { error: 'ERR Copying to another database is not allowed in cluster mode' }
-        : undefined
-    case 'SORT':
-    case 'SORT_RO':
-      return request.keys === undefined && args.some((arg, at) => at > 1 && arg.includes('*'))
-        ? { error: 'ERR BY and GET options of SORT with a pattern are denied in cluster mode' }
-        : undefined
-    default:
-      return undefined
-  }
+  if (request.hasKeyPatterns)
+    return { error: 'ERR BY and GET options of SORT with a pattern are denied in cluster mode' }
+  const error = factOf(request.command.data?.shardedError, request.args)
+  return error === undefined ? undefined : { error }
 }

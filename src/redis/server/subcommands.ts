@@ -1,5 +1,4 @@
-import { isAdministrative } from '../admin/index.ts'
-import { helpOf } from '../commands/index.ts'
+import { helpOf, type Subcommand } from '../commands/index.ts'
 import type { Client } from './client.ts'
 import { notAllowed } from './errors.ts'
 import type { Request } from './request.ts'
@@ -21,11 +20,10 @@ export function runSubcommand(handlers: Subcommands, client: Client, request: Re
   const { name, arity } = subcommand
   if (arity < 0 ? args.length < -arity : args.length !== arity)
     return [{ error: `ERR wrong number of arguments for '${name}' command` }]
-  if (needsRoot(name) && !client.login.isAdministrator) return [notAllowed(name)]
-  return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name)]
+  if (needsRoot(subcommand) && !client.login.isAdministrator) return [notAllowed(name)]
+  return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name, command.facts.subcommands)]
 }
 
-/** Libraries read settings when they connect, and none is secret. */
-export function needsRoot(name: string): boolean {
-  return isAdministrative(name) && name !== 'config|get' && name !== 'client|no-evict'
+export function needsRoot({ flags }: Subcommand): boolean {
+  return flags.includes('admin') && !flags.includes('anyUser')
 }

@@ -259,8 +259,7 @@ export class Tracking {
   noticingFlushes(database: Database): Database {
     return {
       start: (request) => {
-        if (this.#trackers.size > 0 && request.command.name.startsWith('FLUSH'))
-          this.changed(undefined, false)
+        if (this.#trackers.size > 0 && request.command.flags.has('flushes')) this.changed(undefined, false)
         return database.start(request)
       },
       atOnce: (run) => database.atOnce(run),

@@ -1,6 +1,6 @@
 import type { Reply } from '../codec/index.ts'
-import { parseFloatArgument, parseIndex } from '../commands/index.ts'
-import { syntaxError } from './errors.ts'
+import { errors } from './command.ts'
+import { parseFloatArgument, parseIndex } from './numbers.ts'
 
 /** A blocking command, in terms of non-blocking ones. */
 export interface BlockingOperation {
@@ -22,30 +22,18 @@ export interface BlockingOperation {
   readonly toReply?: (key: string, taken: Reply) => Reply
 }
 
-type Parsed = BlockingOperation | { readonly error: string }
+export type ParsedPop = BlockingOperation | { readonly error: string }
 
 /** The longest timer. */
 const timeoutMsMax = 2 ** 31 - 1
 const noList: Reply = { noList: true }
 
-const parsers: ReadonlyMap<string, (args: readonly string[]) => Parsed> = new Map([
-  ['BLPOP', (args) => parsePop(args, 'LPOP', 'list')],
-  ['BRPOP', (args) => parsePop(args, 'RPOP', 'list')],
-  ['BZPOPMIN', (args) => parsePop(args, 'ZPOPMIN', 'zset')],
-  ['BZPOPMAX', (args) => parsePop(args, 'ZPOPMAX', 'zset')],
-  ['BLMOVE', ([from = '', to = '', ...rest]) => parseMove(from, to, rest)],
-  ['BRPOPLPUSH', ([from = '', to = '', time = '']) => parseMove(from, to, ['RIGHT', 'LEFT', time])],
-  ['BLMPOP', (args) => parseMultiPop(args, 'list')],
-  ['BZMPOP', (args) => parseMultiPop(args, 'zset')],
-])
-
-/** Undefined if the command is no blocking pop. `args` begins with its name. */
-export function parseBlockingPop(name: string, args: readonly string[]): Parsed | undefined {
-  return parsers.get(name)?.(args.slice(1))
-}
-
 /** Shape: `key... timeout`. */
-function parsePop(args: readonly string[], command: string, type: BlockingOperation['type']): Parsed {
+export function parsePop(
+  args: readonly string[],
+  command: string,
+  type: BlockingOperation['type'],
+): ParsedPop {
   const timeoutMs = readTimeout(args.at(-1))
   if (typeof timeoutMs !== 'number') return timeoutMs
   return {
@@ -58,8 +46,12 @@ function parsePop(args: readonly string[], command: string, type: BlockingOperat
   }
 }
 
-function parseMove(from: string, to: string, [first = '', second = '', time]: readonly string[]): Parsed {
-  if (![first, second].every((side) => /^(left|right)$/i.test(side))) return syntaxError
+export function parseMove(
+  from: string,
+  to: string,
+  [first = '', second = '', time]: readonly string[],
+): ParsedPop {
+  if (![first, second].every((side) => /^(left|right)$/i.test(side))) return errors.syntax
   const timeoutMs = readTimeout(time)
   if (typeof timeoutMs !== 'number') return timeoutMs
   const take = (key: string): readonly string[] => ['LMOVE', key, to, first, second]
@@ -67,10 +59,10 @@ function parseMove(from: string, to: string, [first = '', second = '', time]: re
 }
 
 /** Shape: `timeout numkeys key... side [COUNT count]`. */
-function parseMultiPop(
+export function parseMultiPop(
   [time, count = '', ...args]: readonly string[],
   type: BlockingOperation['type'],
-): Parsed {
+): ParsedPop {
   const timeoutMs = readTimeout(time)
   if (typeof timeoutMs !== 'number') return timeoutMs
   const keyCount = parseIndex(count) ?? 0
@@ -78,7 +70,7 @@ function parseMultiPop(
   const [side = '', option, amount = '1', ...rest] = args.slice(keyCount)
   const isSide = type === 'list' ? /^(left|right)$/i.test(side) : /^(min|max)$/i.test(side)
   const isCount = option === undefined || (/^count$/i.test(option) && args.length > keyCount + 2)
-  if (!isSide || !isCount || rest.length > 0) return syntaxError
+  if (!isSide || !isCount || rest.length > 0) return errors.syntax
   if ((parseIndex(amount) ?? 0) < 1) return { error: 'ERR count should be greater than 0' }
   const common = { keys: args.slice(0, keyCount), type, timeoutMs, timeoutReply: noList }
   if (type === 'list') return { ...common, take: (key) => ['LMPOP', '1', key, side, 'COUNT', amount] }

@@ -1,10 +1,21 @@
+// The rules that the `events` of a write can name. `redis/notifications` applies them.
 import { StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { readStreamsRequest, requestKeys } from '../commands/index.ts'
-import type { EventClass, KeyEvent } from './event-classes.ts'
+import { type Args, hasOption } from './facts.ts'
 
-/** A request, with the name of its command. */
-type Args = readonly string[]
+/**
+ * The letter of a class in the setting `notify-keyspace-events`: generic, string, list, set, hash, sorted set, expired, evicted,
+ * stream, key miss and new key.
+ */
+export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 'x' | 'e' | 't' | 'm' | 'n'
+
+export interface KeyEvent {
+  readonly class: EventClass
+  readonly name: string
+  readonly key: string
+  /** Default: the database of the command. */
+  readonly database?: number
+}
 
 /** What is known about a write that has not failed. */
 interface Outcome {
@@ -20,11 +31,11 @@ interface Outcome {
   readonly after: readonly Reply[]
 }
 
-interface Rule {
-  /** The keys that the command may change. Default: its first argument. */
-  readonly keys?: (args: Args) => Args
+export interface EventRule {
+  /** The keys that the command may change. Default: its first argument. `named` are all keys of the request. */
+  readonly keys?: (args: Args, named: Args) => Args
   /** The keys that it reads as a read-only command does, so that a missing one is a `keymiss`. */
-  readonly sources?: (args: Args) => Args
+  readonly sources?: (args: Args, named: Args) => Args
   /** Reads that run before and after the command, where its reply does not tell what has happened. */
   readonly probes?: (args: Args) => readonly Args[]
   readonly events: (outcome: Outcome) => Iterable<KeyEvent>
@@ -33,131 +44,61 @@ interface Rule {
 type Condition = (outcome: Outcome) => boolean
 
 const always: Condition = () => true
-const hasResult: Condition = ({ reply }) => sizeOf(reply) > 0
-const hasExisted: Condition = ({ key, existed }) => existed(key)
-const first = (args: Args): Args => args.slice(1, 2)
+/** The reply is a positive number, a string, a status, or a list that is not empty. */
+export const hasResult: Condition = ({ reply }) => sizeOf(reply) > 0
+export const hasExisted: Condition = ({ key, existed }) => existed(key)
+export const firstKey = (args: Args): Args => args.slice(1, 2)
 const firstTwo = (args: Args): Args => args.slice(1, 3)
-const named = (args: Args): Args => requestKeys(args) ?? []
+export const allKeys = (_: Args, named: Args): Args => named
 
-/** The rule of each write, by its uppercase name. Several names share a line. */
-const rulesByNames: Readonly<Record<string, Rule>> = {
-  'FLUSHDB FLUSHALL SWAPDB XACK': { keys: () => [], events: () => [] },
-  'DEL UNLINK': { keys: (args) => args.slice(1), events: deletions },
-  VDEL: { events: deletions },
-  'EXPIRE PEXPIRE EXPIREAT PEXPIREAT': { events: (outcome) => (hasResult(outcome) ? expiry(outcome) : []) },
-  PERSIST: adds('g', 'persist', hasResult),
-  'RENAME RENAMENX': { keys: firstTwo, events: rename },
-  COPY: { sources: first, events: copy },
-  MOVE: { events: move },
-  'RESTORE RESTORE-ASKING': { events: restore },
-  SORT: stores('l', 'sortstore', (args) => targetOf(args, 2, /^store$/i), first),
-
-  SET: { sources: (args) => (hasOption(args, 3, /^get$/i) ? first(args) : []), events: set },
-  VSET: { events: (outcome) => setAndExpire(outcome, outcome.args.length > 4) },
-  'SETEX PSETEX': { events: (outcome) => setAndExpire(outcome, true) },
-  SETNX: adds('$', 'set', hasResult),
-  GETSET: { ...adds('$', 'set'), sources: first },
-  GETDEL: { sources: first, events: deletions },
-  GETEX: { sources: first, probes: ([, key = '']) => [['PEXPIRETIME', key]], events: getAndExpire },
-  'MSET MSETNX': { keys: named, events: setMany },
-  APPEND: adds('$', 'append'),
-  SETRANGE: adds('$', 'setrange', ({ args }) => args[3] !== ''),
-  'INCR DECR INCRBY DECRBY': adds('$', 'incrby'),
-  INCRBYFLOAT: adds('$', 'incrbyfloat'),
-  SETBIT: setsBits(([, key = '', offset = '']) => ['GETBIT', key, offset]),
-  BITFIELD: setsBits(writtenFields),
-  BITOP: stores(
-    '$',
-    'set',
-    (args) => args.slice(2, 3),
-    (args) => args.slice(3),
-  ),
-  PFADD: adds('$', 'pfadd', hasResult),
-  PFMERGE: { ...adds('$', 'pfadd'), sources: named },
-
-  'HSET HMSET': adds('h', 'hset'),
-  HSETNX: adds('h', 'hset', hasResult),
-  HINCRBY: adds('h', 'hincrby'),
-  HINCRBYFLOAT: adds('h', 'hincrbyfloat'),
-  HDEL: removes('h', 'hdel'),
-  'HEXPIRE HPEXPIRE HEXPIREAT HPEXPIREAT': { events: expireFields },
-  HPERSIST: adds('h', 'hpersist', ({ reply }) => itemsOf(reply).includes(1)),
-
-  'LPUSH LPUSHX': adds('l', 'lpush', hasResult),
-  'RPUSH RPUSHX': adds('l', 'rpush', hasResult),
-  LINSERT: adds('l', 'linsert', hasResult),
-  LSET: adds('l', 'lset'),
-  LPOP: removes('l', 'lpop'),
-  RPOP: removes('l', 'rpop'),
-  LREM: removes('l', 'lrem'),
-  LTRIM: removes('l', 'ltrim', hasExisted),
-  LMPOP: popsFirst('l', (side) => `${side[0]}pop`),
-  'LMOVE RPOPLPUSH': { keys: firstTwo, events: moveElement },
-
-  SADD: adds('s', 'sadd', hasResult),
-  SREM: removes('s', 'srem'),
-  SPOP: removes('s', 'spop'),
-  SMOVE: { keys: firstTwo, probes: ([, , to = '']) => [['SCARD', to]], events: moveMember },
-  SINTERSTORE: stores('s', 'sinterstore'),
-  SUNIONSTORE: stores('s', 'sunionstore'),
-  SDIFFSTORE: stores('s', 'sdiffstore'),
-
-  ZADD: setsScores(2),
-  GEOADD: setsScores(3),
-  ZINCRBY: setsScores(2),
-  ZREM: removes('z', 'zrem'),
-  ZPOPMIN: removes('z', 'zpopmin'),
-  ZPOPMAX: removes('z', 'zpopmax'),
-  ZMPOP: popsFirst('z', (side) => `zpop${side}`),
-  ZREMRANGEBYRANK: removes('z', 'zremrangebyrank'),
-  ZREMRANGEBYSCORE: removes('z', 'zremrangebyscore'),
-  ZREMRANGEBYLEX: removes('z', 'zremrangebylex'),
-  ZRANGESTORE: stores('z', 'zrangestore'),
-  ZINTERSTORE: stores('z', 'zinterstore'),
-  ZUNIONSTORE: stores('z', 'zunionstore'),
-  ZDIFFSTORE: stores('z', 'zdiffstore'),
-  GEOSEARCHSTORE: stores('z', 'geosearchstore', first, (args) => args.slice(2, 3)),
-  'GEORADIUS GEORADIUSBYMEMBER': stores(
-    'z',
-    'georadiusstore',
-    (args) => targetOf(args, 5, /^store(dist)?$/i),
-    first,
-  ),
-
-  XADD: { probes: ([, key = '']) => [['XLEN', key]], events: addEntry },
-  XDEL: adds('t', 'xdel', hasResult),
-  XTRIM: adds('t', 'xtrim', hasResult),
-  XSETID: adds('t', 'xsetid'),
-  XGROUP: { keys: (args) => args.slice(2, 3), probes: consumersOfGroup, events: manageGroup },
-  XREADGROUP: { keys: named, probes: consumersOfRead, events: newConsumers },
-  'XCLAIM XAUTOCLAIM': {
-    sources: first,
-    probes: ([, key = '', group = '']) => [['XINFO', 'CONSUMERS', key, group]],
-    events: newConsumers,
-  },
+export const noEvents: EventRule = { keys: () => [], events: () => [] }
+export const deletesKeys: EventRule = { keys: allKeys, events: deletions }
+export const expiresKey: EventRule = { events: (outcome) => (hasResult(outcome) ? expiry(outcome) : []) }
+export const renamesKey: EventRule = { keys: firstTwo, events: rename }
+export const copiesKey: EventRule = { sources: firstKey, events: copy }
+export const movesKey: EventRule = { events: move }
+export const restoresKey: EventRule = { events: restore }
+export const setsString: EventRule = {
+  sources: (args) => (hasOption(args, 3, /^get$/i) ? firstKey(args) : []),
+  events: set,
 }
-
-export const eventRules: ReadonlyMap<string, Rule> = new Map(
-  Object.entries(rulesByNames).flatMap(([names, rule]) => names.split(' ').map((name) => [name, rule])),
-)
+export const setsWithTtl: EventRule = { events: (outcome) => setAndExpire(outcome, true) }
+export const setsVersion: EventRule = { events: (outcome) => setAndExpire(outcome, outcome.args.length > 4) }
+export const setsStrings: EventRule = { keys: allKeys, events: setMany }
+export const getsAndExpires: EventRule = {
+  sources: firstKey,
+  probes: ([, key = '']) => [['PEXPIRETIME', key]],
+  events: getAndExpire,
+}
+export const setsBitFields: EventRule = setsBits(writtenFields)
+export const expiresFields: EventRule = { events: expireFields }
+export const persistsFields: EventRule = adds('h', 'hpersist', ({ reply }) => itemsOf(reply).includes(1))
+export const movesElement: EventRule = { keys: firstTwo, events: moveElement }
+export const movesMember: EventRule = {
+  keys: firstTwo,
+  probes: ([, , to = '']) => [['SCARD', to]],
+  events: moveMember,
+}
+export const addsEntry: EventRule = { probes: ([, key = '']) => [['XLEN', key]], events: addEntry }
+export const managesGroup: EventRule = { keys: allKeys, probes: consumersOfGroup, events: manageGroup }
 
 /** A command that may create its key. */
-function adds(letter: EventClass, name: string, hasChanged: Condition = always): Rule {
+export function adds(letter: EventClass, name: string, hasChanged: Condition = always): EventRule {
   return { events: (outcome) => (hasChanged(outcome) ? added(outcome, letter, name) : []) }
 }
 
 /** A command that may leave its key empty. */
-function removes(letter: EventClass, name: string, hasChanged: Condition = hasResult): Rule {
+export function removes(letter: EventClass, name: string, hasChanged: Condition = hasResult): EventRule {
   return { events: (outcome) => (hasChanged(outcome) ? removed(outcome, letter, name) : []) }
 }
 
 /** A command that replaces its target by a result, or deletes it if that is empty. */
-function stores(
+export function stores(
   letter: EventClass,
   name: string,
-  keys = first,
-  sources = (args: Args): Args => named(args).slice(1),
-): Rule {
+  keys: (args: Args) => Args = firstKey,
+  sources = (_: Args, named: Args): Args => named.slice(1),
+): EventRule {
   return {
     keys,
     sources,
@@ -166,9 +107,9 @@ function stores(
 }
 
 /** LMPOP and ZMPOP. The reply names the key, and the side follows the keys. */
-function popsFirst(letter: EventClass, nameOf: (side: string) => string): Rule {
+export function popsFirst(letter: EventClass, nameOf: (side: string) => string): EventRule {
   return {
-    keys: named,
+    keys: allKeys,
     events: (outcome) => {
       const [key] = itemsOf(outcome.reply)
       const side = (outcome.args[2 + outcome.keys.length] ?? '').toLowerCase()
@@ -178,10 +119,10 @@ function popsFirst(letter: EventClass, nameOf: (side: string) => string): Rule {
 }
 
 /** The string has changed if it has grown, or if the bits that `readBits` names are others. */
-function setsBits(readBits: (args: Args) => Args): Rule {
+export function setsBits(readBits: (args: Args) => Args): EventRule {
   return {
     ...adds('$', 'setbit', ({ before, after }) => `${before}` !== `${after}`),
-    probes: (args) => [['STRLEN', ...first(args)], readBits(args)],
+    probes: (args) => [['STRLEN', ...firstKey(args)], readBits(args)],
   }
 }
 
@@ -189,25 +130,24 @@ function writtenFields(args: Args): Args {
   const reads = args.flatMap((arg, at) =>
     at > 1 && /^(set|incrby)$/i.test(arg) ? ['GET', ...args.slice(at + 1, at + 3)] : [],
   )
-  return ['BITFIELD_RO', ...first(args)].concat(reads)
+  return ['BITFIELD_RO', ...firstKey(args)].concat(reads)
 }
 
 /** After the options, each member is the last of `step` arguments. */
-function setsScores(step: number): Rule {
+export function setsScores(step: number, name: 'zadd' | 'zincr'): EventRule {
   const optionsEnd = (args: Args): number =>
     args.findIndex((arg, at) => at > 1 && !/^(nx|xx|gt|lt|ch|incr)$/i.test(arg))
   return {
     probes: (args) => {
       const members = args.slice(optionsEnd(args)).filter((_, at) => at % step === step - 1)
-      return [['ZMSCORE', ...first(args)].concat(members)]
+      return [['ZMSCORE', ...firstKey(args)].concat(members)]
     },
     events: (outcome) => {
       const { args, before, after } = outcome
       const scores = itemsOf(before[0])
       if (itemsOf(after[0]).every((score, at) => scoreIn(score) === scoreIn(scores[at]))) return []
-      const isIncrement =
-        /^zincrby$/i.test(args[0] ?? '') || hasOption(args.slice(0, optionsEnd(args)), 2, /^incr$/i)
-      return added(outcome, 'z', isIncrement ? 'zincr' : 'zadd')
+      const isIncrement = hasOption(args.slice(0, optionsEnd(args)), 2, /^incr$/i)
+      return added(outcome, 'z', isIncrement ? 'zincr' : name)
     },
   }
 }
@@ -332,12 +272,6 @@ function consumersOfGroup([, , key = '', group = '']: Args): readonly Args[] {
   return [['XINFO', 'CONSUMERS', key, group]]
 }
 
-function consumersOfRead(args: Args): readonly Args[] {
-  const request = readStreamsRequest(args)
-  if ('error' in request) return []
-  return request.streams.map(({ key }) => ['XINFO', 'CONSUMERS', key, request.reader?.group ?? ''])
-}
-
 function manageGroup(outcome: Outcome): KeyEvent[] {
   const { args, keys, before, after } = outcome
   const action = (args[1] ?? '').toLowerCase()
@@ -346,18 +280,14 @@ function manageGroup(outcome: Outcome): KeyEvent[] {
   return isDone && keys.length > 0 ? added(outcome, 't', `xgroup-${action}`) : []
 }
 
-function newConsumers({ keys, before, after }: Outcome): KeyEvent[] {
+export function newConsumers({ keys, before, after }: Outcome): KeyEvent[] {
   return keys
     .filter((_, at) => sizeOf(after[at]) > sizeOf(before[at]))
     .map((key) => ({ class: 't', name: 'xgroup-createconsumer', key }))
 }
 
-function hasOption(args: Args, from: number, option: RegExp): boolean {
-  return args.some((arg, at) => at >= from && option.test(arg))
-}
-
 /** The value of an option that can be repeated: none, or the last one. */
-function targetOf(args: Args, from: number, option: RegExp): Args {
+export function targetOf(args: Args, from: number, option: RegExp): Args {
   let found: Args = []
   for (let at = from; at < args.length - 1; at++) {
     const arg = args[at] as string

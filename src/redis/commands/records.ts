@@ -1,0 +1,121 @@
+// The records of all commands, by name.
+import { bitCommands } from './bit-commands.ts'
+import { bitFieldCommands } from './bit-field-commands.ts'
+import type { Command } from './command.ts'
+import { dumpCommands } from './dump-commands.ts'
+import { type Args, type Facts, factOf, keysIn } from './facts.ts'
+import { fieldExpiryCommands } from './field-expiry-commands.ts'
+import { geoCommands } from './geo-commands.ts'
+import { hashCommands } from './hash-commands.ts'
+import { hyperLogLogCommands } from './hyperloglog-commands.ts'
+import { keyCommands } from './key-commands.ts'
+import { listCommands } from './list-commands.ts'
+import { moveCommands } from './move-commands.ts'
+import { objectCommands } from './object-commands.ts'
+import { peekCommands } from './peek-command.ts'
+import { scanCommands } from './scan-commands.ts'
+import { serverCommands } from './server-commands.ts'
+import { setCommands } from './set-commands.ts'
+import { sortCommands } from './sort-commands.ts'
+import { sortedSetAlgebra } from './sorted-set-algebra.ts'
+import { sortedSetCommands } from './sorted-set-commands.ts'
+import { sortedSetRanges } from './sorted-set-ranges.ts'
+import { streamClaims } from './stream-claims.ts'
+import { streamCommands } from './stream-commands.ts'
+import { streamGroupCommands } from './stream-group-commands.ts'
+import { streamInformation } from './stream-information.ts'
+import { streamReads } from './stream-reads.ts'
+import { stringCommands } from './string-commands.ts'
+import { subsequenceCommands } from './subsequence-commands.ts'
+import { versionCommands } from './version-commands.ts'
+
+/** All commands that read or write keys, by their uppercase names. */
+const commands: ReadonlyMap<string, Command> = new Map(
+  Object.entries({
+    ...stringCommands,
+    ...subsequenceCommands,
+    ...keyCommands,
+    ...moveCommands,
+    ...hashCommands,
+    ...fieldExpiryCommands,
+    ...setCommands,
+    ...sortedSetCommands,
+    ...sortedSetRanges,
+    ...sortedSetAlgebra,
+    ...geoCommands,
+    ...listCommands,
+    ...streamCommands,
+    ...streamReads,
+    ...streamGroupCommands,
+    ...streamClaims,
+    ...streamInformation,
+    ...scanCommands,
+    ...bitCommands,
+    ...bitFieldCommands,
+    ...sortCommands,
+    ...objectCommands,
+    ...hyperLogLogCommands,
+    ...versionCommands,
+    ...dumpCommands,
+    ...peekCommands,
+  }).map(([name, command]) => [name, inOneShape(command)]),
+)
+
+/** Those of data commands and server commands, in the order of COMMAND. */
+export const commandFacts: ReadonlyMap<string, Facts> = new Map<string, Facts>([
+  ...commands,
+  ...serverCommands,
+])
+
+/** `name` is in any letter case. */
+export function findCommand(name: string): Command | undefined {
+  return commands.get(name) ?? commands.get(name.toUpperCase())
+}
+
+/** Whether the request would change something. */
+export function isWriteRequest([name = '']: readonly string[]): boolean {
+  return findCommand(name)?.isWrite === true
+}
+
+/** Whether the request can add data, and so needs memory and disk space. */
+export function mayGrow(args: Args): boolean {
+  return factOf(findCommand(args[0] ?? '')?.mayGrow ?? false, args)
+}
+
+/** The keys of a request, including those that a script declares. Undefined: it names none, can touch any key, or is unknown. */
+export function requestKeys(
+  args: Args,
+  facts: Facts | undefined = commandFacts.get((args[0] ?? '').toUpperCase()),
+): Args | undefined {
+  if (facts?.findKeys !== undefined) return facts.findKeys(args)
+  return facts?.keys && keysIn(facts.keys, args)
+}
+
+/** Every request reads its record. That is fastest if all records have the same fields in the same order. */
+function inOneShape(command: Command): Command {
+  const blank: Record<keyof Command, unknown> = {
+    arity: undefined,
+    group: undefined,
+    flags: undefined,
+    subcommands: undefined,
+    keys: undefined,
+    findKeys: undefined,
+    shownKeys: undefined,
+    hasMovableKeys: undefined,
+    listKeys: undefined,
+    keyFlags: undefined,
+    needs: undefined,
+    merge: undefined,
+    isBlind: undefined,
+    withTimeout: undefined,
+    type: undefined,
+    isUncounted: undefined,
+    lockStep: undefined,
+    shardedError: undefined,
+    run: undefined,
+    isWrite: undefined,
+    mayGrow: undefined,
+    events: undefined,
+  }
+  return Object.assign(blank, command)
+}
