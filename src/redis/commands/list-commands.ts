@@ -17,7 +17,7 @@ const { read, fastRead, insertion, update, removal, extraction, transfer } = pre
 })
 const pushLeft = { ...insertion, arity: -3, merge: 'none', events: adds('l', 'lpush', hasResult) } as const
 const pushRight = { ...pushLeft, events: adds('l', 'rpush', hasResult) } as const
-const moving = { ...transfer, flags: ['queue', 'wakes'], merge: 'inexact', events: movesElement } as const
+const moving = { ...transfer, flags: ['queue', 'wakes'], merge: 'none', events: movesElement } as const
 
 export const listCommands: Readonly<Record<string, Command>> = {
   LPUSH: {
@@ -61,7 +61,7 @@ export const listCommands: Readonly<Record<string, Command>> = {
     ...countedKeys(1),
     arity: -4,
     flags: ['queue'],
-    merge: 'inexact',
+    merge: 'none',
     events: popsFirst('l', (side) => `${side[0]}pop`),
     run: popFirst,
   },
