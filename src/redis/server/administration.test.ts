@@ -198,6 +198,8 @@ test('COMMAND finds the keys of a request, and subcommands have help and arities
     ['COMMAND GETKEYS PING', '-ERR The command has no key arguments'],
     ['COMMAND GETKEYSANDFLAGS COPY a b', '*2 *2 $1 a *2 +RO +access *2 $1 b *2 +OW +update'],
     ['COMMAND LIST FILTERBY PATTERN slowlog|*e*t', '*2 $11 slowlog|get $13 slowlog|reset'],
+    ['COMMAND INFO georadius', /\+write \+denyoom/],
+    ['COMMAND INFO georadiusbymember', /\+write \+denyoom/],
     ['COMMAND DOCS zadd none', '*2 $4 zadd *2 $5 group $10 sorted-set'],
     ['ACL CAT hyperloglog', /pfadd/],
     ['CONFIG HELP', /^\*11 \+CONFIG <subcommand>/],

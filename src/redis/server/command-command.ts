@@ -84,7 +84,8 @@ function allFlagsOf({ name, command, subcommand }: Entry): readonly string[] {
   const own = {
     write: access === 'write' || isPop || name === 'migrate',
     readonly: access === 'read' && subcommand?.flags.includes('noKey') !== true,
-    denyoom: mayGrow(name === 'sort' ? [name, 'store'] : name.split('|')),
+    // It is enough that some option, such as STORE, makes the command add data.
+    denyoom: subcommand === undefined ? Boolean(data?.mayGrow) : mayGrow(name.split('|')),
     noscript: data === undefined && !flags.has('inScripts'),
     blocking: kind === 'blocking',
     no_auth: flags.has('noLogin'),
