@@ -43,7 +43,7 @@ export const dumpCommands: Readonly<Record<string, Command>> = {
   DUMP: { ...read, arity: 2, run: dump },
   RESTORE: restoreCommand,
   // What MIGRATE sends from a node of Redis Cluster.
-  'RESTORE-ASKING': { ...restoreCommand, keyFlags: ['RW access update'] },
+  'RESTORE-ASKING': restoreCommand,
 }
 
 function* dump(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Reply> {

@@ -197,6 +197,7 @@ test('COMMAND finds the keys of a request, and subcommands have help and arities
     ['COMMAND GETKEYS EVAL x 0', '*0'],
     ['COMMAND GETKEYS PING', '-ERR The command has no key arguments'],
     ['COMMAND GETKEYSANDFLAGS COPY a b', '*2 *2 $1 a *2 +RO +access *2 $1 b *2 +OW +update'],
+    ['COMMAND GETKEYSANDFLAGS RESTORE-ASKING a 0 x', '*1 *2 $1 a *2 +OW +update'],
     ['COMMAND LIST FILTERBY PATTERN slowlog|*e*t', '*2 $11 slowlog|get $13 slowlog|reset'],
     ['COMMAND INFO georadius', /\+write \+denyoom/],
     ['COMMAND INFO georadiusbymember', /\+write \+denyoom/],
