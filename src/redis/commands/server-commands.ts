@@ -305,7 +305,8 @@ const records: Readonly<Record<string, ServerCommand>> = {
     flags: ['anyUser', 'atLeader'],
     subcommands: [
       [-3, 'EXISTS <sha1> [<sha1> ...]', 'Tells which scripts are cached.'],
-      [-2, 'FLUSH [ASYNC|SYNC]', 'Empties the cache.', 'leased'],
+      // All users share the cache.
+      [-2, 'FLUSH [ASYNC|SYNC]', 'Empties the cache.', 'root', 'leased'],
       [2, 'KILL', 'Finds no script: one that takes too long ends by itself.'],
       [3, 'LOAD <script>', 'Caches a script and returns its SHA-1.'],
     ],
@@ -316,14 +317,15 @@ const records: Readonly<Record<string, ServerCommand>> = {
     ...scripting,
     arity: -2,
     flags: ['anyUser', 'atLeader'],
+    // A library runs with the permissions of each caller, and its code may hold secrets.
     subcommands: [
-      [3, 'DELETE <library>', 'Deletes a library.', 'paused'],
-      [2, 'DUMP', 'Returns all libraries as one payload.'],
-      [-2, 'FLUSH [ASYNC|SYNC]', 'Deletes all libraries.', 'paused'],
+      [3, 'DELETE <library>', 'Deletes a library.', 'root', 'paused'],
+      [2, 'DUMP', 'Returns all libraries as one payload.', 'root'],
+      [-2, 'FLUSH [ASYNC|SYNC]', 'Deletes all libraries.', 'root', 'paused'],
       [2, 'KILL', 'Finds no function: one that takes too long ends by itself.'],
       [-2, 'LIST [LIBRARYNAME <pattern>] [WITHCODE]', 'Describes the libraries.'],
-      [-3, 'LOAD [REPLACE] <code>', 'Adds a library.', 'paused'],
-      [-3, 'RESTORE <payload> [FLUSH|APPEND|REPLACE]', 'Adds the libraries of a payload.', 'paused'],
+      [-3, 'LOAD [REPLACE] <code>', 'Adds a library.', 'root', 'paused'],
+      [-3, 'RESTORE <payload> [FLUSH|APPEND|REPLACE]', 'Adds the libraries of a payload.', 'root', 'paused'],
       [2, 'STATS', 'Counts the libraries and functions.'],
     ],
   },

@@ -15,6 +15,8 @@ type SubcommandFlag =
   /** The ACL category. Only the role root may run it, unless it has `anyUser` too. */
   | 'admin'
   | 'anyUser'
+  /** Only the role root may run it, although it is not in that category. */
+  | 'root'
   /** CLIENT PAUSE WRITE holds it back. */
   | 'paused'
   /** Needs the access lease, as `paused` does. The others must work without a majority, to rescue the data of a node. */

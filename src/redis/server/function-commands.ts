@@ -21,8 +21,6 @@ import { notBusy } from './script-cache-commands.ts'
 import { inList, isError, ok } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** A library runs with the permissions of each caller, and its code may hold secrets. */
-const forRoot = /^(LOAD|DELETE|FLUSH|RESTORE|DUMP)$/
 /** Stands for any request that adds data. */
 const anyWrite = ['SET', '', '']
 
@@ -60,7 +58,8 @@ export const functionSubcommands: Subcommands = {
 
 function atLeader(word: string, handler: Handler): Subcommands[string] {
   return (client, args) => {
-    const isForRoot = forRoot.test(word) || args.some((arg) => /^withcode$/i.test(arg))
+    // The code of a library may hold secrets.
+    const isForRoot = args.some((arg) => /^withcode$/i.test(arg))
     if (isForRoot && !client.login.isAdministrator) return [notAllowed(`function|${word.toLowerCase()}`)]
     const system = systemKeysOf(client)
     if (system !== undefined) return inList(withSystemKeys(system, (keys) => handler(client, keys, args)))

@@ -206,6 +206,21 @@ test('ACL shows the users of the cluster and their refusals, and administration 
   )
 })
 
+test('ACL DRYRUN knows that only root may change functions and flush scripts', async (t) => {
+  const { users: control, authenticator } = await usersWithAnn()
+  const open = await serveRedis(t, { access: { control, authenticator } })
+  const [ann, root] = [await open(), await open()]
+  await ann.run('AUTH ann pencil')
+  await root.run('AUTH root secret')
+  const ofFunctions = ['LOAD x', 'DELETE x', 'FLUSH', 'RESTORE x', 'DUMP'].map((rest) => `FUNCTION ${rest}`)
+  for (const line of [...ofFunctions, 'SCRIPT FLUSH']) {
+    const reason = `user has no permissions to run the '${line.split(' ', 2).join('|').toLowerCase()}' command`
+    assert.equal(await ann.run(line), `-NOPERM this ${reason}`)
+    assert.ok((await root.run(`ACL DRYRUN ann ${line}`)).endsWith(reason), line)
+    assert.equal(await root.run(`ACL DRYRUN root ${line}`), '+OK')
+  }
+})
+
 test('only root may run MIGRATE', async (t) => {
   const { users: control, authenticator } = await usersWithAnn()
   const client = await (await serveRedis(t, { access: { control, authenticator } }))()

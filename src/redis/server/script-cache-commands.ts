@@ -3,7 +3,6 @@ import type { Reply } from '../codec/index.ts'
 import { listOf } from '../commands/index.ts'
 import type { SystemKeys } from '../scripting/index.ts'
 import type { Client } from './client.ts'
-import { notAllowed } from './errors.ts'
 import { systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
 import { inList, ok, type Work } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
@@ -18,8 +17,6 @@ export const scriptSubcommands: Subcommands = {
   LOAD: (client, [source = '']) => onCache(client, (system) => load(client, system, source)),
   EXISTS: (client, hashes) => listOfExisting(client, hashes),
   FLUSH: (client, [mode = 'sync', ...rest]) => {
-    // All users share the cache.
-    if (!client.login.isAdministrator) return [notAllowed('script|flush')]
     if (rest.length > 0 || !/^a?sync$/i.test(mode))
       return [{ error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }]
     return onCache(client, (system) => {

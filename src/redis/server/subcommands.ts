@@ -25,5 +25,5 @@ export function runSubcommand(handlers: Subcommands, client: Client, request: Re
 }
 
 export function needsRoot({ flags }: Subcommand): boolean {
-  return flags.includes('admin') && !flags.includes('anyUser')
+  return flags.includes('root') || (flags.includes('admin') && !flags.includes('anyUser'))
 }
