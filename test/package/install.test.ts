@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import test, { after } from 'node:test'
 import { pathToFileURL } from 'node:url'
+import { buildSync } from 'esbuild'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
 
@@ -138,6 +139,18 @@ for (const source of ['a tarball', 'a git URL']) {
     await serve(project, node, (flags) => useCommands(project, node, flags))
   })
 }
+
+test('the oldest Node and this one have the private internals that a node uses', (t) => {
+  if (isLeftOut(t)) return
+  const outfile = join(work, 'node-internals.mjs')
+  const entryPoints = [join(import.meta.dirname, 'node-internals.ts')]
+  buildSync({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm' })
+  for (const node of [installOldestNode(), process.execPath]) {
+    const { status, stderr } = spawnSync(node, [outfile], { encoding: 'utf8', timeout: 60_000 })
+    assert.equal(stderr, '', node)
+    assert.equal(status, 0, node)
+  }
+})
 
 test('the sources use no API that the oldest Node lacks', (t) => {
   if (isLeftOut(t)) return

@@ -1,7 +1,9 @@
 // Verifies peer certificates as Go does, because etcd's users have such certificates. OpenSSL is stricter in two ways.
 import { X509Certificate } from 'node:crypto'
 import type { Server, TLSSocket } from 'node:tls'
+import type { Logger } from '../io/index.ts'
 import { type DerItem, derItemsOf } from './der.ts'
+import { warnOfMissingInternal } from './missing-internals.ts'
 
 export type CertificateUse = 'server' | 'client'
 
@@ -16,11 +18,11 @@ const chainLengthMax = 10
  * Makes each trusted certificate a trust anchor, also an intermediate authority without its root. Node has the option
  * `allowPartialTrustChain` for that, but its server does not pass it on. Without the method, only roots are anchors.
  */
-export function trustIntermediates(server: Server): void {
+export function trustIntermediates(server: Server, logger: Logger): void {
   type Context = { readonly context?: { setAllowPartialTrustChain?(): void } }
-  ;(
-    server as Server & { readonly _sharedCreds?: Context }
-  )._sharedCreds?.context?.setAllowPartialTrustChain?.()
+  const context = (server as Server & { readonly _sharedCreds?: Context })._sharedCreds?.context
+  if (context?.setAllowPartialTrustChain !== undefined) context.setAllowPartialTrustChain()
+  else warnOfMissingInternal(logger, 'an intermediate CA is trusted only together with its root')
 }
 
 /**

@@ -197,7 +197,7 @@ class NodeConnection implements Connection {
     const onData = holdingWrites((bytes: Uint8Array) =>
       guard(this, this.#logger, 'data', () => handlers.onData(bytes)),
     )
-    if (handlers.borrowsData !== true || !shareReads(this.#socket, onData)) {
+    if (handlers.borrowsData !== true || !shareReads(this.#socket, onData, this.#logger)) {
       this.#socket.on('data', (chunk: Buffer) => {
         // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
         onData(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length))

@@ -2,6 +2,8 @@
 // request. Its option `onread` reads into one buffer instead, but a server cannot give it to the sockets that it accepts. So this
 // file sets what the option sets, if it finds that in this version of Node.
 import type { Socket } from 'node:net'
+import type { Logger } from '../io/index.ts'
+import { warnOfMissingInternal } from './missing-internals.ts'
 
 interface Internals {
   readonly encrypted?: boolean
@@ -15,14 +17,18 @@ let shared: Uint8Array | undefined
  * Makes a socket that has not begun to read call `onData` instead of emitting 'data'. The bytes are valid during the call.
  * Returns false if it has changed nothing.
  */
-export function shareReads(socket: Socket, onData: (bytes: Uint8Array) => void): boolean {
+export function shareReads(socket: Socket, onData: (bytes: Uint8Array) => void, logger: Logger): boolean {
   const { encrypted, _handle: handle } = socket as Internals
+  // A destroyed socket has no handle in any version of Node.
+  if (encrypted === true || socket.destroyed) return false
   const [bufferField, callbackField] = ['kBuffer', 'kBufferCb'].map((name) =>
     Object.getOwnPropertySymbols(socket).find(({ description }) => description === name),
   )
-  if (bufferField === undefined || callbackField === undefined || handle?.useUserBuffer === undefined)
+  if (bufferField === undefined || callbackField === undefined || handle?.useUserBuffer === undefined) {
+    warnOfMissingInternal(logger, 'each read from a socket allocates a buffer, which is slower')
     return false
-  if (encrypted === true || handle.reading === true || socket.readableLength > 0) return false
+  }
+  if (handle.reading === true || socket.readableLength > 0) return false
   shared ??= new Uint8Array(bufferBytes)
   const { buffer } = shared
   Reflect.set(socket, bufferField, shared)

@@ -99,7 +99,7 @@ export class TlsServer {
       // Node only reports whether it trusts the client, so that the cause can be logged.
       rejectUnauthorized: false,
     })
-    trustIntermediates(server)
+    trustIntermediates(server, this.#options.logger)
     server.on('secureConnection', (secure) => {
       // This comes first, because an error without a listener would end the process.
       secure.on('error', () => undefined)
@@ -183,7 +183,7 @@ export class TlsServer {
     const settings = await this.#options.renew()
     if (settings === undefined) return
     this.#server.setSecureContext(contextOf(settings))
-    trustIntermediates(this.#server)
+    trustIntermediates(this.#server, this.#options.logger)
     this.#settings = settings
     this.#clientContext = undefined
   }
