@@ -1,13 +1,12 @@
 import type { Socket } from 'node:net'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
-import { type LocalReply, readReply } from '../../server/main/index.ts'
+import { type LocalReply, RequestLimit, readReply, requestText } from '../../server/main/index.ts'
 import type { Login } from './credentials.ts'
 import { type ClientTlsOptions, dial } from './dial.ts'
 import { type Discovery, findAddresses, type ServedAddress } from './discovery.ts'
 
 /** Each request has a connection, so that one that waits for other nodes delays no other. */
 const connectionCountMax = 16
-const waitingCountMax = 100_000
 const connectMsMax = 2_000
 
 export interface RemoteRedisOptions extends Discovery {
@@ -20,9 +19,7 @@ export class RemoteRedis {
   readonly #options: RemoteRedisOptions
   readonly #sockets = new Set<Socket>()
   readonly #idle = new Set<Socket>()
-  /** Each gets the turn of a request that has ended. */
-  readonly #waiting = new Set<() => void>()
-  #runningCount = 0
+  readonly #limit = new RequestLimit(connectionCountMax)
   /** The first one is in use. */
   #addresses: readonly ServedAddress[] = []
   #isClosed = false
@@ -42,7 +39,7 @@ export class RemoteRedis {
 
   /** A read is retried at other nodes. `signal` ends the request. Errors: `connection-lost`, `connect-failed`, `overloaded`. */
   async run(words: readonly string[], signal: AbortSignal): Promise<LocalReply> {
-    await this.#takeTurn()
+    await this.#limit.acquire()
     try {
       for (let retries = words[0] === 'VGET' ? 2 : 0; ; retries--) {
         if (signal.aborted) throw new QuorateError('timeout', 'the request has waited for too long')
@@ -61,7 +58,7 @@ export class RemoteRedis {
         }
       }
     } finally {
-      this.#passTurn()
+      this.#limit.release()
     }
   }
 
@@ -130,19 +127,6 @@ export class RemoteRedis {
     await exchange(socket, ['AUTH', ...words], signal)
     return socket
   }
-
-  async #takeTurn(): Promise<void> {
-    if (this.#runningCount < connectionCountMax) this.#runningCount++
-    else if (this.#waiting.size < waitingCountMax)
-      await new Promise<void>((resolve) => this.#waiting.add(resolve))
-    else throw new QuorateError('overloaded', `${waitingCountMax} requests of this program wait already`)
-  }
-
-  #passTurn(): void {
-    const [next] = this.#waiting
-    if (next === undefined) this.#runningCount--
-    else if (this.#waiting.delete(next)) next()
-  }
 }
 
 const addressOf = new WeakMap<Socket, ServedAddress>()
@@ -169,11 +153,7 @@ function exchange(socket: Socket, words: readonly string[], signal: AbortSignal)
   socket.on('data', receive).on('close', end)
   signal.addEventListener('abort', end)
   if (signal.aborted || socket.destroyed) end()
-  else
-    socket.write(
-      `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`,
-      'latin1',
-    )
+  else socket.write(requestText(words), 'latin1')
   return promise.finally(() => {
     socket.off('data', receive).off('close', end)
     signal.removeEventListener('abort', end)

@@ -25,7 +25,7 @@ export {
   type ServerConfig,
 } from '../config/index.ts'
 export type { ServerStatus } from '../monitor/index.ts'
-export { type LocalReply, readReply } from '../redis/index.ts'
+export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
 export { etcdVersion, quorateVersion } from '../wiring/index.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { recordCompression } from './record-compression.ts'

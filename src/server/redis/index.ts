@@ -9,13 +9,15 @@
  * 3. A backup has database 0 in the mode that its record names.
  *
  * Files in reading order: `redis-member` (listeners), `databases`, `mode-keeper`, `fenced-store`, `converter`, `mode-calls`,
- * `flush-all`, `shard-status`, `backup`, and `local-client` and `reply-reader` for the program that embeds the node.
+ * `flush-all`, `shard-status`, `backup`, and `local-client` with `program-requests` and `reply-reader` for the program that
+ * embeds the node.
  */
 export { describePart } from '../../redis-raft/log/index.ts'
 export { redisGroupNumber } from '../../redis-raft/service/index.ts'
 export { type BackupSummary, type ImageSummary, restoredImages, restoredRedisCatalog } from './backup.ts'
 export type { Databases, DatabasesStatus } from './databases.ts'
 export { checkRedisMode } from './mode-keeper.ts'
+export { RequestLimit, requestText } from './program-requests.ts'
 export {
   type RedisClusterConfig,
   type RedisEnvironment,

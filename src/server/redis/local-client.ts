@@ -1,13 +1,13 @@
 import type { Address, Connection, ConnectionHandlers, Listener, Network } from '../../base/io/index.ts'
 import { bytesFromLatin1, latin1FromBytes, present, QuorateError } from '../../base/util/index.ts'
 import type { RedisAccess } from '../../redis/server/index.ts'
+import { RequestLimit, requestText } from './program-requests.ts'
 import { type LocalReply, readReply } from './reply-reader.ts'
 
 /** Half of a surrogate pair: no name in UTF-8 decodes to it, so neither a password nor a certificate leads to this user. */
 const programUser = 'program\ud800'
 /** Each request has a connection, so that one that waits for other nodes delays no other. They count as those of clients. */
 const connectionCountMax = 64
-const waitingCountMax = 100_000
 
 /** `access` with one more user, who may do everything: the program that embeds this node. */
 export function withProgramUser({ control, ...others }: RedisAccess): RedisAccess {
@@ -37,11 +37,9 @@ export function withProgramUser({ control, ...others }: RedisAccess): RedisAcces
  */
 export class LocalClient implements Network {
   readonly #openData: () => Promise<unknown>
+  readonly #limit = new RequestLimit(connectionCountMax)
   /** Undefined when the server has stopped. */
   #accept: ((connection: Connection) => void) | undefined
-  #runningCount = 0
-  /** Each gets the turn of a request that has ended. */
-  readonly #waiting = new Set<() => void>()
 
   /** `openData` resolves when the server has its data. */
   constructor(openData: () => Promise<unknown>) {
@@ -69,7 +67,7 @@ export class LocalClient implements Network {
   async run(args: readonly string[], signal: AbortSignal): Promise<LocalReply> {
     this.#assertListens()
     await this.#openData()
-    await this.#takeTurn()
+    await this.#limit.acquire()
     const connection = new LocalConnection()
     const abort = (): void => connection.destroy()
     signal.addEventListener('abort', abort)
@@ -84,29 +82,12 @@ export class LocalClient implements Network {
     } finally {
       signal.removeEventListener('abort', abort)
       connection.destroy()
-      this.#passTurn()
+      this.#limit.release()
     }
   }
 
   #assertListens(): void {
     if (this.#accept === undefined) throw new QuorateError('stopped', 'the node has stopped')
-  }
-
-  async #takeTurn(): Promise<void> {
-    if (this.#runningCount < connectionCountMax) this.#runningCount++
-    else if (this.#waiting.size < waitingCountMax)
-      await new Promise<void>((resolve) => this.#waiting.add(resolve))
-    else throw new QuorateError('overloaded', `${waitingCountMax} requests of this program wait already`)
-  }
-
-  #passTurn(): void {
-    const [next] = this.#waiting
-    if (next === undefined) {
-      this.#runningCount--
-      return
-    }
-    this.#waiting.delete(next)
-    next()
   }
 }
 
@@ -121,8 +102,8 @@ class LocalConnection implements Connection {
   #isClosed = false
 
   async call(args: readonly string[]): Promise<LocalReply> {
-    const request = `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('')}`
-    if (!this.#isClosed) present(this.#handlers, 'the server reads').onData(bytesFromLatin1(request))
+    if (!this.#isClosed)
+      present(this.#handlers, 'the server reads').onData(bytesFromLatin1(requestText(args)))
     const reply = await this.#reply.promise
     if (reply === undefined) throw lost()
     return reply
