@@ -25,7 +25,6 @@ import {
   callFields,
   cancelled,
   createQuietTime,
-  failedWatch,
   Holdings,
   isReadOnly,
   leaseId,
@@ -38,6 +37,7 @@ import {
   readList,
   readPut,
   readWatch,
+  startWatch,
   type TopicRecord,
   transactionOperation,
   type WaitOptions,
@@ -264,12 +264,7 @@ export class RemoteStore
   // ---- watches ---------------------------------------------------------------------------------------------------
 
   watch(key: Key, options?: WatchOptions): AsyncIterableIterator<WatchEvent> {
-    try {
-      this.#calls.assertOpen()
-      return this.#watch(key, options)
-    } catch (error) {
-      return failedWatch(error)
-    }
+    return startWatch(this.#calls, () => this.#watch(key, options))
   }
 
   #watch(key: Key, options: WatchOptions | undefined): Watch {

@@ -57,4 +57,4 @@ export {
   readWatch,
 } from './store-arguments.ts'
 export { createVersions } from './versions.ts'
-export { failedWatch } from './watch.ts'
+export { startWatch } from './watch.ts'

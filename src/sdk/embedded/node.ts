@@ -53,7 +53,7 @@ import {
   readWatch,
 } from './store-arguments.ts'
 import { createVersions } from './versions.ts'
-import { failedWatch, openWatch, type Watch } from './watch.ts'
+import { openWatch, startWatch, type Watch } from './watch.ts'
 
 /** Opens a node and resolves when it is ready. Errors: `invalid-argument`, and those of `startServer`. */
 export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate> {
@@ -305,12 +305,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
   // ---- watches ---------------------------------------------------------------------------------------------------
 
   watch(key: Key, options?: WatchOptions): AsyncIterableIterator<WatchEvent> {
-    try {
-      this.#calls.assertOpen()
-      return this.#watch(key, options)
-    } catch (error) {
-      return failedWatch(error)
-    }
+    return startWatch(this.#calls, () => this.#watch(key, options))
   }
 
   #watch(key: Key, options: WatchOptions | undefined): Watch {

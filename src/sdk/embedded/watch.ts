@@ -77,8 +77,20 @@ export function openWatch(
   return watch
 }
 
-/** A watch that could not start. Its first `next` rejects with the error. */
-export function failedWatch(error: unknown): AsyncIterableIterator<WatchEvent> {
+/** Returns the watch that `open` starts. Never throws: if the watch cannot start, its first `next` rejects with the error. */
+export function startWatch(
+  calls: Calls,
+  open: () => AsyncIterableIterator<WatchEvent>,
+): AsyncIterableIterator<WatchEvent> {
+  try {
+    calls.assertOpen()
+    return open()
+  } catch (error) {
+    return failedWatch(error)
+  }
+}
+
+function failedWatch(error: unknown): AsyncIterableIterator<WatchEvent> {
   // biome-ignore lint/correctness/useYield: it only throws
   return (async function* (): AsyncGenerator<WatchEvent> {
     throw error
