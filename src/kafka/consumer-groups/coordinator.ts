@@ -14,7 +14,7 @@ import type {
 } from './contract.ts'
 import { epochGroupVersion } from './epoch-state-codec.ts'
 import { ConsumerGroup, type GroupEnvironment } from './group.ts'
-import { GroupTable, longestEmpty } from './group-table.ts'
+import { GroupTable, makeRoom } from './group-table.ts'
 import { joinError, type RespondToJoin, type RespondToSync, syncError } from './member.ts'
 import type { SaveQueue } from './save-queue.ts'
 import { shareGroupVersion } from './share-group.ts'
@@ -208,11 +208,8 @@ export class GroupCoordinator {
 
   /** Undefined if there are too many groups. */
   #create(groupId: string, nowMs: number): ConsumerGroup | undefined {
-    if (this.#groups.byId.size >= this.#options.limits.groupsMax) {
-      const oldest = longestEmpty(this.#groups.byId.values())
-      if (oldest === undefined) return undefined
-      this.#forget(oldest)
-    }
+    const { groupsMax } = this.#options.limits
+    if (!makeRoom(this.#groups, groupsMax, (oldest) => this.#forget(oldest))) return undefined
     const group = new ConsumerGroup(groupId, this.#environment, nowMs)
     this.#groups.byId.set(groupId, group)
     return group

@@ -13,7 +13,7 @@ import type {
 } from './epoch-contract.ts'
 import { EpochGroup, type EpochGroupEnvironment, type RespondToHeartbeat, refuse } from './epoch-group.ts'
 import { decodeEpochGroup, epochGroupVersion } from './epoch-state-codec.ts'
-import { GroupTable, longestEmpty, PendingHeartbeats } from './group-table.ts'
+import { GroupTable, makeRoom, PendingHeartbeats } from './group-table.ts'
 import { compilePattern } from './topic-pattern.ts'
 
 /** The options of coordinators that assign partitions themselves. */
@@ -60,12 +60,9 @@ export class EpochGroupCoordinator {
       log: (event) => options.log(event),
       saves: options.saves,
     }
-    for (const [id, state] of options.saved) {
-      if (state[0] !== epochGroupVersion) continue
-      const group = EpochGroup.restore(id, decodeEpochGroup(state), this.#environment, options.nowMs)
-      this.#groups.byId.set(id, group)
-      this.#groups.settle(group)
-    }
+    this.#groups.restore(options.saved, epochGroupVersion, (id, state) =>
+      EpochGroup.restore(id, decodeEpochGroup(state), this.#environment, options.nowMs),
+    )
   }
 
   get dueMs(): number {
@@ -177,11 +174,8 @@ export class EpochGroupCoordinator {
 
   /** Undefined if there are too many groups. */
   #create(groupId: string, nowMs: number): EpochGroup | undefined {
-    if (this.#groups.byId.size >= this.#options.limits.groupsMax) {
-      const oldest = longestEmpty(this.#groups.byId.values())
-      if (oldest === undefined) return undefined
-      this.#forget(oldest)
-    }
+    const { groupsMax } = this.#options.limits
+    if (!makeRoom(this.#groups, groupsMax, (oldest) => this.#forget(oldest))) return undefined
     const group = new EpochGroup(groupId, this.#environment, nowMs)
     this.#groups.byId.set(groupId, group)
     return group

@@ -24,6 +24,20 @@ export class GroupTable<Each extends Group> {
     this.#tickDistanceMs = tickDistanceMs
   }
 
+  /** Adds the saved groups whose state has this format version. The others belong to other protocols. */
+  restore(
+    saved: ReadonlyMap<string, Uint8Array>,
+    version: number,
+    decode: (id: string, state: Uint8Array) => Each,
+  ): void {
+    for (const [id, state] of saved) {
+      if (state[0] !== version) continue
+      const group = decode(id, state)
+      this.byId.set(id, group)
+      this.settle(group)
+    }
+  }
+
   /** Call it after each change of a group. */
   settle(group: Each): void {
     if (group.isUnused) this.byId.delete(group.id)
@@ -50,14 +64,18 @@ export class GroupTable<Each extends Group> {
   }
 }
 
-/** The group to evict when there are too many. */
-export function longestEmpty<Each extends { readonly state: string; readonly emptySinceMs: number }>(
-  groups: Iterable<Each>,
-): Each | undefined {
+/** Returns whether one more group fits. A full table calls `evict` with the group that has been empty for longest, if any. */
+export function makeRoom<Each extends Group & { readonly state: string; readonly emptySinceMs: number }>(
+  { byId }: GroupTable<Each>,
+  groupsMax: number,
+  evict: (group: Each) => void,
+): boolean {
+  if (byId.size < groupsMax) return true
   let oldest: Each | undefined
-  for (const group of groups)
+  for (const group of byId.values())
     if (group.state === 'Empty' && group.emptySinceMs < (oldest?.emptySinceMs ?? Infinity)) oldest = group
-  return oldest
+  if (oldest !== undefined) evict(oldest)
+  return oldest !== undefined
 }
 
 /** Heartbeats whose responses wait for a save. Each gets exactly one. */

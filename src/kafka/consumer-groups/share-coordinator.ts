@@ -28,12 +28,9 @@ export class ShareGroupCoordinator {
     this.#options = options
     this.#topics = topics
     this.#environment = { limits, saves, totals: { bytes: 0, members: 0 }, settingsOf, log: () => undefined }
-    for (const [id, state] of saved) {
-      if (state[0] !== shareGroupVersion) continue
-      const group = ShareGroup.restore(id, state, this.#environment, nowMs)
-      this.#groups.byId.set(id, group)
-      this.#groups.settle(group)
-    }
+    this.#groups.restore(saved, shareGroupVersion, (id, state) =>
+      ShareGroup.restore(id, state, this.#environment, nowMs),
+    )
   }
 
   get dueMs(): number {
