@@ -47,7 +47,7 @@ import { PlacedGroups, type PlacedGroupsOptions } from './placed-groups.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { Reassignments } from './reassignments.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
-import { LocalReads } from './replica-reads.ts'
+import { LocalReads, replicasInSync } from './replica-reads.ts'
 import { TopicBackups } from './topic-backups.ts'
 import { TopicChanges } from './topic-changes.ts'
 import { deletesTopic, TopicTable } from './topic-table.ts'
@@ -111,6 +111,7 @@ export class TopicBroker implements Broker {
   readonly #waiters: Waiters
   readonly #inspector: BatchInspector
   readonly #partitionGroups: PartitionGroups
+  readonly #leaderReads: LocalReads
   readonly #placed: PlacedGroups
   readonly #planner: GroupPlanner
   readonly #changes: TopicChanges
@@ -151,12 +152,9 @@ export class TopicBroker implements Broker {
       started: () => this.#waiters.poll(),
       servingLeader: (group, planned) => this.#view.servingLeader(group, planned),
     })
-    this.replicaReads = new LocalReads({
-      ...options,
-      self: options.node.group.nodeId,
-      groups: this.#partitionGroups,
-      traffic: this.traffic,
-    })
+    const inSync = replicasInSync(options.node.group.nodeId, this.#partitionGroups, options.directory)
+    this.replicaReads = new LocalReads(inSync, this.traffic)
+    this.#leaderReads = new LocalReads((topic, partition) => this.#ledGroup(topic, partition), this.traffic)
     this.#placed = new PlacedGroups({ ...options, table: this.#table, view: this.#view })
     const planning = { ...options, table: this.#table, view: this.#view, placed: this.#placed }
     this.#planner = new GroupPlanner({
@@ -509,7 +507,7 @@ export class TopicBroker implements Broker {
   }
 
   partition(topic: Topic, partition: number): PartitionState {
-    return this.#ledGroup(topic, partition).partition(partitionName(topic, partition))
+    return this.#leaderReads.partition(topic, partition)
   }
 
   async confirmPartition(topic: Topic, partition: number, timeoutMs: number): Promise<PartitionState> {
@@ -517,16 +515,8 @@ export class TopicBroker implements Broker {
     return this.#ledGroup(topic, partition).compactedPartition(partitionName(topic, partition))
   }
 
-  async read(
-    topic: Topic,
-    partition: number,
-    offset: number,
-    bytesMax: number,
-  ): Promise<readonly Uint8Array[]> {
-    const group = this.#ledGroup(topic, partition)
-    const batches = await group.read(partitionName(topic, partition), offset, bytesMax)
-    this.traffic.read(topic, batches)
-    return batches
+  read(topic: Topic, partition: number, offset: number, bytesMax: number): Promise<readonly Uint8Array[]> {
+    return this.#leaderReads.read(topic, partition, offset, bytesMax)
   }
 
   abortedTransactions(
@@ -535,8 +525,7 @@ export class TopicBroker implements Broker {
     offset: number,
     end: number,
   ): readonly AbortedTransaction[] {
-    const name = partitionName(topic, partition)
-    return this.#ledGroup(topic, partition).log.abortedTransactions(name, offset, end)
+    return this.#leaderReads.abortedTransactions(topic, partition, offset, end)
   }
 
   producers(topic: Topic, partition: number): readonly PartitionProducer[] {

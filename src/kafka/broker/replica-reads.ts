@@ -6,26 +6,21 @@ import type { PartitionGroup } from './partition-group.ts'
 import type { PartitionGroups } from './partition-groups.ts'
 import type { Traffic } from './traffic.ts'
 
-export interface LocalReadsOptions {
-  readonly self: bigint
-  readonly groups: Pick<PartitionGroups, 'get'>
-  readonly directory: Pick<GroupDirectory, 'locate'>
-  readonly traffic: Traffic
-}
+/** Returns the replica on this node that serves a partition. Error: `not-leader`. */
+type FindReplica = (topic: Topic, partition: number) => PartitionGroup
 
-/**
- * Reads from this node's replica, whether it leads or follows. A replica applies only committed entries, in their order. So a
- * follower shows what the leader showed a moment ago, with the stable offset and the aborted transactions of that moment.
- */
+/** Reads from the replicas on this node. `findReplica` decides whether followers serve too. */
 export class LocalReads implements ReplicaReads {
-  readonly #options: LocalReadsOptions
+  readonly #findReplica: FindReplica
+  readonly #traffic: Traffic
 
-  constructor(options: LocalReadsOptions) {
-    this.#options = options
+  constructor(findReplica: FindReplica, traffic: Traffic) {
+    this.#findReplica = findReplica
+    this.#traffic = traffic
   }
 
   partition(topic: Topic, partition: number): PartitionState {
-    return this.#replicaInSync(topic, partition).partition(partitionName(topic, partition))
+    return this.#findReplica(topic, partition).partition(partitionName(topic, partition))
   }
 
   async read(
@@ -34,12 +29,12 @@ export class LocalReads implements ReplicaReads {
     offset: number,
     bytesMax: number,
   ): Promise<readonly Uint8Array[]> {
-    const batches = await this.#replicaInSync(topic, partition).read(
+    const batches = await this.#findReplica(topic, partition).read(
       partitionName(topic, partition),
       offset,
       bytesMax,
     )
-    this.#options.traffic.read(topic, batches)
+    this.#traffic.read(topic, batches)
     return batches
   }
 
@@ -49,7 +44,7 @@ export class LocalReads implements ReplicaReads {
     offset: number,
     end: number,
   ): readonly AbortedTransaction[] {
-    return this.#replicaInSync(topic, partition).log.abortedTransactions(
+    return this.#findReplica(topic, partition).log.abortedTransactions(
       partitionName(topic, partition),
       offset,
       end,
@@ -57,21 +52,29 @@ export class LocalReads implements ReplicaReads {
   }
 
   async catchUp(topic: Topic, partition: number, timeoutMs: number): Promise<void> {
-    await this.#replicaInSync(topic, partition).catchUp(timeoutMs)
+    await this.#findReplica(topic, partition).catchUp(timeoutMs)
   }
+}
 
-  #replicaInSync(topic: Topic, partition: number): PartitionGroup {
-    const group = this.#options.groups.get(groupOf(topic, partition))
-    if (group !== undefined && (group.isReady || this.#isInSync(group))) return group
+/**
+ * Finds this node's replica, whether it leads or follows. A replica applies only committed entries, in their order. So a
+ * follower shows what the leader showed a moment ago, with the stable offset and the aborted transactions of that moment.
+ */
+export function replicasInSync(
+  self: bigint,
+  groups: Pick<PartitionGroups, 'get'>,
+  directory: Pick<GroupDirectory, 'locate'>,
+): FindReplica {
+  const isInSync = (group: PartitionGroup): boolean => {
+    const { term, voters, lagging } = directory.locate(group.number)
+    return group.isFollowing && group.term === term && voters.includes(self) && !lagging.includes(self)
+  }
+  return (topic, partition) => {
+    const group = groups.get(groupOf(topic, partition))
+    if (group !== undefined && (group.isReady || isInSync(group))) return group
     throw new QuorateError(
       'not-leader',
       `this node has no replica of partition ${partition} of ${topic.name} that is in sync`,
     )
-  }
-
-  #isInSync(group: PartitionGroup): boolean {
-    const { self, directory } = this.#options
-    const { term, voters, lagging } = directory.locate(group.number)
-    return group.isFollowing && group.term === term && voters.includes(self) && !lagging.includes(self)
   }
 }
