@@ -13,8 +13,9 @@
  * 4. No reader gets a damaged batch as if it were good. It is replaced from another member, or its readers get an error.
  *
  * Files in reading order:
- * - `partition-files`: writes and reads. `partition-restore` prepares them at a start, and `partition-transfer` fetches what a
- *   member lacks. `partition-moves` gives files to the child of a split.
+ * - `partition-files`: commits and reads. `stored-segments` knows what the files contain, `partition-writes` appends and removes,
+ *   and `segment-rewrites` replaces a file. `partition-restore` prepares the files at a start, and `partition-transfer` fetches
+ *   what a member lacks. `partition-moves` gives files to the child of a split.
  *   `partition-paths`, `partition-open-files` and `partition-parallel` are its tools.
  * - `partition-reads`: reads while their files are replaced. `segment-repair`: damaged batches come from other members,
  *   and with `compacted-repair` the files of compacted segments. `segment-scrub` reads what no client does.

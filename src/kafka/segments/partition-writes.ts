@@ -1,0 +1,128 @@
+import type { Disk } from '../../base/io/index.ts'
+import { concatBytes } from '../../base/util/index.ts'
+import type { FileChanges, PartitionName, SegmentAppend } from '../state/index.ts'
+import type { PartitionOpenFiles } from './partition-open-files.ts'
+import type { PartitionThreads } from './partition-parallel.ts'
+import { compactedPath, indexPath, partitionPath, segmentPath } from './partition-paths.ts'
+import type { PartitionReads } from './partition-reads.ts'
+import { splitWrites, storedBatchOf } from './segment-batches.ts'
+import type { SegmentIndexes } from './segment-indexes.ts'
+import type { SegmentRewrites } from './segment-rewrites.ts'
+import type { StoredSegments } from './stored-segments.ts'
+
+/** The system takes 1,024 parts at a time, and makes each time durable. */
+const writePartsMax = 1_000
+
+interface WriteParts {
+  readonly disk: Disk
+  readonly directory: string
+  readonly files: PartitionOpenFiles
+  readonly indexes: SegmentIndexes
+  readonly stored: StoredSegments
+  readonly reads: PartitionReads
+  readonly rewrites: SegmentRewrites
+  readonly threads: PartitionThreads
+}
+
+/** The steps of a commit that remove segments and append batches. Keeps invariants 2 to 4 of `partition-files`. */
+export class PartitionWrites {
+  readonly #parts: WriteParts
+
+  constructor(parts: WriteParts) {
+    this.#parts = parts
+  }
+
+  async remove(removed: FileChanges['removed']): Promise<void> {
+    const { reads, threads, directory, rewrites, stored, disk } = this.#parts
+    if (removed.length === 0) return
+    // Running reads are told first, or they would take a missing file for damage.
+    for (const { partition } of removed) reads.lostSegments(partition)
+    await threads.writes.forEach(removed, async ({ partition, segments }) => {
+      const partitionDirectory = partitionPath(directory, partition)
+      rewrites.removed(partition, segments)
+      if (segments === undefined) {
+        stored.ends.delete(partition)
+        await this.forget(`${partitionDirectory}/`)
+        await disk.removeTree(partitionDirectory)
+        stored.compacted.deletePartition(partition)
+        return
+      }
+      for (const baseOffset of segments) {
+        const original = segmentPath(directory, partition, baseOffset)
+        const compacted = stored.compacted.get(partition, baseOffset)
+        const path = compacted === undefined ? original : compactedPath(original, compacted.number)
+        await this.forget(path)
+        await disk.remove(path)
+        await disk.remove(indexPath(path))
+        stored.compacted.delete(partition, baseOffset)
+      }
+      // A partition that never reached the files has no directory.
+      if (stored.ends.has(partition)) await disk.syncDirectory(partitionDirectory)
+    })
+    await disk.syncDirectory(directory)
+  }
+
+  /** Drops the indexes and releases the open files whose paths begin with `pathStart`. */
+  async forget(pathStart: string): Promise<void> {
+    const { indexes, files } = this.#parts
+    indexes.forget(pathStart)
+    await files.release(pathStart)
+  }
+
+  async append(appends: readonly SegmentAppend[]): Promise<void> {
+    const { stored, threads, disk, directory } = this.#parts
+    const partitions = new Map<PartitionName, SegmentAppend[]>()
+    for (const append of appends) {
+      const others = partitions.get(append.partition)
+      if (others === undefined) partitions.set(append.partition, [append])
+      else others.push(append)
+    }
+    const hasNewPartitions = [...partitions.keys()].some((partition) => !stored.ends.has(partition))
+    await threads.writes.forEach(partitions, ([partition, parts]) => this.#appendTo(partition, parts))
+    // Each new directory was synced, unless a commit that found the disk full had created it.
+    if (hasNewPartitions) await disk.syncDirectory(directory)
+  }
+
+  async #appendTo(partition: PartitionName, appends: readonly SegmentAppend[]): Promise<void> {
+    const { directory, stored, disk, files } = this.#parts
+    const partitionDirectory = partitionPath(directory, partition)
+    if (!stored.ends.has(partition)) await disk.makeDirectory(partitionDirectory)
+    for (const { segment, position, batches } of appends) {
+      const path = segmentPath(directory, partition, segment)
+      if (stored.compacted.get(partition, segment) !== undefined) {
+        // The segment was compacted after the snapshot, and the log is applied again.
+        this.#written(partition, { segment, position, batches })
+        continue
+      }
+      await files.use(path, position === 0, async (file) => {
+        let end = position
+        for (const part of splitWrites(batches)) {
+          await file.write(end, part.length > writePartsMax ? [concatBytes(part)] : part)
+          // This shows the batches to readers, so it must follow the write.
+          end = this.#written(partition, { segment, position: end, batches: part })
+        }
+      })
+    }
+    // A write at position 0 may have created its file, whose name is durable only after this sync.
+    if (appends.some(({ position }) => position === 0)) await disk.syncDirectory(partitionDirectory)
+  }
+
+  /** Returns the end of the batches. */
+  #written(partition: PartitionName, append: Omit<SegmentAppend, 'partition'>): number {
+    const { stored, indexes, directory } = this.#parts
+    const { segment, position, batches } = append
+    const written = batches.map(storedBatchOf)
+    let end = position
+    for (const { size } of written) end += size
+    if (stored.compacted.get(partition, segment) === undefined)
+      indexes.add(segmentPath(directory, partition, segment), position, written)
+    const before = stored.ends.get(partition)
+    if (before !== undefined && segment > before.segment) {
+      indexes.sealed(segmentPath(directory, partition, before.segment))
+    }
+    const offset = (written.at(-1)?.lastOffset ?? segment - 1) + 1
+    // A commit after a full disk retries writes that had ended.
+    if (offset > stored.endOffset(partition)) stored.ends.set(partition, { segment, position: end, offset })
+    return end
+  }
+}
