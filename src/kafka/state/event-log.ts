@@ -1,25 +1,12 @@
 import { assert, ByteWriter, crc32c, QuorateError } from '../../base/util/index.ts'
-import {
-  type BatchHeader,
-  batchHeaderBytes,
-  batchSize,
-  errorCodes,
-  readBatchHeader,
-  stampBatch,
-  writeMarker,
-} from '../codec/index.ts'
-import { refusalOf } from './batch-check.ts'
 import { clusterVersionOf, commandVersion, decodeEventCommand } from './command-codec.ts'
 import { ConsumerGroups } from './consumer-groups.ts'
 import type {
   AbortedTransaction,
-  Append,
-  AppendResult,
   EventCommand,
   EventResult,
   FileChanges,
   GivenPartitions,
-  Mark,
   PartitionName,
   PartitionProducer,
   PartitionState,
@@ -27,20 +14,25 @@ import type {
   SavedShare,
   SplitCommand,
   StoredOffset,
-  Trim,
-  TrimResult,
 } from './contract.ts'
 import { CoordinatorState } from './coordinator-state.ts'
 import { Deliveries, isNextDelivery } from './deliveries.ts'
 import { PendingChanges } from './file-changes.ts'
 import { advanceClock, ClockTasks } from './group-clock.ts'
-import { Partition } from './partition.ts'
-import { PartitionTransactions } from './partition-transactions.ts'
-import { Producers, producersPerPartition } from './producers.ts'
-import { RecentBatches, type RecentBatchesOptions } from './recent-batches.ts'
-import { type DroppedRow, newHead, type Row, type SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
+import type { Partition } from './partition.ts'
+import type { RecentBatchesOptions } from './recent-batches.ts'
+import {
+  appendBatch,
+  appendMarker,
+  dropPartitions,
+  type Entry,
+  emptyRecordState,
+  type RecordState,
+  trimPartition,
+} from './record-commands.ts'
+import { type Row, type SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
 import { SnapshotRows } from './snapshot-rows.ts'
-import { type AppliedSplit, Splits, takeRows } from './splits.ts'
+import { type AppliedSplit, takeRows } from './splits.ts'
 import type { TransactionRow } from './transactions.ts'
 
 export interface EventLogOptions extends RecentBatchesOptions {
@@ -48,23 +40,9 @@ export interface EventLogOptions extends RecentBatchesOptions {
   appended(partitions: readonly PartitionName[]): void
 }
 
-/** A committed command with its place in the log. */
-interface Entry {
-  readonly index: number
-  readonly term: number
-  readonly timeMs: number
-  readonly command: Uint8Array
-}
-
-/** Clients can send any 64-bit number as a timestamp. */
-const timestampMax = Number.MAX_SAFE_INTEGER - 1
-/** An append is on its way for seconds. This leaves time for a node that learns late that a topic was deleted. */
-const droppedKeptMs = 24 * 60 * 60 * 1_000
 /** Idle producers are removed from memory once in this time. */
 const sweepMs = 60 * 60 * 1_000
 const partitionsPerSweep = 1_000
-/** The producers of a partition that never had any. */
-const noProducers = new Producers()
 
 /**
  * The state machine of a partition group. It has the members of `StateMachine` in `replication`, except that its batches are
@@ -74,24 +52,12 @@ export class EventLog {
   readonly commandVersion: number = commandVersion
   readonly leaderTasks: ClockTasks = new ClockTasks(() => this.#commands)
   readonly #options: EventLogOptions
-  /** Duplicates that were recognised since the start of this process. */
-  duplicateBatches = 0
-  #head = newHead()
-  #partitions = new Map<PartitionName, Partition>()
-  /** Partitions that were dropped during the last day, oldest first. They are not created again. */
-  #dropped = new Map<PartitionName, DroppedRow>()
-  #splits = new Splits()
+  #state: RecordState
   #groups: ConsumerGroups = this.#noGroups()
   #coordinator: CoordinatorState = this.#noCoordinator(this.#groups)
   readonly deliveries: Deliveries = new Deliveries()
-  #recent: RecentBatches
-  #changes = new PendingChanges(new Map())
   /** The changes that are under way make the files durable up to `index`. They contain the first `batches` recent batches. */
   #taken = { index: -1, batches: 0 }
-  /** Number of snapshots that were opened. */
-  #snapshots = 0
-  /** The open snapshot. */
-  #snapshot: SnapshotEncoder | undefined
   #restore: SnapshotDecoder | undefined
   /** The partitions whose idle producers are still to be removed. */
   #sweep: Iterator<Partition, void> | undefined
@@ -103,7 +69,7 @@ export class EventLog {
 
   constructor(options: EventLogOptions) {
     this.#options = options
-    this.#recent = new RecentBatches(options)
+    this.#state = emptyRecordState(options)
   }
 
   clusterVersionFor(command: Uint8Array): number {
@@ -114,25 +80,25 @@ export class EventLog {
 
   /** Undefined: nothing was ever appended. The partition then starts and ends at 0. */
   partition(name: PartitionName): PartitionState | undefined {
-    return this.#partitions.get(name)?.stateAt(this.#head.clockMs)
+    return this.#state.partitions.get(name)?.stateAt(this.#state.head.clockMs)
   }
 
   partitions(): Iterable<PartitionName> {
-    return this.#partitions.keys()
+    return this.#state.partitions.keys()
   }
 
   /** Whether a split has given the partition to another group. All other reads treat it as empty. */
   hasGivenAway(name: PartitionName): boolean {
-    return this.#splits.hasGivenAway(name)
+    return this.#state.splits.hasGivenAway(name)
   }
 
   get splits(): ReadonlyMap<number, GivenPartitions> {
-    return this.#splits.rows
+    return this.#state.splits.rows
   }
 
   /** The partition's share of the last batches of the group. */
   recentBytes(name: PartitionName): number {
-    return this.#partitions.get(name)?.tail.bytes ?? 0
+    return this.#state.partitions.get(name)?.tail.bytes ?? 0
   }
 
   /**
@@ -140,14 +106,14 @@ export class EventLog {
    * `bytesMax` together. Empty at the end of the partition. Undefined: read the files.
    */
   readRecent(name: PartitionName, offset: number, bytesMax: number): readonly Uint8Array[] | undefined {
-    const partition = this.#partitions.get(name)
+    const partition = this.#state.partitions.get(name)
     if (partition === undefined || offset >= partition.endOffset) return []
     return partition.tail.read(offset, bytesMax)
   }
 
   /** The batch that contains `offset`, if it is in memory. It is valid until the next command is applied. */
   peekRecent(name: PartitionName, offset: number): Uint8Array | undefined {
-    return this.#partitions.get(name)?.tail.peek(offset)
+    return this.#state.partitions.get(name)?.tail.peek(offset)
   }
 
   committedOffset(group: string, partition: PartitionName): StoredOffset | undefined {
@@ -166,8 +132,13 @@ export class EventLog {
     return this.#coordinator
   }
 
+  /** Duplicates that were recognised since the start of this process. */
+  get duplicateBatches(): number {
+    return this.#state.duplicateBatches
+  }
+
   get clockMs(): number {
-    return this.#head.clockMs
+    return this.#state.head.clockMs
   }
 
   /** Consumer groups with committed offsets. */
@@ -198,12 +169,12 @@ export class EventLog {
 
   /** The aborted transactions with batches from `offset` to `end`, in the order of their first offsets. */
   abortedTransactions(name: PartitionName, offset: number, end: number): readonly AbortedTransaction[] {
-    return this.#partitions.get(name)?.transactions?.abortedWithin(offset, end) ?? []
+    return this.#state.partitions.get(name)?.transactions?.abortedWithin(offset, end) ?? []
   }
 
   /** The producers with numbered batches in a partition. */
   producers(name: PartitionName): readonly PartitionProducer[] {
-    const partition = this.#partitions.get(name)
+    const partition = this.#state.partitions.get(name)
     return Array.from(partition?.producers?.entries() ?? [], ([id, { epoch, batches }]) => ({
       id,
       epoch,
@@ -215,7 +186,7 @@ export class EventLog {
   /** Whether the partition can still get batches of this transaction. */
   acceptsTransaction(name: PartitionName, producerId: number, transaction: number): boolean {
     if (this.hasGivenAway(name)) return false
-    return this.#partitions.get(name)?.transactions?.accepts(producerId, transaction) !== false
+    return this.#state.partitions.get(name)?.transactions?.accepts(producerId, transaction) !== false
   }
 
   transaction(transactionalId: string): TransactionRow | undefined {
@@ -239,17 +210,17 @@ export class EventLog {
 
   /** Name of the last delivery that was appended. Empty: there was none. */
   get lastDelivery(): string {
-    return this.#head.lastDelivery
+    return this.#state.head.lastDelivery
   }
 
   // ---- commands -------------------------------------------------------------------------------------------
 
   get appliedIndex(): number {
-    return this.#head.appliedIndex
+    return this.#state.head.appliedIndex
   }
 
   get appliedTerm(): number {
-    return this.#head.appliedTerm
+    return this.#state.head.appliedTerm
   }
 
   /**
@@ -257,60 +228,64 @@ export class EventLog {
    * the checksum of the rest.
    */
   get digest(): number {
-    return this.#head.digest
+    return this.#state.head.digest
   }
 
   apply(entry: Entry): EventResult {
+    const { head } = this.#state
     const { command, headBytes } = decodeEventCommand(entry.command)
     this.#commands++
-    const { clockMs, lastTimeMs } = advanceClock(this.#head, entry.timeMs)
+    const { clockMs, lastTimeMs } = advanceClock(head, entry.timeMs)
     // All replicas do this with the same command, so they expire the same producers.
-    if (Math.floor(clockMs / sweepMs) !== Math.floor(this.#head.clockMs / sweepMs))
+    if (Math.floor(clockMs / sweepMs) !== Math.floor(head.clockMs / sweepMs))
       this.#coordinator.expire(clockMs)
-    this.#head.clockMs = clockMs
-    this.#head.lastTimeMs = lastTimeMs
-    this.#head.digest = crc32c(entry.command, this.#head.digest, 0, headBytes)
+    head.clockMs = clockMs
+    head.lastTimeMs = lastTimeMs
+    head.digest = crc32c(entry.command, head.digest, 0, headBytes)
     const appended = new Set<PartitionName>()
     const result = this.#execute(command, entry, appended)
-    this.#changes.command()
+    this.#state.changes.command()
     this.applyNothing(entry)
+    // Listeners come last, so that they see the state with the whole entry applied.
     if (appended.size > 0) this.#options.appended([...appended])
     return result
   }
 
   applyNothing({ index, term }: { index: number; term: number }): void {
-    assert(index === this.#head.appliedIndex + 1, 'entries are applied in order, each one once')
+    const { head } = this.#state
+    assert(index === head.appliedIndex + 1, 'entries are applied in order, each one once')
     // The caller has abandoned a damaged snapshot, and applies the whole log instead.
     this.#restore = undefined
-    this.#head.appliedIndex = index
-    this.#head.appliedTerm = term
+    head.appliedIndex = index
+    head.appliedTerm = term
     this.#place.reset()
     this.#place.u53(index)
     this.#place.u53(term)
-    this.#head.digest = crc32c(this.#place.view(), this.#head.digest)
+    head.digest = crc32c(this.#place.view(), head.digest)
   }
 
   #execute(command: EventCommand, entry: Entry, appended: Set<PartitionName>): EventResult {
-    if (this.#splits.refuses(command)) return { kind: 'moved' }
+    if (this.#state.splits.refuses(command)) return { kind: 'moved' }
     switch (command.kind) {
       case 'append':
       case 'deliver': {
-        if (command.kind === 'deliver' && !isNextDelivery(command, this.#head.lastDelivery))
+        if (command.kind === 'deliver' && !isNextDelivery(command, this.#state.head.lastDelivery))
           return { kind: 'appended', results: [] }
-        const results = command.appends.map((append) => this.#append(append, entry, appended))
+        const results = command.appends.map((append) => appendBatch(this.#state, append, entry, appended))
         if (command.kind === 'deliver') {
-          this.#head.lastDelivery = command.name
+          this.#state.head.lastDelivery = command.name
           this.deliveries.add(command, results)
         }
         return { kind: 'appended', results }
       }
       case 'trim':
-        return { kind: 'trimmed', results: command.trims.map((trim) => this.#trim(trim)) }
+        return { kind: 'trimmed', results: command.trims.map((trim) => trimPartition(this.#state, trim)) }
       case 'drop':
-        this.#drop(command.partitions)
+        dropPartitions(this.#state, command.partitions)
+        this.#groups.drop(new Set(command.partitions))
         return { kind: 'done' }
       case 'split':
-        if (!this.splits.has(command.child)) this.#giveAway(command)
+        if (!this.#state.splits.rows.has(command.child)) this.#giveAway(command)
         for (const name of command.partitions) appended.add(name)
         return { kind: 'done' }
       case 'saveShare': {
@@ -318,184 +293,83 @@ export class EventLog {
         const version = command.state === undefined ? 0 : entry.index
         const share = { ...command, state: command.state?.slice() }
         const isSaved =
-          !this.#dropped.has(command.partition) &&
-          this.#groups.saveShare(share, { version, snapshot: this.#snapshots })
+          !this.#state.dropped.has(command.partition) &&
+          this.#groups.saveShare(share, { version, snapshot: this.#state.snapshots })
         return { kind: 'shareSaved', version: isSaved ? version : undefined }
       }
       case 'mark':
-        for (const mark of command.marks) this.#mark(mark, entry, appended)
+        for (const mark of command.marks) appendMarker(this.#state, mark, entry, appended)
         return { kind: 'done' }
       default:
-        return this.#coordinator.apply(command, { entry, head: this.#head, snapshot: this.#snapshots })
+        return this.#coordinator.apply(command, {
+          entry,
+          head: this.#state.head,
+          snapshot: this.#state.snapshots,
+        })
     }
-  }
-
-  /** Appends the marker that ends a transaction in a partition, if it is not there yet. */
-  #mark(mark: Mark, { term, timeMs }: Entry, appended: Set<PartitionName>): void {
-    const { transaction, producer } = mark
-    const known = this.#partitions.get(mark.partition)
-    if (known === undefined && this.#dropped.has(mark.partition)) return
-    if (known?.transactions?.accepts(producer.id, transaction) === false) return
-    const partition = known ?? this.#create(mark.partition)
-    const batch = writeMarker({ ...mark, producerId: producer.id, producerEpoch: producer.epoch }, timeMs)
-    // It belongs to the records before it, so it is in the same segment.
-    const append = { partition: mark.partition, batch, segmentBytesMax: Number.MAX_SAFE_INTEGER }
-    const offset = this.#store(partition, append, readBatchHeader(batch), term)
-    partition.transactions ??= new PartitionTransactions()
-    partition.transactions.end(mark, offset, producersPerPartition(this.#partitions.size))
-    appended.add(mark.partition)
-  }
-
-  #append(append: Append, entry: Entry, appended: Set<PartitionName>): AppendResult {
-    const partition = this.#partitions.get(append.partition)
-    const startOffset = partition?.startOffset ?? 0
-    if (partition === undefined && this.hasGivenAway(append.partition))
-      return refused(errorCodes.notLeaderOrFollower, startOffset)
-    if (partition === undefined && this.#dropped.has(append.partition))
-      return refused(errorCodes.unknownTopicOrPartition, startOffset)
-    if (append.batch.length < batchHeaderBytes || batchSize(append.batch) !== append.batch.length)
-      return refused(errorCodes.corruptMessage, startOffset)
-    const header = readBatchHeader(append.batch)
-    const errorCode = refusalOf(header, append.transaction, partition?.transactions, this.#partitions.size)
-    if (errorCode !== errorCodes.none) return refused(errorCode, startOffset)
-    const isSequenced = header.producerId !== -1
-    const producers = partition?.producers ?? noProducers
-    const check = isSequenced ? producers.check(header, this.#head.clockMs) : undefined
-    if (check?.kind === 'refused') {
-      const isAccepted = append.anySequence === true && check.errorCode === errorCodes.unknownProducerId
-      if (!isAccepted) return refused(check.errorCode, startOffset)
-    }
-    if (check?.kind === 'duplicate') {
-      this.duplicateBatches++
-      return { errorCode: errorCodes.none, baseOffset: check.baseOffset, startOffset }
-    }
-    const baseOffset = this.#store(partition ?? this.#create(append.partition), append, header, entry.term)
-    appended.add(append.partition)
-    return { errorCode: errorCodes.none, baseOffset, startOffset }
-  }
-
-  #create(name: PartitionName): Partition {
-    const partition = new Partition(name, this.#snapshots)
-    this.#partitions.set(name, partition)
-    return partition
-  }
-
-  /** Adds an accepted batch to the end of its partition. Returns its offset. */
-  #store(partition: Partition, append: Append, header: BatchHeader, term: number): number {
-    this.#snapshot?.include(partition)
-    const { segmentBytesMax, segmentMsMax } = append
-    const baseOffset = partition.endOffset
-    const bytes = stampBatch(append.batch, baseOffset, term, this.#recent.take(append.batch.length))
-    const segment = partition.append({
-      bytes: bytes.length,
-      recordCount: header.recordCount,
-      maxTimestamp: Math.min(Math.max(header.maxTimestamp, -1), timestampMax),
-      epoch: term,
-      clockMs: this.#head.clockMs,
-      segmentBytesMax,
-      segmentMsMax,
-    })
-    if (header.producerId !== -1 && !header.isControl) {
-      partition.producers ??= new Producers()
-      const countMax = producersPerPartition(this.#partitions.size)
-      partition.producers.accepted(header, baseOffset, { clockMs: this.#head.clockMs, countMax })
-    }
-    if (append.transaction !== undefined) {
-      partition.transactions ??= new PartitionTransactions()
-      partition.transactions.appended(header.producerId, append.transaction, baseOffset)
-    }
-    this.#changes.append(partition.name, segment, bytes)
-    this.#recent.add({ tail: partition.tail, baseOffset, endOffset: partition.endOffset, bytes })
-    this.#head.digest = crc32c(bytes, this.#head.digest, 0, batchHeaderBytes)
-    return baseOffset
-  }
-
-  #trim({ partition: name, startOffset }: Trim): TrimResult {
-    const partition = this.#partitions.get(name)
-    const endOffset = partition?.endOffset ?? 0
-    const current = partition?.startOffset ?? 0
-    if (startOffset > endOffset) return { errorCode: errorCodes.offsetOutOfRange, startOffset: current }
-    if (partition === undefined || startOffset <= current)
-      return { errorCode: errorCodes.none, startOffset: current }
-    this.#snapshot?.include(partition)
-    const removed = partition.trim(startOffset)
-    if (removed.length > 0) this.#changes.removeSegments(name, removed)
-    return { errorCode: errorCodes.none, startOffset }
-  }
-
-  #drop(names: readonly PartitionName[]): void {
-    const { clockMs: droppedMs } = this.#head
-    for (const row of this.#dropped.values()) {
-      if (droppedMs - row.droppedMs < droppedKeptMs) break
-      this.#snapshot?.include(row)
-      this.#dropped.delete(row.name)
-    }
-    for (const name of names) {
-      const partition = this.#partitions.get(name)
-      if (partition !== undefined) {
-        this.#snapshot?.include(partition)
-        this.#partitions.delete(name)
-        this.#changes.removePartition(name)
-      }
-      if (!this.#dropped.has(name))
-        this.#dropped.set(name, { kind: 'dropped', name, droppedMs, snapshot: this.#snapshots })
-    }
-    this.#groups.drop(new Set(names))
   }
 
   /** An open snapshot ends, because it would refer to files that leave. */
   #giveAway({ child, partitions: names, slots }: SplitCommand): void {
-    this.#snapshot = undefined
+    this.#state.snapshot = undefined
     const given = new Set(names.filter((name) => !this.hasGivenAway(name)))
-    const partitions = takeRows(this.#partitions, given)
-    const coordinated = this.#coordinator.split(slots, { head: this.#head, snapshot: this.#snapshots })
-    const others = [...takeRows(this.#dropped, given), ...this.#groups.removeShares(given), ...coordinated]
-    this.#splits.add({ kind: 'split', child, partitions: [...given], snapshot: 0 }, [
+    const partitions = takeRows(this.#state.partitions, given)
+    const coordinated = this.#coordinator.split(slots, {
+      head: this.#state.head,
+      snapshot: this.#state.snapshots,
+    })
+    const others = [
+      ...takeRows(this.#state.dropped, given),
+      ...this.#groups.removeShares(given),
+      ...coordinated,
+    ]
+    this.#state.splits.add({ kind: 'split', child, partitions: [...given], snapshot: 0 }, [
       ...partitions,
       ...others,
     ])
-    this.#changes.give({ child, partitions: partitions.map(({ name }) => name) })
+    this.#state.changes.give({ child, partitions: partitions.map(({ name }) => name) })
   }
 
   takeSplit(): AppliedSplit | undefined {
-    return this.#splits.take(this.#head, this.#changes)
+    return this.#state.splits.take(this.#state.head, this.#state.changes)
   }
 
   // ---- partition files ------------------------------------------------------------------------------------
 
   /** The work that is applied and not yet durable in the partition files. */
   get pending(): { operations: number; bytes: number } {
-    return this.#changes.size
+    return this.#state.changes.size
   }
 
   /** Returns the next changes of the partition files. Undefined while earlier ones are under way, or if nothing was applied. */
   takeBatch(): { batch: FileChanges; appliedIndex: number } | undefined {
-    const { appliedIndex } = this.#head
+    const { appliedIndex } = this.#state.head
     if (this.#restore !== undefined || this.#taken.index === appliedIndex) return undefined
-    const batch = this.#changes.take()
+    const batch = this.#state.changes.take()
     if (batch === undefined) return undefined
-    this.#taken = { index: appliedIndex, batches: this.#recent.added }
+    this.#taken = { index: appliedIndex, batches: this.#state.recent.added }
     return { batch, appliedIndex }
   }
 
   /** The last taken changes are durable. */
   flushed(): void {
-    this.#changes.flushed()
-    this.#recent.durable(this.#taken.batches)
+    this.#state.changes.flushed()
+    // Only the batches that were taken may leave memory. Those applied since then are in no file yet.
+    this.#state.recent.durable(this.#taken.batches)
   }
 
   limitRecent(bytesMax: number): void {
-    this.#recent.resize(bytesMax)
+    this.#state.recent.resize(bytesMax)
   }
 
   /** Frees the memory of idle producers, some partitions at a time. */
   maintain(): boolean {
     // A snapshot has the producers that were known when it was opened.
-    if (this.#snapshot !== undefined) return false
-    const { clockMs } = this.#head
+    if (this.#state.snapshot !== undefined) return false
+    const { clockMs } = this.#state.head
     if (this.#sweep === undefined) {
       if (clockMs - this.#sweptMs < sweepMs) return false
-      this.#sweep = this.#partitions.values()
+      this.#sweep = this.#state.partitions.values()
       this.#sweptMs = clockMs
     }
     for (let count = 0; count < partitionsPerSweep; count++) {
@@ -518,28 +392,31 @@ export class EventLog {
     next(): Uint8Array | undefined
     done(): void
   } {
-    assert(this.#snapshot === undefined && this.#restore === undefined, 'one snapshot is open at a time')
-    const { appliedIndex, appliedTerm } = this.#head
-    this.#snapshots++
-    const snapshot = new SnapshotEncoder(this.#snapshots, this.#head, this.#rows())
-    this.#snapshot = snapshot
+    assert(
+      this.#state.snapshot === undefined && this.#restore === undefined,
+      'one snapshot is open at a time',
+    )
+    const { appliedIndex, appliedTerm } = this.#state.head
+    this.#state.snapshots++
+    const snapshot = new SnapshotEncoder(this.#state.snapshots, this.#state.head, this.#rows())
+    this.#state.snapshot = snapshot
     return {
       appliedIndex,
       appliedTerm,
       next: () => {
-        if (this.#snapshot === snapshot) return snapshot.next()
+        if (this.#state.snapshot === snapshot) return snapshot.next()
         throw new QuorateError('leader-changed', 'another state has replaced the one of this snapshot')
       },
       done: () => {
-        if (this.#snapshot === snapshot) this.#snapshot = undefined
+        if (this.#state.snapshot === snapshot) this.#state.snapshot = undefined
       },
     }
   }
 
   *#rows(): Generator<Row, void, void> {
-    yield* this.#partitions.values()
-    yield* this.#dropped.values()
-    yield* this.#splits.rows.values()
+    yield* this.#state.partitions.values()
+    yield* this.#state.dropped.values()
+    yield* this.#state.splits.rows.values()
     yield* this.#groups.rows()
     yield* this.#coordinator.rows()
   }
@@ -547,7 +424,7 @@ export class EventLog {
   /** Replaces the whole state. It is empty until `finish`, and stays so if that is not called. */
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {
     this.#clear()
-    const rows = new SnapshotRows((row) => this.#snapshot?.include(row))
+    const rows = new SnapshotRows((row) => this.#state.snapshot?.include(row))
     const restore = rows.decoder
     this.#restore = restore
     return {
@@ -556,42 +433,36 @@ export class EventLog {
         assert(this.#restore === restore, 'an abandoned restore is not finished')
         restore.finish()
         this.#restore = undefined
-        this.#head = { ...rows.head }
-        this.#partitions = rows.partitions
-        this.#dropped = rows.dropped
-        this.#splits = rows.splits
+        this.#state.head = { ...rows.head }
+        this.#state.partitions = rows.partitions
+        this.#state.dropped = rows.dropped
+        this.#state.splits = rows.splits
         this.#groups = rows.groups
         this.#coordinator = rows.coordinator
         const segmentsOf = (partition: Partition) => [partition.name, partition.stateAt(0).segments] as const
-        this.#changes = new PendingChanges(new Map(Array.from(rows.partitions.values(), segmentsOf)))
+        this.#state.changes = new PendingChanges(new Map(Array.from(rows.partitions.values(), segmentsOf)))
       },
     }
   }
 
   #clear(): void {
-    this.#head = newHead()
-    this.#partitions = new Map()
-    this.#dropped = new Map()
-    this.#splits = new Splits()
+    const { recent, snapshots, duplicateBatches } = this.#state
+    this.#state = emptyRecordState({ ...this.#options, recentBytesMax: recent.bytesMax })
+    // These count for the whole life of the process.
+    this.#state.snapshots = snapshots
+    this.#state.duplicateBatches = duplicateBatches
     this.#groups = this.#noGroups()
     this.#coordinator = this.#noCoordinator(this.#groups)
-    this.#recent = new RecentBatches({ ...this.#options, recentBytesMax: this.#recent.bytesMax })
-    this.#changes = new PendingChanges(new Map())
     this.#taken = { index: -1, batches: 0 }
-    this.#snapshot = undefined
     this.#sweep = undefined
     this.#sweptMs = 0
   }
 
   #noGroups(): ConsumerGroups {
-    return new ConsumerGroups((row: Row) => this.#snapshot?.include(row))
+    return new ConsumerGroups((row: Row) => this.#state.snapshot?.include(row))
   }
 
   #noCoordinator(groups: ConsumerGroups): CoordinatorState {
-    return new CoordinatorState(groups, (row: Row) => this.#snapshot?.include(row))
+    return new CoordinatorState(groups, (row: Row) => this.#state.snapshot?.include(row))
   }
-}
-
-function refused(errorCode: number, startOffset: number): AppendResult {
-  return { errorCode, baseOffset: -1, startOffset }
 }

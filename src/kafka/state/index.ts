@@ -31,10 +31,11 @@
  * - `trim` has a result for each partition, because an offset after the end is refused.
  * - Records expire by the group clock (`expiredBefore`). It moves with commands, in a quiet group every five minutes.
  *
- * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `batch-check`, `partition`,
- * `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`, `consumer-groups`, `transaction-rules`,
- * `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `group-clock`, `retention`, `backlog`, `snapshot`
- * with `snapshot-rows`, `restored-log` (a state from a backup), `command-codec`.
+ * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `record-commands`,
+ * `batch-check`, `partition`, `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`,
+ * `consumer-groups`, `transaction-rules`, `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`,
+ * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-log` (a state from a backup),
+ * `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
 export { decodeEventCommand, encodeEventCommand } from './command-codec.ts'
