@@ -18,7 +18,7 @@ import { commandsOf, segmentsOf } from './append-commands.ts'
 import { AppendListeners } from './append-listeners.ts'
 import { BatchInspector } from './batch-inspector.ts'
 import { BrokerView } from './broker-view.ts'
-import { Compactor } from './compactor.ts'
+import { CleanupSchedule } from './cleanup-schedule.ts'
 import { ConfigurationTable } from './configuration-table.ts'
 import {
   type Append,
@@ -39,7 +39,6 @@ import {
 import { type Coordination, openCoordination } from './coordination.ts'
 import { Coordinators } from './coordinators.ts'
 import { GroupPlanner } from './group-planner.ts'
-import { runHousekeeping } from './housekeeping.ts'
 import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
@@ -78,8 +77,6 @@ export interface BrokerOptions extends PlacementServices {
 
 const defaultPartitionGroups = 32
 const tickMs = 100
-const confirmTimeoutMs = 5_000
-const housekeepingTicks = 100
 /** With twelve partition groups, batches of 256 KiB still fit into the memory that is used again. */
 const defaultRecentBytes = 48 * 1024 * 1024
 
@@ -118,14 +115,9 @@ export class TopicBroker implements Broker {
   readonly #coordination: Coordination
   readonly #endWatch: () => void
   #ticker: Timer | undefined
-  #ticks = 0
   /** Partition groups that this node led at the last tick. */
   #led: readonly number[] = []
-  #housekeeping: Promise<void> | undefined
-  #isHousekeepingDue = false
-  readonly #compactor: Compactor
-  #compacting: Promise<void> | undefined
-  #isStopped = false
+  readonly #cleanup: CleanupSchedule
 
   /** Starts the partition groups that the catalog names, now and later. */
   constructor(options: BrokerOptions) {
@@ -163,18 +155,14 @@ export class TopicBroker implements Broker {
     })
     this.#changes = new TopicChanges({ ...planning, planner: this.#planner })
     this.reassignments = new Reassignments(planning)
-    this.#compactor = new Compactor({
+    this.#cleanup = new CleanupSchedule({
       compression: noCompression,
       ...options,
       groups: () => this.#partitionGroups.all,
       topicById: (id) => this.topicById(id),
-      knowsPolicies: async () =>
-        !options.placements.isActive ||
-        (await this.confirmCatalog(confirmTimeoutMs).then(
-          () => true,
-          () => false,
-        )),
-      isStopped: () => this.#isStopped || this.backups.areOpen,
+      knowsAllTopics: () => this.#table.isWhole,
+      confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs),
+      areBackupsOpen: () => this.backups.areOpen,
     })
     const awaitLeader = (number: number, timeoutMs: number) => this.awaitLeader(number, timeoutMs)
     const shared = { ...options, awaitLeader, replicas: () => this.partitionGroups, traffic: this.traffic }
@@ -208,7 +196,7 @@ export class TopicBroker implements Broker {
     this.backups = new TopicBackups({
       ...across,
       moments: coordination.moments,
-      compaction: () => this.#compacting,
+      compaction: () => this.#cleanup.compacting,
       drainOutbox: (timeoutMs) => this.outbox.drained(timeoutMs),
       producerId: (timeoutMs) => this.producerId(timeoutMs),
     })
@@ -216,20 +204,18 @@ export class TopicBroker implements Broker {
       this.#table.changed(names)
       if (!Outbox.owns(names)) this.#catalogChanged()
       this.outbox.changed(names)
-      // A client that deletes a topic may need its disk space at once.
-      this.#isHousekeepingDue ||= deletesTopic(names)
+      if (deletesTopic(names)) this.#cleanup.topicDeleted()
     })
     this.#catalogChanged()
   }
 
   /** The partition groups stop with the node. */
   async stop(): Promise<void> {
-    this.#isStopped = true
     this.#endWatch()
     this.#ticker?.cancel()
     this.#view.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
-    await Promise.all([this.#housekeeping, this.#compacting])
+    await this.#cleanup.stop()
   }
 
   // ---- brokers ----------------------------------------------------------------------------------------------------
@@ -386,7 +372,6 @@ export class TopicBroker implements Broker {
   #startTicker(): void {
     this.#ticker = this.#options.time.startTimer(tickMs, () => {
       this.#startTicker()
-      this.#ticks++
       this.#planner.poll()
       if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) this.reassignments.poll()
       this.groups.poll()
@@ -396,9 +381,7 @@ export class TopicBroker implements Broker {
       this.#waiters.poll()
       this.#readAhead.tick()
       this.#wakeReaders()
-      const isRound = this.#ticks % housekeepingTicks === 0
-      if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()
-      if (isRound) this.#compact()
+      this.#cleanup.tick()
     })
   }
 
@@ -411,27 +394,6 @@ export class TopicBroker implements Broker {
     const isLost = this.#led.some((number) => !led.includes(number))
     this.#led = led
     if (isLost) this.#listeners.wakeAll()
-  }
-
-  #keepHouse(): void {
-    this.#isHousekeepingDue = false
-    this.#housekeeping = runHousekeeping({
-      ...this.#options,
-      groups: () => this.#partitionGroups.all,
-      topicById: (id) => this.topicById(id),
-      knowsAllTopics: () => this.#table.isWhole,
-      confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs),
-      isStopped: () => this.#isStopped,
-    }).finally(() => {
-      this.#housekeeping = undefined
-    })
-  }
-
-  #compact(): void {
-    if (this.backups.areOpen) return
-    this.#compacting ??= this.#compactor.run().finally(() => {
-      this.#compacting = undefined
-    })
   }
 
   /** Resolves when this node knows the leader of a group. If it leads the group itself, it is ready to serve. */
@@ -512,6 +474,7 @@ export class TopicBroker implements Broker {
 
   async confirmPartition(topic: Topic, partition: number, timeoutMs: number): Promise<PartitionState> {
     await this.#ledGroup(topic, partition).confirm(timeoutMs)
+    // Looked up again: this node may have lost the leadership or the partition while it waited.
     return this.#ledGroup(topic, partition).compactedPartition(partitionName(topic, partition))
   }
 

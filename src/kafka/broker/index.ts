@@ -41,6 +41,7 @@
  * - `housekeeping`: deletes expired records and the partitions of deleted topics
  * - `waiters`, `append-listeners`: calls that wait. `traffic`: counters for the metrics
  * - `compactor`: compacts the partitions of all partition groups. `topic-cleanup`: the retention settings of a topic
+ * - `cleanup-schedule`: when housekeeping and compaction run
  *
  * The record batches on disk are in `kafka/segments`.
  */

@@ -1,0 +1,73 @@
+import { Compactor, type CompactorOptions } from './compactor.ts'
+import { type HousekeepingOptions, runHousekeeping } from './housekeeping.ts'
+
+const ticksPerRound = 100
+const confirmTimeoutMs = 5_000
+
+interface CleanupOptions extends Omit<HousekeepingOptions & CompactorOptions, 'isStopped' | 'knowsPolicies'> {
+  readonly placements: { readonly isActive: boolean }
+  areBackupsOpen(): boolean
+}
+
+/** Decides when housekeeping and compaction run. At most one run of each is under way. */
+export class CleanupSchedule {
+  readonly #options: CleanupOptions
+  readonly #compactor: Compactor
+  #ticks = 0
+  #housekeeping: Promise<void> | undefined
+  #isHousekeepingDue = false
+  #compacting: Promise<void> | undefined
+  #isStopped = false
+
+  constructor(options: CleanupOptions) {
+    this.#options = options
+    this.#compactor = new Compactor({
+      ...options,
+      knowsPolicies: async () =>
+        !options.placements.isActive ||
+        (await options.confirmTopics(confirmTimeoutMs).then(
+          () => true,
+          () => false,
+        )),
+      isStopped: () => this.#isStopped || options.areBackupsOpen(),
+    })
+  }
+
+  /** The compaction that is under way. */
+  get compacting(): Promise<void> | undefined {
+    return this.#compacting
+  }
+
+  /** A client that deletes a topic may need its disk space at once, so housekeeping does not wait for the next round. */
+  topicDeleted(): void {
+    this.#isHousekeepingDue = true
+  }
+
+  tick(): void {
+    this.#ticks++
+    const isRound = this.#ticks % ticksPerRound === 0
+    if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()
+    if (isRound) this.#compact()
+  }
+
+  /** Tells the runs to end, and resolves when they have. */
+  stop(): Promise<unknown> {
+    this.#isStopped = true
+    return Promise.all([this.#housekeeping, this.#compacting])
+  }
+
+  #keepHouse(): void {
+    this.#isHousekeepingDue = false
+    const options = { ...this.#options, isStopped: () => this.#isStopped }
+    this.#housekeeping = runHousekeeping(options).finally(() => {
+      this.#housekeeping = undefined
+    })
+  }
+
+  #compact(): void {
+    if (this.#options.areBackupsOpen()) return
+    this.#compacting ??= this.#compactor.run().finally(() => {
+      this.#compacting = undefined
+    })
+  }
+}
