@@ -1,21 +1,5 @@
-import {
-  assert,
-  type ClusterId,
-  formatId,
-  type NodeId,
-  noNode,
-  QuorateError,
-  RingQueue,
-} from '../../base/util/index.ts'
-import {
-  checkSentMessage,
-  type Message,
-  type RaftNode,
-  type RaftView,
-  type Ready,
-  type Role,
-  type StorageOperation,
-} from '../raft/index.ts'
+import { assert, type ClusterId, type NodeId, QuorateError, RingQueue } from '../../base/util/index.ts'
+import type { RaftNode, RaftView } from '../raft/index.ts'
 import type {
   CallOptions,
   Group,
@@ -35,9 +19,9 @@ import type { HostedGroup } from './group-host.ts'
 import { asLeader, callLeader } from './group-rpc.ts'
 import { GroupState } from './group-state.ts'
 import { groupQueues, groupStatus } from './group-status.ts'
+import { GroupTurn, type LostPeer } from './group-turn.ts'
 import { LeaderTaskRunner } from './leader-tasks.ts'
 import { LeadershipTransfer } from './leadership-transfer.ts'
-import { readLog } from './log-reader.ts'
 import { MemberChanges } from './member-changes.ts'
 import type { MemberList } from './members.ts'
 import type { PublishedFacts } from './membership.ts'
@@ -57,12 +41,9 @@ import { StorageQueue } from './storage-queue.ts'
 /**
  * One replicated group on this node. It connects raft with the disk, the peers, the state machine and the clients.
  *
- * The group works in turns. Calls, messages, ticks and finished writes only queue something and request a turn, and `#turn`
+ * The group works in turns. Calls, messages, ticks and finished writes only queue something and request a turn, and `GroupTurn`
  * handles everything that waits. Only two things change the group between turns: `MemberChanges` proposes a change to raft, and
  * `SnapshotInstall` replaces the state while nothing is applied.
- *
- * A write passes `propose`, then in a turn `Proposals.proposeWaiting` and `#carryOut` (to the disk and the peers). In later turns
- * follow `#stored`, `#carryOut` again when the entry is committed, `Applier.applySlice`, and `Proposals.applied`.
  */
 export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly #context: GroupContext<Result>
@@ -72,7 +53,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   // Input for the next turn.
   readonly #events: (() => void)[] = []
   readonly #inbox: RingQueue<{ from: NodeId; message: PeerMessage }>
-  readonly #lostPeers: { readonly id: NodeId; readonly isDown: boolean }[] = []
+  readonly #lostPeers: LostPeer[] = []
   #isTurnDue = false
   #isInTurn = false
 
@@ -85,12 +66,11 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   readonly votes: ReplicaChanges
 
   readonly #storage: StorageQueue
-  readonly #diskWatch: DiskWatch
   readonly #state: GroupState<Result>
   readonly #leaderTasks: LeaderTaskRunner
   readonly #leadership: LeadershipTransfer
+  readonly #turn: GroupTurn<Result>
 
-  #lastTickMs: number
   #isStopped = false
 
   constructor(deps: GroupDependencies<Result>) {
@@ -104,11 +84,11 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#storage = new StorageQueue({
       ...context,
       install: (operation) => this.#state.install(operation),
-      completed: (operation) => this.#event(() => this.#stored(operation)),
+      completed: (operation) => this.#event(() => this.#turn.stored(operation)),
       diskFull: () => this.#reportDisk(),
     })
     const storage = this.#storage
-    this.#diskWatch = new DiskWatch({ ...context, storage, disk: host.disk })
+    const diskWatch = new DiskWatch({ ...context, storage, disk: host.disk })
     this.#proposals = new Proposals({
       ...context,
       disk: host.disk,
@@ -142,7 +122,24 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#leadership = new LeadershipTransfer({ ...context, waiters: this.#appliedWaiters })
     const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }
     this.votes = new ReplicaChanges({ ...context, ...parts, group: this, rpc })
-    this.#lastTickMs = time.monotonicMs()
+    this.#turn = new GroupTurn(context, {
+      events: this.#events,
+      inbox: this.#inbox,
+      lostPeers: this.#lostPeers,
+      state: this.#state,
+      storage,
+      diskWatch,
+      proposals,
+      readers: this.#readers,
+      appliedWaiters: this.#appliedWaiters,
+      rpc,
+      changes: this.changes,
+      votes: this.votes,
+      leaderTasks: this.#leaderTasks,
+      leadership: this.#leadership,
+      isSettledLeader: () => this.isSettledLeader,
+      peerLost: (id) => this.peerLost(id),
+    })
   }
 
   start(): void {
@@ -270,6 +267,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
 
   get isUpToDate(): boolean {
     if (this.#isStopped || this.#condition.phase !== 'serving' || !this.#raft.isSettledLeader) return false
+    // With other voters, a new leader could have committed entries that this node has not heard of.
     return this.#context.machine.appliedIndex >= this.#raft.commitIndex && this.isOnlyVoter
   }
 
@@ -374,7 +372,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#losePeer({ id, isDown: true })
   }
 
-  #losePeer(lost: { readonly id: NodeId; readonly isDown: boolean }): void {
+  #losePeer(lost: LostPeer): void {
     if (this.#isStopped) return
     this.#lostPeers.push(lost)
     this.#schedule()
@@ -391,23 +389,24 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   }
 
   tick(): void {
-    this.#event(() => this.#tick())
+    this.#event(() => this.#turn.tick())
   }
 
   runTurn(): void {
+    // Reset first, so that work which is queued during this turn gets another one.
     this.#isTurnDue = false
     if (this.#isStopped) return
     try {
       assert(!this.#isInTurn, 'a turn does not begin inside another')
       this.#isInTurn = true
-      this.#turn()
+      this.#turn.run()
       this.#isInTurn = false
     } catch (error) {
       this.fail(error)
     }
   }
 
-  // ---- the turn -------------------------------------------------------------------------------------------------
+  // ---- requests for a turn --------------------------------------------------------------------------------------
 
   #event(action: () => void): void {
     if (this.#isStopped) return
@@ -421,165 +420,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#context.host.schedule(this)
   }
 
-  #turn(): void {
-    for (const event of this.#events.splice(0)) event()
-    for (let count = this.#inbox.size; count > 0; count--) {
-      const item = this.#inbox.shift()
-      if (item !== undefined) this.#handle(item.from, item.message)
-    }
-    // After the inbox: a message that was sent before the connection ended does not show that the peer is alive.
-    for (const { id, isDown } of this.#lostPeers.splice(0)) {
-      if (isDown) this.#raft.peerDown(id)
-      else this.#raft.peerDisconnected(id)
-    }
-    this.#proposals.proposeWaiting()
-    if (this.#readers.size > 0) {
-      const round = this.#readers.startRound(this.#context.time.monotonicMs())
-      if (round !== undefined) this.#raft.readIndex(round)
-    }
-    while (this.#raft.hasReady()) this.#carryOut(this.#raft.ready())
-    this.#apply()
-    while (this.#raft.hasReady()) this.#carryOut(this.#raft.ready())
-    // During an install the new state may be complete while the member list is still the old one.
-    if (this.#condition.phase !== 'serving') return
-    if (this.#state.applier.hasWork) this.#schedule()
-    if (this.#readers.size > 0) this.#readers.applied(this.#context.machine.appliedIndex)
-    // At the end, because a snapshot that is about to replace the state is in the storage queue by now.
-    if (this.#state.comparison.hasNewDigest && this.#state.discardIfWrong()) this.#stateLost()
-    else this.#state.flusher.poll()
-  }
-
-  #handle(from: NodeId, message: PeerMessage): void {
-    switch (message.kind) {
-      case 'forward':
-      case 'forwardInTerm':
-        this.#proposals.proposeForwarded(from, message)
-        break
-      case 'forwardRefused':
-        this.#proposals.refused(message.sequences, message.code)
-        break
-      case 'rpcRequest':
-      case 'rpcResponse':
-        this.#rpc.receive(from, message)
-        break
-      case 'snapshotRequest':
-      case 'snapshotPart':
-      case 'snapshotGone':
-      case 'installSnapshot':
-      case 'stateRequest':
-      case 'digest':
-        this.#state.receive(from, message)
-        break
-      case 'logPositions':
-      case 'ping':
-      case 'pong':
-        break
-      default:
-        this.#raft.step(message)
-        if (this.#context.maybe?.('message-twice')) this.#raft.step(message)
-    }
-  }
-
-  /** Carries out the effects of raft. */
-  #carryOut(ready: Ready): void {
-    const { applier, comparison, copy, members, offers, writer } = this.#state
-    for (const change of ready.roleChanges) this.#roleChanged(change)
-    if (ready.corruption !== undefined) comparison.logsDiffer(ready.corruption)
-    if (ready.configuration !== undefined) members.updatePeers()
-    for (const message of ready.messages) this.#send(message)
-    for (const operation of ready.storage) this.#storage.push(operation)
-    for (const entry of ready.committed) applier.committed(entry)
-    for (const state of ready.readStates) this.#readers.confirmed(state.request, state.index)
-    for (const request of ready.readFailures) this.#readers.failed(request)
-    // Reads that had no leader, or a lost one, ask the new leader now and not at the next tick.
-    if (ready.roleChanges.length > 0 && this.#raft.leader !== noNode) {
-      this.#readers.askAgain()
-      this.#schedule()
-    }
-    for (const read of ready.logReads) copy.whenDue(read, (due) => readLog(this.#context, writer, due))
-    for (const peer of ready.snapshotsWanted) offers.wanted(peer)
-  }
-
-  /** The operation is durable, so raft may send the messages that depend on it. */
-  #stored(operation: StorageOperation): void {
-    for (const message of this.#raft.storageCompleted(operation.sequence)) this.#send(message)
-  }
-
-  /** Every raft message leaves here. The check stops a vote or an acknowledgement that is not durable yet. */
-  #send(message: Message): void {
-    checkSentMessage(message, this.#raft)
-    this.#sendTo(message.to, message)
-  }
-
-  /** Returns false if the message was dropped. Raft is notified if it would otherwise wait for a response. */
-  #sendTo(to: NodeId, message: PeerMessage): boolean {
-    const { group, peers } = this.#context
-    const isHeldBack = message.kind === 'appendRequest' && !this.#state.copy.maySend(message)
-    if (!isHeldBack && peers.send(to, group, message)) return true
-    const isAwaited = message.kind === 'appendRequest' || message.kind === 'installSnapshot'
-    if (isAwaited && peers.hasChannel(to)) this.peerLost(to)
-    return false
-  }
-
-  #apply(): void {
-    if (this.#condition.phase !== 'serving') return
-    const { machine, limits } = this.#context
-    const { applier, writer } = this.#state
-    if (applier.applySlice()) {
-      if (this.#appliedWaiters.waiters.size > 0) this.#appliedWaiters.wake()
-      if (this.#proposals.appliedUpTo(applier.appliedEnd.term)) this.#schedule()
-    }
-    if (machine.maintain()) this.#schedule()
-    if (applier.appliedEnd.index - writer.lastIndex >= limits.snapshotCount) writer.poll()
-  }
-
-  #tick(): void {
-    const { time, limits, host, preferredLeader } = this.#context
-    const nowMs = time.monotonicMs()
-    const lateMs = nowMs - this.#lastTickMs
-    this.#lastTickMs = nowMs
-    this.#raft.tick({ isPatient: host.pauses.isPatient })
-    // A new group has no other leader, so the preferred one need not wait for an election timeout to find that out.
-    const isFirst = (): boolean => this.#raft.term === 0 && preferredLeader() === this.nodeId
-    for (let i = 1; i < limits.electionTicks && isFirst(); i++) this.#raft.tick()
-    const electionMs = limits.tickMs * limits.electionTicks
-    const cause = this.#raft.leader === noNode ? 'there was no leader' : 'no majority confirmed the read'
-    this.#readers.tick(nowMs, electionMs / 2, `${cause} in time`)
-    this.#proposals.tick(nowMs)
-    this.#appliedWaiters.tick(nowMs)
-    this.#storage.tick()
-    this.#diskWatch.tick()
-    const mayLead = !host.disk.isFull && !host.disk.isHung && this.#condition.phase !== 'lost'
-    if (!mayLead && this.#raft.role === 'leader') this.#raft.resign()
-    this.#state.tick()
-    this.#leaderTasks.tick(nowMs, lateMs > electionMs)
-    this.votes.tick()
-    if (!this.isSettledLeader) return
-    this.changes.promoteReadyLearner()
-    this.changes.cancelAbandonedRemoval()
-    this.changes.raiseVersionOfStarted()
-  }
-
   // ---- what changes the whole group -----------------------------------------------------------------------------
-
-  #roleChanged(change: { role: Role; term: number; leader: NodeId; cause: string }): void {
-    const { role, term, cause } = change
-    const leader = change.leader === noNode ? 'none' : formatId(change.leader)
-    this.#context.logger.log('info', 'role', { role, term, leader, cause })
-    if (role !== 'leader') this.#leaderTasks.deposed()
-    this.#leadership.leaderChanged()
-    this.#proposals.leaderChanged()
-    if (role !== 'leader') this.#rpc.leaderChanged()
-  }
-
-  /** This replica still votes and acknowledges entries, but serves no client until it has a new state. */
-  #stateLost(): void {
-    this.#leaderTasks.end()
-    this.#proposals.failProposed('the state of this member is wrong')
-    this.#readers.rejectAll('no-leader', stateLostText)
-    this.#raft.resign()
-    this.#schedule()
-  }
 
   /** Log and store notice a full disk separately. While either does, the next ticks transfer the leadership. */
   #reportDisk(): void {
@@ -604,7 +445,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       ...deps,
       raft: this.#raft,
       condition: new StateCondition({ ...deps, failed }),
-      send: (to, message) => this.#sendTo(to, message),
+      send: (to, message) => this.#turn.sendTo(to, message),
       event: (action) => this.#event(action),
       schedule: () => this.#schedule(),
       isStopped: () => this.#isStopped,

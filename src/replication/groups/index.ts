@@ -33,7 +33,8 @@
  * - `contract`, `node-contract`, `state-machine`, `options`, `node-options`: what callers see, and what they provide.
  * - `node` opens a data directory and starts the groups, which `other-groups` keeps. `group-host` gives them ticks, turns and
  *   messages, and has the condition of their disk. `group-logger` marks their log lines.
- * - `group` has the turn. `group-context` is what it shares with its parts. No part knows the group.
+ * - `group` queues calls and messages, and `group-turn` handles them. `group-context` is what the group shares with its parts.
+ *   No part knows the group.
  * - Calls of clients: `proposals` (writes, and the payload of a log entry), `readers` (linearizable reads, and calls that wait
  *   for the applied state), `refusals` (errors), `group-status`, `group-rpc`.
  * - Disk: `storage-queue` (log), `log-reader`, `logged-entry` (for people), `disk-watch`.
