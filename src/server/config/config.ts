@@ -1,35 +1,29 @@
 import { networkInterfaces } from 'node:os'
-import type { Address, LogLevel } from '../../base/io/index.ts'
-import { readDurationMs, readSize } from '../../base/util/index.ts'
+import type { LogLevel } from '../../base/io/index.ts'
+import { readDurationMs } from '../../base/util/index.ts'
 import type { BrowserRules } from '../../etcd/gateway/index.ts'
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../../kafka/webhook-rules/index.ts'
-import type { RedisCopies } from '../../redis-leaderless/service/index.ts'
-import {
-  defaultGroupLimits,
-  type InitialMember,
-  normalizeUrl,
-  parseAddress,
-  urlOf,
-} from '../../replication/groups/index.ts'
-import type { RedisClusterConfig } from '../redis/index.ts'
-import { redisModes } from '../redis-mode/index.ts'
-import { type CompactionPolicy, isWildcard, type KafkaAddress, type NodeConfig } from '../wiring/index.ts'
-import {
-  advertisedClientUrls,
-  advertisedRedis,
-  type ClientAddress,
-  isLoopback,
-  parseClientUrl,
-  placeOf,
-} from './advertised-urls.ts'
+import { parseAddress } from '../../replication/groups/index.ts'
+import type { CompactionPolicy, NodeConfig } from '../wiring/index.ts'
+import { advertisedClientUrls, advertisedRedis, type ClientAddress, isLoopback } from './advertised-urls.ts'
 import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
-import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
+import {
+  notesOnPeerUrls,
+  notesOnPlainClients,
+  notesOnPlainPeers,
+  notesOnSharedAuthority,
+  notesOnWriteSize,
+} from './config-notes.ts'
+import { choice, clientUrls, duration, milliseconds, number, size, timerMsMax } from './flag-readers.ts'
+import { type FlagValues, invalid, listOf } from './flags.ts'
 import { readWhole } from './go-values.ts'
 import { withJoinDefaults } from './join-defaults.ts'
+import { kafkaAddresses, kafkaSettings } from './kafka-config.ts'
+import { dialAddresses, initialCluster, joinedMembers, peerListeners } from './peer-config.ts'
 import { placementSettingsOf } from './placement-flags.ts'
-import { redisSettingsOf } from './redis-settings.ts'
+import { redisAddresses, redisConfigOf } from './redis-config.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
 import { type SchemaRegistryConfig, schemaRegistryAddresses, schemaRegistryOf } from './schema-registry.ts'
 import { initialRootOf, withTlsDirectory } from './secure-start.ts'
@@ -67,8 +61,6 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
 
 const progressNotifyMsDefault = 600_000
 const progressNotifyMsMin = 100
-/** The longest delay of a timer in Node. */
-const timerMsMax = 2 ** 31 - 1
 
 /** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
 export function configFromFlags(flags: FlagValues): ServerConfig {
@@ -228,147 +220,6 @@ function raftTimesOf(values: FlagValues): Pick<ServerConfig, 'heartbeatMs' | 'el
   return { heartbeatMs, electionMs }
 }
 
-/** Every member must be able to store a write, so the size limit of writes is not a flag of one member. */
-function notesOnWriteSize(requestBytesMax: number): string[] {
-  const { commandBytesMax } = defaultGroupLimits
-  if (requestBytesMax <= commandBytesMax) return []
-  return [`--max-request-bytes is ${requestBytesMax}, but a write is limited to ${commandBytesMax} bytes`]
-}
-
-/** A certificate without an https URL, or beside an http URL, is probably a mistake. */
-function notesOnPlainClients(values: FlagValues, clientAddresses: readonly ClientAddress[]): string[] {
-  if (values['cert-file'] === '' && values['trusted-ca-file'] === '' && values['auto-tls'] !== 'true')
-    return []
-  return clientAddresses
-    .filter(({ isSecure, socketPath }) => !isSecure && socketPath === undefined)
-    .map(
-      (address) =>
-        `clients at ${urlOf(address)} need no TLS and no certificate; write https:// to change that`,
-    )
-}
-
-function notesOnPlainPeers(values: FlagValues, peerAddresses: readonly Address[]): string[] {
-  if (values['peer-cert-file'] === '' && values['peer-auto-tls'] !== 'true') return []
-  return peerAddresses
-    .filter(({ isSecure, isTlsOptional }) => !isSecure || isTlsOptional)
-    .map(({ host, port }) => {
-      const url = urlOf({ host, port })
-      return `members can connect to ${url} without TLS and without a certificate; write only https:// to change that`
-    })
-}
-
-/** The same authority for clients and members is common, and every client could act as a member. */
-function notesOnSharedAuthority(values: FlagValues): string[] {
-  const file = values['peer-trusted-ca-file']
-  const isLimited = values['peer-cert-allowed-cn'] !== '' || values['peer-cert-allowed-hostname'] !== ''
-  if (file === '' || file !== values['trusted-ca-file'] || isLimited) return []
-  return [
-    `clients with a certificate from ${file} can act as members: name the members in --peer-cert-allowed-cn`,
-  ]
-}
-
-/** Warns about unreachable peer URLs. They are not replaced, because member ids are derived from them. */
-function notesOnPeerUrls(peerUrls: readonly string[]): string[] {
-  return peerUrls
-    .filter((url) => isWildcard(parseAddress(url)))
-    .map((url) => `other members cannot connect to ${url}; set --initial-advertise-peer-urls`)
-}
-
-/**
- * The addresses of the peer listeners. An address with an http and an https URL is one listener for both. Its own URLs must
- * not name one of these addresses with the other scheme.
- */
-function peerListeners(values: FlagValues, ownUrls: readonly string[]): Address[] {
-  const listeners = new Map<string, Address>()
-  for (const address of urls(values, 'listen-peer-urls').map(parseAddress)) {
-    const twin = listeners.get(placeOf(address))
-    if (twin === undefined) listeners.set(placeOf(address), address)
-    else if (twin.isSecure !== address.isSecure) {
-      listeners.set(placeOf(address), { ...address, isSecure: true, isTlsOptional: true })
-    }
-  }
-  for (const own of ownUrls.map(parseAddress)) {
-    const listener = listeners.get(placeOf(own))
-    if (listener === undefined || listener.isTlsOptional || listener.isSecure === own.isSecure) continue
-    const text = `has ${urlOf(listener)}, but the other members are told to connect to ${urlOf(own)}`
-    throw invalid(values, 'listen-peer-urls', text)
-  }
-  return [...listeners.values()]
-}
-
-/**
- * All members with their peer URLs. The URLs keep their spelling in --initial-cluster, because member ids are derived from it.
- * Without --initial-cluster this member is alone.
- */
-function initialCluster(values: FlagValues): readonly InitialMember[] {
-  const { name } = values
-  const advertised = urls(values, 'initial-advertise-peer-urls')
-  const peerUrls = advertised.length > 0 ? advertised : urls(values, 'listen-peer-urls')
-  const byName = new Map<string, string[]>()
-  const owners = new Map<string, string>()
-  for (const [member, text] of pairs(values, 'initial-cluster')) {
-    const url = readUrl(values, 'initial-cluster', text)
-    const place = placeOf(parseAddress(url))
-    const owner = owners.get(place) ?? member
-    if (owner !== member)
-      throw invalid(values, 'initial-cluster', `both "${owner}" and "${member}" have ${url}`)
-    owners.set(place, member)
-    byName.set(member, [...(byName.get(member) ?? []), url])
-  }
-  if (byName.size === 0) return [{ name, peerUrls }]
-  const self = byName.get(name)
-  if (self === undefined)
-    throw invalid(values, 'initial-cluster', `does not contain this member, "${name}" (--name)`)
-  // The default of etcd has this name, and that of Quorate the number.
-  const comparable = (url: string): string => normalizeUrl(url).replace('//localhost:', '//127.0.0.1:')
-  const listed = self.map(comparable)
-  const announced = peerUrls.map(comparable)
-  // Without --initial-advertise-peer-urls, a member may listen at more addresses than it announces.
-  const isComplete = advertised.length === 0 || announced.every((url) => listed.includes(url))
-  if (!isComplete || listed.some((url) => !announced.includes(url))) {
-    const own = `--initial-advertise-peer-urls (or --listen-peer-urls) is ${peerUrls.join()}`
-    throw invalid(values, 'initial-cluster', `"${name}" has ${self.join()}, but ${own}`)
-  }
-  return [...byName].map(([member, memberUrls]) => ({ name: member, peerUrls: memberUrls }))
-}
-
-/** Refuses the flags for services that a data member lacks, so that no client waits for them. */
-function joinedMembers(
-  values: FlagValues,
-  peerUrls: readonly string[],
-  hasRoles: boolean,
-): readonly Address[] {
-  const addresses = urls(values, 'join').map(parseAddress)
-  if (addresses.length === 0) return []
-  // Its id is not derived from its URLs, so a wildcard has no use, and the members could not respond to it.
-  const wrong = peerUrls.find((url) => isWildcard(parseAddress(url)))
-  if (wrong !== undefined) {
-    const text = `the other members cannot connect to ${wrong}; set --initial-advertise-peer-urls`
-    throw invalid(values, 'join', text)
-  }
-  const refused = [
-    ...(['initial-cluster', 'initial-cluster-state', 'force-new-cluster', 'lost-nodes'] as const),
-    'listen-web-urls' as const,
-    ...(hasRoles ? [] : (['listen-kafka-urls', 'advertise-kafka-urls', 'listen-client-http-urls'] as const)),
-  ]
-  const set = refused.find((name) => values.given.has(name) && !['', 'new', 'false'].includes(values[name]))
-  if (set === undefined) return addresses
-  const without = hasRoles ? '' : ', and serves only Redis clients'
-  throw invalid(values, set, `has no meaning with --join: that member has no vote${without}`)
-}
-
-function dialAddresses(values: FlagValues): ReadonlyMap<string, Address> {
-  return new Map(pairs(values, 'peer-dial').map(([name, text]) => [name, address(values, 'peer-dial', text)]))
-}
-
-function pairs(values: FlagValues, name: FlagName): [string, string][] {
-  return listOf(values, name).map((part) => {
-    const at = part.indexOf('=')
-    if (at <= 0) throw invalid(values, name, `"${part}" must have the form NAME=URL`)
-    return [part.slice(0, at), part.slice(at + 1)]
-  })
-}
-
 function compactionPolicy(values: FlagValues): CompactionPolicy {
   const name = 'auto-compaction-retention'
   const mode = choice(values, 'auto-compaction-mode', ['periodic', 'revision'])
@@ -404,190 +255,4 @@ function logLevel(values: FlagValues): LogLevel {
   const level = values['log-level'].toLowerCase()
   if (['panic', 'dpanic', 'fatal'].includes(level)) return 'error'
   return choice({ ...values, 'log-level': level }, 'log-level', ['debug', 'info', 'warn', 'error'])
-}
-
-function urls(values: FlagValues, name: FlagName): string[] {
-  return listOf(values, name).map((text) => readUrl(values, name, text))
-}
-
-/** URLs for clients without duplicates. */
-function clientUrls(values: FlagValues, name: FlagName): ClientAddress[] {
-  const all = listOf(values, name).map((text) =>
-    parseClientUrl(/^unixs?:./i.test(text) ? text : readUrl(values, name, text)),
-  )
-  return [...new Map(all.map((address) => [urlOf(address), address])).values()]
-}
-
-/**
- * Reads addresses as users of Kafka write them: `SSL://host:port`, `PLAINTEXT://host:port`, or only `host:port`. Without a host,
- * the server listens on all addresses of the machine. With `SASL_PLAINTEXT://` and `SASL_SSL://`, clients must authenticate. The
- * defaults have `?optional`, because a real Kafka may use their ports.
- */
-function kafkaAddresses(values: FlagValues, name: FlagName): KafkaAddress[] {
-  return listOf(values, name).map((text) => {
-    const [, scheme = 'kafka', rest = ''] = /^(?:([a-z_]+):\/\/)?(.*?)(?:\?optional)?$/i.exec(text) ?? []
-    if (!/^(?:kafka|plaintext|tcp|ssl|sasl_plaintext|sasl_ssl)$/i.test(scheme) || !/:\d+\/?$/.test(rest)) {
-      throw invalid(values, name, `"${text}" must have the form kafka://host:port or ssl://host:port`)
-    }
-    const place = address(values, name, rest.startsWith(':') ? `0.0.0.0${rest}` : rest)
-    return {
-      ...place,
-      ...(/ssl$/i.test(scheme) && { isSecure: true as const }),
-      ...(/^sasl_/i.test(scheme) && { isLoginRequired: true as const }),
-    }
-  })
-}
-
-function kafkaSettings(values: FlagValues): BrokerSettings {
-  const name = 'kafka-transaction-max-timeout'
-  const transactionTimeoutMsMax = Math.floor(duration(values, name))
-  if (transactionTimeoutMsMax < 1 || transactionTimeoutMsMax > timerMsMax)
-    throw invalid(values, name, `must be from 1ms to 596h, not "${values[name]}"`)
-  return {
-    partitionCount: number(values, 'kafka-num-partitions', 1, 10_000),
-    createsTopics: values['kafka-auto-create-topics'] === 'true',
-    deletesTopics: values['kafka-delete-topics'] === 'true',
-    transactionTimeoutMsMax,
-  }
-}
-
-function clockErrorMs(values: FlagValues): number {
-  const ms = duration(values, 'clock-error')
-  // A forwarded write must get its response in time.
-  if (ms > 1_000) throw invalid(values, 'clock-error', `must be at most 1s, not "${values['clock-error']}"`)
-  return ms
-}
-
-function redisCopies(values: FlagValues): RedisCopies {
-  const text = values['redis-copies'].trim().toLowerCase()
-  if (!/^(all|[2-9])$/.test(text)) {
-    throw invalid(values, 'redis-copies', `"${values['redis-copies']}" must be all, or a number from 2 to 9`)
-  }
-  const kept = text === 'all' ? text : Number(text)
-  const copyCount = (name: FlagName): RedisCopies['reads'] => {
-    const count = values[name].trim().toLowerCase()
-    if (count === 'one' || count === 'quorum' || count === 'all') return count
-    const countMax = kept === 'all' ? 99 : kept
-    if (/^[1-9][0-9]?$/.test(count) && Number(count) <= countMax) return Number(count)
-    throw invalid(
-      values,
-      name,
-      `"${values[name]}" must be one, quorum, all, or a number from 1 to ${countMax}`,
-    )
-  }
-  return { kept, writes: copyCount('redis-write-copies'), reads: copyCount('redis-read-copies') }
-}
-
-function redisConfigOf(values: FlagValues, peerUrls: readonly string[]) {
-  const redisCluster = redisClusterOf(values, peerUrls)
-  return {
-    redisAddresses: redisAddresses(values, 'listen-redis-urls'),
-    ...(redisCluster && { redisCluster }),
-    redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
-    redisSettings: redisSettingsOf(values),
-    redisCopies: redisCopies(values),
-    clockErrorMs: clockErrorMs(values),
-    redisSplitRule: choice(values, 'redis-split-rule', ['keep-all', 'keep-majority', 'keep-oldest']),
-    isRedisRequired: !values['listen-redis-urls'].includes('?optional'),
-  } satisfies Partial<ServerConfig>
-}
-
-function redisClusterOf(values: FlagValues, peerUrls: readonly string[]): RedisClusterConfig | undefined {
-  const [listen, advertise] = ['listen-redis-cluster-urls', 'advertise-redis-cluster-url'] as const
-  const [addresses, wanted] = [redisAddresses(values, listen), redisAddresses(values, advertise)]
-  const [first] = addresses
-  if (wanted.length > (first === undefined ? 0 : 1))
-    throw invalid(values, advertise, `must be one URL, and needs --${listen}`)
-  if (first === undefined) return undefined
-  if (values.join !== '' && values.roles === '')
-    throw invalid(values, listen, 'with --join, it needs --roles')
-  if (addresses.some(({ isSecure }) => isSecure !== first.isSecure))
-    throw invalid(
-      values,
-      listen,
-      'all URLs must begin with rediss:// or none, because clients get only one address of a member',
-    )
-  const {
-    urls: [url = ''],
-  } = advertisedClientUrls([wanted[0] ?? first], peerUrls.map(parseAddress), networkInterfaces())
-  return { addresses, advertised: parseAddress(url), isRequired: !values[listen].includes('?optional') }
-}
-
-/** Reads addresses as clients of Redis write them: `redis://host:port`, with TLS `rediss://host:port`, or only `host:port`. */
-function redisAddresses(values: FlagValues, name: FlagName): ClientAddress[] {
-  return listOf(values, name).map((text) => {
-    const [, scheme = 'redis', rest = ''] = /^(?:([a-z]+):\/\/)?(.*?)(?:\?optional)?$/i.exec(text) ?? []
-    if (!/^rediss?$/i.test(scheme) || !/^[^/@]*:\d+\/?$/.test(rest)) {
-      throw invalid(values, name, `"${text}" must have the form redis://host:port or rediss://host:port`)
-    }
-    const place = address(values, name, rest.startsWith(':') ? `0.0.0.0${rest}` : rest)
-    return { ...place, ...(/ss$/i.test(scheme) && { isSecure: true as const }) }
-  })
-}
-
-/**
- * Checks a URL and returns it with its scheme in lower case. The rest keeps its spelling: member ids are derived from this text
- * and must be the same in every release.
- */
-function readUrl(values: FlagValues, name: FlagName, text: string): string {
-  const url = text.trim().replace(/^https?:/i, (scheme) => scheme.toLowerCase())
-  if (!/^https?:\/\//.test(url)) throw invalid(values, name, `"${url}" must have the form http://host:port`)
-  address(values, name, url)
-  return url
-}
-
-function address(values: FlagValues, name: FlagName, text: string): Address {
-  try {
-    return parseAddress(text)
-  } catch (error) {
-    throw invalid(values, name, error instanceof Error ? error.message : String(error))
-  }
-}
-
-function number(values: FlagValues, name: FlagName, min: number, max: number): number {
-  const value = readWhole(values[name])
-  if (value === undefined || value < min || value > max) {
-    throw invalid(values, name, `must be a whole number from ${min} to ${max}, not "${values[name]}"`)
-  }
-  return value
-}
-
-function size(values: FlagValues, name: FlagName, min: number, max: number): number {
-  const bytes = readWhole(values[name]) ?? readSize(values[name]) ?? -1
-  if (bytes >= min && bytes <= max) return bytes
-  throw invalid(
-    values,
-    name,
-    `must be a size such as 2MiB, from ${min} to ${max} bytes, not "${values[name]}"`,
-  )
-}
-
-function milliseconds(values: FlagValues, name: FlagName, min: number, max: number): number {
-  const ms = readWhole(values[name]) ?? readDurationMs(values[name]) ?? -1
-  if (Number.isInteger(ms) && ms >= min && ms <= max) return ms
-  throw invalid(
-    values,
-    name,
-    `must be from ${min} to ${max} milliseconds, such as 500 or 1s, not "${values[name]}"`,
-  )
-}
-
-function choice<Choice extends string>(
-  values: FlagValues,
-  name: FlagName,
-  choices: readonly Choice[],
-): Choice {
-  const found = choices.find((candidate) => candidate === values[name])
-  if (found === undefined) {
-    throw invalid(values, name, `must be one of ${choices.join(', ')}, not "${values[name]}"`)
-  }
-  return found
-}
-
-function duration(values: FlagValues, name: FlagName): number {
-  const ms = readDurationMs(values[name])
-  if (ms === undefined || ms < 0) {
-    throw invalid(values, name, `must be a duration such as 10s, 5m or 1h30m, not "${values[name]}"`)
-  }
-  return ms
 }

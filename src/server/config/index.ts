@@ -3,7 +3,8 @@
  *
  * Files in reading order:
  * - `flag-table`, `flags`: all flags, and their values. `settings` and `go-values` parse like Go's `flag` package.
- * - `config`: checks them and fills in defaults, with `advertised-urls`, `authentication`, `budget-config` and `tls-config`.
+ * - `config`: checks them and fills in defaults, with `flag-readers` and a file for each subject: `peer-config`, `kafka-config`,
+ *   `redis-config`, `advertised-urls`, `authentication`, `budget-config` and `tls-config`. `config-notes` has the warnings.
  * - `config-file` reads etcd's file. `etcd-flags` and `foreign-settings` explain flags that Quorate does not have.
  */
 export {

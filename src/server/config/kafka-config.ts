@@ -1,0 +1,38 @@
+/** The flags for Kafka clients. */
+import type { BrokerSettings } from '../../kafka/server/index.ts'
+import type { KafkaAddress } from '../wiring/index.ts'
+import { address, duration, number, timerMsMax } from './flag-readers.ts'
+import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
+
+/**
+ * Reads addresses as users of Kafka write them: `SSL://host:port`, `PLAINTEXT://host:port`, or only `host:port`. Without a host,
+ * the server listens on all addresses of the machine. With `SASL_PLAINTEXT://` and `SASL_SSL://`, clients must authenticate. The
+ * defaults have `?optional`, because a real Kafka may use their ports.
+ */
+export function kafkaAddresses(values: FlagValues, name: FlagName): KafkaAddress[] {
+  return listOf(values, name).map((text) => {
+    const [, scheme = 'kafka', rest = ''] = /^(?:([a-z_]+):\/\/)?(.*?)(?:\?optional)?$/i.exec(text) ?? []
+    if (!/^(?:kafka|plaintext|tcp|ssl|sasl_plaintext|sasl_ssl)$/i.test(scheme) || !/:\d+\/?$/.test(rest)) {
+      throw invalid(values, name, `"${text}" must have the form kafka://host:port or ssl://host:port`)
+    }
+    const place = address(values, name, rest.startsWith(':') ? `0.0.0.0${rest}` : rest)
+    return {
+      ...place,
+      ...(/ssl$/i.test(scheme) && { isSecure: true as const }),
+      ...(/^sasl_/i.test(scheme) && { isLoginRequired: true as const }),
+    }
+  })
+}
+
+export function kafkaSettings(values: FlagValues): BrokerSettings {
+  const name = 'kafka-transaction-max-timeout'
+  const transactionTimeoutMsMax = Math.floor(duration(values, name))
+  if (transactionTimeoutMsMax < 1 || transactionTimeoutMsMax > timerMsMax)
+    throw invalid(values, name, `must be from 1ms to 596h, not "${values[name]}"`)
+  return {
+    partitionCount: number(values, 'kafka-num-partitions', 1, 10_000),
+    createsTopics: values['kafka-auto-create-topics'] === 'true',
+    deletesTopics: values['kafka-delete-topics'] === 'true',
+    transactionTimeoutMsMax,
+  }
+}
