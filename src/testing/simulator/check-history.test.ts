@@ -17,7 +17,8 @@ import {
 } from './kv-model.ts'
 import { drawOptions } from './options.ts'
 import { startQuorate } from './quorate-server.ts'
-import { checkHistory, simulate } from './simulation.ts'
+import { checkHistory } from './run-result.ts'
+import { simulate } from './simulation.ts'
 
 const seed = 1_000
 const options = {

@@ -26,8 +26,10 @@
  * 7. Requests to Quorate pass the encoder, the services of module etcd and the decoder, with metadata and errors. Only the
  *    transport is missing (in-process-grpc.ts). If an error says that the write did not happen, the history must not show it.
  *
- * Reading order: simulation.ts (one run), options.ts (what a seed draws), cluster.ts, nemesis.ts, client.ts, then the
- * checkers (check-*.ts). The simulated environment is in scheduler.ts, disk.ts, network.ts and time.ts. Groups beside group 0
+ * Reading order: simulation.ts (one run), options.ts (what a seed draws), cluster.ts, nemesis.ts, client.ts, then
+ * run-result.ts and the checkers that it calls (check-*.ts).
+ *
+ * The simulated environment is in scheduler.ts, disk.ts, network.ts and time.ts. Groups beside group 0
  * have their own load and checker in more-groups.ts. Runs with a topic: topic-load.ts (its clients and the last checks),
  * topic-producer.ts, transactional-producer.ts, topic-consumer.ts, topic-client.ts with kafka-connection.ts (the Kafka protocol
  * on the simulated network), topic-servers.ts (the servers, and what each one stores), check-topics.ts and
@@ -163,6 +165,7 @@ export type {
 export { RedisServers, redisPort } from './redis-servers.ts'
 export { reduceRun } from './reduce.ts'
 export { RequestDrawer } from './request-drawer.ts'
+export { describeRun, type RunHistory, type SimulationResult } from './run-result.ts'
 export { type ScheduledEvent, Scheduler } from './scheduler.ts'
 export type {
   CallTerms,
@@ -188,14 +191,7 @@ export type {
   UnaryCall,
   WatchListener,
 } from './server-interface.ts'
-export {
-  describeRun,
-  type RunHistory,
-  repeats,
-  type SimulationResult,
-  simulate,
-  simulateTwice,
-} from './simulation.ts'
+export { repeats, simulate, simulateTwice } from './simulation.ts'
 export { tellStory } from './story.ts'
 export { createSimulatedTime, MachineClock } from './time.ts'
 export { LogCollector, wholeSpan } from './watcher.ts'

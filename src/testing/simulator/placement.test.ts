@@ -6,7 +6,8 @@ import { PlacementChecker, placementPromises } from './check-placement.ts'
 import { drawPlacedOptions } from './options.ts'
 import { PlacedServers } from './placed-servers.ts'
 import { startQuorate } from './quorate-server.ts'
-import { describeRun, simulate } from './simulation.ts'
+import { describeRun } from './run-result.ts'
+import { simulate } from './simulation.ts'
 
 test('the checker of placement finds a second leader, another history and a lost voter', () => {
   const promisesAfter = (term: number, chain: number, voters: readonly bigint[]): string[] => {

@@ -7,7 +7,8 @@ import test, { type TestContext } from 'node:test'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { drawOptions, drawPlacedOptions, type SimulationOptions, withTopic } from './options.ts'
 import { startQuorate } from './quorate-server.ts'
-import { describeRun, type SimulationResult, simulate, simulateTwice } from './simulation.ts'
+import { describeRun, type SimulationResult } from './run-result.ts'
+import { simulate, simulateTwice } from './simulation.ts'
 
 const firstSeed = Number(process.env.SIMULATION_SEED ?? 1_000)
 

@@ -7,7 +7,8 @@ import { itemPromises } from './check-redis-items.ts'
 import { agreedPromises } from './check-redis-locks.ts'
 import { textPromises } from './check-redis-strings.ts'
 import { drawOptions, type SimulationOptions } from './options.ts'
-import { describeRun, simulate } from './simulation.ts'
+import { describeRun } from './run-result.ts'
+import { simulate } from './simulation.ts'
 
 function optionsOf(seed: number, change: Partial<SimulationOptions> = {}): SimulationOptions {
   const small = { nodes: 2, clients: 1, faults: [], members: false, healsMajority: false, chaosMs: 2_000 }

@@ -1,6 +1,7 @@
 import type { SimulationOptions } from './options.ts'
+import type { SimulationResult } from './run-result.ts'
 import type { StartServer } from './server-interface.ts'
-import { type SimulationResult, simulate } from './simulation.ts'
+import { simulate } from './simulation.ts'
 
 /**
  * Makes a failing run smaller. It removes kinds of faults, nodes, time and load step by step, and keeps each step after which

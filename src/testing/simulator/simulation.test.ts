@@ -4,7 +4,8 @@ import { type FakeDefect, startFakeServer } from '../../../test/support/fake-ser
 import { isThorough } from '../../../test/support/slow.ts'
 import { drawOptions, type FaultKind, faultKinds, type SimulationOptions } from './options.ts'
 import { reduceRun } from './reduce.ts'
-import { describeRun, simulate, simulateTwice } from './simulation.ts'
+import { describeRun } from './run-result.ts'
+import { simulate, simulateTwice } from './simulation.ts'
 
 /** Faults that need replicas. The fake servers have only one copy of the data. */
 const needReplicas: ReadonlySet<FaultKind> = new Set(['rot', 'lostWrite', 'misdirectedWrite', 'oldCopy'])

@@ -6,7 +6,8 @@ import type { RecordedCall } from './history.ts'
 import { Journal } from './journal.ts'
 import type { ModelRequest, ModelResult } from './kv-model.ts'
 import { drawOptions } from './options.ts'
-import { type SimulationResult, simulate } from './simulation.ts'
+import type { SimulationResult } from './run-result.ts'
+import { simulate } from './simulation.ts'
 import { tellStory } from './story.ts'
 
 const options = {

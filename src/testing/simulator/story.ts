@@ -10,7 +10,7 @@
 import { describeRequest, type RecordedCall, type Violation } from './history.ts'
 import type { Journal, Told } from './journal.ts'
 import { describeEvent, describeResult, isInSpan, type KeySpan, type ModelRequest } from './kv-model.ts'
-import type { SimulationResult } from './simulation.ts'
+import type { SimulationResult } from './run-result.ts'
 
 /** Upper limits for the items of each kind. */
 const happeningsMax = 40
