@@ -192,7 +192,11 @@ async function writeBigValues(leader: ProcessNode, { behindMib, keyCount }: Catc
   const before = await client.revision()
   const shape = { operation: 'put', connections: 20, streams: 5, keyCount, seed: 2 } as const
   const load = new Generator('load', {
-    ...{ ...targetOf(leader), ...shape, valueBytes: bigValueBytes, warmUpMs: 0, countedMs: loadUntilStopped },
+    ...targetOf(leader),
+    ...shape,
+    valueBytes: bigValueBytes,
+    warmUpMs: 0,
+    countedMs: loadUntilStopped,
   })
   await load.begun
   while (load.isRunning && (await client.revision()) - before < wanted) await sleep(pollMs)

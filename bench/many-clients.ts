@@ -50,8 +50,14 @@ export async function measureBigRange(command: string, sizes: ManyClientsSizes):
     const expectedBytes = await sizeOfAll(node.endpoint, sizes.rangeKeys, bigRange.valueBytes)
     const load = new Generator('load', {
       ...targetOf(node),
-      ...{ operation: 'range-all', connections: bigRange.connections, streams: 1, keyCount: 1, seed: 1 },
-      ...{ valueBytes: 0, warmUpMs, countedMs: loadUntilStopped },
+      operation: 'range-all',
+      connections: bigRange.connections,
+      streams: 1,
+      keyCount: 1,
+      seed: 1,
+      valueBytes: 0,
+      warmUpMs,
+      countedMs: loadUntilStopped,
     })
     await load.begun
     const probe = await probeFor(node, sizes.countedMs, false)
@@ -62,8 +68,12 @@ export async function measureBigRange(command: string, sizes: ManyClientsSizes):
     }
     const { requestsPerSecond, p50Ms, p99Ms, serverBusy, generatorBusy } = report
     return {
-      ...{ requestsPerSecond, bytesPerSecond: Math.round(requestsPerSecond * expectedBytes), p50Ms, p99Ms },
-      ...{ serverMsPerRequest: (serverBusy * 1_000) / requestsPerSecond, generatorBusy },
+      requestsPerSecond,
+      bytesPerSecond: Math.round(requestsPerSecond * expectedBytes),
+      p50Ms,
+      p99Ms,
+      serverMsPerRequest: (serverBusy * 1_000) / requestsPerSecond,
+      generatorBusy,
       ...probeSample(probe),
     }
   })
@@ -74,7 +84,8 @@ export async function measureWatchers(command: string, sizes: ManyClientsSizes):
   return await withNode(command, 'bench-watchers', async (node) => {
     const watchers = new Generator('watchers', {
       ...watchersPlan(node, sizes),
-      ...{ putsPerSecond: 0, undeliveredMax: 16 },
+      putsPerSecond: 0,
+      undeliveredMax: 16,
     })
     const report = await watchers.report()
     return {
@@ -93,13 +104,20 @@ export async function measureWatchDelay(command: string, sizes: ManyClientsSizes
     const keyCount = 1_000
     const readers = new Generator('load', {
       ...targetOf(node),
-      ...{ operation: 'range', connections: sizes.connections, streams: 10, keyCount, seed: 1 },
-      ...{ valueBytes: 0, warmUpMs, countedMs: loadUntilStopped },
+      operation: 'range',
+      connections: sizes.connections,
+      streams: 10,
+      keyCount,
+      seed: 1,
+      valueBytes: 0,
+      warmUpMs,
+      countedMs: loadUntilStopped,
     })
     await readers.begun
     const watchers = new Generator('watchers', {
       ...watchersPlan(node, sizes),
-      ...{ putsPerSecond: 10, undeliveredMax: 1_000 },
+      putsPerSecond: 10,
+      undeliveredMax: 1_000,
     })
     const report = await watchers.report()
     const { statuses, requestsPerSecond } = await readers.stop()
@@ -121,7 +139,12 @@ export async function measureKeepAlives(command: string, sizes: ManyClientsSizes
     const { leases, connections, countedMs } = sizes
     const keepAlives = new Generator('keepAlives', {
       ...targetOf(node),
-      ...{ leases, connections, ttlSeconds: 600, underWay: 10, warmUpMs, countedMs },
+      leases,
+      connections,
+      ttlSeconds: 600,
+      underWay: 10,
+      warmUpMs,
+      countedMs,
     })
     const { serverBusy, ...report } = await keepAlives.report()
     const serverMicrosecondsPerKeepAlive = (serverBusy * 1e6) / report.keepAlivesPerSecond

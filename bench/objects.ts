@@ -89,7 +89,9 @@ function objectOf(index: number, random: SeededRandom): { key: Uint8Array; value
     kind: { key: 'v1', value: 'Pod' },
     raw: {
       metadata: {
-        ...{ name, namespace, uid: hex(32) },
+        name,
+        namespace,
+        uid: hex(32),
         labels: [
           { key: 'app', value: app },
           { key: 'pod-template-hash', value: hex(10) },

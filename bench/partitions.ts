@@ -81,8 +81,11 @@ async function measure(
 /** Resolves when Metadata has a leader for each partition. */
 async function create(client: KafkaClient, topicCount: number, numPartitions: number): Promise<void> {
   const all = Array.from({ length: topicCount }, (_, i) => ({
-    ...{ name: `many-${i}`, numPartitions, replicationFactor: 3 },
-    ...{ assignments: [], configs: [] },
+    name: `many-${i}`,
+    numPartitions,
+    replicationFactor: 3,
+    assignments: [],
+    configs: [],
   }))
   for (let i = 0; i < all.length; i += topicsPerRequest) {
     const request = { topics: all.slice(i, i + topicsPerRequest), timeoutMs, validateOnly: false }

@@ -172,7 +172,9 @@ if (parts.includes('publish') || parts.includes('consume')) {
   }
   for (const other of names.includes('quorate') ? names.filter((name) => name !== 'quorate') : []) {
     const rows = Object.keys(samples).map((work) => ({
-      ...{ work, metric: 'recordsPerSecond', target: { ratio: targets[other] ?? 1 } },
+      work,
+      metric: 'recordsPerSecond',
+      target: { ratio: targets[other] ?? 1 },
       values: [medianOf(work, other, 'perSecond'), medianOf(work, 'quorate', 'perSecond')] as const,
     }))
     console.log(`\n${tableOf([other, 'quorate'], rows, true)}\n`)
@@ -181,7 +183,9 @@ if (parts.includes('publish') || parts.includes('consume')) {
 if (parts.includes('load')) measureLoad(before === undefined ? [packagePath] : [resolve(before), packagePath])
 if (parts.includes('load') && before !== undefined) {
   const rows = Object.entries(loadsMs).map(([work, times]) => ({
-    ...{ work, metric: 'loadMs', target: { ratio: 1 } },
+    work,
+    metric: 'loadMs',
+    target: { ratio: 1 },
     values: [median(times[resolve(before)] ?? []), median(times[packagePath] ?? [])] as const,
   }))
   console.log(`\n${tableOf(['before', 'now'], rows, true)}`)

@@ -23,11 +23,13 @@ export function listMeasurements(objects: number): readonly Measurement[] {
   const shown = { metric: 'objectsPerSecond', ratio: 1 }
   return [
     {
-      ...{ name: `${name} by pages of 500`, shown },
+      name: `${name} by pages of 500`,
+      shown,
       measure: (cluster) => measureLists(cluster, objects, 'pages'),
     },
     {
-      ...{ name: `${name} by RangeStream; etcd by pages`, shown },
+      name: `${name} by RangeStream; etcd by pages`,
+      shown,
       measure: async (cluster) =>
         measureLists(cluster, objects, (await hasRangeStream(cluster)) ? 'stream' : 'pages'),
     },

@@ -43,7 +43,10 @@ export class CallConnection {
     this.#authority = `${host}:${port}`
     this.#isSecure = ca !== undefined
     this.#connection = new ClientConnection({
-      ...{ host, port, ca, failed },
+      host,
+      port,
+      ca,
+      failed,
       data: (stream, bytes, at, end, nowMs) => this.#calls.get(stream)?.receive(bytes, at, end, nowMs),
       ended: (stream, status, nowMs) => {
         const call = this.#calls.get(stream)

@@ -28,7 +28,9 @@ export class LoadConnection {
   constructor(options: LoadConnectionOptions) {
     this.#options = options
     this.#connection = new ClientConnection({
-      ...{ host: options.host, port: options.port, ca: options.ca },
+      host: options.host,
+      port: options.port,
+      ca: options.ca,
       data: (stream, _, at, end) => {
         const call = this.#underWay.get(stream)
         if (call !== undefined) call.bytes += end - at

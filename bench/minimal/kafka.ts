@@ -65,8 +65,14 @@ export class KafkaServer {
     topic.log.add(batch, 1, () => {
       topic.waitingCount--
       const partition = {
-        ...{ index: 0, errorCode: 0, baseOffset, logAppendTimeMs: -1, logStartOffset: 0 },
-        ...{ recordErrors: [], errorMessage: undefined, currentLeader: undefined },
+        index: 0,
+        errorCode: 0,
+        baseOffset,
+        logAppendTimeMs: -1,
+        logStartOffset: 0,
+        recordErrors: [],
+        errorMessage: undefined,
+        currentLeader: undefined,
       }
       const responses = [{ name, partitionResponses: [partition] }]
       respond((writer) =>
@@ -95,9 +101,17 @@ export class KafkaServer {
     read(log.file.descriptor, buffer, 0, sizeMax, position, (error, size) => {
       if (error !== null) throw error
       const partition = {
-        ...{ partitionIndex: 0, errorCode: 0, highWatermark: end, lastStableOffset: end, logStartOffset: 0 },
-        ...{ divergingEpoch: undefined, currentLeader: undefined, snapshotId: undefined },
-        ...{ abortedTransactions: undefined, preferredReadReplica: -1, records: [buffer.subarray(0, size)] },
+        partitionIndex: 0,
+        errorCode: 0,
+        highWatermark: end,
+        lastStableOffset: end,
+        logStartOffset: 0,
+        divergingEpoch: undefined,
+        currentLeader: undefined,
+        snapshotId: undefined,
+        abortedTransactions: undefined,
+        preferredReadReplica: -1,
+        records: [buffer.subarray(0, size)],
       }
       answer([{ topic: request.topic, topicId: codec.zeroUuid, partitions: [partition] }])
     })

@@ -182,7 +182,9 @@ for (const [other, ours, speed, memory] of [
   const medianOf = (name: string, field: keyof Sample): number =>
     median((samples[name] ?? []).map((each) => each[field]))
   const row = (work: string, metric: string, field: keyof Sample, ratio: number | undefined) => ({
-    ...{ work, metric, target: ratio === undefined ? undefined : { ratio } },
+    work,
+    metric,
+    target: ratio === undefined ? undefined : { ratio },
     values: [medianOf(other, field), medianOf(ours, field)] as const,
   })
   const rows = [

@@ -67,19 +67,26 @@ function producePath(port: number, name: string, kibibytes: number): Path {
 /** Of the first batch, which the server has only in its file by then. */
 function fetchPath(port: number, topic: string): Path {
   const partition = {
-    ...{ partition: 0, fetchOffset: 0, partitionMaxBytes: 16_384, replicaDirectoryId: codec.zeroUuid },
-    ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 },
+    partition: 0,
+    fetchOffset: 0,
+    partitionMaxBytes: 16_384,
+    replicaDirectoryId: codec.zeroUuid,
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+    logStartOffset: -1,
   }
   const request = {
-    ...{ clusterId: undefined, replicaId: -1, replicaState: undefined, rackId: '', isolationLevel: 0 },
-    ...{
-      maxWaitMs: 500,
-      minBytes: 1,
-      maxBytes: 16_384,
-      sessionId: 0,
-      sessionEpoch: -1,
-      forgottenTopicsData: [],
-    },
+    clusterId: undefined,
+    replicaId: -1,
+    replicaState: undefined,
+    rackId: '',
+    isolationLevel: 0,
+    maxWaitMs: 500,
+    minBytes: 1,
+    maxBytes: 16_384,
+    sessionId: 0,
+    sessionEpoch: -1,
+    forgottenTopicsData: [],
     topics: [{ topic, topicId: codec.zeroUuid, partitions: [partition] }],
   }
   return kafkaPath(

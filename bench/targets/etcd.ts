@@ -36,7 +36,10 @@ export function etcdSuites(plan: Plan): Suite[] {
     return { id, rounds, hasLimit: true, shown: [shown], warmUp: measure, measure }
   }
   const randomKeys = (id: string, shown: Shown, method: 'put' | 'range'): Work<Running> => ({
-    ...{ id, rounds, hasLimit: false, shown: [shown] },
+    id,
+    rounds,
+    hasLimit: false,
+    shown: [shown],
     measure: ({ cluster }) =>
       measureRandomLoad(cluster, method, { ...busy, keyCount, countedMs: plan.load(3_000) }),
   })
@@ -64,7 +67,9 @@ function catchUpSuite(plan: Plan): Suite {
   const sizes = { ...busy, behindMib, keyCount: 1_000_000, warmUpMs: 1_000, countedMs: plan.load(5_000) }
   const work = `a follower catches up ${behindMib.toLocaleString('en')} MiB under load`
   const catchUp: Work<Servers> = {
-    ...{ id: 'etcd-catch-up', rounds: plan.rounds.catchUp, hasLimit: false },
+    id: 'etcd-catch-up',
+    rounds: plan.rounds.catchUp,
+    hasLimit: false,
     shown: [
       { work, metric: 'caughtUpSeconds', unit: ' s', target: 1, p99Metric: 'otherPutsP99Ms' },
       { work: 'puts meanwhile', metric: 'putsPerSecondMeanwhile', unit: '/s' },

@@ -40,7 +40,9 @@ export function mixedSuite(plan: Plan): Suite<Running> {
     start: (side) => (side === 'peer' ? startPeers(plan.commands.etcd) : startQuorate(plan.commands.quorate)),
     works: [
       {
-        ...{ id: 'mixed', rounds: plan.rounds.java, hasLimit: false },
+        id: 'mixed',
+        rounds: plan.rounds.java,
+        hasLimit: false,
         shown: [
           {
             work: 'all three loads at once: geometric mean',
@@ -162,7 +164,10 @@ async function startPeers(etcd: string): Promise<Running> {
     const nodes = started.flatMap((each) => each.nodes)
     const pids = nodes.map((node) => node.servingPid())
     return {
-      ...{ cluster, bootstrap: brokers.bootstrap, redis: redisPlaceOf(redis), ...serversOf(nodes, stop) },
+      cluster,
+      bootstrap: brokers.bootstrap,
+      redis: redisPlaceOf(redis),
+      ...serversOf(nodes, stop),
       residentBytes: () => pids.reduce((sum, pid) => sum + residentBytes(pid), 0),
     }
   })

@@ -17,7 +17,8 @@ class Operator {
 
   async call(path: string, body: unknown): Promise<Response> {
     return fetch(`${this.#session.url}/v3/${path}`, {
-      ...{ method: 'POST', body: JSON.stringify(body) },
+      method: 'POST',
+      body: JSON.stringify(body),
       ...(this.#token !== '' && { headers: { authorization: this.#token } }),
     })
   }

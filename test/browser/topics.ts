@@ -98,7 +98,9 @@ async function fill({ broker, run, put }: SampleCluster): Promise<void> {
     await admin.createTopics({ topics: topics.slice(at, at + 100), timeout: 30_000 })
   await producer.connect()
   const messages = Array.from({ length: eventCount }, (_, n) => ({
-    ...{ partition: n % 4, timestamp: String(firstMs + 1_000 * n), key: `user-${n % 7}` },
+    partition: n % 4,
+    timestamp: String(firstMs + 1_000 * n),
+    key: `user-${n % 7}`,
     value: JSON.stringify({ n, action: n === 5 ? '<b>Refund</b>' : 'click' }),
     headers: n % 1_000 === 9 ? { trace: 'refund-check' } : {},
   }))

@@ -76,9 +76,9 @@ async function main(): Promise<number> {
       rate,
       flags,
       figures,
+      machine: describeMachine(),
     }
-    if (store !== undefined)
-      console.log(storeResult(store, `grow-${measure}`, { ...result, ...{ machine: describeMachine() } }))
+    if (store !== undefined) console.log(storeResult(store, `grow-${measure}`, result))
   } finally {
     await cluster.processes.stop(problems.length > 0)
     if (problems.length > 0) {
@@ -97,12 +97,19 @@ async function startLoads(
 ): Promise<{ Kafka: KafkaLoad; Redis: RedisLoad }> {
   const world = { network: realNetwork, time: createNodeTime(), clientTime: realTime }
   const kafka = await KafkaLoad.open(world, {
-    ...{ addresses: cluster.kafkaAddresses, partitions: 72, valueBytes: 200, recordsPerWrite },
-    ...{ writers: kafkaWriters, intervalMs: (1_000 * kafkaWriters * recordsPerWrite) / rate },
+    addresses: cluster.kafkaAddresses,
+    partitions: 72,
+    valueBytes: 200,
+    recordsPerWrite,
+    writers: kafkaWriters,
+    intervalMs: (1_000 * kafkaWriters * recordsPerWrite) / rate,
   })
   const redis = new RedisLoad(world, {
-    ...{ addresses: cluster.redisAddresses, listsPerWriter: 128, valueBytes: 50 },
-    ...{ writers: redisWriters, intervalMs: (1_000 * redisWriters) / rate },
+    addresses: cluster.redisAddresses,
+    listsPerWriter: 128,
+    valueBytes: 50,
+    writers: redisWriters,
+    intervalMs: (1_000 * redisWriters) / rate,
   })
   await Promise.all([kafka.fill(0.9 * bytes), redis.fill(0.1 * bytes)])
   await kafka.start()

@@ -55,8 +55,16 @@ test('the load fails if a request exceeds a frame or the server is gone', async 
   const node = (await planCluster(t, 1)).node(0)
   const [host = '', port = ''] = node.endpoint.split(':')
   const plan: LoadPlan = {
-    ...{ host, port: Number(port), operation: 'put', connections: 1, streams: 1, keyCount: 1, seed: 1 },
-    ...{ valueBytes: 20_000, warmUpMs: 0, countedMs: 200 },
+    host,
+    port: Number(port),
+    operation: 'put',
+    connections: 1,
+    streams: 1,
+    keyCount: 1,
+    seed: 1,
+    valueBytes: 20_000,
+    warmUpMs: 0,
+    countedMs: 200,
   }
   await assert.rejects(new LoadRun(plan).run(), /over 16384 bytes/)
   await assert.rejects(new LoadRun({ ...plan, valueBytes: 8 }).run(), /ECONNREFUSED/)
@@ -106,8 +114,14 @@ test('every watcher gets every put once, and an event of another writer is an er
   if (isLeftOut(t)) return
   const { node, target } = await startNode(t)
   const plan: WatchersPlan = {
-    ...{ ...target, connections: 3, watchesPerConnection: 2, valueBytes: 32, warmUpMs: 10, countedMs: 300 },
-    ...{ putsPerSecond: 0, undeliveredMax: 4 },
+    ...target,
+    connections: 3,
+    watchesPerConnection: 2,
+    valueBytes: 32,
+    warmUpMs: 10,
+    countedMs: 300,
+    putsPerSecond: 0,
+    undeliveredMax: 4,
   }
   const before = revisionOf(await node.must('range', { key: loadKey(0) }))
   const { puts, events, eventsPerSecond, sendToEvent } = await runWatchers(plan, noControl)

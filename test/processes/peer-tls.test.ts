@@ -11,7 +11,11 @@ import { Writers } from './writers.ts'
 function create(options: Partial<CertificateOptions>): KeyPair {
   const [validFrom, validUntil] = [new Date(Date.now() - 60_000), new Date(Date.now() + 3_600_000)]
   return createCertificate({
-    ...{ name: 'member', hosts: ['127.0.0.1'], use: 'member', validFrom, validUntil },
+    name: 'member',
+    hosts: ['127.0.0.1'],
+    use: 'member',
+    validFrom,
+    validUntil,
     ...options,
   })
 }

@@ -18,16 +18,26 @@ const interval = { key: bytes('a'), rangeEnd: none }
 /** The oldest release needs every field. */
 const put = {
   ...({ kind: 'put', key: bytes('a'), value: none, lease: 0n } as const),
-  ...{ previous: false, ignoreValue: false, ignoreLease: false },
+  previous: false,
+  ignoreValue: false,
+  ignoreLease: false,
 }
 const range = {
   ...({ kind: 'range', ...interval, sortOrder: 'none', sortTarget: 'key' } as const),
-  ...{ limit: 0, revision: 0, keysOnly: false, countOnly: false },
-  ...{ modRevisionMin: 0, modRevisionMax: 0, createRevisionMin: 0, createRevisionMax: 0 },
+  limit: 0,
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
+  modRevisionMin: 0,
+  modRevisionMax: 0,
+  createRevisionMin: 0,
+  createRevisionMax: 0,
 }
 const exists = {
   ...({ target: 'version', result: 'greater', ...interval } as const),
-  ...{ value: none, number: 0, lease: 0n },
+  value: none,
+  number: 0,
+  lease: 0n,
 }
 const transact = (quorate: present.Quorate, ...success: present.Operation[]) =>
   quorate.transaction({ compare: [exists], success, failure: [] })

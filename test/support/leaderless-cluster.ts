@@ -145,8 +145,16 @@ export class LeaderlessCluster {
     const node = { lastingVoters: undefined, unreachableMs: () => 0, fail: failed }
     const liveness = new Liveness({ time, rpc: { call: members.ask }, nodes: members, node })
     const data = await openRedisData({
-      ...{ time, logger: silentLogger, random: () => random.unit(), failed, server, members, liveness },
-      ...{ copies: this.copies, zone: this.zoneOf(member.id), hasJoined: member.hasJoined },
+      time,
+      logger: silentLogger,
+      random: () => random.unit(),
+      failed,
+      server,
+      members,
+      liveness,
+      copies: this.copies,
+      zone: this.zoneOf(member.id),
+      hasJoined: member.hasJoined,
       clockErrorMs: this.clockErrorMs,
       node: this.#nodeOf(member, process),
       placement: this.#placementAt(member),

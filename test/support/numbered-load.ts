@@ -237,8 +237,10 @@ export class RedisLoad {
     this.#world = world
     this.#shape = shape
     this.#lists = Array.from({ length: shape.writers * shape.listsPerWriter }, (_, i) => ({
-      ...{ key: `numbered:${i}`, at: this.#seed(i) },
-      ...{ nextNumber: 0, acknowledged: [] },
+      key: `numbered:${i}`,
+      at: this.#seed(i),
+      nextNumber: 0,
+      acknowledged: [],
     }))
   }
 

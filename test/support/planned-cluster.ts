@@ -42,17 +42,19 @@ export class PlannedCluster {
       fields.voters === undefined ? placeNewGroups(this.nodes, this.groups, { role, copies, count: 1 }) : []
     if (typeof placed === 'string') throw new Error(placed)
     const group = {
-      ...{
-        number: this.groups.length + 1,
-        role,
-        voters: [],
-        copies,
-        copiesMax: copies,
-        bytes: 0,
-        load: 0,
-        units: 1,
-      },
-      ...{ isPinned: false, isSplitting: false, isHeld: false, ...placed[0], ...fields },
+      number: this.groups.length + 1,
+      role,
+      voters: [],
+      copies,
+      copiesMax: copies,
+      bytes: 0,
+      load: 0,
+      units: 1,
+      isPinned: false,
+      isSplitting: false,
+      isHeld: false,
+      ...placed[0],
+      ...fields,
     }
     this.groups.push(group)
     return group

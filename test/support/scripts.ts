@@ -71,8 +71,12 @@ export function startMachine(limits: ConstructorParameters<typeof Machine>[0]): 
   let run: ScriptRun | undefined
   const open = (): ScriptRun => {
     run ??= new ScriptRun({
-      ...{ caller: startScripts().caller, meter: machine.meter, limit: new ScriptLimit(gauges, true) },
-      ...{ isReadOnly: false, ignoresShortage: false, random: () => 0 },
+      caller: startScripts().caller,
+      meter: machine.meter,
+      limit: new ScriptLimit(gauges, true),
+      isReadOnly: false,
+      ignoresShortage: false,
+      random: () => 0,
     })
     return run
   }

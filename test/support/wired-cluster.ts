@@ -102,7 +102,10 @@ export class WiredCluster {
     const wired = await WiredNode.open(
       config,
       {
-        ...{ ...world, logger, kafkaNetwork: world.network, compression: noCompression },
+        ...world,
+        logger,
+        kafkaNetwork: world.network,
+        compression: noCompression,
         arePeersChecked: this.arePeersChecked,
         budget,
         ...(this.webhooks && { webhooks: this.webhooks }),

@@ -25,7 +25,12 @@ export function placementOf({ nodes, moves, isMeasured }: PlacementView, id: str
   if (node === undefined) return {}
   const { name, zone, host, isDraining, replicas, leaders, bytes } = node
   return {
-    ...{ roles: rolesOf(node), zone, host, isDraining, replicas, leaders },
+    roles: rolesOf(node),
+    zone,
+    host,
+    isDraining,
+    replicas,
+    leaders,
     ...(isMeasured && { bytes }),
     moves: moves.filter(({ from, to }) => from.includes(name) || to.includes(name)),
   }

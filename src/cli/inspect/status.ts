@@ -93,8 +93,16 @@ async function reportOf(
 /** `version` is that of etcd's API. */
 function jsonOf({ id, name, role, status, told, problems }: Report): object {
   return {
-    ...{ id: hexId(id), name, role, version: status?.version, quorateVersion: told?.version },
-    ...{ term: status?.raftTerm, appliedIndex: status?.raftAppliedIndex, bytes: status?.dbSize },
-    ...{ kafka: told?.kafka?.url, redis: told?.redis?.url, problems },
+    id: hexId(id),
+    name,
+    role,
+    version: status?.version,
+    quorateVersion: told?.version,
+    term: status?.raftTerm,
+    appliedIndex: status?.raftAppliedIndex,
+    bytes: status?.dbSize,
+    kafka: told?.kafka?.url,
+    redis: told?.redis?.url,
+    problems,
   }
 }

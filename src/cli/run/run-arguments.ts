@@ -14,16 +14,20 @@ export class RunArguments extends ClientArguments {
 
   constructor(args: readonly string[]) {
     super(args, {
-      ...{
-        workers: text,
-        restarts: text,
-        partitions: text,
-        'state-dir': text,
-        'state-in-memory': isSet,
-        'schema-registry': text,
-        'worker-since': text,
-      },
-      ...{ job: text, from: text, until: text, offsets: texts, keys: texts, revision: text, cancel: isSet },
+      workers: text,
+      restarts: text,
+      partitions: text,
+      'state-dir': text,
+      'state-in-memory': isSet,
+      'schema-registry': text,
+      'worker-since': text,
+      job: text,
+      from: text,
+      until: text,
+      offsets: texts,
+      keys: texts,
+      revision: text,
+      cancel: isSet,
     })
     this.startMs = this.count('worker-since', 0) ?? Date.now()
   }

@@ -104,7 +104,8 @@ function clientOf({ connect }: Library, args: RunArguments): Loaded['client'] {
     throw new QuorateError('flag-invalid', 'quorate run cannot log in with OAUTHBEARER')
   const options = {
     ...(login && { user: login.name, password: login.password, sasl }),
-    ...{ tls, schemaRegistry: args.text('schema-registry') },
+    tls,
+    schemaRegistry: args.text('schema-registry'),
   }
   const { servers } = args
   if (servers?.kind === 'endpoints') return connect(endpointsOf(args), options)

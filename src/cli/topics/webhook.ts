@@ -193,9 +193,12 @@ async function describe(
   if (args.isJson) {
     const secret = newSecret === undefined ? {} : { secret: newSecret }
     printJson({
-      ...{ name, state, configuration: Object.fromEntries(configuration) },
+      name,
+      state,
+      configuration: Object.fromEntries(configuration),
       ...secret,
-      ...{ partitions, deadLetters: dead },
+      partitions,
+      deadLetters: dead,
     })
     return
   }

@@ -44,15 +44,13 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
       ) ?? 0
     const isRedis = (number: number): boolean => sources.placements.get(number)?.role === 'redis'
     return {
-      ...{
-        id,
-        name,
-        zone,
-        host,
-        isDraining,
-        isLeaving: knowledge.isLeaving(id),
-        silentMs: knowledge.silentMs(id),
-      },
+      id,
+      name,
+      zone,
+      host,
+      isDraining,
+      isLeaving: knowledge.isLeaving(id),
+      silentMs: knowledge.silentMs(id),
       roles: roles.filter((role) => role !== 'etcd'),
       lacksListener: report?.hasKafkaListener === false,
       diskBytes: report?.diskBytes === undefined ? undefined : report.diskBytes + usedBy(() => true),
@@ -74,14 +72,12 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
     const observed = observations?.group(number)
     const own = placement.copies ?? (isPinned ? wanted.length : undefined)
     return {
-      ...{
-        number,
-        role,
-        voters: wanted,
-        leader,
-        isPinned,
-        ...(own === undefined ? copies[role] : exactly(own)),
-      },
+      number,
+      role,
+      voters: wanted,
+      leader,
+      isPinned,
+      ...(own === undefined ? copies[role] : exactly(own)),
       move: former && {
         former,
         joining: joiningOf(placement, observed),
@@ -90,7 +86,9 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
       broken: wanted.filter((id) => (observations?.absentMs(id, number) ?? 0) >= settings.repairAfterMs),
       isSplitting: placement.split !== undefined,
       isHeld: knowledge.isHeld?.(placement) ?? false,
-      ...{ bytes: observed?.bytes ?? 0, load: observed?.load ?? 0, units: observed?.units ?? 1 },
+      bytes: observed?.bytes ?? 0,
+      load: observed?.load ?? 0,
+      units: observed?.units ?? 1,
       dutyPercent: observed?.dutyPercent ?? 0,
     }
   })

@@ -17,7 +17,13 @@ export function withUnplacedGroups(
     const { leader, voters, learners, lagging } = directory.locate(number)
     const { bytes = 0, units = 0 } = replicas.get(number)?.measure() ?? {}
     const group: GroupView = {
-      ...{ number, role, bytes, units, load: 0, isPinned: false, isSplitting: false },
+      number,
+      role,
+      bytes,
+      units,
+      load: 0,
+      isPinned: false,
+      isSplitting: false,
       voters: voters.map(nameOf),
       leader: isLive(leader) ? nameOf(leader) : '',
       copies: voters.length,

@@ -110,29 +110,32 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
     const hindrance = isLive(leaders.get(number) ?? noNode) ? stalled : 'the group has no leader'
     return [
       {
-        ...{
-          group: number,
-          from: move.former.filter((id) => !voters.includes(id)).map(nameOf),
-          to: to.map(nameOf),
-        },
-        ...{
-          reason: sources.reasonOf(number),
-          isRunning: true,
-          bytes,
-          copiedBytes: Math.min(bytes, ...copied),
-        },
+        group: number,
+        from: move.former.filter((id) => !voters.includes(id)).map(nameOf),
+        to: to.map(nameOf),
+        reason: sources.reasonOf(number),
+        isRunning: true,
+        bytes,
+        copiedBytes: Math.min(bytes, ...copied),
         obstacle: silent === undefined ? hindrance : `${nameOf(silent)} is silent`,
       },
     ]
   }
   const listOf = (id: NodeId | undefined): string[] => (id === undefined ? [] : [nameOf(id)])
   return {
-    ...{ isActive, isMeasured: observations !== undefined, settings },
+    isActive,
+    isMeasured: observations !== undefined,
+    settings,
     nodes: nodes.map(({ id, name, roles, zone, host, isDraining, isLeaving, silentMs }) => {
       const held = groups.filter(({ voters, move }) => voters.includes(id) || move?.former.includes(id))
       const report = observations?.reportOf(id)
       return {
-        ...{ id: formatId(id), name, roles, zone, host, isDraining: isDraining || isLeaving },
+        id: formatId(id),
+        name,
+        roles,
+        zone,
+        host,
+        isDraining: isDraining || isLeaving,
         silentSeconds: isLive(id) ? 0 : Math.floor(silentMs / 1_000),
         isVoter: sources.isVoter(id),
         replicas: held.length,
@@ -147,23 +150,31 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
       .map(({ number, role, voters, copies, load, units, isPinned, isSplitting }) => {
         const leader = leaders.get(number) ?? noNode
         return {
-          ...{
-            number,
-            role,
-            voters: voters.map(nameOf),
-            leader: isLive(leader) ? nameOf(leader) : '',
-            copies,
-          },
+          number,
+          role,
+          voters: voters.map(nameOf),
+          leader: isLive(leader) ? nameOf(leader) : '',
+          copies,
           liveCopies: (observations?.group(number)?.voters ?? voters).filter((id) => runs(id, number)).length,
-          ...{ bytes: bytesOf(number), load: Math.round(load), units, isPinned, isSplitting },
+          bytes: bytesOf(number),
+          load: Math.round(load),
+          units,
+          isPinned,
+          isSplitting,
         }
       })
       .sort((left, right) => left.number - right.number),
     moves: [
       ...groups.flatMap(runningMove),
       ...waiting.map(({ group, from, to, reason, obstacle }) => ({
-        ...{ group, from: listOf(from), to: listOf(to), reason, isRunning: false },
-        ...{ bytes: bytesOf(group), copiedBytes: 0, obstacle },
+        group,
+        from: listOf(from),
+        to: listOf(to),
+        reason,
+        isRunning: false,
+        bytes: bytesOf(group),
+        copiedBytes: 0,
+        obstacle,
       })),
     ],
   }

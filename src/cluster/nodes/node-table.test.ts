@@ -79,9 +79,19 @@ class Machines {
     const applied = present(core, 'an open node has its state')
     const catalog = catalogOf(node.group, applied, world.time)
     const cluster = openCluster({
-      ...{ ...world, logger: silentLogger, node, catalog, applied, name, peerUrls },
-      ...{ dataDirectory: '/data', zone: `${name}-zone`, version: '1', splitRule: 'keep-all' },
-      ...{ isDataMember: via !== undefined, copiedEntries: ['placement'] },
+      ...world,
+      logger: silentLogger,
+      node,
+      catalog,
+      applied,
+      name,
+      peerUrls,
+      dataDirectory: '/data',
+      zone: `${name}-zone`,
+      version: '1',
+      splitRule: 'keep-all',
+      isDataMember: via !== undefined,
+      copiedEntries: ['placement'],
     })
     cluster.rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
     node.group.setRpcHandler(async () => utf8Encode('the leader'))

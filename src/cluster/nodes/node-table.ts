@@ -311,7 +311,10 @@ function nodeOf(
   const record = decodeRecord(catalog.get(recordName(id))?.value)
   const [firstUrl] = peerUrls
   return {
-    ...{ id, name, peerUrls, role },
+    id,
+    name,
+    peerUrls,
+    role,
     ...record,
     clientUrls: clientUrls ?? record.clientUrls,
     roles: role === 'learner' ? [] : (record.roles ?? (role === 'voter' ? nodeRoles : [])),

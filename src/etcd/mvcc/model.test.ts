@@ -564,8 +564,13 @@ class Run {
     const { model, readsRandom: random } = this
     const range: RangeOperation = {
       ...randomRange(random, random.pick([0, model.revision])),
-      ...{ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), sortOrder: 'none', sortTarget: 'key' },
-      ...{ keysOnly: false, countOnly: false, modRevisionMin: 0 },
+      key: Uint8Array.of(0),
+      rangeEnd: Uint8Array.of(0),
+      sortOrder: 'none',
+      sortTarget: 'key',
+      keysOnly: false,
+      countOnly: false,
+      modRevisionMin: 0,
     }
     this.taken(range, plain(rangeOver(model.at(model.revision), range)))
   }

@@ -122,7 +122,9 @@ test('a repeated range comes from the cache without a read of the store', () => 
 
 const lease = 7n
 const onePut: WriteCommand = {
-  ...{ kind: 'transaction', compare: [], failure: [] },
+  kind: 'transaction',
+  compare: [],
+  failure: [],
   success: [{ ...put('k5', 'new'), kind: 'put' } as Extract<WriteCommand, { kind: 'put' }>],
 }
 const writes: readonly { what: string; writes: readonly WriteCommand[]; added: number; chunks: number }[] = [

@@ -24,8 +24,13 @@ function filledCore(isFlushed: boolean): ConsistentCore {
     const key = utf8Encode(`key${random.between(0, 40)}`)
     const value = utf8Encode(`${random.between(0, 1_000)}`)
     const write = {
-      ...{ kind: 'put' as const, key, value, lease: 0n },
-      ...{ previous: false, ignoreValue: false, ignoreLease: false },
+      kind: 'put' as const,
+      key,
+      value,
+      lease: 0n,
+      previous: false,
+      ignoreValue: false,
+      ignoreLease: false,
     }
     core.apply({ index, term: 1, timeMs: 0, command: encodeCommand({ session: undefined, write }) })
   }
@@ -59,7 +64,12 @@ function* operations(): Generator<RangeOperation> {
             for (const modRevisionMin of [0, 20])
               yield {
                 ...plainRange(interval),
-                ...{ limit, revision, sortOrder, sortTarget, keysOnly, modRevisionMin },
+                limit,
+                revision,
+                sortOrder,
+                sortTarget,
+                keysOnly,
+                modRevisionMin,
               }
 }
 

@@ -174,8 +174,13 @@ test('refusals of numbered requests give the same digest in every version of the
   const { core } = createReplica()
   const noBytes = new Uint8Array(0)
   const plainPut: PutOperation = {
-    ...{ kind: 'put', key: utf8Encode('key'), value: noBytes, lease: 0n },
-    ...{ previous: false, ignoreValue: false, ignoreLease: false },
+    kind: 'put',
+    key: utf8Encode('key'),
+    value: noBytes,
+    lease: 0n,
+    previous: false,
+    ignoreValue: false,
+    ignoreLease: false,
   }
   const transaction = (...success: Operation[]): TransactionOperation => {
     return { kind: 'transaction', compare: [], success, failure: [] }
@@ -184,8 +189,13 @@ test('refusals of numbered requests give the same digest in every version of the
     return { ...plainRange({ key: plainPut.key, rangeEnd: noBytes }), revision }
   }
   const emptyKeyCompare: Compare = {
-    ...{ target: 'version', result: 'equal', key: noBytes, rangeEnd: noBytes },
-    ...{ number: 0, value: noBytes, lease: 0n },
+    target: 'version',
+    result: 'equal',
+    key: noBytes,
+    rangeEnd: noBytes,
+    number: 0,
+    value: noBytes,
+    lease: 0n,
   }
   const writes: readonly [WriteCommand, string][] = [
     [plainPut, 'put'],

@@ -153,7 +153,8 @@ class Comparison {
     const sortOrder = isPlain ? 'none' : random.pick(['none', 'ascend', 'descend'] as const)
     return {
       ...plainRange({ key: utf8Encode(key), rangeEnd: utf8Encode(rangeEnd) }),
-      ...{ revision, sortOrder },
+      revision,
+      sortOrder,
       limit: random.pick([0, 0, 0, 3, 10]),
       sortTarget: isPlain ? 'key' : random.pick(['key', 'version', 'create', 'mod'] as const),
       keysOnly: !isPlain && random.chance(0.3),

@@ -57,8 +57,15 @@ class Member implements BackupSource {
     const rows: BackupRow[] = [
       { kind: 'head', format: 1, cluster: this.cluster, producerId: 1, undecided },
       {
-        ...{ kind: 'partition', name, eventGroup: 1, start: this.start, end: this.#batches.length },
-        ...{ compactedEnd: 0, isCompacted: this.isCompacted, epochs, aborted: [] },
+        kind: 'partition',
+        name,
+        eventGroup: 1,
+        start: this.start,
+        end: this.#batches.length,
+        compactedEnd: 0,
+        isCompacted: this.isCompacted,
+        epochs,
+        aborted: [],
       },
       { kind: 'catalog', name: 'topic/t', value },
     ]

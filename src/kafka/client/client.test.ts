@@ -256,7 +256,8 @@ test('keys have the partitions that Java chooses', () => {
 
 test('the members of a group get adjacent partitions of the topics that they want', () => {
   const memberOf = (memberId: string, ...topics: string[]) => ({
-    ...{ memberId, groupInstanceId: undefined },
+    memberId,
+    groupInstanceId: undefined,
     metadata: writeSubscription(topics),
   })
   const place = { leader: 1, leaderEpoch: 0, replicas: [1], inSync: [1] }

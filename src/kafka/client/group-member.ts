@@ -167,7 +167,9 @@ export class GroupMember {
     if (rejoinCodes.includes(synced.errorCode) || this.#hasLeft) return undefined
     check(synced.errorCode, `joining group ${this.#group}`)
     return {
-      ...{ generation, memberId, partitions: readAssignment(synced.assignment) },
+      generation,
+      memberId,
+      partitions: readAssignment(synced.assignment),
       ended: this.#startHeartbeats(broker, { generation, memberId }),
       isOutdated: async () => isAssigning && shapeOf(await this.#existing(names)) !== shapeOf(topics),
     }

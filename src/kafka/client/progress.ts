@@ -23,7 +23,9 @@ export class Progress {
   /** The group has the offsets of `committed` already, and not those of `fresh`. */
   constructor(committed: readonly Position[], fresh: readonly Position[]) {
     this.#marks = [...committed, ...fresh].map(({ topic, partition, offset }, i) => ({
-      ...{ topic, partition, offset },
+      topic,
+      partition,
+      offset,
       committed: i < committed.length ? offset : undefined,
     }))
     for (const mark of this.#marks) {

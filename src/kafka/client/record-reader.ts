@@ -135,7 +135,9 @@ export class RecordReader {
     this.#options = options
     this.#topicIds = new Map(options.topicIds)
     this.#places = positions.map(({ topic, partition, offset }) => ({
-      ...{ topic, partition, offset },
+      topic,
+      partition,
+      offset,
       isPaused: false,
       isRequested: false,
     }))
@@ -300,7 +302,9 @@ export class RecordReader {
     const shares = Math.min(this.#places.length, this.#client.brokerIds().length) + 1
     const request = {
       ...fetchRequest,
-      ...{ maxWaitMs: waitMs, topics, isolationLevel: this.#options.isUncommittedRead === true ? 0 : 1 },
+      maxWaitMs: waitMs,
+      topics,
+      isolationLevel: this.#options.isUncommittedRead === true ? 0 : 1,
       maxBytes: Math.min(responseBytesMax, Math.ceil((prefetchBytes ?? Number.POSITIVE_INFINITY) / shares)),
     }
     try {

@@ -60,8 +60,14 @@ export class ShareLocks {
   hold(session: ShareSession, record: DeliveredRecord, sinceMs: number): HeldRecord {
     const { partition, offset } = record
     const lock: Lock = {
-      ...{ partition, offset, session, sinceMs, lost: new AbortController() },
-      ...{ outcome: undefined, isSending: false, isRenewing: false },
+      partition,
+      offset,
+      session,
+      sinceMs,
+      lost: new AbortController(),
+      outcome: undefined,
+      isSending: false,
+      isRenewing: false,
     }
     const earlier = this.#locks.get(keyOf(lock))
     if (earlier !== undefined) this.#lose(earlier, new QuorateError('timeout', 'it was delivered again'))

@@ -208,8 +208,15 @@ test('while memory is short, groups go on and no further one begins', () => {
 test('empty protocols count against the memory of a group', () => {
   const { coordinators } = new Setup()
   const request = {
-    ...{ version: 3, groupId: 'g', memberId: '', groupInstanceId: undefined, reason: undefined },
-    ...{ clientId: 'a', clientHost: '::1', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 },
+    version: 3,
+    groupId: 'g',
+    memberId: '',
+    groupInstanceId: undefined,
+    reason: undefined,
+    clientId: 'a',
+    clientHost: '::1',
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 10_000,
     protocolType: 'consumer',
     protocols: new Array(30_000).fill({ name: '', metadata: emptyBytes }),
   }

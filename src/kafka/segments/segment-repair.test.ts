@@ -30,7 +30,9 @@ async function createMember(
   const logger = { log: (_: string, event: string) => void events.push(event) }
   const files = new PartitionFiles({ disk: disk.mount(), logger, directory, replicas: () => others })
   const appends = writer.segments.map(({ baseOffset: segment }) => ({
-    ...{ partition: 'a-0', segment, position: 0 },
+    partition: 'a-0',
+    segment,
+    position: 0,
     batches: writer.batches.get(segment) ?? [],
   }))
   await files.commit({ restored: new Map(), removed: [], appends })

@@ -17,8 +17,12 @@ test('while the node has no memory, only groups that exist can commit', async ()
   const partition = { partitionIndex: 0, committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: '' }
   const commit = (groupId: string) =>
     offsetCommit.handle(call, {
-      ...{ groupId, generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: undefined },
-      ...{ retentionTimeMs: -1, topics: [{ name: 'orders', partitions: [partition] }] },
+      groupId,
+      generationIdOrMemberEpoch: -1,
+      memberId: '',
+      groupInstanceId: undefined,
+      retentionTimeMs: -1,
+      topics: [{ name: 'orders', partitions: [partition] }],
     })
   await commit('old')
   budget.shortage = () => ({ resource: 'memory', isRefused: true })

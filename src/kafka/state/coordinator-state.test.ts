@@ -49,7 +49,10 @@ class Coordinator {
       offset: (name, offset) => child.groups.commit(name, offset, { ...offset, snapshot: 0 }),
       group: (name, savedMs, state) => child.groups.save(name, state, { savedMs, snapshot: 0 }),
       coordinator: (row) => child.state.put(row),
-      ...{ partition: unexpected, dropped: unexpected, share: unexpected, split: unexpected },
+      partition: unexpected,
+      dropped: unexpected,
+      share: unexpected,
+      split: unexpected,
     })
     decoder.write(present(new SnapshotEncoder(1, this.head, rows.values()).next(), 'a snapshot has a chunk'))
     decoder.finish()

@@ -24,7 +24,10 @@ function append(
 ): { readonly errorCode: number; readonly baseOffset: number } {
   const value = utf8Encode('value')
   const batch = writeBatch([{ value }, { value }], {
-    ...{ timestamp: 50, producerId: producer.id, producerEpoch: 0, baseSequence: producer.sequence },
+    timestamp: 50,
+    producerId: producer.id,
+    producerEpoch: 0,
+    baseSequence: producer.sequence,
     isTransactional: transaction !== undefined,
   })
   const one: Append = { partition, batch, segmentBytesMax: 200, transaction }

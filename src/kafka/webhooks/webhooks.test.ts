@@ -103,7 +103,10 @@ async function startCluster(t: TestContext, speed = 1) {
     requests: server.counts.requests,
     startNode(faults: RelayFaults = {}) {
       const node = new Webhooks({
-        ...{ time, entropy, endpoints, hmac },
+        time,
+        entropy,
+        endpoints,
+        hmac,
         network: throughRelay(network, { time, earlier: new Map(), faults }),
         logger: silentLogger,
         brokers: [address],

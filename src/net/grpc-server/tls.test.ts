@@ -24,8 +24,12 @@ const own = createCertificate({ name: 'server', hosts: ['127.0.0.1'], use: 'serv
 const client = createCertificate({ name: 'client', hosts: [], use: 'client', authority, ...validity })
 const stranger = createCertificate({ name: 'client', hosts: [], use: 'client', ...validity })
 const expired = createCertificate({
-  ...{ name: 'client', hosts: [], use: 'client', authority },
-  ...{ validFrom, validUntil: new Date(Date.now() - 1_000) },
+  name: 'client',
+  hosts: [],
+  use: 'client',
+  authority,
+  validFrom,
+  validUntil: new Date(Date.now() - 1_000),
 })
 
 const ca = authority.certificate

@@ -18,13 +18,13 @@ function start(policy: Partial<ListenerPolicy<Client>> = {}) {
   const node = { bytesMax: Number.POSITIVE_INFINITY }
   const budget = { ...unlimitedBudget, bufferBytesMax: (usual: number) => Math.min(usual, node.bytesMax) }
   const listener = new ClientListener<Client>(time, budget, {
-    ...{ connectionCountMax: 3, bufferedBytesMax: 100, stopGraceMs: 1_000 },
-    ...{
-      bufferedBytes: ({ bytes }) => bytes,
-      evict: note('evict'),
-      drain: note('drain'),
-      close: note('close'),
-    },
+    connectionCountMax: 3,
+    bufferedBytesMax: 100,
+    stopGraceMs: 1_000,
+    bufferedBytes: ({ bytes }) => bytes,
+    evict: note('evict'),
+    drain: note('drain'),
+    close: note('close'),
     ...policy,
   })
   async function listen(...names: string[]) {

@@ -132,16 +132,14 @@ export function newRaft<Result>({
   const { electionTicks, appendBytesMax, inflightMax, windowBytesMax, uncommittedBytesMax } = limits
   const heartbeatTicks = group === 0 ? 1 : Math.max(1, Math.floor(0.4 * electionTicks))
   const options = {
-    ...{
-      id: nodeId,
-      group,
-      electionTicks,
-      heartbeatTicks,
-      seed,
-      appendBytesMax,
-      inflightMax,
-      uncommittedBytesMax,
-    },
+    id: nodeId,
+    group,
+    electionTicks,
+    heartbeatTicks,
+    seed,
+    appendBytesMax,
+    inflightMax,
+    uncommittedBytesMax,
     get windowBytesMax(): number {
       return group === 0 ? windowBytesMax : windowBytesMax * host.memoryShare
     },

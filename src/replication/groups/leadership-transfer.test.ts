@@ -14,7 +14,9 @@ function leaderWith(matches: ReadonlyMap<NodeId, number>): {
   const attempts: string[] = []
   let ticks = 0
   const raft = {
-    ...{ id: 1n, lastIndex: 100, commitIndex: 90 },
+    id: 1n,
+    lastIndex: 100,
+    commitIndex: 90,
     progress: () => new Map([...matches].map(([id, match]) => [id, { match, silentTicks: 0 }])),
     transferLeadership: (to: NodeId) => attempts.push(`${to} at ${ticks / timeoutTicks}`),
   }

@@ -47,7 +47,12 @@ async function openParent({ voters = [1n], hasRun = false } = {}) {
     },
   } as unknown as SnapshotWriterOptions<unknown>)
   return {
-    ...{ replica, seeds, writer, scheduler, condition: common.condition, flush: files.resolve },
+    replica,
+    seeds,
+    writer,
+    scheduler,
+    condition: common.condition,
+    flush: files.resolve,
     split(): void {
       replica.appliedEnd = { index: 5, term: 3, chain: 0 }
       const split = { child, chunks: () => [Uint8Array.of(1)], discard: () => replica.discarded++ }

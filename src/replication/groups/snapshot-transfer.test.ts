@@ -141,7 +141,8 @@ test('parts are sent in the order of the requests, whichever is read first', asy
   const reads: (() => void)[] = []
   const positions: number[] = []
   const transfer = new SnapshotTransfer({
-    ...{ time: nodes.time, logger: silentLogger },
+    time: nodes.time,
+    logger: silentLogger,
     snapshots: {
       ...leader.snapshots,
       list: () => [file],
@@ -350,8 +351,12 @@ test('a snapshot that refers to other data is listed when that is complete, also
   assert.equal(fetches.bytes, 600_000)
   assert.deepEqual(follower.snapshots.list(), [])
   const restarted = await openSnapshotStore({
-    ...{ disk: follower.disk, time: nodes.time, logger: silentLogger, directory: '/snapshots' },
-    ...{ clusterId: 7n, group: 0 },
+    disk: follower.disk,
+    time: nodes.time,
+    logger: silentLogger,
+    directory: '/snapshots',
+    clusterId: 7n,
+    group: 0,
   })
   assert.deepEqual(restarted.list(), [], 'a member that is killed here does not start from the snapshot')
   fetches.waiting[0]?.succeed()

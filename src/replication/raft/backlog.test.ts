@@ -17,14 +17,18 @@ class Follower {
   readonly raft: RaftNode = createRaft(
     { ...limits, id: self, group: 0, electionTicks: 10, heartbeatTicks: 1, seed: 1 },
     {
-      ...{ hardState: { term: 1, vote: 0n, commit: 0 }, base: logStart, end: logStart, recent: [] },
+      hardState: { term: 1, vote: 0n, commit: 0 },
+      base: logStart,
+      end: logStart,
+      recent: [],
       configurations: [
         {
           index: 0,
           configuration: { voters: [self, leader], outgoing: [], learners: [], context: emptyBytes },
         },
       ],
-      ...{ applied: 0, endBeforeCut: undefined },
+      applied: 0,
+      endBeforeCut: undefined,
     },
   )
 

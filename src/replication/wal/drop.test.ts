@@ -41,8 +41,13 @@ test('a dropped group keeps its term, its vote and its last entry, and no segmen
   await log.finishDrop(1)
   assert.equal(log.gauges.segments, 1)
   const expected = {
-    ...{ group: 1, hardState: { ...hardState, commit: 0 }, base: logStart, end: logStart },
-    ...{ endBeforeCut: undefined, configurations: [], tombstone: { end: endOf(entries), isDropping: false } },
+    group: 1,
+    hardState: { ...hardState, commit: 0 },
+    base: logStart,
+    end: logStart,
+    endBeforeCut: undefined,
+    configurations: [],
+    tombstone: { end: endOf(entries), isDropping: false },
   }
   assert.deepEqual(stateOf(log), expected)
   disk.crash()

@@ -19,8 +19,12 @@ import { openStoppedLog } from './stopped-log.ts'
 
 const read = (disk: Disk) =>
   openStoppedLog({
-    ...{ disk, directory, time: createTestTime(), logger: silentLogger },
-    ...{ clusterId: 0xc1n, nodeId: 0x0an },
+    disk,
+    directory,
+    time: createTestTime(),
+    logger: silentLogger,
+    clusterId: 0xc1n,
+    nodeId: 0x0an,
   })
 
 /** The bytes of all files. */

@@ -146,7 +146,12 @@ async function readVersions(registry: RegistryRequests, subject: string): Promis
     if (reply === undefined || typeof reply.id !== 'number') throw unexpected(place)
     const { type, text, references } = definitionOf(reply)
     versions.push({
-      ...{ subject, version, id: reply.id, schemaType: type, schema: text, references },
+      subject,
+      version,
+      id: reply.id,
+      schemaType: type,
+      schema: text,
+      references,
       guid: typeof reply.guid === 'string' ? reply.guid : guidOf(text, references),
       deleted: live?.has(name) !== true,
       metadata: reply.metadata,

@@ -159,7 +159,11 @@ export class Types {
     const isExplicit = label !== undefined || oneof !== undefined || field.extendee !== undefined
     const isPacked = (optionOf(field, 'packed') ?? String(syntax === 'proto3')) === 'true'
     return {
-      ...{ name, number, label, oneof, type },
+      name,
+      number,
+      label,
+      oneof,
+      type,
       hasPresence: !isRepeated && (isExplicit || type.kind === 'message'),
       isPacked: isRepeated && isPacked && wireOf(type) !== 2,
     }

@@ -228,14 +228,12 @@ export class Endpoint<State> {
     if (entry === undefined) return undefined
     const secrets = [this.#secret, entry.secret]
     return {
-      ...{
-        state: this.#side.meet(id),
-        address: entry.address,
-        counter: 0,
-        isListed: true,
-        seemsGone: false,
-        isReported: false,
-      },
+      state: this.#side.meet(id),
+      address: entry.address,
+      counter: 0,
+      isListed: true,
+      seemsGone: false,
+      isReported: false,
       key: concatBytes(this.#side.role === 'publishers' ? secrets : secrets.reverse()),
       heardMs: this.#place.owner.time.monotonicMs(),
     }

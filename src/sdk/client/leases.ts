@@ -37,7 +37,12 @@ export class ClientLease implements Lease {
     this.#time = time
     this.#heldUntilMs = requestedMs + 1000 * ttlSeconds
     this.#held = new HeldLease({
-      ...{ id, ttlSeconds, time, requestedMs, revoke, ended },
+      id,
+      ttlSeconds,
+      time,
+      requestedMs,
+      revoke,
+      ended,
       renew: async () => {
         const sentMs = time.monotonicMs()
         const leftMs = this.#heldUntilMs - sentMs

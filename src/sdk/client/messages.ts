@@ -85,7 +85,10 @@ export function transactRequest(
   return {
     txn: transactionRequest(transaction),
     records: records.map(({ topic, partition, key, value, headers = [] }) => ({
-      ...{ topic, partition, key, value },
+      topic,
+      partition,
+      key,
+      value,
       headers: headers.map((header) => ({ name: header.key, value: header.value ?? emptyBytes })),
     })),
   }

@@ -58,8 +58,13 @@ export class Member {
     const { decompress } = link.compression
     this.client = shared.fork()
     this.consumer = new ShareConsumer(this.client, {
-      ...{ group: topic, topic, memberId, decompress },
-      ...{ bytesMax: responseBytesMax, renews: true, redeliveryMs },
+      group: topic,
+      topic,
+      memberId,
+      decompress,
+      bytesMax: responseBytesMax,
+      renews: true,
+      redeliveryMs,
     })
     this.report = report
     this.#failures = new Failures(this.client, report)

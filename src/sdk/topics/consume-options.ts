@@ -47,7 +47,12 @@ export function readConsumeOptions(options: ConsumeOptions | undefined): Consume
   if (group === undefined && (sessionTimeoutMs ?? rebalanceTimeoutMs) !== undefined)
     throw invalid('consume: "sessionTimeoutMs" and "rebalanceTimeoutMs" need a "group"')
   return {
-    ...{ group, partition, signal, onSkip, start: read.from, hasTombstones: read.tombstones },
+    group,
+    partition,
+    signal,
+    onSkip,
+    start: read.from,
+    hasTombstones: read.tombstones,
     isUncommittedRead: read.isolation === 'uncommitted',
     prefetchBytes: read.prefetchBytes ?? prefetchBytesDefault,
     sessionMs: sessionTimeoutMs,

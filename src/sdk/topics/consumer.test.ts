@@ -305,8 +305,13 @@ story(
   async (scene) => {
     const { program } = scene
     const consumer = new Consumer(await program.link.client(), {
-      ...{ topics: ['orders'], group: 'g', start: { timestamp: offsetAt.start }, prefetchBytes: 1_000_000 },
-      ...{ decompress: (_, bytes) => bytes, stalled: assert.fail, warn: assert.fail },
+      topics: ['orders'],
+      group: 'g',
+      start: { timestamp: offsetAt.start },
+      prefetchBytes: 1_000_000,
+      decompress: (_, bytes) => bytes,
+      stalled: assert.fail,
+      warn: assert.fail,
     })
     const [first, second] = [
       { topic: 'orders', partition: 0 },

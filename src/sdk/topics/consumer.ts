@@ -152,7 +152,10 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
       const client = await this.#link.client()
       if (this.#isStopped) return
       this.#consumer = new Consumer(client, {
-        ...{ ...this.#settings, topics: [this.#topic], decompress: compression.decompress, warn },
+        ...this.#settings,
+        topics: [this.#topic],
+        decompress: compression.decompress,
+        warn,
         stalled: ({ message }) =>
           this.#stallWarnings.add(`the consumer of ${this.#topic} keeps trying: ${message}`),
       })

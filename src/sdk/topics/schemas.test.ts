@@ -14,7 +14,8 @@ import { startTestCluster } from '../../testing.ts'
 import type { ConsumeOptions, SkippedRecords, Topic } from './index.ts'
 
 const order = (...more: object[]): object => ({
-  ...{ type: 'record', name: 'Order' },
+  type: 'record',
+  name: 'Order',
   fields: [{ name: 'id', type: 'long' }, ...more],
 })
 const note = { name: 'note', type: 'string', default: 'none' }

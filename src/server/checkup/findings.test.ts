@@ -7,13 +7,11 @@ type GroupView = Checkup['placement']['groups'][number]
 
 const [gibibyte, dayMs] = [2 ** 30, 86_400_000]
 const listener = (flag: string, fields: Partial<Listener> = {}): Listener => ({
-  ...{
-    flag: `listen-${flag}-urls`,
-    host: '0.0.0.0',
-    port: 1,
-    isSecure: true,
-    checksCallers: flag === 'peer',
-  },
+  flag: `listen-${flag}-urls`,
+  host: '0.0.0.0',
+  port: 1,
+  isSecure: true,
+  checksCallers: flag === 'peer',
   ...fields,
 })
 const plain = { isSecure: false, checksCallers: false }
@@ -24,12 +22,29 @@ const told = (protocol: Advertised['protocol'], host: string): Advertised => ({
   isSecure: true,
 })
 const group = (voters: string, fields: Partial<GroupView> = {}): GroupView => ({
-  ...{ number: 1, role: 'kafka', voters: voters.split(' '), leader: 'n1', copies: 3, liveCopies: 3 },
-  ...{ bytes: 0, load: 0, units: 1, isPinned: false, isSplitting: false, ...fields },
+  number: 1,
+  role: 'kafka',
+  voters: voters.split(' '),
+  leader: 'n1',
+  copies: 3,
+  liveCopies: 3,
+  bytes: 0,
+  load: 0,
+  units: 1,
+  isPinned: false,
+  isSplitting: false,
+  ...fields,
 })
 const soundFacts: NodeFacts = {
-  ...{ wallMs: 0, heartbeatMs: 100, electionMs: 1_000, clockErrorMs: 0, fileSystem: 'other' },
-  ...{ notes: [], problems: [], alarms: [], inexactUses: [] },
+  wallMs: 0,
+  heartbeatMs: 100,
+  electionMs: 1_000,
+  clockErrorMs: 0,
+  fileSystem: 'other',
+  notes: [],
+  problems: [],
+  alarms: [],
+  inexactUses: [],
   listeners: [listener('peer'), listener('client'), listener('kafka'), listener('redis')],
   certificates: [{ flag: 'cert-file', endMs: 30 * dayMs }],
   volume: { freeBytes: 10 * gibibyte, totalBytes: 100 * gibibyte },
@@ -54,11 +69,16 @@ function checkupOf({ names = 'n1 n2 n3', all, n1, n2, groups, isNear: _, ...rest
   const nodes = names.split(' ').map((name): CheckedNode => {
     const own = name === 'n1' ? n1 : name === 'n2' ? n2 : undefined
     return {
-      ...{ name, role: name.startsWith('d') ? 'data' : 'voter', host: name, zone: name, version: '2.0' },
+      name,
+      role: name.startsWith('d') ? 'data' : 'voter',
+      host: name,
+      zone: name,
+      version: '2.0',
       advertised: [told('etcd', name), told('Kafka', name)],
       clock: { aheadMsMin: -1, aheadMsMax: 1 },
       facts: { ...soundFacts, ...all?.with, ...own?.with },
-      ...{ ...all, ...own },
+      ...all,
+      ...own,
     }
   })
   const placement = { isActive: groups !== undefined, groups: groups ?? [] }
@@ -66,7 +86,9 @@ function checkupOf({ names = 'n1 n2 n3', all, n1, n2, groups, isNear: _, ...rest
 }
 
 const local: NodeChange = {
-  ...{ host: '127.0.0.1', zone: '', advertised: [told('etcd', '127.0.0.1')] },
+  host: '127.0.0.1',
+  zone: '',
+  advertised: [told('etcd', '127.0.0.1')],
   with: { listeners: ['peer', 'client'].map((flag) => listener(flag, { ...plain, host: '127.0.0.1' })) },
 }
 const ahead = (aheadMsMin: number, aheadMsMax = aheadMsMin): NodeChange => ({

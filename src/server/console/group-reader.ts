@@ -90,7 +90,10 @@ export async function readGroup(client: KafkaClient, name: string): Promise<Grou
     members.flatMap(({ partitions = [] }, i) => partitions.map((each) => [placeName(each), i])),
   )
   const group: GroupDetails = {
-    ...{ name, state, isShareGroup, lags: lagsOf(progress, topics, offsetsOf) },
+    name,
+    state,
+    isShareGroup,
+    lags: lagsOf(progress, topics, offsetsOf),
     members: members.map(({ partitions, ...member }) => ({
       ...member,
       ...(partitions && { partitions: partitions.length }),

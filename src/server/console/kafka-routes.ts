@@ -141,15 +141,13 @@ async function readPartition(
   const [start = 0] = await findOffsets(client, [place], offsetAt.start)
   const [end = 0] = await findOffsets(client, [place], offsetAt.end)
   const question = {
-    ...{
-      topic: place.topic,
-      first: place.partition,
-      count: 1,
-      isBackward: false,
-      places: [],
-      text: '',
-      limit,
-    },
+    topic: place.topic,
+    first: place.partition,
+    count: 1,
+    isBackward: false,
+    places: [],
+    text: '',
+    limit,
     start: { offset: query.has('from') ? lenient('from') : end - limit },
     part: 'all' as const,
   }
@@ -176,7 +174,10 @@ function scanQuestion(query: URLSearchParams): ScanQuestion {
     throw new QuorateError('invalid-argument', `"in" is one of ${searchedParts.join(', ')}.`)
   if (places === undefined) throw new QuorateError('invalid-argument', '"next" comes from no response.')
   return {
-    ...{ topic: query.get('topic') ?? '', text: searchedText(query, 'text'), part, places },
+    topic: query.get('topic') ?? '',
+    text: searchedText(query, 'text'),
+    part,
+    places,
     first: numberOf(query, 'first') ?? 0,
     count: numberOf(query, 'count') ?? mergedPartitionsMax,
     isBackward: query.has('backward'),

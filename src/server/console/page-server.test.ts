@@ -25,7 +25,11 @@ function rangeOver(keys: readonly string[], seen: { calls: number }): GrpcMethod
         (one) => Buffer.compare(one, key) >= 0 && (isEndless || Buffer.compare(one, rangeEnd) < 0),
       )
       const kvs = (countOnly ? [] : found.slice(0, limit)).map((one) => ({
-        ...{ key: one, value: new Uint8Array(0), createRevision: 1, modRevision: 2, version: 1 },
+        key: one,
+        value: new Uint8Array(0),
+        createRevision: 1,
+        modRevision: 2,
+        version: 1,
         lease: one.includes('leased') ? 7n : 0n,
       }))
       return encodeRangeResponse({

@@ -10,18 +10,25 @@ import { niceMaximum } from './page/series.ts'
 import type { MemberReport, ReportedMember } from './page-data.ts'
 
 const healthy: MemberReport = {
-  ...{
-    role: 'follower',
-    term: 5,
-    leader: '1',
-    lastIndex: 9,
-    durableIndex: 9,
-    commitIndex: 9,
-    appliedIndex: 9,
-  },
-  ...{ revision: 3, keys: 1, leases: 0, watchers: 0, store: { used: 10, total: 10, quota: 0 } },
-  ...{ disk: { free: 50e9, total: 100e9 }, logWrites: { count: 1, sumMs: 1 }, loopLagMs: 1 },
-  ...{ memoryBytes: 1, uptimeSeconds: 1, problems: [], alarms: [] },
+  role: 'follower',
+  term: 5,
+  leader: '1',
+  lastIndex: 9,
+  durableIndex: 9,
+  commitIndex: 9,
+  appliedIndex: 9,
+  revision: 3,
+  keys: 1,
+  leases: 0,
+  watchers: 0,
+  store: { used: 10, total: 10, quota: 0 },
+  disk: { free: 50e9, total: 100e9 },
+  logWrites: { count: 1, sumMs: 1 },
+  loopLagMs: 1,
+  memoryBytes: 1,
+  uptimeSeconds: 1,
+  problems: [],
+  alarms: [],
 }
 
 function member(name: string, changes: Partial<MemberReport> | 'unreachable' = {}): ReportedMember {

@@ -57,7 +57,11 @@ export function reported({
     room -= bytes.length
   }
   return {
-    ...{ partition, offset, timestamp, valueBytes: value?.length ?? 0, headers: shown },
+    partition,
+    offset,
+    timestamp,
+    valueBytes: value?.length ?? 0,
+    headers: shown,
     ...(schema !== undefined && { schema }),
     ...(key !== undefined && { key: base64(key, partBytesMax) }),
     ...(value !== undefined && { value: base64(value, partBytesMax) }),

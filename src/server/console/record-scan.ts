@@ -77,7 +77,8 @@ export async function scanRecords(
     if (needsWindow(way)) empty = [way]
   }
   return {
-    ...{ records, scanned },
+    records,
+    scanned,
     ...(question.schemas?.problem !== undefined && { undecoded: question.schemas.problem }),
     left: ways.reduce((sum, { lane }) => sum + (lane?.left ?? 0), 0),
     next: ways.map(({ lane, place }) => lane?.place ?? place ?? '').join('_'),

@@ -12,7 +12,13 @@ import { Lane, type ReadBatches } from './record-lane.ts'
 import { recordMatcher, reported } from './record-match.ts'
 
 const record = (offset: number, fields: Partial<ReceivedRecord> = {}): ReceivedRecord => ({
-  ...{ topic: 't', partition: 0, offset, timestamp: offset, key: undefined, value: undefined, headers: [] },
+  topic: 't',
+  partition: 0,
+  offset,
+  timestamp: offset,
+  key: undefined,
+  value: undefined,
+  headers: [],
   ...fields,
 })
 
@@ -132,7 +138,10 @@ test('a search of keys continues where it stopped, and covers what the user may 
   })
   const range = (key: string, end: string): KeyRange => ({ key: utf8Encode(key), end: utf8Encode(end) })
   assert.deepEqual(await searchAll(keys, 'cart', [range('2', '21'), range('005', '02'), range('00', '01')]), {
-    ...{ found: [...carts.slice(0, 4), ...carts.slice(40, 42)], scanned: 300, steps: 1, isRestricted: true },
+    found: [...carts.slice(0, 4), ...carts.slice(40, 42)],
+    scanned: 300,
+    steps: 1,
+    isRestricted: true,
   })
 })
 

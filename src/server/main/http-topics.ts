@@ -18,7 +18,10 @@ export function topicsOverHttp(
   const route = (): OwnBroker => own ?? otherBrokers(wired, networks)
   const connect = (): KafkaClient =>
     new KafkaClient({
-      ...{ ...route(), time, timeoutMs, clientId: 'quorate-http' },
+      ...route(),
+      time,
+      timeoutMs,
+      clientId: 'quorate-http',
       login: () => memberLogin(access),
       findBrokers: async () => route().brokers,
     })

@@ -43,7 +43,9 @@ test('the buckets of a histogram are cumulative', () => {
 
 test('names of topics and groups can be left out, and totals stay', () => {
   const family = (labels: Record<string, string>[]): Family => ({
-    ...{ name: 'records', help: 'Records.', type: 'counter' },
+    name: 'records',
+    help: 'Records.',
+    type: 'counter',
     samples: labels.map((each) => ({ labels: each, value: 1 })),
   })
   const named = family([

@@ -27,9 +27,12 @@ const measured: MeasuredTopics = {
   ],
   shareWork: [
     {
-      ...{ topic: 'mails', group: 'senders' },
+      topic: 'mails',
+      group: 'senders',
       counts: {
-        ...{ delivered: 30, expired: 3, deadLetters: 1 },
+        delivered: 30,
+        expired: 3,
+        deadLetters: 1,
         acknowledged: { gap: 9, accept: 18, release: 2, reject: 1, renew: 4 },
       },
     },
@@ -81,8 +84,11 @@ test('a share group has the same lag as a consumer group, and counts what its co
 
 test('with thousands of partitions, the metrics have only sums', () => {
   const lags = Array.from({ length: 5_000 }, (_, partition) => ({
-    ...{ topic: 'orders', partition, group: 'billing' },
-    ...{ committed: 0, records: 2 },
+    topic: 'orders',
+    partition,
+    group: 'billing',
+    committed: 0,
+    records: 2,
   }))
   assert.deepEqual(samplesOf({ ...measured, lags, shareWork: [] }, 'consumergroup'), [
     'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 10000',

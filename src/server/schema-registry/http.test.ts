@@ -46,7 +46,8 @@ test('a node serves the registry at its client port and at one of its own, apart
 test('its port can have TLS', async (t) => {
   if (isLeftOut(t)) return
   const node = await openQuorate({
-    ...{ directory: temporaryDirectory(t), flags: { 'auto-tls': true } },
+    directory: temporaryDirectory(t),
+    flags: { 'auto-tls': true },
     listenSchemaRegistry: 'https://127.0.0.1:0',
   })
   const status = await new Promise((resolve, reject) => {

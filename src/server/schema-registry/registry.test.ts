@@ -16,7 +16,9 @@ interface Reply {
 function clientOf({ wired }: StoryNode): (subject: string, schema?: string) => Promise<Reply> {
   const { catalog, platform, access } = present(wired, 'the node runs')
   const registry = new Registry({
-    ...{ catalog, time: platform.time, accessVersion: () => access.control.version },
+    catalog,
+    time: platform.time,
+    accessVersion: () => access.control.version,
     answer: async (question) => answer(question),
   })
   return async (subject, schema) => {

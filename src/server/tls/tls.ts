@@ -60,7 +60,9 @@ class TlsSource {
       clientPair: config.clientFiles && (await this.#readPair(config.clientFiles)),
       servers: this.#serverCheck(ofServers ?? authorities, refusalOf),
       ...(config.checksAddress && { addressRefusalOf }),
-      ...{ ciphers: config.ciphers, minVersion: config.minVersion, maxVersion: config.maxVersion },
+      ciphers: config.ciphers,
+      minVersion: config.minVersion,
+      maxVersion: config.maxVersion,
     }
     try {
       checkTlsSettings(settings)

@@ -267,8 +267,13 @@ test('a broker that is cut off stores no record after its rule was deleted', asy
   const setRules = (...acls: readonly Acl[]): Promise<void> =>
     cluster.scheduler.complete(access.change((catalog) => aclChanges(readAcls(catalog), acls)))
   await setRules({
-    ...{ resource: 'topic', pattern: 'literal', name: 'orders' },
-    ...{ principal: 'User:ANONYMOUS', host: '*', operation: 'all', permission: 'allow' },
+    resource: 'topic',
+    pattern: 'literal',
+    name: 'orders',
+    principal: 'User:ANONYMOUS',
+    host: '*',
+    operation: 'all',
+    permission: 'allow',
   })
   await cluster.produce('orders', 0, 'early', 2)
   story.cutOff(cluster.node(1))
@@ -470,8 +475,13 @@ test('a member that has missed a grant catches up before it refuses a watch, a r
   await cluster.pass(5_000)
   await story.change(changes.grant)
   const createRequest = {
-    ...{ ...appKeys, startRevision: 0, progressNotify: false },
-    ...{ filters: [], prevKv: false, watchId: 0, fragment: false },
+    ...appKeys,
+    startRevision: 0,
+    progressNotify: false,
+    filters: [],
+    prevKv: false,
+    watchId: 0,
+    fragment: false,
   }
   const requestPut = { key, value: key, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }
   const txn = { compare: [], success: [{ kind: 'requestPut', requestPut } as const], failure: [] }

@@ -124,7 +124,10 @@ export class WiredNode implements GroupZero {
     this.parts = parts
     this.cluster = parts.add(
       openCluster({
-        ...{ ...config, ...platform, node, copy },
+        ...config,
+        ...platform,
+        node,
+        copy,
         catalog: catalogOf(group, core, platform.time),
         applied: core,
         version: quorateVersion,
@@ -146,7 +149,7 @@ export class WiredNode implements GroupZero {
       new TopicBroker({
         ...common,
         ...this.cluster,
-        ...{ controller },
+        controller,
         ...platform.overrides?.broker?.(node),
       }),
     )
@@ -203,7 +206,10 @@ export class WiredNode implements GroupZero {
     const environment = { ...platform.redis, targetRule }
     const redis = parts.add(
       await serveRedis(config, environment, {
-        ...{ ...cluster, node, catalog, controller: this.controller },
+        ...cluster,
+        node,
+        catalog,
+        controller: this.controller,
         access: { ...access, writer: this.isDataMember && !this.isDataNode ? undefined : topics.access },
         disk: platform.disk,
         isDataMember: this.isDataMember,

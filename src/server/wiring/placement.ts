@@ -29,7 +29,12 @@ export function openPlacementControl(
     return { diskBytes, memoryBytes: undefined }
   }
   return new PlacementControl({
-    ...{ ...cluster, node, time, logger, isDataMember, spareSpace },
+    ...cluster,
+    node,
+    time,
+    logger,
+    isDataMember,
+    spareSpace,
     slotHolders: () => slotHolders(cluster.catalog, (id) => cluster.nodes.get(id)?.isDraining === true),
     flags: config.placement ?? {},
     hasKafkaListener: () => wired.served && wired.served.kafka.addresses.length > 0,

@@ -56,7 +56,11 @@ class Worker extends TopicProgram {
 
   settings(job: string, lineMs = 0, of = wordCounts(() => this.sleep(lineMs))): JobSettings {
     return {
-      ...{ link: this.link, job, keyStore: undefined, partitions: 3, signal: this.stopping.signal },
+      link: this.link,
+      job,
+      keyStore: undefined,
+      partitions: 3,
+      signal: this.stopping.signal,
       commitIntervalMs: 500,
       planOf: (name) => planOf(of, name),
       openStores: async () =>

@@ -243,7 +243,10 @@ class Participant {
   #report(phase: BatchProgress['phase'], tasks: readonly TaskStatus[]): void {
     const { offsetsRead, offsetsLeft } = this.#offsetsOf(tasks)
     this.#settings.onProgress?.({
-      ...{ job: this.#settings.job, phase, offsetsRead, offsetCount: offsetsRead + offsetsLeft },
+      job: this.#settings.job,
+      phase,
+      offsetsRead,
+      offsetCount: offsetsRead + offsetsLeft,
       tasksFinished: tasks.filter(({ isFinished }) => isFinished).length,
       taskCount: tasks.length,
     })

@@ -8,7 +8,9 @@ type Worker = readonly [read: number, left: number, isRestoring?: true] | 'gone'
 function isStraggler(seconds: number, ...workers: readonly Worker[]): boolean {
   const pace = new Pace()
   const shareOf = ([offsetsRead, offsetsLeft, isRestoring]: Exclude<Worker, 'gone'>) => ({
-    ...{ assignment: isRestoring ? undefined : '', offsetsRead, offsetsLeft },
+    assignment: isRestoring ? undefined : '',
+    offsetsRead,
+    offsetsLeft,
   })
   pace.isStraggler('0', new Map(workers.map((_, i) => [`${i}`, shareOf([0, 1])])), 0)
   const now = workers.flatMap((each, i) => (each === 'gone' ? [] : [[`${i}`, shareOf(each)] as const]))

@@ -24,8 +24,11 @@ const partitionsDefault = 8
 /** A group keeps a dead member for a session. */
 const cleanUpMs = { max: 30_000, poll: 100 } as const
 const lasting = {
-  ...{ 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' },
-  ...{ 'message.timestamp.type': 'CreateTime', 'max.message.bytes': '16000000' },
+  'cleanup.policy': 'delete',
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+  'message.timestamp.type': 'CreateTime',
+  'max.message.bytes': '16000000',
 }
 
 /** The steps that change a job as a whole. Any worker can do each of them, and again after a failure. */
@@ -132,7 +135,8 @@ export class Steps {
     const reading = this.#reading
     const staged = await Promise.all(
       this.plan.outputs.map(async (topic) => ({
-        ...{ topic, count: 0 },
+        topic,
+        count: 0,
         ranges: await wholeTopics(reading.client, [this.topicOf(run, topic)]),
       })),
     )

@@ -69,7 +69,10 @@ async function withJob<Result>(
   const directory = fields.stateDirectory
   const warnings = new SparseWarnings(link.time, link.warn)
   const settings: JobSettings = {
-    ...{ ...fields, link, job, warn: (text) => warnings.add(text) },
+    ...fields,
+    link,
+    job,
+    warn: (text) => warnings.add(text),
     keyStore: client.list === undefined ? undefined : (client as Pick<KeyStore, 'list'>),
     planOf: (name) => planOf(program, name),
     openStores: (name) => openStores({ directory, name, time: link.time }),

@@ -15,7 +15,9 @@ class Machine {
   writtenBytes = 0
   readonly random = new SeededRandom(1)
   readonly #machine = new SimulatedMachine({
-    ...{ name: 'worker', scheduler: this.scheduler, random: this.random },
+    name: 'worker',
+    scheduler: this.scheduler,
+    random: this.random,
     network: new SimulatedNetwork({ scheduler: this.scheduler, random: this.random }),
   })
   fault: QuorateError | undefined

@@ -91,7 +91,10 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
       throw changedProgram(plan, `${input.name} is to have ${wanted} partitions, but ${state}`)
     }
     const tasks = input.partitions.map((_, partition) => ({
-      ...{ name: `${changelog.name}-${partition}`, stage, topic: input.name, partition },
+      name: `${changelog.name}-${partition}`,
+      stage,
+      topic: input.name,
+      partition,
     }))
     return { topics: [input, changelog], tasks }
   }

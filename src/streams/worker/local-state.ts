@@ -120,7 +120,9 @@ export class LocalState {
    */
   async *#readChangelogs(client: KafkaClient, tasks: readonly Restoring[]): AsyncGenerator<Restoring> {
     const positions = tasks.map(({ place: { stage, partition }, store }) => ({
-      ...{ topic: stage.changelog, partition, offset: store.offset },
+      topic: stage.changelog,
+      partition,
+      offset: store.offset,
     }))
     const ends = await findOffsets(client, positions, offsetAt.end)
     const { decompress } = this.#settings.link.compression

@@ -108,7 +108,12 @@ export class Runner {
     this.#keeps = sourceBounds && ((record) => sourceBounds.keeps(record))
     this.#state = new Uncommitted(store)
     this.#task = createTask({
-      ...{ plan, stage, partition, store: this.#state, schemas: link.schemas, isBatch: bounds !== undefined },
+      plan,
+      stage,
+      partition,
+      store: this.#state,
+      schemas: link.schemas,
+      isBatch: bounds !== undefined,
       partitionCountOf: (name) => host.layout.tasks.filter((each) => each.stage.topic === name).length,
     })
   }
@@ -192,7 +197,9 @@ export class Runner {
     this.#last = checkpoint
     this.#host.backlog.addWaiting(-bytes)
     return {
-      ...{ runner: this, outputs, checkpoint: { key: checkpointKey, value: utf8Encode(metadata) } },
+      runner: this,
+      outputs,
+      checkpoint: { key: checkpointKey, value: utf8Encode(metadata) },
       position: { topic, partition, offset: checkpoint.offset, metadata },
     }
   }

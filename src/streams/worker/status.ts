@@ -20,9 +20,16 @@ export async function programStatus(
     const { offset = firsts[i] ?? 0, metadata } = offsets.find((each) => isSame(each, place)) ?? {}
     const { watermarkMs, late = 0, deadLetters = 0, isFinished = false } = readCheckpoint(metadata) ?? {}
     return {
-      ...{ stage: place.stage.name, topic: place.topic, partition: place.partition, offset },
+      stage: place.stage.name,
+      topic: place.topic,
+      partition: place.partition,
+      offset,
       lag: isFinished ? 0 : Math.max(0, (ends[i] ?? 0) - offset),
-      ...{ watermarkMs, lateRecords: late, deadLetters, isFinished, here: here(place) },
+      watermarkMs,
+      lateRecords: late,
+      deadLetters,
+      isFinished,
+      here: here(place),
     }
   })
   const sum = (field: 'lag' | 'lateRecords' | 'deadLetters'): number =>
@@ -31,7 +38,9 @@ export async function programStatus(
   const sources = tasks.filter((_, i) => places[i]?.stage.kind === 'source')
   const watermarks = sources.flatMap(({ watermarkMs }) => watermarkMs ?? [])
   return {
-    ...{ lag: sum('lag'), lateRecords: sum('lateRecords'), deadLetters: sum('deadLetters') },
+    lag: sum('lag'),
+    lateRecords: sum('lateRecords'),
+    deadLetters: sum('deadLetters'),
     watermarkMs: watermarks.length === 0 ? undefined : Math.min(...watermarks),
     tasks,
   }

@@ -82,10 +82,17 @@ export class ProgramWorker {
     this.#clients = { group: shared.fork(), transactions: shared.fork(), rest: shared.fork() }
     this.#time = link.time
     this.#parts = {
-      ...{ settings, layout, workerId, client: this.#clients.rest, state: new LocalState(settings, layout) },
+      settings,
+      layout,
+      workerId,
+      client: this.#clients.rest,
+      state: new LocalState(settings, layout),
       producer: new TransactionalProducer({
-        ...{ client: this.#clients.transactions, id: `${plan.name}.${workerId}`, isShared: false },
-        ...{ compress: link.compression.compress, transactionMs: sessionMs },
+        client: this.#clients.transactions,
+        id: `${plan.name}.${workerId}`,
+        isShared: false,
+        compress: link.compression.compress,
+        transactionMs: sessionMs,
       }),
       pace: { share: 1 },
       warn: (text) => warn(`program ${plan.name}: ${text}`),

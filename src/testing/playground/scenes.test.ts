@@ -180,7 +180,11 @@ test('whatever a viewer does, the cluster works again after the repair', async (
   for (let seed = 1; seed <= wildRuns; seed++) {
     const random = new SeededRandom(seed)
     const scene: Scene = {
-      ...{ name: 'empty', title: '', watchFor: '', steps: [], restMs: 0 },
+      name: 'empty',
+      title: '',
+      watchFor: '',
+      steps: [],
+      restMs: 0,
       nodes: random.pick([3, 5]),
       snapshotEntries: 4,
     }

@@ -10,7 +10,10 @@ import type { AgreedCall, FinalData, SharedHistory, TextCall } from './redis-his
 const final: FinalData = {
   readAt: 100_000,
   copies: new Set(['a', 'b']),
-  ...{ texts: new Map(), counters: new Map(), items: new Set(), sessions: new Set() },
+  texts: new Map(),
+  counters: new Map(),
+  items: new Set(),
+  sessions: new Set(),
 }
 const nothing: SharedHistory = { texts: [], amounts: [], items: [], sessions: [], agreed: [], final }
 
@@ -98,8 +101,12 @@ test('a key ends in its time and not before', () => {
 
 test('a key has one owner until that releases it', () => {
   const take = (calledAt: number, owner: string, output: string | null): AgreedCall => ({
-    ...{ copy: 'a', key: 'lock', calledAt, returnedAt: calledAt + 1 },
-    ...{ request: { kind: 'take', owner }, output },
+    copy: 'a',
+    key: 'lock',
+    calledAt,
+    returnedAt: calledAt + 1,
+    request: { kind: 'take', owner },
+    output,
   })
   const release = { ...take(5, 'x', null), request: { kind: 'release', owner: 'x' }, output: true } as const
   assert.deepEqual(
@@ -114,8 +121,12 @@ test('a key has one owner until that releases it', () => {
 
 test('a counter that a majority decides gives each number once, in order', () => {
   const next = (calledAt: number, output: number | undefined): AgreedCall => ({
-    ...{ copy: 'a', key: 'number', calledAt, returnedAt: output && calledAt + 1 },
-    ...{ request: { kind: 'next' }, output },
+    copy: 'a',
+    key: 'number',
+    calledAt,
+    returnedAt: output && calledAt + 1,
+    request: { kind: 'next' },
+    output,
   })
   assert.deepEqual(promisesOf({ agreed: [next(1, 1), next(3, undefined), next(3, 3)] }), [])
   for (const numbers of [

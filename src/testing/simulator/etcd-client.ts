@@ -291,7 +291,11 @@ function recordsExchange(txn: TxnRequest, records: NonNullable<KeyValueCall['rec
   const message = encodeTransactRequest({
     txn,
     records: records.map(({ partition, value }) => ({
-      ...{ topic: topicName, partition, key: undefined, value: utf8Encode(value), headers: [] },
+      topic: topicName,
+      partition,
+      key: undefined,
+      value: utf8Encode(value),
+      headers: [],
     })),
   })
   const answer = (bytes: Uint8Array): ServerAnswer => {

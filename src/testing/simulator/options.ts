@@ -169,7 +169,11 @@ export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOp
   const run = withTopic(drawOptions(seed, 2, true), random.between(2, 5))
   return {
     ...run,
-    ...{ dataNodes, dataMembers: 0, members: false, healsMajority: false, checksGossip: false },
+    dataNodes,
+    dataMembers: 0,
+    members: false,
+    healsMajority: false,
+    checksGossip: false,
     users: drawTopicUsers(seed),
     nodes: random.pick([1, 3, 3, 3]),
     thinkMs: 300,

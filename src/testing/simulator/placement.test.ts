@@ -13,7 +13,10 @@ test('the checker of placement finds a second leader, another history and a lost
   const promisesAfter = (term: number, chain: number, voters: readonly bigint[]): string[] => {
     const checker = new PlacementChecker(new PlacedServers(), 3)
     const leader = (term: number, chain: number, voters: readonly bigint[]) => ({
-      ...{ role: 'leader' as const, term, commitIndex: 5, endAt: () => ({ index: 5, term: 1, chain }) },
+      role: 'leader' as const,
+      term,
+      commitIndex: 5,
+      endAt: () => ({ index: 5, term: 1, chain }),
       configuration: { voters, outgoing: [], learners: [], context: emptyBytes },
     })
     checker.check('n1', 1, leader(1, 7, [1n, 2n, 3n]))

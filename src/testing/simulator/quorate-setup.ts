@@ -106,7 +106,11 @@ export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): 
 function groupLimitsOf(tuning: ServerTuning): Partial<GroupLimits> {
   const { appendBytesMax, inflightMax, windowBytesMax, flushOperations, flushIntervalMs, queueMax } = tuning
   return {
-    ...{ appendBytesMax, inflightMax, windowBytesMax, flushOperations, flushIntervalMs },
+    appendBytesMax,
+    inflightMax,
+    windowBytesMax,
+    flushOperations,
+    flushIntervalMs,
     electionTicks: Math.max(2, Math.round(tuning.electionMs / tuning.heartbeatMs)),
     // Small values of `snapshotEntries` must take effect, although a snapshot may then be large beside the log.
     snapshotLogShare: tuning.snapshotEntries > 20 ? 1 : 1 / 8,

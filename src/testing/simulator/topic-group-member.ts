@@ -97,8 +97,14 @@ export class TopicGroupMember {
   async #join(): Promise<MemberGeneration | undefined> {
     const { group: groupId, scheduler, partitions, generations } = this.#setup
     const joined = await this.#call(joinGroup, {
-      ...{ groupId, sessionTimeoutMs, rebalanceTimeoutMs, memberId: this.#id, groupInstanceId: undefined },
-      ...{ protocolType: protocol, protocols: [{ name: protocol, metadata: emptyBytes }], reason: undefined },
+      groupId,
+      sessionTimeoutMs,
+      rebalanceTimeoutMs,
+      memberId: this.#id,
+      groupInstanceId: undefined,
+      protocolType: protocol,
+      protocols: [{ name: protocol, metadata: emptyBytes }],
+      reason: undefined,
     })
     if (joined === undefined) return undefined
     const { errorCode, generationId, memberId, leader, members } = joined
@@ -106,8 +112,12 @@ export class TopicGroupMember {
     if (errorCode !== errorCodes.none) return undefined
     const ids = leader === memberId ? members.map((member) => member.memberId) : []
     const synced = await this.#call(syncGroup, {
-      ...{ groupId, generationId, memberId, groupInstanceId: undefined },
-      ...{ protocolType: undefined, protocolName: undefined },
+      groupId,
+      generationId,
+      memberId,
+      groupInstanceId: undefined,
+      protocolType: undefined,
+      protocolName: undefined,
       assignments: ids.map((id, i) => ({
         memberId: id,
         // Every n-th partition of n members.
@@ -118,8 +128,11 @@ export class TopicGroupMember {
     })
     if (synced?.errorCode !== errorCodes.none) return undefined
     const generation = {
-      ...{ group: groupId, generation: generationId, member: memberId },
-      ...{ partitions: [...synced.assignment], returnedAt: scheduler.now },
+      group: groupId,
+      generation: generationId,
+      member: memberId,
+      partitions: [...synced.assignment],
+      returnedAt: scheduler.now,
     }
     generations.push(generation)
     return generation

@@ -86,8 +86,14 @@ export class TopicLoad {
     })
     this.#consumers = [this.#consumer('consumer', random.chance(0.7))]
     this.#linkedWriter = new LinkedWriter({
-      ...{ ...keys, name: 'linked', scheduler, random: random.fork(), partitions: servers.partitions },
-      ...{ thinkMs: this.#thinkMs, sent: this.#sent, linked: this.#linked },
+      ...keys,
+      name: 'linked',
+      scheduler,
+      random: random.fork(),
+      partitions: servers.partitions,
+      thinkMs: this.#thinkMs,
+      sent: this.#sent,
+      linked: this.#linked,
     })
     this.#deleters = random.chance(0.5) ? [this.#deleter()] : []
     const memberCount = random.chance(0.5) ? random.between(2, 4) : 0
@@ -193,7 +199,9 @@ export class TopicLoad {
     const consumer = this.#consumer(name, false)
     return new TopicGroupMember({
       ...this.#common(name),
-      ...{ group: 'members', consumer, generations: this.#generations },
+      group: 'members',
+      consumer,
+      generations: this.#generations,
     })
   }
 

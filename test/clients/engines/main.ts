@@ -134,7 +134,8 @@ async function start(t: TestContext, engine: keyof typeof artifacts, topics: rea
   for (const topic of topics) await client.topic(topic).create({ partitions: 6 })
   let program: Program | undefined
   return {
-    ...{ brokers, directory },
+    brokers,
+    directory,
     /** Runs a class of this folder or of the engine. */
     java(name: string, ...args: readonly string[]): Program {
       const main = name.includes('.')

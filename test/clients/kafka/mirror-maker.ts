@@ -189,7 +189,9 @@ async function startQuorate(
   }
   await cluster.start()
   const target = new Kafka({
-    ...{ brokers: addresses, logLevel: logLevel.NOTHING, retry },
+    brokers: addresses,
+    logLevel: logLevel.NOTHING,
+    retry,
     ssl: { ca: readFileSync(`${authority}/ca.crt`) },
     sasl: { mechanism: 'scram-sha-256', username: 'root', password },
   })

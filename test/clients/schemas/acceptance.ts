@@ -90,7 +90,8 @@ test('serializers for Python and Node share schemas, while a node dies, and afte
     async () => {
       const register = (subject: string, name: string, references: readonly object[]) =>
         call(`subjects/${encodeURIComponent(subject)}/versions`, {
-          ...{ schemaType: 'PROTOBUF', references },
+          schemaType: 'PROTOBUF',
+          references,
           schema: readFileSync(join(folder, name), 'utf8'),
         })
       const name = 'shop/address.proto'

@@ -36,8 +36,10 @@ const { cluster, brokers } = await startKafkaNodes({
 })
 const client = connect({ brokers })
 const admin = new KafkaClient({
-  ...{ network: createNodeNetwork({ logger: silentLogger }), time: createNodeTime() },
-  ...{ clientId: 'test', timeoutMs: 2_000 },
+  network: createNodeNetwork({ logger: silentLogger }),
+  time: createNodeTime(),
+  clientId: 'test',
+  timeoutMs: 2_000,
   brokers: brokers.map((broker) => ({ host: '127.0.0.1', port: Number(broker.split(':')[1]) })),
 })
 const packages = client.topic<string>('packages', { format: 'text', deliveryTimeoutMs: deadlineMs })

@@ -28,7 +28,9 @@ export class ChannelWorld extends SimulatedStore {
     const program = this.open(host)
     const { environment } = program
     const owner = {
-      ...{ ...environment, recipes: createCoordination(environment), hosts: ['cluster'] },
+      ...environment,
+      recipes: createCoordination(environment),
+      hosts: ['cluster'],
       datagrams: this.#datagramsOf(program),
       warn: (text: string) => void this.warnings.push(text),
     }

@@ -26,7 +26,8 @@ export async function readCommitted<Value>(client: KafkaClient, topic: string): 
     .flat()
     .sort((left, right) => left.partition - right.partition || left.offset - right.offset)
     .map(({ key, partition, value }) => ({
-      ...{ key: key && utf8Decode(key), partition },
+      key: key && utf8Decode(key),
+      partition,
       value: value && JSON.parse(utf8Decode(value) ?? ''),
     }))
 }

@@ -26,7 +26,9 @@ export class TopicProgram {
     const world = this.machine.boot()
     const brokers = nodes.map(({ name: host }) => ({ host, port: 9092 }))
     this.link = new KafkaLink({
-      ...{ time: world.time, entropy: world.entropy, compression: noCompression },
+      time: world.time,
+      entropy: world.entropy,
+      compression: noCompression,
       route: async () => ({ network: this.#counting(world.network), brokers, login: () => undefined }),
       calls: { assertOpen: () => undefined, track: (work) => work, run: (_, work) => work() },
       warn: (text) => this.warnings.push(text),

@@ -119,8 +119,12 @@ export const contendersMax = 20
 export async function readContenders(name: Uint8Array): Promise<readonly Contender[]> {
   const prefix = new Uint8Array([...name, 0x2f])
   const query = {
-    ...{ key: toBase64(prefix), range_end: toBase64(new Uint8Array([...name, 0x30])), serializable: true },
-    ...{ sort_order: 'ASCEND', sort_target: 'CREATE', limit: contendersMax },
+    key: toBase64(prefix),
+    range_end: toBase64(new Uint8Array([...name, 0x30])),
+    serializable: true,
+    sort_order: 'ASCEND',
+    sort_target: 'CREATE',
+    limit: contendersMax,
   }
   const { kvs = [] } = (await post('/page/v3/kv/range', query)) as RangeResponse
   return kvs.map(({ key, value = '', lease = '0' }) => ({

@@ -48,7 +48,10 @@ export class Confirmations {
     return h(
       'div',
       {
-        ...{ key: `${id}?`, class: 'question', role: 'group', 'aria-label': label },
+        key: `${id}?`,
+        class: 'question',
+        role: 'group',
+        'aria-label': label,
         onKeyDown: (event: KeyboardEvent) => event.key === 'Escape' && this.#close(),
       },
       h('p', { role: 'status' }, effect ?? 'Reading what this would change …'),

@@ -47,8 +47,12 @@ function fieldView(editor: KeyEditor, draft: Draft, discard: ComponentChild): Co
           {},
           h('span', {}, form === 'text' ? 'Value' : 'Value, as hexadecimal digits'),
           h('textarea', {
-            ...{ class: 'value', rows: Math.min(Math.max(text.split('\n', 24).length + 1, 6), 24) },
-            ...{ value: text, spellcheck: false, autocapitalize: 'off', autocomplete: 'off' },
+            class: 'value',
+            rows: Math.min(Math.max(text.split('\n', 24).length + 1, 6), 24),
+            value: text,
+            spellcheck: false,
+            autocapitalize: 'off',
+            autocomplete: 'off',
             onInput: (event: Event) => editor.write(draft, (event.target as HTMLTextAreaElement).value),
           }),
         ),
@@ -172,7 +176,11 @@ export function newKeyView(editor: KeyEditor, changed: () => void): ComponentChi
       {},
       h('span', {}, 'Name, with "/" between folders'),
       h('input', {
-        ...{ type: 'text', required: true, spellcheck: false, autocapitalize: 'off', autocomplete: 'off' },
+        type: 'text',
+        required: true,
+        spellcheck: false,
+        autocapitalize: 'off',
+        autocomplete: 'off',
         value: editor.newName,
         onInput: (event: Event) => {
           editor.newName = (event.target as HTMLInputElement).value

@@ -56,12 +56,10 @@ export function moveTools(group: ListedGroup, topic: ReportedTopic, tools: Tools
     ),
     place === 'time' &&
       h('input', {
-        ...{
-          key: 'time',
-          type: 'datetime-local',
-          'aria-label': 'Time of the first record',
-          defaultValue: time,
-        },
+        key: 'time',
+        type: 'datetime-local',
+        'aria-label': 'Time of the first record',
+        defaultValue: time,
         onChange: (event: Event) => choose({ time: (event.target as HTMLInputElement).value }),
       }),
     (place !== 'time' || timeMs > 0) &&

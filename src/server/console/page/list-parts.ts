@@ -83,8 +83,14 @@ export class ListChoice {
 
 export function searchInput(label: string, value: string, typed: (text: string) => void): ComponentChild {
   return h('input', {
-    ...{ type: 'search', value, 'aria-label': label, placeholder: label, maxlength: searchedLengthMax },
-    ...{ autocomplete: 'off', autocapitalize: 'off', spellcheck: false },
+    type: 'search',
+    value,
+    'aria-label': label,
+    placeholder: label,
+    maxlength: searchedLengthMax,
+    autocomplete: 'off',
+    autocapitalize: 'off',
+    spellcheck: false,
     onInput: (event: Event) => typed((event.target as HTMLInputElement).value),
   })
 }

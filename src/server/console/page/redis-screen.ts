@@ -120,7 +120,11 @@ export class RedisScreen implements Screen {
   #keysView(scan: RedisScan, known: RedisDatabases | undefined): ComponentChild {
     const place = this.#place
     const state: ListState = {
-      ...{ place, scan, databases: known?.databases ?? [], order: this.#order, typed: this.#typed },
+      place,
+      scan,
+      databases: known?.databases ?? [],
+      order: this.#order,
+      typed: this.#typed,
       type: (text) => this.#type(text),
       sort: (order) => {
         this.#order = order

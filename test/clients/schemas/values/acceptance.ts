@@ -28,8 +28,14 @@ const values = {
     state: 'OPEN',
   },
   protobuf: {
-    ...{ id: 2n ** 64n - 1n, amount: -(2n ** 63n), receipt, at: { seconds: 1e9, nanos: 0 } },
-    ...{ notes: { '-1': '😀' }, steps: [-1, 0], state: 'OPEN', account: 0 },
+    id: 2n ** 64n - 1n,
+    amount: -(2n ** 63n),
+    receipt,
+    at: { seconds: 1e9, nanos: 0 },
+    notes: { '-1': '😀' },
+    steps: [-1, 0],
+    state: 'OPEN',
+    account: 0,
   },
   json: { id: 2n ** 63n - 1n, note: '😀' },
 }
