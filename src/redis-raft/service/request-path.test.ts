@@ -1,0 +1,106 @@
+// The same random requests take each way to the leader. Replies, effects and statistics must not depend on the way.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { type Send, Story } from '../../../test/support/consistent-story.ts'
+import { SeededRandom } from '../../base/util/index.ts'
+
+/** Returns the replies in one line. */
+type Way = (send: Send, requests: readonly string[]) => Promise<string>
+
+const keys = ['a', 'b', 'c', 'd', 'e', 'f']
+/** K is a key, and N a small number. The types of the keys clash often. */
+const quickRequests = [
+  'get K',
+  'set K N',
+  'set K N nx',
+  'set K N nx xx',
+  'setex K 100000 textN',
+  'incr K',
+  'decrby K N',
+  'exists K K',
+  'hset K N N',
+  'hget K N',
+  'hincrby K N N',
+  'sadd K N N',
+  'sismember K N',
+  'zadd K N N',
+  'zscore K N',
+  'rpush K N N',
+]
+const otherRequests = [
+  'del K K',
+  'del K',
+  'mget K K',
+  'lpop K',
+  'lrange K 0 -1',
+  'rename K K',
+  'sinterstore K K K',
+]
+const contentReads = ['get K', 'hmget K 0 1 2', 'smismember K 0 1 2', 'zmscore K 0 1 2', 'lrange K 0 -1']
+
+/** The requests behind a blocked one arrive before it ends, and so form one pipeline. */
+const inPipeline: Way = async (send, requests) =>
+  (await send('blpop none 0.05', ...requests)).slice('$-1 '.length)
+
+const oneByOne: Way = async (send, requests) => {
+  const replies: string[] = []
+  for (const request of requests) replies.push(await send(request))
+  return replies.join(' ')
+}
+
+const afterLongCommand: Way = async (send, requests) =>
+  (await inPipeline(send, ['keys none', ...requests])).slice('*0 '.length)
+
+const inTransaction: Way = async (send, requests) =>
+  (await send('multi', ...requests, 'exec')).replace(/^\+OK (\+QUEUED )+\*\d+ /, '')
+
+const inScripts: Way = (send, requests) =>
+  inPipeline(
+    send,
+    requests.map((request) => `eval return(redis.pcall(unpack(ARGV))) 0 ${request}`),
+  )
+
+for (const [seed, events] of [
+  [1, ''],
+  [2, 'KEA'],
+] as const) {
+  test(`each way to the leader has the same outcome, with seed ${seed} and the keyspace events "${events}"`, async () => {
+    const story = await Story.begin()
+    const [leader, follower, other] = story.roles
+    const [local, forwarded] = [await story.clientAt(leader), await story.clientAt(follower)]
+    const replica = await story.clientAt(other)
+    assert.equal(await story.end(local(`config set notify-keyspace-events ${events}`)), '+OK')
+    const pipelines = randomPipelines(new SeededRandom(seed))
+    const outcomeOf = async (way: Way, send: Send): Promise<object> => {
+      assert.equal(await local('flushall', 'config resetstat'), '+OK +OK')
+      const replies: string[] = []
+      for (const requests of pipelines) replies.push(await way(send, requests))
+      const statistics = statisticsIn(await local('info all'))
+      await local('set end 1')
+      while ((await replica('readonly', 'get end')) !== '+OK 1');
+      const data = await replica(...keys.flatMap((key) => contentReads.map((read) => read.replace('K', key))))
+      return { replies, statistics, data }
+    }
+    const expected = await story.end(outcomeOf(oneByOne, local))
+    for (const way of [inPipeline, afterLongCommand, inTransaction, inScripts])
+      for (const send of [local, forwarded]) assert.deepEqual(await story.end(outcomeOf(way, send)), expected)
+  })
+}
+
+/** Every other one has only quick requests. */
+function randomPipelines(random: SeededRandom): readonly (readonly string[])[] {
+  const fill = (request: string): string =>
+    request.replace(/K/g, () => random.pick(keys)).replace(/N/g, () => `${random.between(0, 3)}`)
+  return Array.from({ length: 12 }, (_, at) => {
+    const requests = at % 2 === 0 ? quickRequests : [...quickRequests, ...otherRequests, ...otherRequests]
+    return Array.from({ length: random.between(1, 40) }, () => fill(random.pick(requests)))
+  })
+}
+
+/** Without durations, and without the commands that only some ways use. */
+function statisticsIn(information: string): readonly string[] {
+  const names = [...quickRequests, ...otherRequests].map((request) => request.split(' ')[0])
+  const lines = information.match(new RegExp(`(cmdstat_(${names.join('|')})|keyspace_hits):\\S+`, 'g')) ?? []
+  assert.ok(lines.length > 10, information)
+  return lines.map((line) => line.replace(/usec\w*=[\d.]+,/g, '')).sort()
+}
