@@ -28,13 +28,17 @@ export function* stepsOf<Result>(work: Result | Steps<Result>): Steps<Result> {
 /** Passes the result to `next`. Work without steps stays without them, and so costs no generator. */
 export function afterSteps<Result, Next>(
   work: Result | Steps<Result>,
-  next: (result: Result) => Next,
+  next: (result: Result) => Next | Steps<Next>,
 ): Next | Steps<Next> {
   return isSteps(work) ? continueWith(work, next) : next(work)
 }
 
-function* continueWith<Result, Next>(work: Steps<Result>, next: (result: Result) => Next): Steps<Next> {
-  return next(yield* work)
+function* continueWith<Result, Next>(
+  work: Steps<Result>,
+  next: (result: Result) => Next | Steps<Next>,
+): Steps<Next> {
+  const rest = next(yield* work)
+  return isSteps(rest) ? yield* rest : rest
 }
 
 /** The result, without a pause. */

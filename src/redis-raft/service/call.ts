@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/util/index.ts'
+import { isSteps, type Steps } from '../../base/util/index.ts'
 import type { PipelineCall } from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 
@@ -24,6 +24,11 @@ export interface Call extends PipelineCall {
 /** The end of an attempt. `retry`: it has had no effect, and never will. `unknown`: it may have. */
 export type Outcome<Result> = Result | 'retry' | 'unknown'
 
+export type Attempt<Result> = Outcome<Result> | Promise<Outcome<Result>>
+
+/** Gets an attempt as `Done` gets replies. */
+export type Attempted<Result> = (attempt: Attempt<Result>) => void
+
 /** How long a call waits for a leader, or for the commit of its effects. An election takes one to two seconds. */
 export const waitMsMax = 10_000
 
@@ -43,8 +48,17 @@ export function hasMissedSplit({ slotEnd }: Call, { slots }: Pick<RedisMachine, 
   return slotEnd > slots.end
 }
 
-/** Resumes the steps only while the data that they have read is still there. Otherwise the result is `retry`. */
-export function* whileValid<Result>(steps: Steps<Result>, isValid: () => boolean): Steps<Result | 'retry'> {
+/** Begins and resumes work only while the data that it reads is still there. Otherwise the result is `retry`. */
+export function whileValid<Result>(
+  begin: () => Result | Steps<Result>,
+  isValid: () => boolean,
+): Result | 'retry' | Steps<Result | 'retry'> {
+  if (!isValid()) return 'retry'
+  const work = begin()
+  return isSteps(work) ? resumeWhileValid(work, isValid) : work
+}
+
+function* resumeWhileValid<Result>(steps: Steps<Result>, isValid: () => boolean): Steps<Result | 'retry'> {
   while (isValid()) {
     const step = steps.next()
     if (step.done === true) return step.value

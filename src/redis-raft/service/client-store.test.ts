@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { alone, Request } from '../../redis/server/index.ts'
+import { alone, executeOn, Request } from '../../redis/server/index.ts'
 import { type CallingClient, ClientStore, type Routes } from './client-store.ts'
 
 test('after a stall, a blocking pop does not run if the end of its connection is read right after it', async () => {
@@ -17,7 +17,7 @@ test('after a stall, a blocking pop does not run if the end of its connection is
     leadership: () => assert.fail('the pop looks for the leader'),
   }
   const store = new ClientStore(routes as unknown as Routes, client as unknown as CallingClient)
-  assert.deepEqual(await store.execute([alone(new Request(['BLPOP', 'jobs', '0']))]), [
+  assert.deepEqual(await executeOn(store, [alone(new Request(['BLPOP', 'jobs', '0']))]), [
     { error: 'ERR The connection has ended while this node stalled. Nothing was changed.' },
   ])
 })

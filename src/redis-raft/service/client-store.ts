@@ -6,8 +6,8 @@ import {
   type Batch,
   type Client,
   type ConsistentStore,
+  type Done,
   isError,
-  type Later,
   type Replies,
   type Request,
   readPendingInput,
@@ -16,7 +16,15 @@ import {
   watchBroken,
   withTimeLeft,
 } from '../../redis/server/index.ts'
-import { type Call, mayBlock, mayWrite, type Outcome, waitMsMax } from './call.ts'
+import {
+  type Attempt,
+  type Attempted,
+  type Call,
+  mayBlock,
+  mayWrite,
+  type Outcome,
+  waitMsMax,
+} from './call.ts'
 import { diskFull, type FollowerReads } from './follower-reads.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { Leadership } from './leadership.ts'
@@ -50,8 +58,6 @@ export type CallingClient = Pick<
     Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server'>
   >
 
-type Attempt = Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>>
-
 /** A shorter attempt was turned away, and has not blocked. */
 const blockedMsMin = 1_000
 const noLeader: Reply = {
@@ -82,29 +88,22 @@ export class ClientStore implements ConsistentStore {
     this.#client = client
   }
 
-  execute(batches: readonly Batch[], form?: 'structured'): Replies {
+  execute(batches: readonly Batch[], done: Done, form?: 'structured'): void {
     const { isTransaction, requests } = batches[0] as Batch
-    if (isTransaction && this.#hasWatchFailed) return [watchBroken]
+    if (isTransaction && this.#hasWatchFailed) {
+      done([watchBroken])
+      return
+    }
     const call = this.#callOf(batches, form)
-    const { changeCount } = this.#routes
+    const { changeCount, time } = this.#routes
+    const beganMs = time.monotonicMs()
+    const attempted: Attempted<readonly Reply[]> = (attempt) => {
+      const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount, beganMs)
+      done(isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies))
+    }
     const mayBeAbandoned = mayBlock(call) && mayWrite(call) && this.#routes.hasJustStalled()
-    const attempt = mayBeAbandoned
-      ? this.#attemptIfConnected(call)
-      : this.#attempt(call, this.#client.isReadOnly)
-    const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount)
-    return isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies)
-  }
-
-  executeQuick(requests: readonly Request[], later: Later): readonly Reply[] | 'later' | undefined {
-    const routes = this.#routes
-    const leadership = routes.leadership()
-    if (leadership === undefined) return undefined
-    const { changeCount } = routes
-    const { beganMs } = leadership.server.turns
-    return leadership.executeQuick(requests, this.#client, this.#standInOn(leadership.server), (outcome) => {
-      if (typeof outcome !== 'string') later(outcome)
-      else later(this.#persist(this.#callOf(requests.map(alone)), outcome, changeCount, beganMs))
-    })
+    if (mayBeAbandoned) attempted(this.#attemptIfConnected(call))
+    else this.#attempt(call, this.#client.isReadOnly, attempted)
   }
 
   unwatch(): void {
@@ -159,26 +158,36 @@ export class ClientStore implements ConsistentStore {
    */
   async #attemptIfConnected(call: Call): Promise<Outcome<readonly Reply[]>> {
     await readPendingInput(this.#routes.time)
-    return this.#client.hasLeft ? [endedInStall] : await this.#attempt(call, this.#client.isReadOnly)
+    return this.#client.hasLeft ? [endedInStall] : await this.#outcomeOf(call, this.#client.isReadOnly)
   }
 
-  #attempt(whole: Call, mayBeStale: boolean): Attempt {
+  #attempt(whole: Call, mayBeStale: boolean, done: Attempted<readonly Reply[]>): void {
     const routes = this.#routes
     const call = mayBlock(whole) ? restOf(whole, routes.time.monotonicMs()) : whole
     const leadership = routes.leadership()
-    if (leadership !== undefined) return this.#executeHere(leadership, call)
+    if (leadership === undefined) done(this.#attemptAsFollower(call, mayBeStale))
+    else if (mayBlock(call)) done(this.#blockAt(leadership, call))
+    else leadership.execute(call, this.#standInOn(leadership.server), done)
+  }
+
+  #outcomeOf(call: Call, mayBeStale: boolean): Promise<Outcome<readonly Reply[]>> {
+    return new Promise((resolve) => this.#attempt(call, mayBeStale, resolve))
+  }
+
+  #attemptAsFollower(call: Call, mayBeStale: boolean): Attempt<readonly Reply[]> {
+    const routes = this.#routes
     const reads = mayBeStale || routes.isStalled ? routes.followerReads() : undefined
     if (reads?.canRun(call, routes.isStalled) === true) {
       const read = reads.run(call, this.#standInOn(reads.server))
-      const orAtLeader = (outcome: readonly Reply[] | 'retry'): Attempt =>
-        outcome === 'retry' ? this.#attempt(whole, false) : outcome
+      const orAtLeader = (outcome: readonly Reply[] | 'retry'): Attempt<readonly Reply[]> =>
+        outcome === 'retry' ? this.#outcomeOf(call, false) : outcome
       return read instanceof Promise ? read.then(orAtLeader) : orAtLeader(read)
     }
     if (routes.isStalled) {
       const { batches } = call
       return batches.length === 1
         ? [diskFull]
-        : this.#attempt({ ...call, batches: batches.slice(0, 1) }, true)
+        : this.#outcomeOf({ ...call, batches: batches.slice(0, 1) }, true)
     }
     const target = routes.forwarder.target()
     if (target === undefined) return 'retry'
@@ -191,16 +200,15 @@ export class ClientStore implements ConsistentStore {
     })
   }
 
-  #executeHere(leadership: Leadership, call: Call): Attempt {
+  #blockAt(leadership: Leadership, call: Call): Promise<Outcome<readonly Reply[]>> {
     const standIn = this.#standInOn(leadership.server)
-    if (!mayBlock(call)) return leadership.execute(call, standIn)
     const { gone, hasLeft } = this.#client
     const leave = (): void => standIn.client.leave()
     if (hasLeft) leave()
     gone.addEventListener('abort', leave)
-    return Promise.resolve(leadership.execute(call, standIn)).finally(() =>
-      gone.removeEventListener('abort', leave),
-    )
+    const { promise, resolve } = Promise.withResolvers<Outcome<readonly Reply[]>>()
+    leadership.execute(call, standIn, resolve)
+    return promise.finally(() => gone.removeEventListener('abort', leave))
   }
 
   #standInOn(server: ServerState): StandIn {
@@ -212,12 +220,12 @@ export class ClientStore implements ConsistentStore {
     return this.#standIn
   }
 
-  /** The time for which a call was blocked does not count towards its deadline. */
+  /** Retries a call until it has replies, or a retry is unsafe or hopeless. */
   async #persist(
     call: Call,
-    first: Attempt,
+    first: Attempt<readonly Reply[]>,
     changeCount: number,
-    beganMs: number = this.#routes.time.monotonicMs(),
+    beganMs: number,
   ): Promise<readonly Reply[]> {
     const routes = this.#routes
     const { time } = routes
@@ -227,7 +235,9 @@ export class ClientStore implements ConsistentStore {
       const startMs = time.monotonicMs()
       const outcome = await attempt
       if (typeof outcome !== 'string') return outcome
+      // Invariant 3. Past this line no attempt has had an effect, so the errors below may say that nothing was changed.
       if (outcome === 'unknown' && mayWrite(call)) return forAll(outcomeUnknown)
+      // The time for which a call was blocked does not count towards its deadline.
       if (mayBlock(call) && time.monotonicMs() - startMs >= blockedMsMin)
         endMs = time.monotonicMs() + waitMsMax
       const hasSplit = (): boolean => call.slotEnd !== routes.slotEnd
@@ -245,9 +255,11 @@ export class ClientStore implements ConsistentStore {
       // The permission may have ended while the request was blocked.
       const denial = mayBlock(call) ? this.#client.login.refusalOf(requestOf(call)) : undefined
       if (denial !== undefined) return [denial]
+      // Its keys may belong to another shard now, also if the split came during the waits above.
       if (hasSplit()) return []
+      // Before the attempt, so that a change of the leader during it ends the next wait at once.
       since = routes.changeCount
-      attempt = this.#attempt(call, this.#client.isReadOnly)
+      attempt = this.#outcomeOf(call, this.#client.isReadOnly)
     }
   }
 }

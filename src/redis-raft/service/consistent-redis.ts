@@ -9,6 +9,7 @@ import {
   type Batch,
   type ConsistentDatabases,
   type ConsistentStore,
+  executeOn,
   type Frozen,
   Request,
 } from '../../redis/server/index.ts'
@@ -124,7 +125,12 @@ export class ConsistentRedis implements ConsistentDatabases {
     isTransaction = false,
   ): Promise<readonly Reply[]> {
     const store = this.storeFor({
-      ...{ databaseNumber, version: 2, name: '', isReadOnly: false, isInternal: true, hasLeft: false },
+      databaseNumber,
+      version: 2,
+      name: '',
+      isReadOnly: false,
+      isInternal: true,
+      hasLeft: false,
       login: this.#options.server.loginOf(undefined, true),
       gone: new AbortController().signal,
       link: { id: 0, remote: '' },
@@ -135,7 +141,7 @@ export class ConsistentRedis implements ConsistentDatabases {
       : parsed.map((request) => ({ requests: [request], isTransaction }))
     const replies: Reply[] = []
     while (replies.length < batches.length)
-      for (const reply of await store.execute(batches.slice(replies.length), 'structured'))
+      for (const reply of await executeOn(store, batches.slice(replies.length), 'structured'))
         replies.push(reply)
     return replies
   }

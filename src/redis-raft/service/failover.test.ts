@@ -5,6 +5,7 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
 import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
+import { StandIn } from '../../redis/server/index.ts'
 import { plainAuthenticator } from '../../testing/simulator/authenticator.ts'
 
 test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
@@ -29,18 +30,18 @@ test('a transaction can change the database and the connection, on the leader an
   }
 })
 
-test('quick requests take the short cut at the leader, unless they wake a client or memory is short', async (t) => {
+test('each request of a pipeline serves blocked clients and meets the memory limit by itself', async (t) => {
   const story = await Story.begin()
   const [leader] = story.roles
-  const leadership = present(leader.wired?.redis?.consistent.routes.leadership(), 'it leads')
-  const { mock } = t.mock.method(leadership, 'execute')
+  const { mock } = t.mock.method(StandIn.prototype, 'run')
   const [send, worker] = [await story.clientAt(leader), await story.clientAt(leader)]
   // The requests behind a blocked one arrive before it ends, and so form one pipeline.
   const pipeline = async (...commands: readonly string[]): Promise<string> =>
     (await story.end(send('blpop none 0.5', ...commands))).slice('$-1 '.length)
   const replies = await pipeline('set a 1', 'incr a', 'hget a f', 'zadd z nx 1 m', 'get a')
   assert.match(replies, /^\+OK :2 -WRONGTYPE .* :1 2$/)
-  assert.equal(mock.callCount(), 1)
+  assert.equal(await pipeline('set a 2', 'type a', 'get a'), '+OK +string 2')
+  assert.ok(Array.isArray(mock.calls.at(-1)?.result), 'short requests need neither steps nor a promise')
 
   const job = worker('blpop jobs 0')
   assert.equal(await pipeline('rpush jobs first', 'rpush jobs second'), ':1 :1')

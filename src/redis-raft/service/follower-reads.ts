@@ -50,17 +50,16 @@ export class FollowerReads {
 
   /** `retry`: an entry was applied while the reads paused. */
   run(call: Call, standIn: StandIn): Replies | 'retry' | Promise<readonly Reply[] | 'retry'> {
-    return this.server.turns.run(() => this.#run(call, standIn))
+    return this.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call, standIn))
   }
 
-  #run(call: Call, standIn: StandIn): Steps<Replies | 'retry'> {
+  #run(call: Call, standIn: StandIn): Replies | 'retry' | Steps<Replies | 'retry'> {
     const machine = this.#machine
     const { changeCount } = machine
     const isValid = (): boolean =>
       machine.isExact && machine.changeCount === changeCount && !hasMissedSplit(call, machine)
     if (machine.isExact) this.#replica.begin(Math.max(machine.timeMs, Math.floor(this.#time.wallMs())), false)
-    const steps = standIn.run(call, () => true)
-    return whileValid(steps, isValid)
+    return whileValid<Replies>(() => standIn.run(call, () => true), isValid)
   }
 }
 

@@ -1,9 +1,11 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import {
+  afterSteps,
   assert,
   emptyBytes,
   finish,
   isQuorateError,
+  isSteps,
   present,
   type Steps,
   stepsOf,
@@ -11,16 +13,27 @@ import {
 import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import {
+  type Batch,
   isReady,
   type RedisServer,
   type Replies,
-  type Request,
   type ServerState,
   type StandIn,
+  type Work,
 } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import { type CallResult, LeaderClock, type RedisMachine, type Speculation } from '../log/index.ts'
-import { type Call, hasMissedSplit, mayBlock, mayWrite, type Outcome, waitMsMax, whileValid } from './call.ts'
+import {
+  type Attempt,
+  type Attempted,
+  type Call,
+  hasMissedSplit,
+  mayBlock,
+  mayWrite,
+  type Outcome,
+  waitMsMax,
+  whileValid,
+} from './call.ts'
 import { encodeReplies } from './messages.ts'
 import type { Replica } from './replica.ts'
 import { type RollCall, RollCalls, type RollCallsOptions } from './roll-calls.ts'
@@ -54,6 +67,9 @@ interface Execution<Result> {
   /** Turns the replies into the result, in the task of their effects. */
   conclude(replies: readonly Reply[], hasEffects: boolean): Result | Steps<Result>
 }
+
+/** A call after its task. Undefined: it waits until its result is safe. */
+type Ended<Result> = Attempt<Result> | undefined
 
 /** The rest of a pipeline waits for the next call after this time, so that other clients get their turn. */
 const callMsMax = 20
@@ -92,7 +108,7 @@ export class Leadership implements Speculation {
     const writer = new UnitWriter({ ...options, dataset: replica.dataset, nowMs, betweenCommands })
     this.#writer = writer
     const servePostponed = (rollCall: RollCall): void =>
-      void this.#inTask(this.#rollCalls.during(rollCall, this.#servePostponed()))
+      void this.#inTask(() => this.#rollCalls.during(rollCall, () => this.#servePostponed()))
     this.#rollCalls = new RollCalls({ time, ask: options.askForRoll, servePostponed })
     this.server = options.server.stateOn({
       databaseOf: replica.databases(),
@@ -117,30 +133,8 @@ export class Leadership implements Speculation {
   }
 
   /** Runs a call of a client of this node. */
-  execute(call: Call, standIn: StandIn): Outcome<readonly Reply[]> | Promise<Outcome<readonly Reply[]>> {
-    return this.#execute({ call, standIn, conclude: (replies) => replies })
-  }
-
-  /** Runs quick requests of a client of this node: see `ConsistentStore.executeQuick`. */
-  executeQuick(
-    requests: readonly Request[],
-    caller: Pick<Call, 'databaseNumber' | 'name'>,
-    standIn: StandIn,
-    later: (outcome: Outcome<readonly Reply[]>) => void,
-  ): readonly Reply[] | 'later' | undefined {
-    if (this.#writer.isBehind) return undefined
-    const before = this.#writer.openBytes
-    this.#setTime()
-    if (requests.length > 1)
-      this.#options.replica.dataset.prefetch(caller.databaseNumber, requests.map(firstKeyOf))
-    let replies: readonly Reply[] | undefined
-    try {
-      replies = standIn.runQuick(requests, caller)
-    } catch (error) {
-      replies = this.#failed(error, standIn.client.link.remote, requests)
-    }
-    if (replies === undefined) return undefined
-    return this.#isSafe(replies, this.#writer.openBytes > before, later) ? replies : 'later'
+  execute(call: Call, standIn: StandIn, done: Attempted<readonly Reply[]>): void {
+    this.#execute({ call, standIn, conclude: unchanged }, done)
   }
 
   /**
@@ -148,7 +142,7 @@ export class Leadership implements Speculation {
    * replies of many calls can share one string.
    */
   async executeForwarded(call: Call, standIn: StandIn, id: CallId): Promise<Outcome<Uint8Array>> {
-    const outcome = await this.#execute({
+    const outcome = await this.#outcomeOf({
       call,
       standIn,
       id,
@@ -172,12 +166,10 @@ export class Leadership implements Speculation {
   /** Changes the data for this node itself. Resolves with true when that is committed. */
   async change(work: (dataset: Dataset) => undefined | Steps<void>): Promise<boolean> {
     if (this.#writer.isBehind && !(await this.barrier())) return false
-    return (await this.#inTask(this.#change(work))) === true
+    return (await this.#inTask(() => this.#change(work))) === true
   }
 
-  *#change(
-    work: (dataset: Dataset) => undefined | Steps<void>,
-  ): Steps<Outcome<true> | Promise<Outcome<true>>> {
+  *#change(work: (dataset: Dataset) => undefined | Steps<void>): Steps<Attempt<true>> {
     this.#setTime()
     yield* stepsOf(work(this.#options.replica.dataset))
     yield* this.server.blocking.serve()
@@ -222,33 +214,41 @@ export class Leadership implements Speculation {
     this.#writer.rollBack(isLost ? 'lost' : 'unknown')
   }
 
-  #execute<Result>(execution: Execution<Result>): Outcome<Result> | Promise<Outcome<Result>> {
+  #execute<Result>(execution: Execution<Result>, done: Attempted<Result>): void {
     const { call, rollCall } = execution
     // A count of subscribers would be too low while the other nodes are still registering theirs.
     const counted = this.server.publisher.shared?.whenCounted()
-    if (counted !== undefined && mayCountSubscribers(call))
-      return counted.then(() => (this.isCurrent ? this.#execute(execution) : 'retry'))
-    const steps = this.#run(execution)
-    const outcome = this.#inTask(rollCall === undefined ? steps : this.#rollCalls.during(rollCall, steps))
-    return outcome as Outcome<Result> | Promise<Outcome<Result>>
+    if (counted !== undefined && mayCountSubscribers(call)) {
+      done(counted.then(() => (this.isCurrent ? this.#outcomeOf(execution) : 'retry')))
+      return
+    }
+    const run = () => this.#postponed(execution) ?? this.#run(execution, done)
+    const ended = this.#inTask(rollCall === undefined ? run : () => this.#rollCalls.during(rollCall, run))
+    // Only here is the task over. In it, `done` could write to a client or begin its next request.
+    if (ended !== undefined) passOn(ended as Attempt<Result>, done)
+  }
+
+  #outcomeOf<Result>(execution: Execution<Result>): Promise<Outcome<Result>> {
+    return new Promise((resolve) => this.#execute(execution, resolve))
   }
 
   /** A rollback may take the data from under a paused command. Its effects are in no log then. */
-  #inTask<Result>(steps: Steps<Result>): Result | 'retry' | Promise<Awaited<Result> | 'retry'> {
-    return this.server.turns.run(() => whileValid(steps, () => this.isCurrent))
+  #inTask<Result>(
+    begin: () => Result | Steps<Result>,
+  ): Result | 'retry' | Promise<Awaited<Result> | 'retry'> {
+    return this.server.turns.runIsolated<Result | 'retry'>(() => whileValid(begin, this.#isCurrent))
   }
 
-  *#run<Result>(execution: Execution<Result>): Steps<Outcome<Result> | Promise<Outcome<Result>>> {
-    const { call, standIn, conclude } = execution
+  readonly #isCurrent = (): boolean => this.isCurrent
+
+  /** Undefined if the call can run now. */
+  #postponed<Result>(execution: Execution<Result>): Attempt<Result> | undefined {
+    const { call, standIn, id, rollCall } = execution
     if (hasMissedSplit(call, this.#options.machine)) return 'retry'
     // Only in the task is it known what the calls before this one have written.
-    if (this.#writer.isBehind)
-      return Promise.resolve(this.#whenSafe(true, false)).then((outcome) =>
-        outcome === true ? this.#execute(execution) : 'retry',
-      )
+    if (this.#writer.isBehind) return this.#afterCommit(execution)
     if (call.isResumed && mayWrite(call)) {
       // Elements that have arrived since its last attempt are for the client only if it is still there.
-      const { id, rollCall } = execution
       if (standIn.client.hasLeft || (id !== undefined && rollCall?.absent.has(id.run) === true))
         return 'retry'
       if (id !== undefined && rollCall === undefined) {
@@ -258,26 +258,34 @@ export class Leadership implements Speculation {
       }
     }
     // Writes can overtake a pop that waits for a roll call, and add elements after its client has gone.
-    if (execution.rollCall !== undefined && standIn.client.hasLeft && mayBlock(call) && mayWrite(call))
-      return 'retry'
-    if (this.#needsRollCall(execution)) return this.#afterRollCall(execution)
+    if (rollCall !== undefined && standIn.client.hasLeft && mayBlock(call) && mayWrite(call)) return 'retry'
+    return this.#needsRollCall(execution) ? this.#afterRollCall(execution) : undefined
+  }
+
+  async #afterCommit<Result>(execution: Execution<Result>): Promise<Outcome<Result>> {
+    return (await this.#whenSafe(true, false)) === true ? this.#outcomeOf(execution) : 'retry'
+  }
+
+  #run<Result>(execution: Execution<Result>, later: Attempted<Result>): Ended<Result> | Steps<Ended<Result>> {
+    const { call, standIn, conclude } = execution
     const before = this.#writer.openBytes
-    const replies = yield* this.#repliesOf(call, standIn)
-    if (!isReady(replies)) {
-      this.#writer.flush()
-      return this.#whenUnblocked(execution, replies)
-    }
-    // A script that has run so long may have cost this node its leadership. A retry would do the same to the next leader.
-    if (replies.length === 1 && replies[0] === this.server.scripts.lastAbort) {
-      this.#writer.flush()
-      return yield* stepsOf(conclude(replies, false))
-    }
-    assert(
-      replies.length > 0 && replies.length <= call.batches.length,
-      'a call has the replies of its first batches',
-    )
-    const hasEffects = this.#writer.openBytes > before
-    return this.#whenSafe(yield* stepsOf(conclude(replies, hasEffects)), hasEffects)
+    return afterSteps<Replies, Ended<Result>>(this.#repliesOf(call, standIn), (replies) => {
+      if (!isReady(replies)) {
+        this.#writer.flush()
+        return this.#whenUnblocked(execution, replies)
+      }
+      // A script that has run so long may have cost this node its leadership. A retry would do the same to the next leader.
+      if (replies.length === 1 && replies[0] === this.server.scripts.lastAbort) {
+        this.#writer.flush()
+        return conclude(replies, false)
+      }
+      assert(
+        replies.length > 0 && replies.length <= call.batches.length,
+        'a call has the replies of its first batches',
+      )
+      const hasEffects = this.#writer.openBytes > before
+      return afterSteps(conclude(replies, hasEffects), (result) => this.#release(result, hasEffects, later))
+    })
   }
 
   /** Also if all blocked clients are on this node: it may read a request before an end of a connection that came first. */
@@ -292,7 +300,7 @@ export class Leadership implements Speculation {
     return new Promise((resolve) =>
       this.#rollCalls.hold((rollCall) => {
         ended?.()
-        resolve(this.#execute({ ...execution, rollCall }))
+        this.#execute({ ...execution, rollCall }, resolve)
       }),
     )
   }
@@ -306,22 +314,31 @@ export class Leadership implements Speculation {
     this.#writer.flush()
   }
 
-  *#repliesOf(call: Call, standIn: StandIn): Steps<Replies> {
+  #repliesOf(call: Call, standIn: StandIn): Work {
     const startMs = this.#setTime()
-    const keys = call.batches.length > 1 ? call.batches.map(({ requests }) => firstKeyOf(requests[0])) : []
-    if (keys.length > 0) this.#options.replica.dataset.prefetch(call.databaseNumber, keys)
+    if (call.batches.length > 1)
+      this.#options.replica.dataset.prefetch(call.databaseNumber, call.batches.map(firstKeyOf))
     const goesOn = (): boolean => !this.#writer.isBehind && Math.abs(this.#setTime() - startMs) < callMsMax
     try {
-      return yield* standIn.run(call, goesOn)
+      const work = standIn.run(call, goesOn)
+      return isSteps(work) ? this.#repliesAfter(call, work) : work
     } catch (error) {
-      return this.#failed(error, call.remote, call.batches)
+      return this.#failed(call, error)
+    }
+  }
+
+  *#repliesAfter(call: Call, steps: Steps<Replies>): Steps<Replies> {
+    try {
+      return yield* steps
+    } catch (error) {
+      return this.#failed(call, error)
     }
   }
 
   /** An exception must not stop the node: the call would be retried at each next leader, and stop them all. */
-  #failed(error: unknown, remote: string, items: readonly unknown[]): readonly Reply[] {
+  #failed({ remote, batches }: Call, error: unknown): readonly Reply[] {
     this.#options.logger.log('error', 'redis-command-failed', { remote, error: String(error) })
-    return items.map(() => commandFailed)
+    return batches.map(() => commandFailed)
   }
 
   /** The result of a pop must be in the commit unit of its effect, so it cannot wait for the promise. */
@@ -332,7 +349,7 @@ export class Leadership implements Speculation {
     // XREAD and WAIT take nothing, so they do no harm if their client has gone.
     const strikeOff = id !== undefined && mayWrite(call) ? this.#enrol(standIn, id) : undefined
     const { promise, resolve } = Promise.withResolvers<Outcome<Result>>()
-    const end = (outcome: () => Outcome<Result> | Promise<Outcome<Result>>): void => {
+    const end = (outcome: () => Attempt<Result>): void => {
       strikeOff?.()
       if (this.#blocked.delete(abandon)) resolve(outcome())
     }
@@ -359,26 +376,34 @@ export class Leadership implements Speculation {
     return this.#rollCalls.enrol({ ...id, node, sendAway: () => client.leave() })
   }
 
-  #whenSafe<Result>(result: Result, hasEffects: boolean): Outcome<Result> | Promise<Outcome<Result>> {
-    if (!this.isCurrent) return 'retry'
+  #whenSafe<Result>(result: Result, hasEffects: boolean): Attempt<Result> {
     const { promise, resolve } = Promise.withResolvers<Outcome<Result>>()
-    return this.#isSafe(result, hasEffects, resolve) ? result : promise
+    return this.#release(result, hasEffects, resolve) ?? promise
   }
 
-  /**
-   * Invariant 1. Returns true if the result may leave now. Otherwise `later` gets the outcome. The commit of a unit that was
-   * still open proves the leadership too.
-   */
-  #isSafe<Result>(result: Result, hasEffects: boolean, later: (outcome: Outcome<Result>) => void): boolean {
+  /** Invariant 1. Returns the outcome if it may leave now. Otherwise `later` gets it. */
+  #release<Result>(
+    result: Result,
+    hasEffects: boolean,
+    later: Attempted<Result>,
+  ): Outcome<Result> | undefined {
+    // The effects are in the open unit, which no log will take after the end of the term.
+    if (!this.isCurrent) return 'retry'
     const { group, machine, time } = this.#options
     const { slots } = machine
     const open = this.#writer.flush()
+    // A read waits for the last unit too, because it may show its effects.
     const unit = open ?? this.#writer.inFlight
+    // An open unit is proposed after this call has run, so its commit proves the leadership. One in flight may be older.
     const needsQuorum = open === undefined && !group.isOnlyVoter
-    if (unit === undefined && !needsQuorum) return true
+    if (unit === undefined && !needsQuorum) return result
     const sinceMs = time.monotonicMs()
-    const settled = (fate: Fate): void =>
-      later(fate === 'committed' ? result : fate === 'unknown' && hasEffects ? 'unknown' : 'retry')
+    const settled = (fate: Fate): void => {
+      if (fate === 'committed') later(result)
+      // A retry could apply the effects twice, unless they are in no log or there are none.
+      else if (fate === 'unknown' && hasEffects) later('unknown')
+      else later('retry')
+    }
     if (!needsQuorum) unit?.wait(sinceMs, settled)
     else {
       const confirmed = (): void => {
@@ -392,7 +417,7 @@ export class Leadership implements Speculation {
         later('retry')
       })
     }
-    return false
+    return undefined
   }
 
   /** Returns the wall clock. */
@@ -406,7 +431,7 @@ export class Leadership implements Speculation {
   /** Active expiry, and the eviction after a limit was lowered. Clients get a turn between its steps. */
   async #sweep(): Promise<void> {
     this.#isSweeping = true
-    while ((await this.#inTask(this.#expireSome())) === false) await this.#options.time.yieldTurn()
+    while ((await this.#inTask(() => this.#expireSome())) === false) await this.#options.time.yieldTurn()
     this.#isSweeping = false
   }
 
@@ -439,9 +464,26 @@ export class Leadership implements Speculation {
   }
 }
 
+/** Tells `done` of an attempt, unless that turns out to wait in `#release`, which tells it. */
+function passOn<Result>(
+  attempt: Outcome<Result> | Promise<Outcome<Result> | undefined>,
+  done: Attempted<Result>,
+): void {
+  if (attempt instanceof Promise)
+    attempt.then(
+      (outcome) => outcome === undefined || done(outcome),
+      (error: unknown) => done(Promise.reject(error)),
+    )
+  else done(attempt)
+}
+
+function unchanged(replies: readonly Reply[]): readonly Reply[] {
+  return replies
+}
+
 /** Most requests name their key first. */
-function firstKeyOf(request: Request | undefined): string {
-  return request?.args[1] ?? ''
+function firstKeyOf({ requests }: Batch): string {
+  return requests[0]?.args[1] ?? ''
 }
 
 function mayCountSubscribers({ batches }: Call): boolean {

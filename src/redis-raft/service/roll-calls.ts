@@ -2,7 +2,7 @@
 // connection close. So before it runs a call that may wake such a client, it asks the other nodes whose clients are still there.
 // The call and the pops that it causes then run in one task, as on one Redis.
 import type { Time } from '../../base/io/index.ts'
-import { assert, type NodeId, type Steps } from '../../base/util/index.ts'
+import { assert, type NodeId, type Steps, stepsOf } from '../../base/util/index.ts'
 import { type Presence, readPendingInput } from '../../redis/server/index.ts'
 
 export interface RollCallsOptions {
@@ -80,12 +80,12 @@ export class RollCalls {
     this.#want()
   }
 
-  /** Runs the steps of a task with the result of a roll call. */
-  *during<Result>(rollCall: RollCall, steps: Steps<Result>): Steps<Result> {
+  /** Runs the work of a task with the result of a roll call. */
+  *during<Result>(rollCall: RollCall, begin: () => Result | Steps<Result>): Steps<Result> {
     assert(this.#current === undefined, 'tasks do not overlap')
     this.#current = rollCall
     try {
-      return yield* steps
+      return yield* stepsOf(begin())
     } finally {
       this.#current = undefined
     }

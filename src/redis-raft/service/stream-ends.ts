@@ -1,6 +1,13 @@
 import type { Reply } from '../../redis/codec/index.ts'
 import { readStreamsRequest } from '../../redis/commands/index.ts'
-import { alone, type Batch, type ConsistentStore, isError, Request } from '../../redis/server/index.ts'
+import {
+  alone,
+  type Batch,
+  type ConsistentStore,
+  executeOn,
+  isError,
+  Request,
+} from '../../redis/server/index.ts'
 
 /** So many streams are looked up in one call. */
 const streamCountMax = 512
@@ -21,7 +28,7 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
       const lookups = open
         .slice(0, streamCountMax)
         .map(({ key }) => alone(new Request(['XREVRANGE', key, ...lastEntry])))
-      const replies = await store.execute(lookups, 'structured')
+      const replies = await executeOn(store, lookups, 'structured')
       const failure = replies.find(isError)
       if (failure !== undefined) return [failure]
       for (const [index, { at }] of open.splice(0, replies.length).entries()) {
@@ -31,15 +38,15 @@ export function withStreamEnds(store: ConsistentStore, mayFailOver: () => boolea
     }
     const resolved = new Request(args)
     resolved.waitsSinceMs = request.waitsSinceMs
-    return store.execute([alone(resolved)], form)
+    return executeOn(store, [alone(resolved)], form)
   }
   return {
-    executeQuick: (requests, later) => store.executeQuick?.(requests, later),
-    execute: (batches, form) => {
+    execute: (batches, done, form) => {
       const { requests, isTransaction } = batches[0] as Batch
       const request = isTransaction ? undefined : requests[0]
       const waits = request?.command.name === 'XREAD' && request.blockMs !== undefined
-      return waits && mayFailOver() ? read(request, form) : store.execute(batches, form)
+      if (waits && mayFailOver()) done(read(request, form))
+      else store.execute(batches, done, form)
     },
     unwatch: () => store.unwatch(),
   }

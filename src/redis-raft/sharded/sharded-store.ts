@@ -5,7 +5,9 @@ import {
   type Client,
   type ConsistentStore,
   crossSlot,
+  type Done,
   Executor,
+  executeOn,
   isReady,
   ok,
   type Replies,
@@ -47,13 +49,17 @@ export class ShardedStore implements ConsistentStore {
     this.#client = client
   }
 
-  execute(batches: readonly Batch[], form?: Form): Replies {
+  execute(batches: readonly Batch[], done: Done, form?: Form): void {
+    done(this.#route(batches, form))
+  }
+
+  #route(batches: readonly Batch[], form: Form): Replies {
     const first = batches[0] as Batch
     if (isAboutChannels(first)) return this.#client.server.turns.run(() => this.#executeHere(batches))
     if (this.#routes.table === undefined)
       return this.#routes
         .open()
-        .then((refusal) => (refusal === undefined ? this.execute(batches, form) : batches.map(() => refusal)))
+        .then((refusal) => (refusal === undefined ? this.#route(batches, form) : batches.map(() => refusal)))
     if (this.#early.has(first)) return this.#takeEarly(batches)
     const slot = slotOfBatch(first)
     if (slot === 'several') return [crossSlot]
@@ -88,11 +94,11 @@ export class ShardedStore implements ConsistentStore {
       const keep = (replies: readonly Reply[]): void => {
         for (const [at, reply] of replies.entries()) this.#early.set(own[at] as Batch, reply)
       }
-      const replies = this.#storeOn(group).execute(own, form)
+      const replies = executeOn(this.#storeOn(group), own, form)
       return isReady(replies) ? keep(replies) : replies.then(keep)
     })
-    if (calls.every((call) => call === undefined)) return this.execute(batches, form)
-    return Promise.all(calls).then(() => this.execute(batches, form))
+    if (calls.every((call) => call === undefined)) return this.#route(batches, form)
+    return Promise.all(calls).then(() => this.#route(batches, form))
   }
 
   #takeEarly(batches: readonly Batch[]): readonly Reply[] {
@@ -126,7 +132,7 @@ export class ShardedStore implements ConsistentStore {
   async #ask(slot: number, batch: Batch, form: Form): Promise<Answer> {
     for (;;) {
       const { group, end } = (this.#routes.table as SlotTable).at(slot)
-      const [reply] = await this.#storeOn(group).execute([batch], form)
+      const [reply] = await executeOn(this.#storeOn(group), [batch], form)
       if (reply !== undefined) return { reply, end }
     }
   }
@@ -140,7 +146,7 @@ export class ShardedStore implements ConsistentStore {
       return [earlier.slot === slot ? ok : crossSlot]
     }
     this.#watch ??= { slot, group, isBroken: false }
-    const replies = await this.#storeOn(group).execute([batch])
+    const replies = await executeOn(this.#storeOn(group), [batch])
     if (replies.length > 0) return replies
     if (earlier === undefined) {
       this.unwatch()
@@ -156,7 +162,7 @@ export class ShardedStore implements ConsistentStore {
     if (slot !== 'none' && slot !== watch?.slot) return [crossSlot]
     if (watch?.isBroken !== false || watch.group !== this.#groupOf(watch.slot)) return [watchBroken]
     this.#lastSlot = watch.slot
-    const [reply = watchBroken] = await this.#storeOn(watch.group).execute([batch], form)
+    const [reply = watchBroken] = await executeOn(this.#storeOn(watch.group), [batch], form)
     return [reply]
   }
 

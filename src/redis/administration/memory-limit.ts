@@ -91,11 +91,6 @@ export class MemoryLimit {
     return Number.isFinite(limitBytes) && this.data.usedBytes() > limitBytes && this.canEvict()
   }
 
-  /** Whether the data can grow by so much before a key is evicted or a write refused, by the last `measure`. */
-  hasRoomFor(bytes: number): boolean {
-    return this.data.usedBytes() + bytes <= this.#limitBytes()
-  }
-
   *evict(): Steps<void> {
     const count = yield* this.#evictor.evict(this.data, this.#limitBytes(), this.#settings.current)
     this.evictedCount += count

@@ -198,14 +198,6 @@ export class Client implements Subscriber {
     return limit.isDue() ? limit : undefined
   }
 
-  /** Whether writes that add so many bytes need neither `evictionBefore` nor `shortageFor`. */
-  hasRoomFor(bytes: number): boolean {
-    const { budget, turns } = this.server
-    const limit = this.memoryLimit
-    limit?.measure(turns.taskCount)
-    return budget.shortage('redis')?.isRefused !== true && limit?.hasRoomFor(bytes) !== false
-  }
-
   /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
   shortageFor(args: readonly string[]): { readonly error: string } | undefined {
     const { budget, turns } = this.server

@@ -13,7 +13,7 @@ import { slotCount, slotOf } from '../structures/index.ts'
 import type { Client } from './client.ts'
 import { Request } from './request.ts'
 import type { Sharding } from './sharding.ts'
-import { inList, type SlotKeys, type Work } from './store.ts'
+import { executeOn, inList, type SlotKeys, type Work } from './store.ts'
 import { runSubcommand, type Subcommands } from './subcommands.ts'
 
 const notInteger: Reply = { error: 'ERR value is not an integer or out of range' }
@@ -98,7 +98,8 @@ function onSlot(client: Client, read: SlotRead, answer: (keys: SlotKeys) => Repl
     )
     if (primary?.node.id !== self && primary?.replicas.some(({ id }) => id === self) !== true) return none
     const batch = { requests: [request], isTransaction: false }
-    const [reply = null] = (await consistent?.storeFor(client).execute([batch], 'structured')) ?? []
+    const [reply = null] =
+      consistent === undefined ? [] : await executeOn(consistent.storeFor(client), [batch], 'structured')
     return reply
   })
 }

@@ -10,8 +10,8 @@ import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
 import { argumentBytes, Request } from './request.ts'
 import { Session } from './session.ts'
-import { isError, isReady, type Later, type Replies, replyBytesMax, type Storage } from './store.ts'
-import type { Turns } from './turns.ts'
+import { type Done, isError, isReady, type Replies, replyBytesMax, type Storage } from './store.ts'
+import { quickPerClockRead, type Turns } from './turns.ts'
 
 export interface ClientConnectionOptions {
   readonly id: number
@@ -37,8 +37,6 @@ const unsentBytesMax = 4 * 1024 * 1024
 const waitingBytesMax = 1024 * 1024
 /** The storage prefetches the keys of so many requests at once. */
 const aheadCountMax = 16
-/** Reading the clock costs a tenth of a GET, so quick commands share one reading. */
-const quickPerClockRead = 16
 /** The first byte of a TLS client. No request begins with it. */
 const tlsHandshake = 0x16
 /** The usual request or reply is smaller, and need not cause a check of the memory budget. */
@@ -231,15 +229,16 @@ export class ClientConnection {
     let text = ''
     this.#heldPushes ??= ''
     for (let request = this.#gather(); request !== undefined; request = this.#gather()) {
-      const replies = request === 'pipeline' ? this.#flush() : this.#session.run(request)
-      if (replies === 'later' || !isReady(replies) || !isShortReply(replies)) {
+      const replies =
+        request === 'pipeline' ? this.#session.pipeline.flush(this.#later) : this.#session.run(request)
+      if (replies === undefined || !isReady(replies) || !isShortReply(replies)) {
         if (request !== 'pipeline' && replies instanceof Promise && mayBlock(request))
           text += this.#releasePushes()
         if (text !== '') this.#send(text)
         this.#isWaiting = true
         this.#requestBytes = request === 'pipeline' ? 0 : request.heldBytes
         this.#isBlocked = request !== 'pipeline' && mayBlock(request)
-        if (replies !== 'later') this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
+        if (replies !== undefined) this.#replyLater(replies).catch((error: unknown) => this.#fail(error))
         return
       }
       text += this.#textOf(this.#unmuted(replies))
@@ -264,11 +263,7 @@ export class ClientConnection {
     if (text !== '') this.#send(text)
   }
 
-  #flush(): Replies | 'later' {
-    return this.#session.pipeline.flushQuick(this.#later) ?? this.#session.flush()
-  }
-
-  readonly #later: Later = (replies) => {
+  readonly #later: Done = (replies) => {
     try {
       if (isReady(replies) && isShortReply(replies)) this.#reply(this.#unmuted(replies))
       else this.#replyLater(replies).catch((error: unknown) => this.#fail(error))

@@ -51,9 +51,12 @@ export class Executor implements Store {
   }
 
   execute(batch: Batch): Replies {
-    const { blocking, turns } = this.client.server
-    const work = this.start(batch)
-    return isSteps(work) || blocking.isDue ? turns.run(() => this.#thenUnblock(() => work)) : work
+    const work = this.thenUnblock(this.start(batch))
+    return isSteps(work) ? this.#runSteps(work) : work
+  }
+
+  #runSteps(steps: Steps<Replies>): Replies {
+    return this.client.server.turns.run(() => steps)
   }
 
   /** Begins the batch. The caller runs its steps, and then serves the blocked clients. */
@@ -70,8 +73,11 @@ export class Executor implements Store {
 
   /** Like `execute`, for a store that must do more in the same turn. Nothing runs before the first step. */
   prepare(batch: Batch): Steps<Replies> {
-    const watch = this.#watch
-    return this.#thenUnblock(() => this.#start(batch, watch))
+    return this.#prepared(batch, this.#watch)
+  }
+
+  *#prepared(batch: Batch, watch: Watch | undefined): Steps<Replies> {
+    return yield* this.#unblockAfter(this.#start(batch, watch))
   }
 
   /** Executes the batch on another database without a pause. It ignores the watch, which an earlier run could have broken. */
@@ -90,9 +96,12 @@ export class Executor implements Store {
   }
 
   /** Blocked clients get what a batch has added before the next batch can take it. */
-  *#thenUnblock(begin: () => Work): Steps<Replies> {
+  thenUnblock(work: Work): Work {
+    return isSteps(work) || this.client.server.blocking.isDue ? this.#unblockAfter(work) : work
+  }
+
+  *#unblockAfter(work: Work): Steps<Replies> {
     const { blocking } = this.client.server
-    const work = begin()
     const replies = isSteps(work) ? yield* work : work
     if (blocking.isDue) yield* blocking.serve()
     return replies

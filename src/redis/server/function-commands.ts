@@ -18,7 +18,7 @@ import { notAllowed, unknownSubcommand } from './errors.ts'
 import { noLibraries, systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
 import { Request } from './request.ts'
 import { notBusy } from './script-cache-commands.ts'
-import { inList, isError, ok } from './store.ts'
+import { executeOn, inList, isError, ok } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
 
 /** Stands for any request that adds data. */
@@ -64,7 +64,8 @@ function atLeader(word: string, handler: Handler): Subcommands[string] {
     const system = systemKeysOf(client)
     if (system !== undefined) return inList(withSystemKeys(system, (keys) => handler(client, keys, args)))
     const batch = { requests: [new Request(['FUNCTION', word, ...args])], isTransaction: false }
-    return client.server.consistent?.storeFor(client).execute([batch], 'structured') ?? [noLibraries]
+    const store = client.server.consistent?.storeFor(client)
+    return store === undefined ? [noLibraries] : executeOn(store, [batch], 'structured')
   }
 }
 

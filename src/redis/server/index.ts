@@ -6,8 +6,8 @@
  * `Executor`, runs it on the `Database` of this node. The connection sends the reply when `Storage` reports it durable.
  *
  * For a consistent database, the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a
- * `StandIn` runs it through an `Executor`. Steps, promises and the checks of each layer cost more than a GET or SET itself. So a
- * pipeline of quick requests takes a short cut at the leader, if nothing is on that would make it pause: `StandIn.runQuick`.
+ * `StandIn` runs it through an `Executor`. Generators and promises cost more than a GET or SET itself. So each layer returns
+ * plain replies or calls back, and only work that must pause or wait makes steps or a promise.
  *
  * Invariants
  * 1. The requests of a connection run in order, and their replies leave in the same order.
@@ -57,9 +57,10 @@ export {
   type Batch,
   type ConsistentStore,
   type Database,
+  type Done,
+  executeOn,
   isError,
   isReady,
-  type Later,
   ok,
   type Replies,
   replyBytesMax,

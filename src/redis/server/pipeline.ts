@@ -6,11 +6,11 @@ import { withLoadedScripts } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { runSessionCommand } from './session-commands.ts'
 import {
-  alone,
   type Batch,
   type ConsistentStore,
+  type Done,
+  executeOn,
   isReady,
-  type Later,
   type Replies,
   type Work,
 } from './store.ts'
@@ -28,8 +28,7 @@ export class Pipeline {
   readonly #client: Client
   #store: ConsistentStore | undefined
   #items: Item[] = []
-  /** While it has only quick requests, they are here instead of in `#items`. */
-  #quick: Request[] = []
+  #batchCount = 0
   #itemBytes = 0
   #watchedBytes = 0
 
@@ -38,11 +37,11 @@ export class Pipeline {
   }
 
   get isEmpty(): boolean {
-    return this.#items.length + this.#quick.length === 0
+    return this.#items.length === 0
   }
 
   get hasRoom(): boolean {
-    return this.#items.length + this.#quick.length < itemCountMax && this.#itemBytes < heldBytesMax
+    return this.#items.length < itemCountMax && this.#itemBytes < heldBytesMax
   }
 
   /** An estimate of the memory of the requests and the watched keys. */
@@ -51,35 +50,32 @@ export class Pipeline {
   }
 
   add(item: Item): void {
-    this.#endQuick()
     this.#items.push(item)
-    this.#itemBytes += bytesOf(item)
+    if (!isBatch(item)) return
+    this.#batchCount++
+    for (const request of item.requests) this.#itemBytes += request.heldBytes
   }
 
-  /** Adds a quick request that has the right number of arguments. */
-  addQuick(request: Request): void {
-    if (this.#items.length === 0) this.#quick.push(request)
-    else this.#items.push(alone(request))
-    this.#itemBytes += request.heldBytes
-  }
-
-  /** Like `flush`, by `ConsistentStore.executeQuick`. Undefined: call `flush`. */
-  flushQuick(later: Later): readonly Reply[] | 'later' | undefined {
-    if (this.#quick.length === 0) return undefined
-    const replies = this.#open().executeQuick?.(this.#quick, (found) =>
-      later(
-        isReady(found) ? this.#takeQuick(found) : found.then((ready) => this.#takeQuick(ready), failPipeline),
-      ),
-    )
-    return typeof replies === 'object' ? this.#takeQuick(replies) : replies
-  }
-
-  /** The replies to the first items. The leader may leave the others for the next call. */
-  flush(): Replies {
-    this.#endQuick()
-    const batches = this.#items.filter(isBatch)
-    const replies = batches.length === 0 ? [] : this.#open().execute(batches, this.#form())
-    return isReady(replies) ? this.#take(replies) : replies.then((ready) => this.#take(ready), failPipeline)
+  /**
+   * The replies to the first items: the leader may leave the others for the next call. Undefined if `later` will get them. Call
+   * it in a task of `Turns`, and add nothing until they are there.
+   */
+  flush(later: Done): Replies | undefined {
+    if (this.#batchCount === 0) return this.#take([])
+    const items = this.#items
+    const batches = this.#batchCount === items.length ? (items as Batch[]) : items.filter(isBatch)
+    let atOnce: Replies | undefined
+    let hasReturned = false
+    const done: Done = (replies) => {
+      const taken = isReady(replies)
+        ? this.#take(replies)
+        : replies.then((ready) => this.#take(ready), failPipeline)
+      if (hasReturned) later(taken)
+      else atOnce = taken
+    }
+    this.#open().execute(batches, done, this.#form())
+    hasReturned = true
+    return atOnce
   }
 
   /** Runs a batch that cannot travel with others. The pipeline must be empty. */
@@ -88,7 +84,8 @@ export class Pipeline {
     const [first] = requests
     if (first?.command.name === 'WATCH')
       this.#watchedBytes += first.heldBytes + watchedKeyBytes * first.args.length
-    if (!isTransaction || !requests.some(usesConnection)) return this.#open().execute([batch], this.#form())
+    if (!isTransaction || !requests.some(usesConnection))
+      return executeOn(this.#open(), [batch], this.#form())
     return this.#runMixed(requests)
   }
 
@@ -100,7 +97,11 @@ export class Pipeline {
   /** The commands of a transaction that use the connection run here, when the others have run at the leader. */
   async #runMixed(requests: readonly Request[]): Promise<readonly Reply[]> {
     const sent = requests.filter((request) => !usesConnection(request) || request.command.name === 'SELECT')
-    const [reply = null] = await this.#open().execute([{ requests: sent, isTransaction: true }], 'structured')
+    const [reply = null] = await executeOn(
+      this.#open(),
+      [{ requests: sent, isTransaction: true }],
+      'structured',
+    )
     if (!Array.isArray(reply)) return [reply]
     const replies = new Map(sent.map((request, at) => [request, reply[at] as Reply]))
     const all = await this.#client.server.turns.run(() => this.#complete(requests, replies))
@@ -119,30 +120,20 @@ export class Pipeline {
     return all
   }
 
-  #endQuick(): void {
-    if (this.#quick.length === 0) return
-    this.#items = this.#quick.map(alone)
-    this.#quick = []
-  }
-
-  #takeQuick(replies: readonly Reply[]): readonly Reply[] {
-    this.#quick = replies.length === this.#quick.length ? [] : this.#quick.slice(replies.length)
-    this.#itemBytes = 0
-    for (const request of this.#quick) this.#itemBytes += request.heldBytes
-    return replies
-  }
-
+  /** Removes the items that have their replies, and returns these in order. */
   #take(replies: readonly Reply[]): readonly Reply[] {
+    const items = this.#items
+    this.#items = []
+    this.#batchCount = 0
+    this.#itemBytes = 0
+    if (replies.length === items.length) return replies
     const taken: Reply[] = []
-    let [itemCount, batchCount] = [0, 0]
-    for (const item of this.#items) {
-      if (!isBatch(item)) taken.push(...item)
-      else if (batchCount < replies.length) taken.push(replies[batchCount++] as Reply)
-      else break
-      itemCount++
+    let batchCount = 0
+    for (const item of items) {
+      if (isBatch(item) && batchCount < replies.length) taken.push(replies[batchCount++] as Reply)
+      else if (!isBatch(item) && this.isEmpty) taken.push(...item)
+      else this.add(item)
     }
-    this.#items = this.#items.slice(itemCount)
-    this.#itemBytes = this.#items.reduce((sum, item) => sum + bytesOf(item), 0)
     return taken
   }
 
@@ -172,10 +163,4 @@ function failPipeline(cause: unknown): never {
 
 function isBatch(item: Item): item is Batch {
   return !Array.isArray(item)
-}
-
-function bytesOf(item: Item): number {
-  let bytes = 0
-  if (isBatch(item)) for (const request of item.requests) bytes += request.heldBytes
-  return bytes
 }

@@ -5,7 +5,7 @@ import { systemDatabase } from '../dataset/index.ts'
 import { LibraryCopy, type SystemKeys } from '../scripting/index.ts'
 import type { Client } from './client.ts'
 import { Request } from './request.ts'
-import { type Batch, type ConsistentStore, isError, type Replies } from './store.ts'
+import { type Batch, type ConsistentStore, executeOn, isError, type Replies } from './store.ts'
 
 export const noLibraries: Reply = {
   error: 'ERR Functions need the consistent databases, which this server lacks',
@@ -45,7 +45,7 @@ export function withLoadedScripts({ server: { scripts } }: Client, store: Consis
         requests: [new Request(['SCRIPT', ...loadOf(scripts.sourceOf(sha), sha)])],
         isTransaction: false,
       }))
-      const replies = await store.execute(loads, 'structured')
+      const replies = await executeOn(store, loads, 'structured')
       const failure = replies.find(
         (reply) => isError(reply) && /^(CLUSTERDOWN|OUTCOMEUNKNOWN)/.test(reply.error),
       )
@@ -55,13 +55,14 @@ export function withLoadedScripts({ server: { scripts } }: Client, store: Consis
     }
     return undefined
   }
+  const afterSharing = async (batches: readonly Batch[], form?: 'structured'): Promise<readonly Reply[]> => {
+    const failure = await share()
+    return failure === undefined ? executeOn(store, batches, form) : batches.map(() => failure)
+  }
   return {
-    executeQuick: (requests, later) => store.executeQuick?.(requests, later),
-    execute: (batches, form) => {
-      if (scripts.unshared.size === 0 || !batches.some(usesScriptCache)) return store.execute(batches, form)
-      return share().then((failure) =>
-        failure === undefined ? store.execute(batches, form) : batches.map(() => failure),
-      )
+    execute: (batches, done, form) => {
+      if (scripts.unshared.size > 0 && batches.some(usesScriptCache)) done(afterSharing(batches, form))
+      else store.execute(batches, done, form)
     },
     unwatch: () => store.unwatch(),
   }

@@ -142,33 +142,17 @@ export class Session {
     return refusal.then((found) => server.turns.run(() => this.#admit(request, found)))
   }
 
-  /** Adds the request to the pipeline if it can travel with others. Its reply is then among those of `flush`. */
+  /** Adds the request to the pipeline if it can travel with others. Its reply is then among those of `Pipeline.flush`. */
   gather(request: Request): boolean {
     if (!this.client.isConsistent || !this.#canTravel(request)) return false
     if (this.client.status.mutedCount > 0 || this.#isPaused(request)) return false
     if (this.#lacksLease(request) || this.client.login.refusalOf(request) !== undefined) return false
-    if (request.isQuick && request.hasRightArity && this.#isPlain) {
-      this.pipeline.addQuick(request)
-      return true
-    }
     this.#isGathering = true
     const replies = this.#admit(request, undefined)
     this.#isGathering = false
     assert(isReady(replies), 'a gathered request waits only in the pipeline')
     if (replies !== noReplies) this.pipeline.add(replies)
     return true
-  }
-
-  /** `#admit` would pass a data command on as it is. */
-  get #isPlain(): boolean {
-    const { client } = this
-    if (this.#transaction !== undefined || client.sharding !== undefined) return false
-    return client.subscriptions.count === 0 && client.server.tracking.of(client) === undefined
-  }
-
-  /** The replies to the first requests of the pipeline. Call it like `run`. */
-  flush(): Replies {
-    return this.pipeline.flush()
   }
 
   #canTravel({ args, command }: Request): boolean {

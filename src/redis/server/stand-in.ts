@@ -1,12 +1,13 @@
-import { finish, isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
+import { isSteps, type NodeId, present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { Client, type Link, type ServerState } from './client.ts'
 import { Executor } from './executor.ts'
 import type { Login } from './login.ts'
-import { beginning, record, rejected } from './observation.ts'
+import { rejected } from './observation.ts'
 import type { Request } from './request.ts'
 import { type Batch, isReady, ok, type Replies, type Work, watchBroken } from './store.ts'
+import { quickPerClockRead } from './turns.ts'
 import type { Presence } from './waiting-clients.ts'
 
 /** A pipeline, with the state of the connection that its commands depend on. */
@@ -31,12 +32,20 @@ export interface Caller {
   isCutOff(): boolean
 }
 
+/** The progress of a call. */
+interface Run {
+  readonly call: PipelineCall
+  readonly goesOn: () => boolean
+  readonly replies: Reply[]
+  /** Of `replies`. */
+  bytes: number
+  quickCount: number
+  /** Set when no further batch runs. */
+  result: Replies | undefined
+}
+
 /** The rest of a pipeline waits for the next call when the replies have this size. */
 const repliesBytesMax = 4 * 1024 * 1024
-/** A pause reads the clock, which costs a tenth of a GET. */
-const quickPerStep = 16
-/** A quick request adds less memory than this to that of its arguments. */
-const quickGrowthBytesMax = 2_048
 const nothing = (): void => undefined
 const alwaysHere = (): Presence => 'here'
 
@@ -72,78 +81,68 @@ export class StandIn {
 
   /**
    * The replies to the first batches, one each. A promise if the only batch has blocked. `goesOn` is called between batches, and
-   * ends the run if it returns false.
+   * ends the run if it returns false. Call it in `Turns.runIsolated`.
    */
-  *run(call: PipelineCall, goesOn: () => boolean): Steps<Replies> {
+  run(call: PipelineCall, goesOn: () => boolean): Work {
     const { client } = this
-    const { blocking } = client.server
     client.databaseNumber = call.databaseNumber
     client.version = call.version
     client.name = call.name
     client.isNoLoop = call.isNoLoop
     client.tracksScripts = call.tracksScripts
-    const quick =
-      call.isNoLoop || !call.batches.every(isQuick)
-        ? undefined
-        : this.runQuick(call.batches.map(firstOf), call)
-    if (quick !== undefined) return quick
-    const all: Reply[] = []
-    let [bytes, quickCount] = [0, 0]
-    for (const batch of call.batches) {
-      const limit = this.#evictionBefore(batch)
-      if (limit !== undefined) yield* limit.evict()
-      const work = this.#start(batch, call.watchCount)
-      const replies = isSteps(work) ? yield* work : work
-      if (batch.isTransaction && this.isWatching) this.unwatch()
-      if (blocking.isDue) yield* blocking.serve()
-      if (!isReady(replies)) return replies
-      if (all.push(replies[0] as Reply) === call.batches.length) break
-      bytes += sizeOfReply(replies[0] as Reply, repliesBytesMax)
-      if (bytes >= repliesBytesMax) break
-      if (isQuick(batch) && ++quickCount < quickPerStep) continue
-      quickCount = 0
-      yield
-      if (!goesOn()) break
-    }
-    return all
-  }
-
-  /**
-   * Like `run`, for quick requests, whose only key comes first. Undefined, and nothing has run, if they could cause work that
-   * needs steps: notifications, an eviction, or the service of blocked clients.
-   */
-  runQuick(
-    requests: readonly Request[],
-    caller: Pick<PipelineCall, 'databaseNumber' | 'name'>,
-  ): readonly Reply[] | undefined {
-    const { client } = this
-    const { blocking, publisher } = client.server
-    const { databaseNumber } = caller
-    client.databaseNumber = databaseNumber
-    client.name = caller.name
-    let growthBytes = 0
-    for (const request of requests) {
-      if (blocking.awaits(databaseNumber, request.args[1] ?? '')) return undefined
-      if (request.command.access === 'write') growthBytes += request.heldBytes + quickGrowthBytesMax
-    }
-    if (publisher.classes.setting !== '' || (growthBytes > 0 && !client.hasRoomFor(growthBytes)))
-      return undefined
-    const database = client.server.databaseOf(databaseNumber)
-    const all: Reply[] = []
-    let bytes = 0
-    for (const request of requests) {
-      const beganMs = beginning(client, request, 'toplevel')
-      const reply = record(client, request, beganMs, finish(database.start(request)))
-      all.push(reply)
-      bytes += sizeOfReply(reply, repliesBytesMax)
-      if (bytes >= repliesBytesMax) break
-    }
-    return all
+    const run: Run = { call, goesOn, replies: [], bytes: 0, quickCount: 0, result: undefined }
+    const steps = this.#proceed(run)
+    return run.result ?? this.#proceedInSteps(run, steps)
   }
 
   unwatch(): void {
     this.#watchCount = 0
     this.#executor.unwatch()
+  }
+
+  /** Runs batches until there is a result, or until one has steps. These are returned, and must end before the next call. */
+  #proceed(run: Run): Steps<void> | undefined {
+    while (run.result === undefined) {
+      const batch = run.call.batches[run.replies.length] as Batch
+      const work = this.#execute(batch, run.call.watchCount)
+      const steps = isSteps(work) ? this.#collectAfter(run, batch, work) : this.#collect(run, batch, work)
+      if (steps !== undefined) return steps
+    }
+    return undefined
+  }
+
+  *#proceedInSteps(run: Run, first: Steps<void> | undefined): Steps<Replies> {
+    for (let steps = first; steps !== undefined; steps = this.#proceed(run)) yield* steps
+    return present(run.result, 'a run without further steps has ended')
+  }
+
+  /** Takes the reply to a batch, and decides whether the run ends, pauses or goes on. */
+  #collect(run: Run, batch: Batch, replies: Replies): Steps<void> | undefined {
+    if (batch.isTransaction && this.isWatching) this.unwatch()
+    if (!isReady(replies)) run.result = replies
+    else if (isCompleteWith(run, replies[0] as Reply)) run.result = run.replies
+    else if (!isQuick(batch) || ++run.quickCount % quickPerClockRead === 0) {
+      if (this.client.server.turns.isSliceOver) return pause(run)
+      askToGoOn(run)
+    }
+    return undefined
+  }
+
+  *#collectAfter(run: Run, batch: Batch, work: Steps<Replies>): Steps<void> {
+    const steps = this.#collect(run, batch, yield* work)
+    if (steps !== undefined) yield* steps
+  }
+
+  #execute(batch: Batch, watchCount: number): Work {
+    const limit = this.#evictionBefore(batch)
+    const work =
+      limit === undefined ? this.#start(batch, watchCount) : this.#evictAndStart(limit, batch, watchCount)
+    return this.#executor.thenUnblock(work)
+  }
+
+  *#evictAndStart(limit: MemoryLimit, batch: Batch, watchCount: number): Steps<Replies> {
+    yield* limit.evict()
+    return yield* stepsOf(this.#start(batch, watchCount))
   }
 
   /** The counts of the watches differ if another leader has taken one, and then changes may have gone unnoticed. */
@@ -186,8 +185,20 @@ export class StandIn {
   }
 }
 
-function firstOf({ requests }: Batch): Request {
-  return requests[0] as Request
+/** Adds the reply. Returns whether it is the last one of this call. */
+function isCompleteWith(run: Run, reply: Reply): boolean {
+  if (run.replies.push(reply) === run.call.batches.length) return true
+  run.bytes += sizeOfReply(reply, repliesBytesMax)
+  return run.bytes >= repliesBytesMax
+}
+
+function* pause(run: Run): Steps<void> {
+  yield
+  askToGoOn(run)
+}
+
+function askToGoOn(run: Run): void {
+  if (!run.goesOn()) run.result = run.replies
 }
 
 function isQuick({ requests, isTransaction }: Batch): boolean {

@@ -106,21 +106,19 @@ export interface SlotKeys {
 /** The consistent databases, as the session of one client sees them. */
 export interface ConsistentStore {
   /**
-   * Executes a pipeline at the leader. The result has the replies of the first batches, at least one. A batch that may block, a
+   * Executes a pipeline at the leader. `done` gets the replies of the first batches, at least one. A batch that may block, a
    * WATCH and a transaction with a watch travel alone. Call it only after the previous pipeline has settled. Replies may
    * come `encoded`, unless `form` says otherwise.
    */
-  execute(batches: readonly Batch[], form?: 'structured'): Replies
-  /**
-   * Like `execute`, for quick requests at a leader on this node, without steps or promises. Call it in a task of `Turns`.
-   * Undefined: nothing has run, and they need `execute`.
-   */
-  executeQuick?(requests: readonly Request[], later: Later): readonly Reply[] | 'later' | undefined
+  execute(batches: readonly Batch[], done: Done, form?: 'structured'): void
   unwatch(): void
 }
 
-/** Gets the replies of a call that has returned `later`: once, and outside of any task. It must not throw. */
-export type Later = (replies: Replies) => void
+/**
+ * Gets the replies to a pipeline, once: during the call, or later and outside of any task. It must not throw. It is a callback
+ * because a promise in each layer would cost more than a GET or SET itself. Rare work passes its promise.
+ */
+export type Done = (replies: Replies) => void
 
 /** The limit for the replies to one request. The longest string fits, with much else. */
 export const replyBytesMax: number = 96 * 1024 * 1024
@@ -131,6 +129,21 @@ export const watchBroken: Reply = { noList: true }
 
 export function alone(request: Request): Batch {
   return { requests: [request], isTransaction: false }
+}
+
+/** `ConsistentStore.execute`, for a caller that can afford a promise. Replies that are ready at once need none. */
+export function executeOn(store: ConsistentStore, batches: readonly Batch[], form?: 'structured'): Replies {
+  let found: Replies | undefined
+  let done: Done = (replies) => {
+    found = replies
+  }
+  store.execute(batches, (replies) => done(replies), form)
+  return (
+    found ??
+    new Promise((resolve) => {
+      done = resolve
+    })
+  )
 }
 
 export function isReady(replies: Replies): replies is readonly Reply[] {

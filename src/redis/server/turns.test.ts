@@ -115,3 +115,18 @@ test('a popped element reaches its blocked client, also if the timeout fires mea
   await writer.run('RPUSH jobs a')
   assert.equal(await popped, '*2 $4 jobs $1 a')
 })
+
+test('what isolated work begins waits for its end, also before its first step', async () => {
+  const clock = workClock()
+  const turns = new Turns(clock, () => () => undefined)
+  function* long(names: string): Steps<void> {
+    for (const name of names) yield clock.work(name, 1)
+  }
+  let inner: unknown
+  await turns.runIsolated(() => {
+    inner = turns.run(() => long('xyz'))
+    return long('abc')
+  })
+  await inner
+  assert.equal(clock.events.join('').replaceAll('|', ''), 'abcxyz')
+})

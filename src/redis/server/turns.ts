@@ -9,6 +9,8 @@ const sliceMs = 2
  */
 const overrunMs = 25
 const restMsMax = 400
+/** Reading the clock costs a tenth of a GET, so quick requests share one reading. */
+export const quickPerClockRead = 16
 
 /** It must not throw. */
 type Task = () => void
@@ -52,7 +54,12 @@ export class Turns {
 
   /** The running task must end, and take another turn for the rest. */
   get isOver(): boolean {
-    return this.#isInSteps || this.#time.monotonicMs() >= this.#endMs
+    return this.#isInSteps || this.isSliceOver
+  }
+
+  /** Steps would pause now. */
+  get isSliceOver(): boolean {
+    return this.#time.monotonicMs() >= this.#endMs
   }
 
   /** The result of `work`, which may use the data. It is a promise if the work has to wait or pause. */
@@ -67,6 +74,21 @@ export class Turns {
       })
     }
     return this.#runFirst(() => this.run(work))
+  }
+
+  /**
+   * Like `run`, for work that runs several commands before its first step. What these pass to `run` waits for its end, as it
+   * does in steps. Otherwise that could pause, and the next command would run in the middle of it.
+   */
+  runIsolated<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
+    return this.run(() => {
+      this.#isInSteps = true
+      try {
+        return work()
+      } finally {
+        this.#isInSteps = false
+      }
+    })
   }
 
   #enter(task: Task, queue: Set<Task>): void {

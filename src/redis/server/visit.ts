@@ -30,7 +30,9 @@ export class Visit {
     const next = (): Replies => {
       while (waiting.length > 0 && pipeline.hasRoom && session.gather(waiting.at(-1) as Request))
         waiting.pop()
-      return pipeline.isEmpty ? session.run(waiting.pop() as Request) : session.flush()
+      if (pipeline.isEmpty) return session.run(waiting.pop() as Request)
+      const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
+      return pipeline.flush(resolve) ?? promise
     }
     client.databaseNumber = databaseNumber
     const replies: Reply[] = []

@@ -1,7 +1,13 @@
 // FLUSHALL empties the databases of its client's mode. While both modes are in use, those of the other one follow before the
 // reply.
 import type { Reply } from '../../redis/codec/index.ts'
-import { type Batch, type ConsistentStore, isError, type Replies } from '../../redis/server/index.ts'
+import {
+  type Batch,
+  type ConsistentStore,
+  executeOn,
+  isError,
+  type Replies,
+} from '../../redis/server/index.ts'
 
 /** Undefined: the other mode is not in use. */
 export type FlushOthers = () => Promise<Reply> | undefined
@@ -15,11 +21,11 @@ export function hasFlushAll({ requests }: Batch): boolean {
 export function withFlushAll(store: ConsistentStore, flushOthers: FlushOthers): ConsistentStore {
   return {
     unwatch: () => store.unwatch(),
-    executeQuick: (requests, later) => store.executeQuick?.(requests, later),
-    execute(batches, form) {
+    execute(batches, done, form) {
       const at = batches.findIndex(hasFlushAll)
-      if (at !== 0) return store.execute(at < 0 ? batches : batches.slice(0, at), form)
-      return thenFlush(batches[0] as Batch, store.execute(batches.slice(0, 1), 'structured'), flushOthers)
+      if (at !== 0) store.execute(at < 0 ? batches : batches.slice(0, at), done, form)
+      else
+        done(thenFlush(batches[0] as Batch, executeOn(store, batches.slice(0, 1), 'structured'), flushOthers))
     },
   }
 }
