@@ -5,7 +5,7 @@ import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
 import { publish, pubsubSubcommands } from './channel-commands.ts'
 import type { Call, Client } from './client.ts'
 import { holdsTooMuch } from './errors.ts'
-import { beginning, ended, rejected, showToMonitors } from './observation.ts'
+import { beginning, type Context, ended, rejected, showToMonitors } from './observation.ts'
 import type { Request } from './request.ts'
 import { runScript } from './script-commands.ts'
 import { runSessionCommand } from './session-commands.ts'
@@ -135,20 +135,18 @@ export class Executor implements Store {
 
 function start(call: Call, { requests, isTransaction }: Batch, watch: Watch | undefined): Work {
   if (isTransaction) return runTransaction({ ...call, isInTransaction: true }, requests, watch)
-  return startRequest(call, requests[0] as Request)
+  return startRequest(call, requests[0] as Request, 'toplevel')
 }
 
-function startRequest(call: Call, request: Request): Work {
-  const beganMs = beginning(call.client, request, 'toplevel')
-  return ended(call.client, request, beganMs, dispatch(call, request))
+/** Each command on data runs here: alone, in a transaction, or called by a script. */
+function startRequest(call: Call, request: Request, context: Context): Work {
+  const beganMs = beginning(call.client, request, context)
+  return ended(call.client, request, beganMs, dispatch(call, request, context))
 }
 
-function dispatch(call: Call, request: Request): Work {
+function dispatch(call: Call, request: Request, context: Context): Work {
   const { command, args } = request
-  // Only MEMORY USAGE is about a key.
-  if (command.name === 'MEMORY' && args.length > 1 && request.subcommand?.name !== 'memory|usage')
-    return runSessionCommand(call.client, request)
-  if (command.kind === 'data' || command.kind === 'unknown') {
+  if (runsOnKeyspace(request, context)) {
     const work = call.database.start(request)
     return isSteps(work) ? inList(work) : [work]
   }
@@ -156,8 +154,7 @@ function dispatch(call: Call, request: Request): Work {
   if (problem !== undefined) return [problem]
   switch (command.kind) {
     case 'script':
-      if (!call.client.tracksScripts) return [runScript(call, request)]
-      return [call.client.server.tracking.runScript(call, request, (tracked) => runScript(tracked, request))]
+      return [evaluate(call, request)]
     case 'blocking':
       return runBlockingCommand(call, request)
     case 'wait':
@@ -166,9 +163,24 @@ function dispatch(call: Call, request: Request): Work {
       return inList(publish(call.client, request))
     case 'pubsub':
       return runSubcommand(pubsubSubcommands, call.client, request)
-    case 'session':
+    default:
       return runSessionCommand(call.client, request)
   }
+}
+
+function runsOnKeyspace(request: Request, context: Context): boolean {
+  const { command, args } = request
+  // A script cannot wait, neither in XREAD nor for other nodes.
+  if (context === 'lua') return command.data !== undefined
+  // Only MEMORY USAGE is about a key.
+  if (command.name === 'MEMORY' && args.length > 1) return request.subcommand?.name === 'memory|usage'
+  return command.kind === 'data' || command.kind === 'unknown'
+}
+
+function evaluate(call: Call, request: Request): Reply {
+  const { tracksScripts, server } = call.client
+  if (!tracksScripts) return runScript(call, request, startRequest)
+  return server.tracking.runScript(call, request, (tracked) => runScript(tracked, request, startRequest))
 }
 
 /** As in Redis, permissions are checked again: they may have been revoked since a request was queued. */
@@ -185,7 +197,7 @@ function* runTransaction(call: Call, requests: readonly Request[], watch: Watch 
     const isFull = mayWrite && server.isTooMuch(server.writtenBytes() - writtenBefore)
     const refusal = login.refusalOf(request) ?? (isFull ? holdsTooMuch : undefined)
     if (refusal !== undefined) rejected(call.client, request, refusal, 'multi')
-    const replies = refusal === undefined ? yield* stepsOf(startRequest(call, request)) : [refusal]
+    const replies = refusal === undefined ? yield* stepsOf(startRequest(call, request, 'multi')) : [refusal]
     // Replies that are too large to be sent are not kept.
     all.push(bytesLeft < 0 && isReady(replies) ? [replyTooLarge] : replies)
     if (isReady(replies)) bytesLeft -= sizeOfReply(replies, bytesLeft)

@@ -10,7 +10,7 @@ import { describeClient } from './client-line.ts'
 import type { Request } from './request.ts'
 import { isError, isReady, type Replies, type Work } from './store.ts'
 
-type Context = 'toplevel' | 'multi' | 'lua'
+export type Context = 'toplevel' | 'multi' | 'lua'
 
 /** Reading the clock costs a tenth of a GET, so only one in so many quick commands, or calls of a script, is timed. */
 const callsPerTiming = 16
@@ -43,12 +43,6 @@ export function ended(client: Client, request: Request, beganMs: number, work: W
     )
   }
   return work
-}
-
-/** The same for a command that has its reply at once, such as one that a script has called. */
-export function record(client: Client, request: Request, beganMs: number, reply: Reply): Reply {
-  count(client, request, beganMs, reply)
-  return reply
 }
 
 function count(client: Client, request: Request, beganMs: number, reply: Reply | undefined): void {

@@ -1,16 +1,17 @@
-import { afterSteps, assert, isSteps, type Steps } from '../../base/util/index.ts'
+import { afterSteps, assert, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotOf } from '../crdt/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
-import { publish } from './channel-commands.ts'
 import type { Call } from './client.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
-import { beginning, record, rejected } from './observation.ts'
+import { rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 import { Request } from './request.ts'
-import { runSessionCommand } from './session-commands.ts'
 import { refusalInScript } from './sharding.ts'
-import { isReady, type Replies } from './store.ts'
+import { isReady, type Replies, type Work } from './store.ts'
+
+/** Runs a command of a script as it runs any other. */
+type Start = (call: Call, request: Request, context: 'lua') => Work
 
 const otherSlot: Reply = {
   error:
@@ -18,7 +19,7 @@ const otherSlot: Reply = {
 }
 
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
-export function runScript(call: Call, { args, command }: Request): Reply {
+export function runScript(call: Call, { args, command }: Request, start: Start): Reply {
   const { client, database } = call
   const { login, server } = client
   const slot = Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
@@ -28,8 +29,11 @@ export function runScript(call: Call, { args, command }: Request): Reply {
     system: systemKeysOf(client),
     call: (called) => {
       const request = new Request(called)
-      if (client.sharding !== undefined) return refusalInScript(request, slot) ?? runCommand(call, request)
-      return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : runCommand(call, request)
+      if (client.sharding !== undefined)
+        return refusalInScript(request, slot) ?? runCommand(call, request, start)
+      return server.peers.isSharded() && isOutside(request, slot)
+        ? otherSlot
+        : runCommand(call, request, start)
     },
     refused: (called, refusal) => rejected(client, new Request(called), refusal, 'lua'),
     mayCall: (called) => {
@@ -72,7 +76,7 @@ function isOutside(request: Request, slot: number | undefined): boolean {
   return request.keys?.some((key) => slotOf(key) !== slot) ?? true
 }
 
-function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
+function runCommand(call: Call, request: Request, start: Start): Reply | Steps<Reply> {
   const { command } = request
   const refusal = call.client.login.refusalOf(request)
   if (refusal !== undefined) {
@@ -89,22 +93,7 @@ function runCommand(call: Call, request: Request): Reply | Steps<Reply> {
     return {
       error: `ERR ${command.name.toLowerCase()} command is not allowed with BLOCK option from scripts`,
     }
-  const beganMs = beginning(call.client, request, 'lua')
-  const work = dispatch(call, request)
-  if (isSteps(work)) return afterSteps(work, (reply) => record(call.client, request, beganMs, reply))
-  return record(call.client, request, beganMs, work)
-}
-
-function dispatch(call: Call, request: Request): Reply | Steps<Reply> {
-  const { command } = request
-  if (command.data !== undefined) return call.database.start(request)
-  if (command.kind === 'publish') return publish(call.client, request)
-  const work = runSessionCommand(call.client, request)
-  return isSteps(work) ? replyAfter(work) : replyIn(work)
-}
-
-function* replyAfter(steps: Steps<Replies>): Steps<Reply> {
-  return replyIn(yield* steps)
+  return afterSteps(start(call, request, 'lua'), replyIn)
 }
 
 function replyIn(replies: Replies): Reply {
