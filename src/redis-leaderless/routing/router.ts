@@ -67,10 +67,6 @@ export class Router implements Store {
     return routed instanceof Promise ? routed.then((reply) => [reply]) : [routed]
   }
 
-  direct(): Store | undefined {
-    return this.#options.forwarder.isSharded ? undefined : this.#next.direct?.()
-  }
-
   watch(keys: readonly string[]): Work {
     if (!this.#options.forwarder.isSharded) return this.#next.watch(keys)
     return this.#watchDigests(keys).then((reply) => [reply])

@@ -70,11 +70,6 @@ export class Coordinator implements Store {
     return this.#afterPending(batch, () => this.#runHere(batch))
   }
 
-  direct(): Store | undefined {
-    const { cas, antiEntropy } = this.#options
-    return cas.isUnused && antiEntropy.isAlone && this.#isLocal ? this.#executor : undefined
-  }
-
   get #isLocal(): boolean {
     return this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
   }

@@ -41,8 +41,6 @@ export class Session {
   /** The requests on their way to the leader of the consistent databases. */
   readonly pipeline: Pipeline
   readonly #store: Store
-  #direct: Store | undefined
-  #directTask = -1
   /** The last task in which this node held the access lease. The requests of a task arrived before it began. */
   #leasedTask = -1
   #isGathering = false
@@ -231,8 +229,6 @@ export class Session {
 
   #send(batch: Batch): Replies {
     if (!this.client.isConsistent) {
-      if (!batch.isTransaction && batch.requests[0]?.isQuick === true)
-        return this.#quickStore().execute(batch)
       return callsFunction(batch)
         ? afterLibraries(this.client, () => this.#store.execute(batch))
         : this.#store.execute(batch)
@@ -242,14 +238,6 @@ export class Session {
     if (!this.#isGathering) return this.pipeline.runAlone(batch)
     this.pipeline.add(batch)
     return noReplies
-  }
-
-  /** The requests of a pipeline ask the chain of stores once. */
-  #quickStore(): Store {
-    const { taskCount } = this.client.server.turns
-    if (taskCount !== this.#directTask) this.#direct = this.#store.direct?.()
-    this.#directTask = taskCount
-    return this.#direct ?? this.#store
   }
 
   #refuse(request: Request, refusal: Reply): Replies {

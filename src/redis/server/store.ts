@@ -24,8 +24,6 @@ export interface Batch {
 export interface Store {
   /** Call it in a task of `Turns`, and only after the previous batch has settled. It may reject with a QuorateError. */
   execute(batch: Batch): Replies
-  /** The last store of the chain, if all others would pass it each quick request as it is. It holds until the task ends. */
-  direct?(): Store | undefined
   /** Makes the next transaction abort if one of these keys changes before it. */
   watch(keys: readonly string[]): Work
   unwatch(): void

@@ -46,10 +46,6 @@ export class FencedStore implements Store {
     return isReady(replies) || !mayBlock(batch) ? replies : this.#whileBlocked(batch, replies)
   }
 
-  direct(): Store | undefined {
-    return this.#options.keeper.fence === 'none' ? this.#next.direct?.() : undefined
-  }
-
   watch(keys: readonly string[]): Work {
     this.#isWatching = true
     return this.#next.watch(keys)
