@@ -137,6 +137,7 @@ export class RedisMachine implements StateMachine<void> {
     const child = splitIn(command)
     if (child !== undefined) return this.#applySplit(child, index)
     const head = headOf(command)
+    // A part may have been proposed twice. And nodes of earlier releases forward theirs to the leader of a later term.
     if (head.term === term && head.sequence === this.sequence + 1) {
       if (head.isFirst) this.#parts = []
       if (head.isLast) return this.#applyUnit([...this.#parts, command], head, index)

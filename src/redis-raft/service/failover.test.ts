@@ -62,6 +62,21 @@ test('a write in flight at the death of the leader is retried, and runs once', a
   assert.equal(await story.end(reply), ':1')
 })
 
+test('a deposed leader does not pass its effects to the next one', async (t) => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  const group = present(leader.wired?.redis?.consistent.group, 'it has a replica')
+  const propose = group.propose.bind(group)
+  const { mock } = t.mock.method(group, 'propose')
+  assert.equal(await story.run(leader, 'incr count'), ':1')
+  story.isolate(leader)
+  assert.equal(await story.run(follower, 'incr count'), ':2')
+  story.cluster.network.heal()
+  assert.equal(await story.run(leader, 'incr count'), ':3')
+  const late = propose(...present(mock.calls[0], 'it has proposed').arguments)
+  await story.end(assert.rejects(late, { code: 'not-leader' }))
+})
+
 test('a job that the old leader has popped reaches its worker through the log', async () => {
   const story = await Story.begin()
   const [leader, follower, other] = story.roles

@@ -212,6 +212,8 @@ export class RedisGroup implements Routes {
     if (this.#leading?.leadership.isCurrent === true) return this.#leading.leadership
     if (this.#running === undefined || this.#isStopped || this.isStalled) return undefined
     const { group, machine } = this.#running
+    // Commands run before their effects are logged, so they must find exactly the committed data. An applied entry of this term
+    // shows that no earlier one can follow. At rest, no entry is half applied, and the last speculation is undone.
     if (!group.isSettledLeader || machine.appliedTerm !== group.term || !machine.isAtRest) return undefined
     this.#events.useReplica(machine, true)
     return this.#events.isLocal ? this.#lead(this.#running) : undefined

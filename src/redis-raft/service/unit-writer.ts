@@ -214,7 +214,8 @@ export class UnitWriter {
     const sequence = machine.sequence + 1
     while (!this.#isEnded && machine.sequence < sequence) {
       try {
-        await group.propose(part, { timeoutMs: waitMsMax })
+        // A deposed leader must not forward its part: each replica would store it, only to ignore it.
+        await group.propose(part, { timeoutMs: waitMsMax, leaderTerm: this.#term })
         break
       } catch (error) {
         if (!isQuorateError(error)) throw error
