@@ -72,6 +72,8 @@ export type Flag =
   | 'subscribed'
   /** Runs at once after MULTI. */
   | 'unqueued'
+  /** Refused after MULTI. */
+  | 'noMulti'
   /** Scripts may call it, as they may every data command. */
   | 'inScripts'
   /** A session command on replicated state. For a client of a consistent database, it runs at the leader. */

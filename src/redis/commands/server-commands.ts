@@ -74,7 +74,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     isSecret: (args, at) => at > 1 && isOption(args, 1, /^setuser$/i),
     subcommands: [
       [-2, 'CAT [<category>]', 'Lists the categories of commands, or the commands of one.'],
-      [-3, 'DELUSER <username> [<username> ...]', 'Deletes users of the cluster.', 'admin'],
+      [-3, 'DELUSER <username> [<username> ...]', 'Deletes users of the cluster.', 'admin', 'noMulti'],
       [-4, 'DRYRUN <username> <command> [<arg> ...]', 'Tells whether a user may run a command.', 'admin'],
       [-2, 'GENPASS [<bits>]', 'Returns a random password, by default of 256 bits.'],
       [3, 'GETUSER <username>', 'Describes the permissions of a user.', 'admin'],
@@ -85,7 +85,13 @@ const records: Readonly<Record<string, ServerCommand>> = {
         'Lists or clears the latest refusals and failed logins on this node.',
         'admin',
       ],
-      [-3, 'SETUSER <username> [<rule> ...]', 'Creates or changes a user of the cluster.', 'admin'],
+      [
+        -3,
+        'SETUSER <username> [<rule> ...]',
+        'Creates or changes a user of the cluster.',
+        'admin',
+        'noMulti',
+      ],
       [2, 'USERS', 'Lists the names of the users.', 'admin'],
       [2, 'WHOAMI', 'Returns the user of this connection.'],
     ],
@@ -186,7 +192,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     ],
   },
   REPLCONF: { ...server, arity: -1, flags: ['admin'] },
-  SYNC: { ...server, arity: 1, flags: ['admin'] },
+  SYNC: { ...server, arity: 1, flags: ['admin', 'noMulti'] },
   MIGRATE: {
     ...server,
     arity: -6,
@@ -197,7 +203,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     keyFlags: ['RW access delete'],
     isSecret: (args, at) => isOption(args, at - 1, /^auth2?$/i) || isOption(args, at - 2, /^auth2$/i),
   },
-  MONITOR: { ...server, arity: 1, flags: ['admin'] },
+  MONITOR: { ...server, arity: 1, flags: ['admin', 'noMulti'] },
   CLUSTER: {
     ...server,
     arity: -2,
@@ -217,8 +223,8 @@ const records: Readonly<Record<string, ServerCommand>> = {
   },
   ROLE: { ...server, arity: 1, flags: ['fast', 'dangerous', 'anyUser'] },
   // Other nodes and the clients of other protocols need this process.
-  SHUTDOWN: { ...server, arity: -1, flags: ['admin'], refusal: 'stop the process of the member' },
-  SAVE: { ...server, arity: -1, flags: ['admin'] },
+  SHUTDOWN: { ...server, arity: -1, flags: ['admin', 'noMulti'], refusal: 'stop the process of the member' },
+  SAVE: { ...server, arity: -1, flags: ['admin', 'noMulti'] },
   BGSAVE: { ...server, arity: -1, flags: ['admin'] },
   ASKING: {
     ...connection,
@@ -242,6 +248,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
   PFSELFTEST: { ...refused, arity: 1, group: 'hyperloglog', refusal: internals },
   PSYNC: {
     ...refused,
+    flags: [...refused.flags, 'noMulti'],
     arity: -3,
     refusal: 'a Redis cannot be a replica of Quorate. "redis-cli --rdb" copies the data once',
   },

@@ -23,6 +23,8 @@ type SubcommandFlag =
   | 'leased'
   /** Uses no key, even if its command does. */
   | 'noKey'
+  /** Refused after MULTI. The later commands of the transaction would not see a change of users. */
+  | 'noMulti'
 
 /** The usage begins with the name. */
 export type SubcommandRow = readonly [arity: number, usage: string, summary: string, ...SubcommandFlag[]]

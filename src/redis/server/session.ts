@@ -30,9 +30,6 @@ interface Transaction {
 /** The permissions of a request with more arguments are checked in steps. */
 const checkedAtOnceMax = 256
 const noReplies: Replies = []
-const neverQueued: ReadonlySet<string> = new Set(['MONITOR', 'PSYNC', 'SAVE', 'SHUTDOWN', 'SYNC'])
-/** A change of users is not part of a transaction: the next commands would not see it. */
-const neverQueuedSubcommands: ReadonlySet<string | undefined> = new Set(['acl|setuser', 'acl|deluser'])
 const notInTransaction: Reply = { error: 'ERR Command not allowed inside a transaction' }
 
 /** Admits the requests of one client, queues its transactions, and passes everything that needs data to the store. */
@@ -257,7 +254,7 @@ export class Session {
     // The requests after a failed SELECT would run in the wrong database.
     const crossing = command.name === 'SELECT' ? crossesModes(this.client, args[1] ?? '') : undefined
     if (crossing !== undefined) return this.#refuse(request, crossing)
-    if (neverQueued.has(command.name) || neverQueuedSubcommands.has(request.subcommand?.name))
+    if (command.flags.has('noMulti') || request.subcommand?.flags.includes('noMulti') === true)
       return this.#refuse(request, notInTransaction)
     if (command.name === 'MIGRATE') return this.#refuse(request, migrateIsNotAtomic)
     if (!transaction.isAborted) {
