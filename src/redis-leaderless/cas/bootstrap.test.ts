@@ -155,7 +155,10 @@ test('a node whose GC watermark is too old is asked again after a pause', async 
   let count = 0
   const bootstrap = new Bootstrap({
     local: {
-      ...{ data, acceptors, stringSizeMax: 1_000, identity: newDisk },
+      data,
+      acceptors,
+      stringSizeMax: 1_000,
+      identity: newDisk,
       handleProposer: () => assert.fail('nobody proposes'),
       durable: async () => undefined,
       send: () => undefined,

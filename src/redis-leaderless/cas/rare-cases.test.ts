@@ -81,7 +81,10 @@ test('a request that changes more than fits into an entry of the log is refused,
 test('a counter never loses its TTL, while clients of several nodes create it anew', async () => {
   const { scheduler, cluster } = open(3)
   const request = {
-    ...{ keys: ['limit'], isRead: false, waitsForExpiry: true, size: 100 },
+    keys: ['limit'],
+    isRead: false,
+    waitsForExpiry: true,
+    size: 100,
     run: (keyspace: Keyspace): Reply => {
       execute(keyspace, ['SET', 'limit', '0', 'PX', '1000', 'NX'])
       execute(keyspace, ['INCR', 'limit'])

@@ -74,7 +74,13 @@ class World {
     const [ballot, proposer] = [noBallot, new Proposer<List, List>(noBallot, votersOf(this.members.length))]
     const name = `change ${this.changes.length}`
     const change: Change = {
-      ...{ name, ballot, proposer, sent: [], above: noBallot, result: 'beaten', position: 0 },
+      name,
+      ballot,
+      proposer,
+      sent: [],
+      above: noBallot,
+      result: 'beaten',
+      position: 0,
     }
     this.changes.push(change)
     this.attempt(change)

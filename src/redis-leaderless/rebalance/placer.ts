@@ -60,7 +60,9 @@ export class Placer {
   async status(): Promise<Status> {
     const { store, antiEntropy, paxos, drain, wanted, zone } = this.#options
     const status = {
-      ...{ wanted, zone, epoch: antiEntropy.epoch },
+      wanted,
+      zone,
+      epoch: antiEntropy.epoch,
       isSettled: antiEntropy.isSynced && paxos.hasTakenOver,
       isStaying: paxos.isVoting && !drain.isLeaving,
     }

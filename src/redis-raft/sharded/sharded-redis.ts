@@ -304,8 +304,12 @@ function backendOf(channels: ShardChannels): Backend {
       atOnce: (run) => run(),
     },
     storage: {
-      ...{ isDurable: true, isDiskBehind: false, isStalled: false },
-      ...{ followKeys: nothing, followStalls: nothing, prefetch: nothing },
+      isDurable: true,
+      isDiskBehind: false,
+      isStalled: false,
+      followKeys: nothing,
+      followStalls: nothing,
+      prefetch: nothing,
       hold: () => nothing,
       whenDurable: (callback) => callback(),
       watch: () => {

@@ -27,8 +27,13 @@ const percentileCountMax = 32
 /** Each entry of the slow log can take 5 KB. */
 const logSizeMax = 10_000
 const unitBytes: Readonly<Record<string, number>> = {
-  ...{ b: 1, k: 1_000, m: 1_000 ** 2, g: 1_000 ** 3 },
-  ...{ kb: 1_024, mb: 1_024 ** 2, gb: 1_024 ** 3 },
+  b: 1,
+  k: 1_000,
+  m: 1_000 ** 2,
+  g: 1_000 ** 3,
+  kb: 1_024,
+  mb: 1_024 ** 2,
+  gb: 1_024 ** 3,
 }
 
 const effective: Readonly<Record<string, Setting>> = {

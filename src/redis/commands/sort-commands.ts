@@ -58,8 +58,12 @@ interface Item {
 /** `args`: those after the key. */
 function readSortOptions(args: readonly string[], mayStore: boolean): SortOptions | Refusal {
   let options: SortOptions = {
-    ...{ by: undefined, isReverse: false, isAlpha: false },
-    ...{ limit: [0, -1], shown: [], target: undefined },
+    by: undefined,
+    isReverse: false,
+    isAlpha: false,
+    limit: [0, -1],
+    shown: [],
+    target: undefined,
   }
   const shown: string[] = []
   for (let i = 0; i < args.length; i++) {

@@ -105,7 +105,8 @@ export function restoredImages(
   const saved = hasOnlyShards ? shards : [...shards, { group: redisGroupNumber, chunkCount: 0 }]
   // The last one reads to the end, where the reader verifies all chunks.
   return saved.map(({ group, chunkCount }, at) => ({
-    ...{ group, ...position },
+    group,
+    ...position,
     chunks: restoredSnapshot(position, at === saved.length - 1 ? chunks : nextOf(chunks, chunkCount)),
   }))
 }

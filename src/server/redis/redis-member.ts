@@ -109,7 +109,11 @@ export async function serveRedis(
     settings: config.redisSettings ?? {},
   })
   const databases: Databases = await Databases.open({
-    ...{ ...config, ...environment, ...parts, server, clusterServer },
+    ...config,
+    ...environment,
+    ...parts,
+    server,
+    clusterServer,
     flag: config.redisMode,
     flushDatabaseZero: () => local.run(['FLUSHDB'], new AbortController().signal),
   })

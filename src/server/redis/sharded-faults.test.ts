@@ -35,7 +35,10 @@ class Story {
 
   clientOf(name: string, tag: string): ConsistentClient {
     return new ConsistentClient({
-      ...{ name, scheduler: this.#cluster.scheduler, random: this.#random.fork(), thinkMs: 60 },
+      name,
+      scheduler: this.#cluster.scheduler,
+      random: this.#random.fork(),
+      thinkMs: 60,
       connect: () => this.connect(name, tag),
       roundOf: (kind) => this.#roundOf(kind + tag),
       noteLeft: () => undefined,

@@ -327,7 +327,9 @@ test('a move away ends the shard subscriptions and the cached keys of a node, an
   const [from, to] = [cluster.idOf(node), cluster.idOf(added as StoryNode)]
   await cluster.scheduler.complete(
     cluster.order(cluster.shardOf('a').group, ({ voters, epoch }) => ({
-      ...{ former: voters, epoch: epoch + 1, leader: to },
+      former: voters,
+      epoch: epoch + 1,
+      leader: to,
       voters: [to, ...voters.filter((one) => one !== from)],
     })),
   )
