@@ -193,7 +193,7 @@ stage_etcd_compare() {
 }
 
 stage_install() {
-  need_debian etcd-client etcd-server kcat strace gcc g++ make python3 libc6-dev e2fsprogs mount util-linux iproute2 iptables faketime
+  need_debian etcd-client etcd-server kcat strace gcc g++ make python3 libc6-dev e2fsprogs mount util-linux iproute2 iptables faketime curl openssl
   npm install
 }
 
