@@ -186,7 +186,7 @@ export class AntiEntropy {
 
   /** Backpressure: resolves when the local writes on their way to the peers fit into their memory. Undefined: they do now. */
   waitForBacklog(): Promise<unknown> | undefined {
-    return this.#isBacklogTooLarge()
+    return this.#links.size > 0 && this.#isBacklogTooLarge()
       ? this.#until(() => !this.#isBacklogTooLarge(), backlogWaitMsMax)
       : undefined
   }

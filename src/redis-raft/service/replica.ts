@@ -1,4 +1,5 @@
 import type { NodeBudget } from '../../base/io/index.ts'
+import { finish } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { type KeyCounts, start, stringSizeMax } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/index.ts'
@@ -66,14 +67,14 @@ export class Replica {
     const databases: Database[] = []
     return (number) => {
       databases[number] ??= {
-        start: (request) =>
-          refusalOf?.(request) ??
-          start(
-            dataset.keyspace(number),
-            request.args,
-            request.command.data,
-            request.isProbe || number === systemDatabase ? undefined : this.measured.counts,
-          ),
+        start: (request) => {
+          const counts = request.isProbe || number === systemDatabase ? undefined : this.measured.counts
+          const work =
+            refusalOf?.(request) ??
+            start(dataset.keyspace(number), request.args, request.command.data, counts)
+          // The few steps of a short HSET or ZADD would put the rest of its pipeline into a generator.
+          return request.isQuick ? finish(work) : work
+        },
         atOnce: (run) => dataset.transact(run),
       }
       return databases[number]

@@ -215,3 +215,8 @@ export class Stream implements Items {
     yield* this.#others.walk()
   }
 }
+
+/** Most values are strings, and `instanceof` alone is slow for these. */
+export function isCollection(value: unknown): value is Collection {
+  return typeof value === 'object' && value instanceof Collection
+}

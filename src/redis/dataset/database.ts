@@ -1,6 +1,6 @@
 import { StringMap } from '../../base/util/index.ts'
 import { hashOfString, orderByScore, type Scored, type ScoreOrder } from '../structures/index.ts'
-import { Collection } from './collection.ts'
+import { type Collection, isCollection } from './collection.ts'
 import { KeyTable, type Linked } from './key-table.ts'
 import type { SlotSizes } from './slot-sizes.ts'
 import { type PagedString, Siblings } from './strings.ts'
@@ -140,7 +140,7 @@ export class Database {
     const { key, value, expiry } = entry
     let sum: number
     let bytes = keyBytes + key.length
-    if (value instanceof Collection) {
+    if (isCollection(value)) {
       sum = mix(value.sum, value.expiries?.sum ?? 0)
       bytes += value.bytes + (value.expiries?.bytes ?? 0)
     } else {
@@ -162,7 +162,7 @@ export class Database {
 
   /** Updates `expiringHashes` for the key's present value. */
   listHash(key: string, value: Value): void {
-    const score = value instanceof Collection ? value.expiries?.order.at(0)?.score : undefined
+    const score = isCollection(value) ? value.expiries?.order.at(0)?.score : undefined
     const before = this.expiringHashes.count === 0 ? undefined : this.#hashExpiries.get(key)
     if (before?.score === score) return
     if (before !== undefined) this.expiringHashes.remove(before)

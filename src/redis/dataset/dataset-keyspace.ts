@@ -29,12 +29,12 @@ import {
   type TypeName,
 } from '../structures/index.ts'
 import type { ChangeLog } from './change-log.ts'
-import { Collection, type Stream } from './collection.ts'
+import { type Collection, isCollection, type Stream } from './collection.ts'
 import type { Entry } from './database.ts'
 import type { EffectKind, Scalar } from './effects.ts'
 import { List } from './list.ts'
 import type { State } from './state.ts'
-import { markOf, PagedString, packVersions, Siblings, type Version } from './strings.ts'
+import { markOf, type PagedString, packVersions, Siblings, type Version } from './strings.ts'
 import type { Usage } from './usage.ts'
 
 /** The node that runs the commands. */
@@ -210,7 +210,7 @@ export class DatasetKeyspace implements Keyspace {
 
   string(key: string): string | undefined {
     const text = this.#text(key)
-    return text instanceof PagedString ? text.text : text
+    return typeof text === 'object' ? text.text : text
   }
 
   setString(key: string, value: string, expiresAt: number | 'keep' = never): void {
@@ -299,7 +299,8 @@ export class DatasetKeyspace implements Keyspace {
 
   #text(key: string): string | PagedString | undefined {
     const value = this.#live(key)?.value
-    return value instanceof Collection ? undefined : value instanceof Siblings ? value.text : value
+    if (typeof value !== 'object') return value
+    return isCollection(value) ? undefined : value instanceof Siblings ? value.text : value
   }
 
   // ---- hashes, sets and sorted sets -----------------------------------------------------------------------
@@ -476,13 +477,13 @@ export class DatasetKeyspace implements Keyspace {
   /** A hash also expires with its last field. */
   #isExpired({ value, expiry }: Entry): boolean {
     if (expiry !== undefined && expiry.score <= this.#owner.nowMs) return true
-    if (!(value instanceof Collection) || value.expiries?.items.count !== value.items.count) return false
+    if (!isCollection(value) || value.expiries?.items.count !== value.items.count) return false
     return (value.expiries.order.at(value.items.count - 1)?.score ?? never) <= this.nowMs
   }
 
   #collection(key: string, type: FieldsName = 'hash'): Collection | undefined {
     const value = this.#live(key)?.value
-    return value instanceof Collection && value.type === type ? value : undefined
+    return isCollection(value) && value.type === type ? value : undefined
   }
 
   /** The collection for a write. The caller adds an item, because no collection stays empty. */
@@ -493,7 +494,7 @@ export class DatasetKeyspace implements Keyspace {
       entry = this.#live(key)
     }
     const value = entry?.value
-    assert(value instanceof Collection && value.type === type, 'a command checks the type before it writes')
+    assert(isCollection(value) && value.type === type, 'a command checks the type before it writes')
     return value
   }
 
@@ -562,5 +563,5 @@ function sumOf(text: string, amount: bigint): number | bigint | 'no integer' | '
 }
 
 function typeIn(entry: Entry | undefined): TypeName | undefined {
-  return entry === undefined ? undefined : entry.value instanceof Collection ? entry.value.type : 'string'
+  return entry === undefined ? undefined : isCollection(entry.value) ? entry.value.type : 'string'
 }

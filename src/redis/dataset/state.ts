@@ -1,6 +1,6 @@
 import type { FieldsName } from '../commands/index.ts'
 import { slotCount } from '../structures/index.ts'
-import { Collection, isFieldsName } from './collection.ts'
+import { Collection, isCollection, isFieldsName } from './collection.ts'
 import { Database, type Entry, type Value } from './database.ts'
 import { type Effect, type EffectKind, malformed, type Scalar } from './effects.ts'
 import { SlotSizes } from './slot-sizes.ts'
@@ -176,7 +176,7 @@ export class State {
 function changePart(database: Database, entry: Entry, { kind, key, field, value }: Effect): Before {
   const old = entry.value
   if (kind === 'expiry') return database.setExpiry(entry, value as number | undefined)
-  if (old instanceof Collection) {
+  if (isCollection(old)) {
     if (kind === old.type) return old.put(field, value)
     if (kind !== 'fieldExpiry' || old.type !== 'hash') return undefined
     const before = old.putExpiry(field, value)

@@ -65,8 +65,12 @@ export class Executor implements Store {
   }
 
   #start(batch: Batch, watch: Watch | undefined): Work {
+    return this.client.isNoLoop ? this.#startAsWriter(batch, watch) : start(this.#call, batch, watch)
+  }
+
+  #startAsWriter(batch: Batch, watch: Watch | undefined): Work {
     const { client } = this
-    if (!client.isNoLoop || batch.requests.every(({ command }) => command.access === 'read'))
+    if (batch.requests.every(({ command }) => command.access === 'read'))
       return start(this.#call, batch, watch)
     return client.server.tracking.asWriter(client, () => start(this.#call, batch, watch))
   }

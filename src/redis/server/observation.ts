@@ -35,14 +35,21 @@ export function beginning(client: Client, request: Request, context: Context): n
 export function ended(client: Client, request: Request, beganMs: number, work: Work): Work {
   if (isSteps(work)) return endAfter(client, request, beganMs, work)
   if (isReady(work)) count(client, request, beganMs, work[0])
-  else {
-    count(client, request, beganMs, undefined)
-    work.then(
-      ([reply]) => noteFailure(client, request, reply),
-      () => statisticsOf(client, request).failed++,
-    )
-  }
+  else countPending(client, request, beganMs, work)
   return work
+}
+
+function countPending(
+  client: Client,
+  request: Request,
+  beganMs: number,
+  replies: Promise<readonly Reply[]>,
+): void {
+  count(client, request, beganMs, undefined)
+  replies.then(
+    ([reply]) => noteFailure(client, request, reply),
+    () => statisticsOf(client, request).failed++,
+  )
 }
 
 function count(client: Client, request: Request, beganMs: number, reply: Reply | undefined): void {

@@ -129,16 +129,10 @@ export class Publisher {
   /** The same database, with notifications. The messages of its transactions leave when they commit. */
   observe(database: Database, number: number): Database {
     return {
-      start: (request) => {
-        const { classes } = this
-        const { command, args } = request
-        const isObserved = command.access === 'write' ? classes.concernCommands : classes.has('m')
-        if (!isObserved || request.isProbe || command.data === undefined) return database.start(request)
-        const run = (): Reply | Steps<Reply> => database.start(request)
-        const probe = (read: readonly string[]): Reply | Steps<Reply> => database.start(Request.probe(read))
-        const raise = (event: KeyEvent): Steps<void> => this.#raise(event, number)
-        return runWithEvents({ record: command.data, args, run, probe, raise }, classes)
-      },
+      start: (request) =>
+        this.classes.setting === ''
+          ? database.start(request)
+          : this.#startObserved(database, number, request),
       atOnce: (run) => {
         let messages: readonly Message[] = []
         // Keys may expire as the transaction begins, and that is not undone.
@@ -151,6 +145,17 @@ export class Publisher {
         return result
       },
     }
+  }
+
+  #startObserved(database: Database, number: number, request: Request): Reply | Steps<Reply> {
+    const { classes } = this
+    const { command, args } = request
+    const isObserved = command.access === 'write' ? classes.concernCommands : classes.has('m')
+    if (!isObserved || request.isProbe || command.data === undefined) return database.start(request)
+    const run = (): Reply | Steps<Reply> => database.start(request)
+    const probe = (read: readonly string[]): Reply | Steps<Reply> => database.start(Request.probe(read))
+    const raise = (event: KeyEvent): Steps<void> => this.#raise(event, number)
+    return runWithEvents({ record: command.data, args, run, probe, raise }, classes)
   }
 
   *#raise(event: KeyEvent, database: number): Steps<void> {

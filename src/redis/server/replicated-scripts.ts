@@ -5,7 +5,7 @@ import { systemDatabase } from '../dataset/index.ts'
 import { LibraryCopy, type SystemKeys } from '../scripting/index.ts'
 import type { Client } from './client.ts'
 import { Request } from './request.ts'
-import { type Batch, type ConsistentStore, executeOn, isError, type Replies } from './store.ts'
+import { type Batch, type ConsistentStore, executeOn, isError, type Replies, type Store } from './store.ts'
 
 export const noLibraries: Reply = {
   error: 'ERR Functions need the consistent databases, which this server lacks',
@@ -76,11 +76,21 @@ function usesScriptCache({ requests }: Batch): boolean {
   return requests.some(({ command: { name } }) => name === 'SCRIPT' || name.startsWith('EVALSHA'))
 }
 
-export function callsFunction({ requests }: Batch): boolean {
-  return requests.some(({ command }) => command.kind === 'script' && command.name.startsWith('FCALL'))
+/** Runs a batch of the always-writable database. One that calls a function waits until this node has the current libraries. */
+export function executeWithLibraries(client: Client, store: Store, batch: Batch): Replies {
+  return batch.requests.some(callsFunction)
+    ? executeAfterLibraries(client, store, batch)
+    : store.execute(batch)
 }
 
-/** Runs a batch of the always-writable database when this node has the current libraries. */
+function callsFunction({ command }: Request): boolean {
+  return command.kind === 'script' && command.name.startsWith('FCALL')
+}
+
+function executeAfterLibraries(client: Client, store: Store, batch: Batch): Replies {
+  return afterLibraries(client, () => store.execute(batch))
+}
+
 export async function afterLibraries({ server }: Client, run: () => Replies): Promise<readonly Reply[]> {
   const { consistent, scripts, turns } = server
   if (consistent?.run === undefined) return [noLibraries]

@@ -9,13 +9,14 @@ import { migrateIsNotAtomic } from './migrate-request.ts'
 import { Migration } from './migration.ts'
 import { observed, rejected } from './observation.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
-import { afterLibraries, callsFunction } from './replicated-scripts.ts'
+import { executeWithLibraries } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
 import { refusalAtNode } from './sharding.ts'
 import { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
 import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
 import { sync } from './sync-command.ts'
+import type { Tracker } from './tracking.ts'
 
 /** The requests since MULTI. */
 interface Transaction {
@@ -178,6 +179,7 @@ export class Session {
 
   #admit(request: Request, refusal: Reply | undefined): Replies {
     const { client } = this
+    const { isConsistent } = client
     const { command } = request
     if (this.#transaction === undefined) client.server.tracking.of(client)?.next(request)
     if (refusal !== undefined) {
@@ -185,11 +187,11 @@ export class Session {
       client.isEnding = client.login.hasExpired
       return this.#refuse(request, refusal)
     }
-    const tooLarge = client.isConsistent ? undefined : alwaysWritableSizeRefusal(request.args)
+    const tooLarge = isConsistent ? undefined : alwaysWritableSizeRefusal(request.args)
     if (tooLarge !== undefined) return this.#refuse(request, tooLarge)
     // The leader of the consistent databases checks its own memory.
     const shortage =
-      command.access === 'write' && !client.isConsistent ? client.shortageFor(request.args) : undefined
+      command.access === 'write' && !isConsistent ? client.shortageFor(request.args) : undefined
     if (shortage !== undefined) {
       // Each transaction first deletes expired keys, and nothing else may free memory now.
       client.server.databaseOf(0).atOnce(() => undefined)
@@ -205,18 +207,24 @@ export class Session {
     }
     if (this.#transaction !== undefined && !command.flags.has('unqueued'))
       return this.#queue(this.#transaction, request)
-    if (command.kind !== 'session' || (client.isConsistent && command.flags.has('atLeader')))
+    if (command.kind !== 'session' || (isConsistent && command.flags.has('atLeader')))
       return this.#execute({ requests: [request], isTransaction: false })
     const { problem } = request
-    if (problem !== undefined) return this.#refuse(request, problem)
+    return problem === undefined ? this.#observeSessionCommand(request) : this.#refuse(request, problem)
+  }
+
+  #observeSessionCommand(request: Request): Replies {
+    const { client } = this
     return client.server.turns.run(() => observed(client, request, () => this.#runSessionCommand(request)))
   }
 
   #execute(batch: Batch): Replies {
-    const { client } = this
-    const { tracking, turns } = client.server
-    const tracker = tracking.of(client)
-    if (tracker === undefined) return this.#send(batch)
+    const tracker = this.client.server.tracking.of(this.client)
+    return tracker === undefined ? this.#send(batch) : this.#sendTracked(batch, tracker)
+  }
+
+  #sendTracked(batch: Batch, tracker: Tracker): Replies {
+    const { tracking, turns } = this.client.server
     const steps = tracking.remember(tracker, batch)
     const remembered = this.#isGathering ? finish(steps) : turns.run(() => steps)
     return remembered instanceof Promise
@@ -225,11 +233,7 @@ export class Session {
   }
 
   #send(batch: Batch): Replies {
-    if (!this.client.isConsistent) {
-      return callsFunction(batch)
-        ? afterLibraries(this.client, () => this.#store.execute(batch))
-        : this.#store.execute(batch)
-    }
+    if (!this.client.isConsistent) return executeWithLibraries(this.client, this.#store, batch)
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
     if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)

@@ -145,7 +145,7 @@ export function executeOn(store: ConsistentStore, batches: readonly Batch[], for
 }
 
 export function isReady(replies: Replies): replies is readonly Reply[] {
-  return !(replies instanceof Promise)
+  return Array.isArray(replies)
 }
 
 export function isError(reply: Reply): reply is { readonly error: string } {
