@@ -42,7 +42,6 @@ export const shareFetch: Handler<ShareFetchRequest, ShareFetchResponse> = {
     if (isFailure(session)) return responseWith(call, request, session, [])
     const refused = isLastOf(request) ? undefined : await sessions.change(session, request, call.time)
     if (refused !== undefined) return responseWith(call, request, refused, [])
-    call.passOn()
     const delivery = new ShareFetch(call, request, session)
     await delivery.acknowledge()
     if (!isLastOf(request)) await delivery.deliver()
@@ -103,7 +102,10 @@ class ShareFetch {
   async deliver(): Promise<void> {
     await this.#take()
     const waitMs = Math.min(this.#request.maxWaitMs, this.#call.limits.fetchWaitMsMax)
-    if (this.#results.size === 0 && waitMs > 0 && this.#recordsLeft > 0) await this.#wait(waitMs)
+    if (this.#results.size > 0 || waitMs <= 0 || this.#recordsLeft <= 0) return
+    // Not before the read: a whole pipeline would then read before an unread response can stop its connection.
+    this.#call.passOn()
+    await this.#wait(waitMs)
   }
 
   /** No member learns of a delivery or an acknowledgement that is not durable. */
@@ -170,7 +172,7 @@ class ShareFetch {
       const from = hosted.share.nextOffset(time.monotonicMs())
       if (from === undefined || from >= end || from === before) return false
       const bytesMax = Math.min(this.#bytesLeft, readBytesMax)
-      const read = await broker.read(topic, partition.partition, from, bytesMax)
+      const read = await this.#read(hosted.place, from, bytesMax)
       if (this.#session.isOver || !hosted.isCurrent) return false
       const batches = read.filter((batch) => lastOffsetOf(batch) < end)
       const last = batches.at(-1)
@@ -181,6 +183,20 @@ class ShareFetch {
       if (this.#acquire(hosted, partition, from, { batches, aborted })) return true
       // There were only markers, or others have taken the records meanwhile.
       before = from
+    }
+  }
+
+  async #read(
+    { topic, partition }: SharePlace,
+    from: number,
+    bytesMax: number,
+  ): Promise<readonly Uint8Array[]> {
+    const { broker, fetchMemory } = this.#call
+    if (!fetchMemory.reads.tryAcquire()) await fetchMemory.reads.acquire()
+    try {
+      return await broker.read(topic, partition, from, bytesMax)
+    } finally {
+      fetchMemory.reads.release()
     }
   }
 

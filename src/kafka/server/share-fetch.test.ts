@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { createBatch } from '../../../test/support/broker/batches.ts'
+import { DirectCalls } from '../../../test/support/kafka/direct-calls.ts'
+import { silentLogger } from '../../base/io/index.ts'
+import { shareFetch } from './share-fetch.ts'
+import { ShareHost } from './share-host.ts'
+
+test('a hundred groups get their record with 32 reads at a time, and start no further request meanwhile', async (t) => {
+  const passOn = t.mock.fn(() => undefined)
+  const calls = new DirectCalls({ passOn, onHurry: () => () => undefined })
+  const { broker, time } = calls
+  const shares = new ShareHost({ broker, time, logger: silentLogger })
+  t.after(() => shares.stop())
+  Object.assign(calls.call, { shares })
+  const topic = await calls.createTopic('jobs')
+  const groups = Array.from({ length: 100 }, (_, at) => `group${at}`)
+  for (const group of groups) await shares.open({ topic, partition: 0, group })
+  await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+  const read = broker.read.bind(broker)
+  const reads = { running: 0, most: 0 }
+  broker.read = async (...args) => {
+    reads.most = Math.max(reads.most, ++reads.running)
+    await setImmediate()
+    reads.running--
+    return await read(...args)
+  }
+  const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+  const requests = groups.map((group) =>
+    calls.ask(shareFetch, `ShareFetch {groupId: ${group}, memberId: ann, topics: ${topics}}`),
+  )
+  for (const { responses } of await Promise.all(requests))
+    assert.equal(responses[0]?.partitions[0]?.records.length, 1)
+  assert.equal(reads.most, 32)
+  assert.equal(passOn.mock.callCount(), 0)
+})
