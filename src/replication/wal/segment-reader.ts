@@ -28,7 +28,7 @@ export class SegmentReader {
     this.#chunkBytes = Math.max(place.chunkBytes, recordHeaderBytes)
     this.position = place.first
     this.recordStart = place.first
-    this.#bytes = new Uint8Array(this.#chunkBytes)
+    this.#bytes = new Uint8Array(Math.max(0, Math.min(this.#chunkBytes, place.limit - place.first)))
     this.#view = new DataView(this.#bytes.buffer)
   }
 
