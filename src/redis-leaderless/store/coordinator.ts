@@ -43,6 +43,8 @@ const tooFewForRead: Reply = { error: 'NOREPLICAS Not enough good replicas to re
 export class Coordinator implements Store {
   readonly #options: CoordinatorOptions
   readonly #executor: Executor
+  /** The last task in which `#needsNobody` held. */
+  #localTask = -1
 
   constructor(options: CoordinatorOptions, executor: Executor) {
     this.#options = options
@@ -59,6 +61,7 @@ export class Coordinator implements Store {
     const { cas, antiEntropy } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
+    if (this.#needsNobody()) return executor.execute(batch)
     if (cas.isNeeded(batch)) {
       const refusal = isRead(batch) ? undefined : this.#options.clockRefusal()
       return refusal === undefined ? cas.run(batch, executor) : [refusal]
@@ -68,6 +71,15 @@ export class Coordinator implements Store {
     if (cas.needsTrial(batch)) return this.#withQuorums(batch, this.#try(batch))
     this.#noteUses(batch, 'inexact')
     return this.#afterPending(batch, () => this.#runHere(batch))
+  }
+
+  /** Whether this node is alone, without Paxos or quorums. The members do not change during a task. */
+  #needsNobody(): boolean {
+    const { cas, antiEntropy } = this.#options
+    const { taskCount } = this.#executor.client.server.turns
+    if (this.#localTask !== taskCount && antiEntropy.isAlone && cas.isUnused && this.#isLocal)
+      this.#localTask = taskCount
+    return this.#localTask === taskCount
   }
 
   get #isLocal(): boolean {

@@ -91,6 +91,11 @@ export class MemoryLimit {
     return Number.isFinite(limitBytes) && this.data.usedBytes() > limitBytes && this.canEvict()
   }
 
+  /** Neither `isDue` nor `isExceeded` can hold, by the last `measure`. */
+  hasRoom(): boolean {
+    return this.data.usedBytes() <= this.#limitBytes()
+  }
+
   *evict(): Steps<void> {
     const count = yield* this.#evictor.evict(this.data, this.#limitBytes(), this.#settings.current)
     this.evictedCount += count

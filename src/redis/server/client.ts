@@ -198,6 +198,11 @@ export class Client implements Subscriber {
     return limit.isDue() ? limit : undefined
   }
 
+  /** True only if `evictionBefore` and `shortageFor` would find nothing. It is false until the latter has run in this task. */
+  hasRoom(): boolean {
+    return this.server.turns.taskCount === this.#taskWithRoom && this.memoryLimit?.hasRoom() !== false
+  }
+
   /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
   shortageFor(args: readonly string[]): { readonly error: string } | undefined {
     const { budget, turns } = this.server

@@ -134,25 +134,28 @@ export class StandIn {
   }
 
   #execute(batch: Batch, watchCount: number): Work {
-    const limit = this.#evictionBefore(batch)
+    const hasRoom = this.client.hasRoom()
+    const limit = hasRoom ? undefined : this.#evictionBefore(batch)
     const work =
-      limit === undefined ? this.#start(batch, watchCount) : this.#evictAndStart(limit, batch, watchCount)
+      limit === undefined
+        ? this.#start(batch, watchCount, hasRoom)
+        : this.#evictAndStart(limit, batch, watchCount)
     return this.#executor.thenUnblock(work)
   }
 
   *#evictAndStart(limit: MemoryLimit, batch: Batch, watchCount: number): Steps<Replies> {
     yield* limit.evict()
-    return yield* stepsOf(this.#start(batch, watchCount))
+    return yield* stepsOf(this.#start(batch, watchCount, false))
   }
 
   /** The counts of the watches differ if another leader has taken one, and then changes may have gone unnoticed. */
-  #start(batch: Batch, watchCount: number): Work {
+  #start(batch: Batch, watchCount: number, hasRoom: boolean): Work {
     const { requests, isTransaction } = batch
     if (isTransaction) {
       if (watchCount === 0 && this.isWatching) this.unwatch()
       if (watchCount !== this.#watchCount) return [watchBroken]
     } else if (requests[0]?.command.name === 'WATCH') return this.#watch(requests[0], watchCount)
-    const shortage = this.#shortageFor(requests)
+    const shortage = hasRoom ? undefined : this.#shortageFor(requests)
     if (shortage === undefined) return this.#executor.start(batch)
     return [
       isTransaction ? { error: `EXECABORT Transaction discarded because of: ${shortage.error}` } : shortage,

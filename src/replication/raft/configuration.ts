@@ -121,7 +121,7 @@ export class ConfigurationHistory {
   }
 
   #last(): IndexedConfiguration {
-    return present(this.#all[this.#all.length - 1], 'there is always a configuration')
+    return present(this.#all.at(-1), 'there is always a configuration')
   }
 
   /**

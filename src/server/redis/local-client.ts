@@ -11,24 +11,34 @@ const connectionCountMax = 64
 
 /** `access` with one more user, who may do everything: the program that embeds this node. */
 export function withProgramUser({ control, ...others }: RedisAccess): RedisAccess {
-  const program = { credentials: {}, roles: [] }
-  return {
-    ...others,
-    programUser,
-    control: {
-      get isEnabled() {
-        return control.isEnabled
-      },
-      get changeCount() {
-        return control.changeCount
-      },
-      user: (name) => (name === programUser ? program : control.user(name)),
-      userNames: () => control.userNames(),
-      role: (name) => control.role(name),
-      isRoot: (name) => name === programUser || control.isRoot(name),
-      checkInterval: (user, kind, interval) => control.checkInterval(user, kind, interval),
-    },
+  return { ...others, programUser, control: new ProgramControl(control) }
+}
+
+type Control = RedisAccess['control']
+
+/** A class, because each request reads `isEnabled`, and V8 makes an object literal with getters a slow dictionary. */
+class ProgramControl implements Control {
+  readonly #control: Control
+  readonly #program = { credentials: {}, roles: [] }
+
+  constructor(control: Control) {
+    this.#control = control
   }
+
+  get isEnabled(): boolean {
+    return this.#control.isEnabled
+  }
+
+  get changeCount(): number {
+    return this.#control.changeCount
+  }
+
+  readonly user: Control['user'] = (name) => (name === programUser ? this.#program : this.#control.user(name))
+  readonly userNames: Control['userNames'] = () => this.#control.userNames()
+  readonly role: Control['role'] = (name) => this.#control.role(name)
+  readonly isRoot: Control['isRoot'] = (name) => name === programUser || this.#control.isRoot(name)
+  readonly checkInterval: Control['checkInterval'] = (user, kind, interval) =>
+    this.#control.checkInterval(user, kind, interval)
 }
 
 /**
