@@ -23,6 +23,8 @@ interface Transaction {
   readonly requests: Request[]
   /** A request was refused, so none runs. */
   isAborted: boolean
+  /** EXEC has passed it on, and waits for its reply. */
+  isRunning: boolean
   /** A request reads or changes the connection, so it cannot run at the leader alone. */
   usesConnection: boolean
   heldBytes: number
@@ -174,6 +176,10 @@ export class Session {
     stopMonitor(this.client)
     server.tracking.end(this.client)
     if (subscriptions.count > 0) void server.turns.run(() => subscriptions.clear())
+    // An EXEC may still be waiting, and must never run without its watches. If a store has it, they end when it has settled.
+    if (this.#transaction?.isRunning === true) return
+    const isWatching = this.#watches.consistent || this.#watches.alwaysWritable
+    if (this.#transaction !== undefined && isWatching) this.#transaction.isAborted = true
     this.#unwatch()
   }
 
@@ -274,7 +280,13 @@ export class Session {
     switch (request.command.name) {
       case 'MULTI':
         if (transaction !== undefined) return [{ error: 'ERR MULTI calls can not be nested' }]
-        this.#transaction = { requests: [], isAborted: false, usesConnection: false, heldBytes: 0 }
+        this.#transaction = {
+          requests: [],
+          isAborted: false,
+          isRunning: false,
+          usesConnection: false,
+          heldBytes: 0,
+        }
         return [ok]
       case 'EXEC':
         return transaction === undefined ? [{ error: 'ERR EXEC without MULTI' }] : this.#commit(transaction)
@@ -333,6 +345,7 @@ export class Session {
       this.#discard()
     }
     const replies = this.#refusalOf(transaction) ?? this.#execute({ requests, isTransaction: true })
+    transaction.isRunning = !isReady(replies)
     // The keys stay watched and the memory stays accounted for until the transaction has settled.
     if (!isReady(replies)) return replies.finally(end)
     end()
