@@ -181,7 +181,10 @@ function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
     run: (keyspace, [key = '']) => {
       const expiry = keyspace.expiryOf(key)
       if (expiry === undefined) return -2
-      return Number.isFinite(expiry) ? measure(expiry, keyspace.nowMs) : -1
+      if (!Number.isFinite(expiry)) return -1
+      const time = measure(expiry, keyspace.nowMs)
+      // The largest expiry is rounded up to a number that clients cannot parse.
+      return time < 2 ** 63 ? time : 2n ** 63n - 1n
     },
   }
 }

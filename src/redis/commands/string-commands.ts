@@ -202,7 +202,8 @@ function set(keyspace: Keyspace, [key = '', value = '', ...options]: readonly st
     return ok
   }
   const type = keyspace.typeOf(key)
-  let expiry: number | 'keep' | undefined
+  let unit: string | undefined
+  let time = ''
   let condition: string | undefined
   let returnsOld = false
   for (let i = 0; i < options.length; i++) {
@@ -212,15 +213,21 @@ function set(keyspace: Keyspace, [key = '', value = '', ...options]: readonly st
       condition = option
     } else if (option === 'GET') {
       returnsOld = true
-    } else if (option === 'KEEPTTL' && expiry === undefined) {
-      expiry = 'keep'
-    } else if (isTimeOption(option) && expiry === undefined && i + 1 < options.length) {
-      const read = readPositiveExpiry(option, options[++i] as string, keyspace.nowMs, 'set')
-      if (typeof read !== 'number') return read
-      expiry = read
+    } else if (option === 'KEEPTTL' || (isTimeOption(option) && i + 1 < options.length)) {
+      // As in Redis, the same option may come again, and the last one counts.
+      if (unit !== undefined && unit !== option) return errors.syntax
+      unit = option
+      if (option !== 'KEEPTTL') time = options[++i] as string
     } else {
       return errors.syntax
     }
+  }
+  let expiry: number | 'keep' | undefined
+  if (unit === 'KEEPTTL') expiry = 'keep'
+  else if (unit !== undefined) {
+    const read = readPositiveExpiry(unit, time, keyspace.nowMs, 'set')
+    if (typeof read !== 'number') return read
+    expiry = read
   }
   if (returnsOld && type !== undefined && type !== 'string') return errors.wrongType
   const before = returnsOld ? (keyspace.string(key) ?? null) : undefined

@@ -73,3 +73,13 @@ test('each command has its reply over a connection', async (t) => {
   client.send('QUIT\r\n')
   assert.equal(await client.closed(), '+OK\r\n')
 })
+
+test('SET takes the last of repeated expiries, and the largest one stays a 64-bit integer', async (t) => {
+  const client = await (await serveRedis(t))()
+  const repeated = ['set a 1 exat x exat 9000000000', 'set a 2 keepttl keepttl', 'expiretime a']
+  assert.equal(await client.run(...repeated), '+OK +OK :9000000000')
+  for (const options of ['ex 1 px 2', 'ex 1 keepttl', 'ex x nx xx'])
+    assert.equal(await client.run(`set a 1 ${options}`), '-ERR syntax error')
+  const largest = 2n ** 63n - 1n
+  assert.equal(await client.run(`set a 1 pxat ${largest}`, 'pexpiretime a'), `+OK :${largest}`)
+})
