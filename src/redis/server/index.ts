@@ -1,20 +1,22 @@
 /**
  * redis/server: serves Redis clients, from the connection to the execution of a command.
  *
- * The path of a request: `ClientConnection` parses it into a `Request`. `Session` checks permissions and memory, queues it if a
- * transaction is open, and calls `Store.execute`. The stores of a replication mode forward the batch or pass it on. The last one,
- * `Executor`, runs it on the `Database` of this node. The connection sends the reply when `Storage` reports it durable.
+ * The path of a request: `ClientConnection` parses it into a `Request`. `Session` checks permissions, and queues it if a
+ * transaction is open. In the end, `Executor` runs it on a `Database`. The way between depends on the replication mode.
  *
- * For a consistent database, the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a
- * `StandIn` runs it through an `Executor`. Generators and promises cost more than a GET or SET itself. So each layer returns
- * plain replies or calls back, and only work that must pause or wait makes steps or a promise.
+ * Always-writable: the session checks the memory and calls `Store.execute`. Each store forwards the batch or passes it on, and
+ * the last one is the executor. The connection sends the reply when `Storage` reports it durable.
+ *
+ * Consistent: the session gathers requests into a `Pipeline`, which travels to the leader as a whole. There a `StandIn` checks
+ * the memory and calls the executor. Generators and promises cost more than a GET or SET itself. So each layer returns plain
+ * replies or calls back, and only work that must pause or wait makes steps or a promise.
  *
  * Invariants
  * 1. The requests of a connection run in order, and their replies leave in the same order.
  * 2. A reply leaves when all earlier changes are durable. While the disk stays full, it leaves if it shows none of them.
  * 3. A transaction is isolated. It does not run if a request is malformed or a watched key has changed.
- * 4. While a request is pending, the connection runs no other, but reads on up to a limit. So it notices a disconnect, which
- *    `Client.gone` reports to the request.
+ * 4. While a request or pipeline is pending, the connection runs no other, but reads on up to a limit. So it notices a
+ *    disconnect, which `Client.gone` reports to the request.
  * 5. While access control is on, every read and write needs a permission. A command without a rule in `needs` needs root.
  * 6. Elements that a request adds to a list or sorted set go first to the blocked clients, in FIFO order.
  * 7. A client that does not read its replies gets backpressure. A subscriber that falls too far behind is closed.

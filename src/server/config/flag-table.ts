@@ -270,7 +270,7 @@ export const flagSpecs: readonly FlagSpec[] = [
     '',
     'Member',
     'MODE',
-    'Redis database 0: consistent, which converts its data for good, or always-writable. Default: as recorded, else the latter.',
+    'Redis database 0 begins as always-writable. The mode consistent converts its data for good. Default: the present mode.',
   ),
   flag(
     'redis-maxmemory',
