@@ -13,6 +13,7 @@ import { type Failure, failureOf, refusal } from './error-map.ts'
 import { currentLeader, endpointsOf, unknownTopic } from './partitions.ts'
 import { type AcceptedBatch, ProduceCheck, type RefusedBatch } from './produce-check.ts'
 import { withinBudget } from './produce-shortage.ts'
+import type { AppendStart } from './refused-batches.ts'
 import { itemsPerTurn, mapInTurns } from './turns.ts'
 
 /** The broker makes one command of batches that have at most this size together. */
@@ -53,21 +54,39 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
         batches = await withinBacklog(call, request, batches, outcomes)
       if (batches.some(({ producer }) => producer !== undefined))
         batches = await joinTransactions(call, request, batches, outcomes)
+      noteRefusals(call, request, outcomes)
       await appendAll(call, request, batches, outcomes)
     } else
       for (const { partitionData } of request.topicData)
         for (const { index } of partitionData) outcomes.push(failed(index, refused))
     return responseWith(call, request, outcomes)
   },
-  fail: (request, failure, call) =>
-    responseWith(
-      call,
-      request,
-      request.topicData.flatMap(({ partitionData }) =>
-        partitionData.map(({ index }) => failed(index, failure)),
-      ),
-    ),
+  fail(request, failure, call) {
+    const outcomes = request.topicData.flatMap(({ partitionData }) =>
+      partitionData.map(({ index }) => failed(index, failure)),
+    )
+    noteRefusals(call, request, outcomes)
+    return responseWith(call, request, outcomes)
+  },
 })
+
+/** Notes the batches of a transaction that were refused without an append. The next request must not have started. */
+function noteRefusals(
+  { broker, session }: Call,
+  request: ProduceRequest,
+  outcomes: readonly ProduceResponsePartition[],
+): void {
+  if (request.transactionalId === undefined) return
+  let first = 0
+  for (const { name, partitionData } of request.topicData) {
+    const own = outcomes.slice(first, first + partitionData.length)
+    first += own.length
+    const topic = broker.topic(name)
+    if (topic === undefined) continue
+    for (const { index, errorCode } of own)
+      session.refusedBatches.note(partitionName(topic, index), errorCode)
+  }
+}
 
 /** `outcomes` are in the order of the partitions in the request. */
 function responseWith(
@@ -159,7 +178,7 @@ async function joinTransactions(
     const joined = await join(call, request, joining)
     for (const batch of joining) {
       if (typeof joined === 'number') transactions.set(batch, joined)
-      else outcomes[batch.outcomeAt] = failed(batch.partition, inPipeline(call, batch, joined))
+      else outcomes[batch.outcomeAt] = failed(batch.partition, joined)
     }
   })
   return batches
@@ -258,6 +277,7 @@ async function appendPart(
   timeoutMs: number,
   outcomes: ProduceResponsePartition[],
 ): Promise<void> {
+  const start = startOf(call, appends)
   try {
     let results = await call.broker.append(appends, timeoutMs)
     if (results.some(({ errorCode }) => errorCode === errorCodes.unknownProducerId))
@@ -266,7 +286,7 @@ async function appendPart(
       const batch = appends[i]
       if (batch === undefined) continue
       outcomes[batch.outcomeAt] = {
-        ...failed(batch.partition, inPipeline(call, batch, outcomeOf(errorCode, batch))),
+        ...failed(batch.partition, inPipeline(call, batch, outcomeOf(errorCode, batch), start)),
         baseOffset,
         logAppendTimeMs: batch.appendTimeMs,
         logStartOffset: startOffset,
@@ -275,7 +295,7 @@ async function appendPart(
   } catch (error) {
     for (const batch of appends) {
       const { topic, partition, outcomeAt, isNumbered } = batch
-      const failure = inPipeline(call, batch, failureOf(error, isNumbered))
+      const failure = inPipeline(call, batch, failureOf(error, isNumbered), start)
       const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
       outcomes[outcomeAt] = {
         ...failed(partition, failure),
@@ -316,16 +336,26 @@ async function retryEarly(
   return results
 }
 
+/** Undefined if no batch belongs to a transaction. All are in one group, and so have one leader epoch. */
+function startOf({ broker, session }: Call, appends: readonly CheckedBatch[]): AppendStart | undefined {
+  const batch = appends.find(({ producer }) => producer !== undefined)
+  if (batch === undefined) return undefined
+  return {
+    leaderEpoch: broker.leaderOf(batch.topic, batch.partition).epoch,
+    count: session.refusedBatches.count,
+  }
+}
+
 /** The outcome of a batch, given those before it on this connection. Only a transaction needs `RefusedBatches`. */
 function inPipeline(
   { session }: Call,
   { topic, partition, producer }: CheckedBatch,
   outcome: Failure,
+  start: AppendStart | undefined,
 ): Failure {
   const { refusedBatches } = session
-  if (producer === undefined || (outcome.errorCode === errorCodes.none && refusedBatches.isEmpty))
-    return outcome
-  return refusedBatches.follows(partitionName(topic, partition), outcome.errorCode)
+  if (producer === undefined || start === undefined) return outcome
+  return refusedBatches.follows(partitionName(topic, partition), outcome.errorCode, start)
     ? refusal('notEnoughReplicas', 'an earlier batch of the producer must be sent again first')
     : outcome
 }

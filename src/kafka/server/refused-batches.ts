@@ -8,29 +8,61 @@ const retriedCodes: readonly number[] = [
   errorCodes.leaderNotAvailable,
   errorCodes.notEnoughReplicas,
   errorCodes.requestTimedOut,
+  errorCodes.kafkaStorageError,
 ]
 
+/** What held when an append began. */
+export interface AppendStart {
+  readonly leaderEpoch: number
+  /** See `RefusedBatches.count`. */
+  readonly count: number
+}
+
+interface Pipeline {
+  /** Of the last append. */
+  leaderEpoch: number
+  /** The `count` after the last refusal. */
+  refusedAt: number
+  /** How many batches may still be behind a refused one. */
+  followers: number
+}
+
 /**
- * The partitions in which one connection must retry a batch.
+ * The partitions in which one connection may have to retry a batch.
  *
  * A partition can refuse a batch while it gets a new leader or group, and look at the next one a moment later. That one skips
  * sequence numbers through no fault of its producer, and librdkafka would abort its transaction for the error.
  */
 export class RefusedBatches {
-  /** By partition: how many batches may still be behind the refused one. */
-  readonly #followers = new Map<string, number>()
+  /** The refusals so far. */
+  count = 0
+  readonly #pipelines = new Map<string, Pipeline>()
 
-  get isEmpty(): boolean {
-    return this.#followers.size === 0
+  /** Notes the outcome of a transactional batch, if the client will retry it. */
+  note(partition: string, errorCode: number): void {
+    const pipeline = retriedCodes.includes(errorCode) ? this.#pipelineOf(partition) : undefined
+    if (pipeline === undefined) return
+    pipeline.refusedAt = ++this.count
+    pipeline.followers = followersMax
   }
 
-  /** Notes the outcome of a transactional batch. Returns whether it only failed because an earlier one must be retried. */
-  follows(partition: string, errorCode: number): boolean {
-    const left = this.#followers.get(partition) ?? 0
-    const isFollower = left > 0 && errorCode === errorCodes.outOfOrderSequenceNumber
-    if (isFollower) this.#followers.set(partition, left - 1)
-    else if (!retriedCodes.includes(errorCode)) this.#followers.delete(partition)
-    else if (left > 0 || this.#followers.size < partitionsMax) this.#followers.set(partition, followersMax)
-    return isFollower
+  /** Notes the outcome of an append. Returns whether it may only have failed because an earlier batch must be retried. */
+  follows(partition: string, errorCode: number, { leaderEpoch, count }: AppendStart): boolean {
+    this.note(partition, errorCode)
+    const pipeline = this.#pipelineOf(partition)
+    if (pipeline === undefined) return false
+    // The earlier batch may have gone to the last leader, or still be waiting in the last group.
+    if (pipeline.leaderEpoch !== leaderEpoch) pipeline.followers = followersMax
+    pipeline.leaderEpoch = leaderEpoch
+    if (errorCode === errorCodes.outOfOrderSequenceNumber) return pipeline.followers-- > 0
+    // An append that began before the refusal is not its retry, although it may end later.
+    if (pipeline.refusedAt <= count) pipeline.followers = 0
+    return false
+  }
+
+  #pipelineOf(partition: string): Pipeline | undefined {
+    if (!this.#pipelines.has(partition) && this.#pipelines.size < partitionsMax)
+      this.#pipelines.set(partition, { leaderEpoch: -1, refusedAt: 0, followers: 0 })
+    return this.#pipelines.get(partition)
   }
 }
