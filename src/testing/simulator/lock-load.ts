@@ -116,10 +116,13 @@ export class LockLoad {
       key,
       end: '',
     })
-    const { electionMs } = this.#cluster.options.tuning
-    const patienceMs = this.#isFinishing
-      ? 4_000
-      : 1 + this.#random.pick([0.05, 1, 4]) * electionMs * this.#random.unit()
+    const { scheduler, options } = this.#cluster
+    const { electionMs } = options.tuning
+    // Impatient calls can write faster than a slowly tuned log commits. That overload is a fault, and ends with the others.
+    const patienceMs =
+      this.#isFinishing || scheduler.now >= options.chaosMs
+        ? 4_000
+        : 1 + this.#random.pick([0.05, 1, 4]) * electionMs * this.#random.unit()
     const result = await this.#call({ kind: 'lock', name: lockName, lease, value }, patienceMs)
     if (result.kind !== 'answered' && result.code === 'lock-lost')
       this.#violations.push({
