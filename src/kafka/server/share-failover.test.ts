@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isThorough } from '../../../test/support/slow.ts'
 import { TopicMachines, timeoutMs } from '../../../test/support/topic-machines.ts'
-import { silentLogger, type Time } from '../../base/io/index.ts'
+import { silentLogger, type Time, unlimitedBudget } from '../../base/io/index.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import type { Topic } from '../broker/index.ts'
 import { errorCodes, type ShareFetchRequest } from '../codec/index.ts'
 import type { Call } from './call.ts'
+import { FetchMemory } from './fetch-memory.ts'
 import { defaultKafkaLimits } from './limits.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
 import { shareFetch } from './share-fetch.ts'
@@ -179,7 +180,8 @@ class Shift {
       onHurry: () => () => undefined,
       onWanted: () => () => undefined,
     }
-    return { broker, time, shares, limits: defaultKafkaLimits, ...exchange } as unknown as Call
+    const fetchMemory = new FetchMemory(unlimitedBudget)
+    return { broker, time, shares, fetchMemory, limits: defaultKafkaLimits, ...exchange } as unknown as Call
   }
 
   #time(): Time {
