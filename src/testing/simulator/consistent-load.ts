@@ -180,6 +180,8 @@ export class ConsistentLoad {
     const keys = this.#left
       .filter(({ host }) => nodes.some(({ name }) => name === host))
       .map(({ key }) => key)
+    // A CONFIG SET whose client has given up can take effect after those of `#write`.
+    if ((await this.#cache?.lift(session)) === false) return 'it refuses CONFIG SET'
     for (const key of keys) {
       if (!(await session.prepare(['RPUSH', key, 'job']))) return 'it acknowledges no write'
       if ((await session.read(['LLEN', key])) === 0)
