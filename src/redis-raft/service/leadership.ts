@@ -63,7 +63,7 @@ interface Execution<Result> {
   /** Only a forwarded call has one. */
   readonly id?: CallId
   /** One that has begun after the call arrived. */
-  readonly rollCall?: RollCall
+  readonly rollCall?: RollCall | undefined
   /** Turns the replies into the result, in the task of their effects. */
   conclude(replies: readonly Reply[], hasEffects: boolean): Result | Steps<Result>
 }
@@ -109,7 +109,7 @@ export class Leadership implements Speculation {
     this.#writer = writer
     const servePostponed = (rollCall: RollCall): void =>
       void this.#inTask(() => this.#rollCalls.during(rollCall, () => this.#servePostponed()))
-    this.#rollCalls = new RollCalls({ time, ask: options.askForRoll, servePostponed })
+    this.#rollCalls = new RollCalls({ time, ask: options.askForRoll, servePostponed, betweenCommands })
     this.server = options.server.stateOn({
       databaseOf: replica.databases(),
       watch: () => replica.dataset.watch(nowMs),
@@ -251,11 +251,7 @@ export class Leadership implements Speculation {
       // Elements that have arrived since its last attempt are for the client only if it is still there.
       if (standIn.client.hasLeft || (id !== undefined && rollCall?.absent.has(id.run) === true))
         return 'retry'
-      if (id !== undefined && rollCall === undefined) {
-        const strikeOff = this.#enrol(standIn, id)
-        this.#rollCalls.owe()
-        return this.#afterRollCall(execution, strikeOff)
-      }
+      if (id !== undefined && rollCall === undefined) return this.#resumeAfterRollCall(execution, id)
     }
     // Writes can overtake a pop that waits for a roll call, and add elements after its client has gone.
     if (rollCall !== undefined && standIn.client.hasLeft && mayBlock(call) && mayWrite(call)) return 'retry'
@@ -263,7 +259,9 @@ export class Leadership implements Speculation {
   }
 
   async #afterCommit<Result>(execution: Execution<Result>): Promise<Outcome<Result>> {
-    return (await this.#whenSafe(true, false)) === true ? this.#outcomeOf(execution) : 'retry'
+    if ((await this.#whenSafe(true, false)) !== true) return 'retry'
+    // Writes may have overtaken a resumed pop meanwhile, so it needs a new roll call.
+    return this.#outcomeOf(execution.call.isResumed ? { ...execution, rollCall: undefined } : execution)
   }
 
   #run<Result>(execution: Execution<Result>, later: Attempted<Result>): Ended<Result> | Steps<Ended<Result>> {
@@ -296,12 +294,20 @@ export class Leadership implements Speculation {
     return blocking.keyCount > 0 && mayWake(call, (number, key) => blocking.awaits(number, key))
   }
 
-  #afterRollCall<Result>(execution: Execution<Result>, ended?: () => void): Promise<Outcome<Result>> {
+  #afterRollCall<Result>(execution: Execution<Result>): Promise<Outcome<Result>> {
+    return new Promise((resolve) =>
+      this.#rollCalls.hold((rollCall) => this.#execute({ ...execution, rollCall }, resolve)),
+    )
+  }
+
+  /** The pop blocks on no key yet, so all writes wait with it. They could add an element after its client has gone. */
+  #resumeAfterRollCall<Result>(execution: Execution<Result>, id: CallId): Promise<Outcome<Result>> {
+    const strikeOff = this.#enrol(execution.standIn, id)
     return new Promise((resolve) =>
       this.#rollCalls.hold((rollCall) => {
-        ended?.()
+        strikeOff()
         this.#execute({ ...execution, rollCall }, resolve)
-      }),
+      }, 'owed'),
     )
   }
 

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { type Send, Story } from '../../../test/support/consistent-story.ts'
+import { time } from '../../../test/support/local-store.ts'
 import { peerUrlOf, type StoryNode } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
 import type { RedisGroup } from './redis-group.ts'
+import { RollCalls } from './roll-calls.ts'
 
 /** Each has its own key: the request that blocks, the one that adds a job, and one that finds the job if nobody has taken it. */
 const kinds = [
@@ -292,4 +294,20 @@ test('the workers of a node that always responds late are served', async (t) => 
   const jobs = await lineUp(story, [follower])
   await story.run(leader, 'rpush jobs job')
   assert.equal(await story.end(Promise.race(jobs)), '*2 jobs job')
+})
+
+test('writes stay held, and no further roll call begins, until a resumed pop has had its turn', async (t) => {
+  const turn = Promise.withResolvers<void>()
+  const ask = t.mock.fn(async () => new Set<number>())
+  const betweenCommands = (work: () => void): Promise<void> => turn.promise.then(work)
+  const rollCalls = new RollCalls({ time, ask, servePostponed: () => undefined, betweenCommands })
+  await new Promise((resolve) => rollCalls.hold(resolve, 'owed'))
+  assert.ok(rollCalls.isOwed)
+  const push = new Promise((resolve) => rollCalls.hold(resolve))
+  const sendAway = t.mock.fn()
+  rollCalls.enrol({ node: 2n, run: 1, sequence: 1, sendAway })
+  turn.resolve()
+  await push
+  assert.equal(sendAway.mock.callCount(), 1)
+  assert.ok(!rollCalls.isOwed)
 })

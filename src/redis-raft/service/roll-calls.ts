@@ -11,6 +11,8 @@ export interface RollCallsOptions {
   ask(node: NodeId, run: number): Promise<Roll>
   /** Serves the keys at which a client was not `here`. It must take its turn at once. */
   servePostponed(rollCall: RollCall): void
+  /** Runs `work` after the tasks that wait. It returns a promise if there are any. */
+  betweenCommands(work: () => void): unknown
 }
 
 /** The sequences of the attempts whose clients still wait. */
@@ -52,7 +54,7 @@ export class RollCalls {
   #held: ((rollCall: RollCall) => void)[] = []
   #isCalling = false
   #isWanted = false
-  /** Set if `owe` was called since the last roll call began. */
+  /** Set if `#owe` was called since the last roll call began. */
   #isNextOwed = false
   /** By run: the time of its last response, if that was longer than usual. */
   readonly #slowMs = new Map<number, number>()
@@ -74,10 +76,12 @@ export class RollCalls {
     }
   }
 
-  /** Calls back after a roll call that begins now or later, in the order of these requests. */
-  hold(release: (rollCall: RollCall) => void): void {
+  /** Calls back after a roll call that begins now or later, in the order of these requests. `owed`: see `isOwed`. */
+  hold(release: (rollCall: RollCall) => void, kind?: 'owed'): void {
+    // First, because a roll call may begin at once, and the one that is owed must be the one that releases.
     this.#held.push(release)
-    this.#want()
+    if (kind === 'owed') this.#owe()
+    else this.#want()
   }
 
   /** Runs the work of a task with the result of a roll call. */
@@ -94,12 +98,12 @@ export class RollCalls {
   /** For a waiter of that run which could be served now. `unknown` causes a roll call. */
   presenceOf(run: number): Presence {
     if (this.#current !== undefined) return this.#current.absent.has(run) ? 'away' : 'here'
-    this.owe()
+    this.#owe()
     return 'unknown'
   }
 
   /** Sets `isOwed` until the end of a roll call that begins now or later. */
-  owe(): void {
+  #owe(): void {
     this.isOwed = true
     this.#isNextOwed = true
     this.#want()
@@ -124,9 +128,14 @@ export class RollCalls {
         this.#held = held.concat(this.#held)
         continue
       }
-      this.isOwed = this.#isNextOwed
       this.#options.servePostponed(rollCall)
       for (const release of held) release(rollCall)
+      // The released calls may wait for their turn, and a resumed pop is on no roll until it has run. A write that overtook it,
+      // at once or by the next roll call, could hand it an element after its client has gone.
+      const ended = this.#options.betweenCommands(() => {
+        this.isOwed = this.#isNextOwed
+      })
+      if (ended instanceof Promise) await ended
     }
     this.#isCalling = false
   }
