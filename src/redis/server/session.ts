@@ -87,7 +87,7 @@ export class Session {
     const { login, server } = this.client
     const refusal = await login.awaitLease()
     return await server.turns.run(() => {
-      // The watches have ended with the session, so its transaction must not run.
+      // Its client has given up, and nothing would end a watch or a subscription that began now.
       if (this.#hasEnded) return noReplies
       if (refusal === undefined) return this.#runLeased(request)
       if (request.command.name === 'EXEC') this.#discard()

@@ -451,10 +451,11 @@ test('a client whose connection ends while it waits for the lease commits no tra
   const node = story.follower
   const alice = await story.alice(node)
   await story.send(alice, 'WATCH app/x', 'MULTI', 'SET app/x unwatched')
-  await story.send(await story.alice(node), 'SET app/x other')
+  const withoutWatch = await story.alice(node)
+  await story.send(withoutWatch, 'SET app/x other', 'MULTI', 'SET app/x late')
   story.cutOff(node)
   await story.cluster.pass(3_000)
-  alice.call(['EXEC'], 100).catch(() => undefined)
+  for (const client of [alice, withoutWatch]) client.call(['EXEC'], 100).catch(() => undefined)
   await story.cluster.pass(500)
   story.cluster.network.heal()
   await story.cluster.pass(5_000)
