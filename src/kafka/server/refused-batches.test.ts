@@ -31,6 +31,16 @@ test('the late success of an earlier batch is not taken for the retry', () => {
   assert.equal(refused.follows('orders-0', skips, { ...before, count: refused.count }), true)
 })
 
+test('a connection that has used very many partitions forgets the oldest', () => {
+  const refused = new RefusedBatches()
+  const start = { leaderEpoch: 1, count: 0 }
+  for (let i = 0; i < 10_000; i++) refused.follows(`orders-${i}`, none, start)
+  assert.equal(refused.follows('orders-0', skips, start), false)
+  refused.note('payments-0', notLeaderOrFollower)
+  assert.equal(refused.follows('payments-0', skips, start), true)
+  assert.equal(refused.follows('orders-0', skips, start), true)
+})
+
 for (const cause of ['the last leader', 'a full disk']) {
   test(`a batch is retried behind one that was refused by ${cause}`, async (t) => {
     const calls = new DirectCalls()

@@ -40,8 +40,8 @@ export class RefusedBatches {
 
   /** Notes the outcome of a transactional batch, if the client will retry it. */
   note(partition: string, errorCode: number): void {
-    const pipeline = retriedCodes.includes(errorCode) ? this.#pipelineOf(partition) : undefined
-    if (pipeline === undefined) return
+    if (!retriedCodes.includes(errorCode)) return
+    const pipeline = this.#pipelineOf(partition)
     pipeline.refusedAt = ++this.count
     pipeline.followers = followersMax
   }
@@ -50,7 +50,6 @@ export class RefusedBatches {
   follows(partition: string, errorCode: number, { leaderEpoch, count }: AppendStart): boolean {
     this.note(partition, errorCode)
     const pipeline = this.#pipelineOf(partition)
-    if (pipeline === undefined) return false
     // The earlier batch may have gone to the last leader, or still be waiting in the last group.
     if (pipeline.leaderEpoch !== leaderEpoch) pipeline.followers = followersMax
     pipeline.leaderEpoch = leaderEpoch
@@ -60,9 +59,14 @@ export class RefusedBatches {
     return false
   }
 
-  #pipelineOf(partition: string): Pipeline | undefined {
-    if (!this.#pipelines.has(partition) && this.#pipelines.size < partitionsMax)
-      this.#pipelines.set(partition, { leaderEpoch: -1, refusedAt: 0, followers: 0 })
-    return this.#pipelines.get(partition)
+  #pipelineOf(partition: string): Pipeline {
+    const known = this.#pipelines.get(partition)
+    if (known !== undefined) return known
+    // A forgotten partition counts as one with a new leader, so its producer is asked to retry.
+    const [oldest = ''] = this.#pipelines.keys()
+    if (this.#pipelines.size === partitionsMax) this.#pipelines.delete(oldest)
+    const pipeline = { leaderEpoch: -1, refusedAt: 0, followers: 0 }
+    this.#pipelines.set(partition, pipeline)
+    return pipeline
   }
 }
