@@ -36,7 +36,10 @@ export async function waitForPause(
   status.isPaused = true
   if (pause.mode !== undefined) await pause.wait(client.gone)
   status.isPaused = false
-  return client.hasLeft ? [notRun] : server.turns.run(() => run(false))
+  if (!client.hasLeft) return server.turns.run(() => run(false))
+  // This request may belong to a transaction, whose rest must not run without it when the pause ends.
+  client.isEnding = true
+  return [notRun]
 }
 
 /** Asks the leader for the flags of the functions and scripts that this node does not know. */

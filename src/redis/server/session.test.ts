@@ -50,3 +50,15 @@ test('a broken watch stops a transaction that waits for an eviction while its co
   await writer.closed()
   assert.equal(await reader.run('get w'), '$7 changed')
 })
+
+test('nothing runs behind a request that a pause has dropped', async (t) => {
+  const connect = await serveRedis(t)
+  const [operator, writer] = [await connect(), await connect()]
+  assert.equal(await writer.run('set w 0'), '+OK')
+  operator.send('client pause 100000 all\r\n')
+  await operator.read('OK\r\n')
+  writer.send('multi\r\nclient unpause\r\nset w 1\r\nexec\r\n')
+  writer.end()
+  assert.match(await writer.closed(), /^-ERR The connection has ended during CLIENT PAUSE.*\r\n$/)
+  assert.equal(await operator.run('client unpause', 'get w'), '+OK $1 0')
+})
