@@ -148,7 +148,6 @@ export class ClientStore implements ConsistentStore {
     const ready = await replies
     this.#watchCount++
     this.#hasWatchFailed ||= ready.some(isError)
-    if (this.#client.hasLeft) this.unwatch()
     return ready
   }
 

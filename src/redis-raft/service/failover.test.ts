@@ -200,6 +200,23 @@ test('a watch sees writes through other nodes, and a failover aborts its transac
   assert.equal(await transaction(), '+OK +QUEUED *1 :4')
 })
 
+test('the leader drops a watch whose connection ended while it was on its way', async (t) => {
+  const story = await Story.begin()
+  const [, follower] = story.roles
+  const [watcher, operator] = [await story.clientAt(follower), await story.clientAt(follower)]
+  const id = (await story.end(watcher('client id'))).slice(1)
+  const runs = t.mock.method(StandIn.prototype, 'run').mock
+  story.isolate(follower, 'deaf')
+  const lost = assert.rejects(watcher('watch w'), { code: 'connection-lost' })
+  const isWatched = (): boolean => runs.calls.some((call) => (call.this as StandIn).isWatching)
+  while (!isWatched()) await story.pass(1)
+  assert.equal(await story.end(operator(`client kill id ${id}`)), ':1')
+  story.cluster.network.heal()
+  await story.end(lost)
+  await story.pass(2_000)
+  assert.equal(isWatched(), false)
+})
+
 test('after READONLY a follower reads its replica without the leader, and still forwards writes', async () => {
   const story = await Story.begin()
   const [, follower] = story.roles

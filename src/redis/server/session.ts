@@ -47,6 +47,8 @@ export class Session {
   #hasEnded = false
   /** The modes of the databases in which keys are watched. */
   readonly #watches = { consistent: false, alwaysWritable: false }
+  /** A WATCH is on its way to the leader. */
+  #isWatchPending = false
   #transaction: Transaction | undefined
   #migration: Migration | undefined
 
@@ -177,7 +179,7 @@ export class Session {
     server.tracking.end(this.client)
     if (subscriptions.count > 0) void server.turns.run(() => subscriptions.clear())
     // An EXEC may still be waiting, and must never run without its watches. If a store has it, they end when it has settled.
-    if (this.#transaction?.isRunning === true) return
+    if (this.#transaction?.isRunning === true || this.#isWatchPending) return
     const isWatching = this.#watches.consistent || this.#watches.alwaysWritable
     if (this.#transaction !== undefined && isWatching) this.#transaction.isAborted = true
     this.#unwatch()
@@ -326,7 +328,18 @@ export class Session {
     const { isConsistent } = this.client
     this.#watches[isConsistent ? 'consistent' : 'alwaysWritable'] = true
     if (!isConsistent) return this.#store.watch(request.args.slice(1))
-    return this.pipeline.runAlone({ requests: [request], isTransaction: false })
+    return this.#watchAtLeader(request)
+  }
+
+  async #watchAtLeader(request: Request): Promise<readonly Reply[]> {
+    this.#isWatchPending = true
+    try {
+      return await this.pipeline.runAlone({ requests: [request], isTransaction: false })
+    } finally {
+      this.#isWatchPending = false
+      // A client that has only closed its own side keeps its watches, because its EXEC may follow.
+      if (this.#hasEnded) this.#unwatch()
+    }
   }
 
   #unwatch(): void {
