@@ -38,7 +38,11 @@ test('a start names the damaged bytes of a file, or rebuilds the file', async (t
 
   await t.test('the last log record, which the store has already applied', async () => {
     restore()
+    // A snapshot that ends with this record would replace it, and the node would rightly start.
+    const { flags } = node
+    node.flags = [...flags, '--snapshot-count', '1000000', '--snapshot-log-bytes', '1000000000']
     await node.startReady()
+    node.flags = flags
     await node.must('put', { key: bytes('last'), value: bytes('acknowledged') })
     await eventually('store that has applied the whole log', async () => {
       const { lastIndex, durableAppliedIndex } = (await node.status()).group
