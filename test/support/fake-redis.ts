@@ -89,7 +89,13 @@ export function startFakeRedis(defect: RedisDefect): StartServer {
       followKeys: () => undefined,
       prefetch: () => undefined,
       hold: () => () => undefined,
-      watch: () => ({ isBroken: false, heldBytes: 0, add: () => undefined, end: () => stepsOf(undefined) }),
+      watch: () => ({
+        isBroken: false,
+        heldBytes: 0,
+        add: () => undefined,
+        keys: () => [],
+        end: () => stepsOf(undefined),
+      }),
     }
     const database: Backend['database'] = {
       start: ({ args }) => defects[defect](args, run, self.host),

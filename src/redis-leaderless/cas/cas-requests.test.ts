@@ -33,7 +33,7 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
   return (line) => {
     const requests = line.split('; ').map((request) => new Request(request.split(' ')))
     const batch = { requests, isTransaction: requests.length > 1 }
-    return cas.isNeeded(batch) ? cas.run(batch, { dryRun }) : undefined
+    return cas.isNeeded(batch) ? cas.run(batch, { dryRun, watchedKeys: [], isWatchBroken: false }) : undefined
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Reply } from '../../redis/codec/index.ts'
 import { execute, type Keyspace, TooLargeError } from '../../redis/commands/index.ts'
-import { type CrdtMap, isLinearizable } from '../../redis/crdt/index.ts'
+import { type CrdtMap, isLinearizable, slotOf } from '../../redis/crdt/index.ts'
 import {
   type Batch,
   commonSlot,
@@ -10,10 +10,12 @@ import {
   isError,
   isReady,
   type Request,
+  watchBroken,
 } from '../../redis/server/index.ts'
 import type { SlotAcceptors } from '../paxos/index.ts'
 import { exactnessOf } from './exactness.ts'
 import { isUndecided, type PaxosNode } from './paxos-node.ts'
+import { areEqual } from './speculative-run.ts'
 import { Trial } from './trial.ts'
 
 export interface CasRequestsOptions {
@@ -25,6 +27,8 @@ export interface CasRequestsOptions {
   /** Whether a majority of the slot's replicas seems to be reachable. */
   readonly reachesMajority: (slot: number) => boolean
 }
+
+type Runner = Pick<Executor, 'dryRun' | 'watchedKeys' | 'isWatchBroken'>
 
 /** The result of a trial on this node. */
 export type Verdict =
@@ -115,7 +119,7 @@ export class CasRequests {
     }
     if (!hasWritten || (!hasRead && this.pendingFor(batch) === undefined))
       return { kind: 'done', run, isExact: true }
-    // Paxos would not notice a change of a watched key, and a command about the connection must run once.
+    // Paxos would not notice a local write of a watched key during its round. A command about the connection must run once.
     const mayRepeat =
       !isWatched && batch.requests.every(({ command }) => /^(data|script)$/.test(command.kind))
     const { data, reachesMajority } = this.#options
@@ -125,15 +129,12 @@ export class CasRequests {
   }
 
   /** Runs the batch speculatively, once for each Paxos attempt. Only the chosen run replies and publishes its messages. */
-  async run(batch: Batch, executor: Pick<Executor, 'dryRun'>): Promise<readonly Reply[]> {
+  async run(batch: Batch, executor: Runner): Promise<readonly Reply[]> {
     return repliesIn(await this.#decide(batch, executor, false))
   }
 
   /** The same, but no key becomes linearizable. Undefined if no majority can decide; then nothing was changed. */
-  async runIfPossible(
-    batch: Batch,
-    executor: Pick<Executor, 'dryRun'>,
-  ): Promise<readonly Reply[] | undefined> {
+  async runIfPossible(batch: Batch, executor: Runner): Promise<readonly Reply[] | undefined> {
     const keys = batch.requests.flatMap(keysOf)
     const decided = this.#decide(batch, executor, true)
     for (const key of keys) this.#pending.set(key, decided)
@@ -153,12 +154,16 @@ export class CasRequests {
     return pending.length === 0 ? undefined : Promise.allSettled(pending)
   }
 
-  async #decide(batch: Batch, executor: Pick<Executor, 'dryRun'>, isOptional: boolean): Promise<Reply> {
+  async #decide(batch: Batch, executor: Runner, isOptional: boolean): Promise<Reply> {
     const { paxos, data } = this.#options
     const { requests } = batch
     const named = new Set(requests.flatMap(keysOf))
-    const keys = [...named]
-    if (commonSlot(keys) === 'several') return crossSlot
+    const slot = commonSlot([...named])
+    if (slot === 'several') return crossSlot
+    const watched = (batch.isTransaction ? executor.watchedKeys : []).filter(
+      (key) => named.has(key) || (slotOf(key) === slot && isLinearizable(data.key(key))),
+    )
+    const keys = [...new Set([...named, ...watched])]
     const isRead = !requests.some(({ command }) => command.kind === 'script' || command.access === 'write')
     const isConditional = requests.length === 1 && requests.every((request) => request.isConditional)
     const runs = new Map<Reply, DryRun>()
@@ -170,7 +175,11 @@ export class CasRequests {
       waitsForExpiry: !isRead && !isConditional && !isOptional,
       size:
         sizeOf(requests.flatMap(({ args }) => args)) + sizeOf(keys.flatMap((key) => stringsAt(data, key))),
-      run: (keyspace) => {
+      run: (keyspace, scratch) => {
+        // While the watch holds, the local replica is as it was at WATCH. The scratch data also has what the majority knows,
+        // and the writes of the earlier requests in this round.
+        if (batch.isTransaction && (executor.isWatchBroken || differIn(watched, data, scratch)))
+          return watchBroken
         const run = runOnScratch(batch, executor, { keyspace, named, isOptional })
         if (run === undefined) return unnamedKey
         if (!isReady(run.replies)) return cannotWait
@@ -189,7 +198,7 @@ export class CasRequests {
  */
 function runOnScratch(
   batch: Batch,
-  executor: Pick<Executor, 'dryRun'>,
+  executor: Runner,
   { keyspace, named, isOptional }: { keyspace: Keyspace; named: ReadonlySet<string>; isOptional: boolean },
 ): DryRun | undefined {
   let hasStrayed = false
@@ -216,6 +225,10 @@ function runOnScratch(
 
 function repliesIn(chosen: Reply): readonly Reply[] {
   return Array.isArray(chosen) ? chosen : [chosen]
+}
+
+function differIn(keys: readonly string[], one: CrdtMap, other: CrdtMap): boolean {
+  return keys.some((key) => !areEqual([[...one.updatesOfKey(key)], [...other.updatesOfKey(key)]]))
 }
 
 function areSmall(data: CrdtMap, keys: readonly string[]): boolean {

@@ -22,8 +22,8 @@ export interface CasRequest {
   readonly waitsForExpiry?: boolean
   /** The approximate size of the request and its values, in bytes. */
   readonly size: number
-  /** Runs the commands. It may be called several times, and only the updates of one call count. */
-  run(keyspace: Keyspace): Reply
+  /** Runs the commands on `keyspace`, whose data is `scratch`. Of several calls, only the updates of one count. */
+  run(keyspace: Keyspace, scratch: CrdtMap): Reply
 }
 
 /** The data and the acceptors of this node. */

@@ -65,7 +65,7 @@ export function* speculate(
     const isOrdinary = request.isOptional && !request.keys.some((key) => isLinearizable(data.key(key)))
     actor = isOrdinary ? ordinaryCasActor : casActor
     owner.isOnlyWriter = !isOrdinary
-    replies.push(request.run(keyspace))
+    replies.push(request.run(keyspace, data))
     yield
   }
   // An update can be proposed again after all nodes have collected the key. Without its expiry, the key would stay for ever.

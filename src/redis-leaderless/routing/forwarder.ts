@@ -219,7 +219,7 @@ export class Forwarder {
     if (forwarded.kind === 'run') {
       const isWatchBroken = (): boolean =>
         forwarded.watched.some(({ key, digest }) => data.digestOfKey(key) !== digest)
-      return run({ ...forwarded, isWatchBroken })
+      return run({ ...forwarded, watchedKeys: forwarded.watched.map(({ key }) => key), isWatchBroken })
     }
     const nowMs = time.wallMs()
     return Array.from({ length: slotCount }, (_, slot) => data.liveCountOf(slot, nowMs))

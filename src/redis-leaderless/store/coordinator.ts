@@ -62,12 +62,13 @@ export class Coordinator implements Store {
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
     if (this.#needsNobody()) return executor.execute(batch)
+    if (batch.isTransaction && executor.isWatching && !antiEntropy.isAlone)
+      this.#options.inexactUses.note('WATCH')
     if (cas.isNeeded(batch)) {
       const refusal = isRead(batch) ? undefined : this.#options.clockRefusal()
       return refusal === undefined ? cas.run(batch, executor) : [refusal]
     }
     if (antiEntropy.isAlone) return this.#runHere(batch)
-    if (batch.isTransaction && executor.isWatching) this.#options.inexactUses.note('WATCH')
     if (cas.needsTrial(batch)) return this.#withQuorums(batch, this.#try(batch))
     this.#noteUses(batch, 'inexact')
     return this.#afterPending(batch, () => this.#runHere(batch))

@@ -4,6 +4,8 @@ import { eachInSteps, type Steps, StringMap, StringSet } from '../../base/util/i
 export interface Watch {
   /** `database` is 0 by default. */
   add(key: string, database?: number): void
+  /** Of all databases. */
+  keys(): readonly string[]
   /** A key has changed or expired since it was added, or the watch has ended. */
   readonly isBroken: boolean
   /** Its approximate memory use. */
@@ -53,6 +55,7 @@ export class Watches {
         if (expiresAt > nowMs()) watcher.brokenAtMs = Math.min(watcher.brokenAtMs, expiresAt)
         this.#byKey.set(id, (this.#byKey.get(id) ?? new Set<Watcher>()).add(watcher))
       },
+      keys: () => Array.from(ids, (id) => id.slice(1)),
       end: () => {
         watcher.brokenAtMs = Number.NEGATIVE_INFINITY
         return eachInSteps(ids, (id) => {

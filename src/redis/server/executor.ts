@@ -128,6 +128,10 @@ export class Executor implements Store {
     return this.#watch !== undefined
   }
 
+  get watchedKeys(): readonly string[] {
+    return this.#watch?.keys() ?? []
+  }
+
   get isWatchBroken(): boolean {
     return this.#watch?.isBroken === true
   }

@@ -68,7 +68,8 @@ export interface RedisServerOptions extends AdministrationOptions {
 /** A batch for the client of any node. That node has checked the login. */
 export interface ForwardedRequests extends Batch {
   readonly user: string | undefined
-  /** Whether a key that the client watches has changed. Then nothing runs. */
+  readonly watchedKeys?: readonly string[]
+  /** Whether one of them has changed since the client's WATCH. Then nothing runs. */
   readonly isWatchBroken?: () => boolean
 }
 
@@ -338,13 +339,16 @@ export class RedisServer {
 
   /** Runs a batch in a session of its own, with the permissions of its user. The reply may leave when it is durable. */
   async runForwarded(forwarded: ForwardedRequests, storeFor: StoreFactory): Promise<Reply> {
-    const { user, requests, isTransaction, isWatchBroken } = forwarded
+    const { user, requests, isTransaction, watchedKeys = [], isWatchBroken } = forwarded
     const link = { id: 0, remote: '', push: nothing, close: nothing, measure: () => true }
     const { server } = present(this.#data, 'the data is open')
     const client = new Client(server, link, this.loginOf(user))
-    const session = new Session(client, storeFor(new Executor(client)))
+    const store = storeFor(new Executor(client))
+    const session = new Session(client, store)
     const all = isTransaction ? [new Request(['MULTI']), ...requests, new Request(['EXEC'])] : requests
     try {
+      // EXEC may still wait after `isWatchBroken`, so the session needs a watch of its own.
+      if (watchedKeys.length > 0) await this.#turns.run(() => store.watch(watchedKeys))
       let replies: Replies = []
       for (const [at, request] of all.entries()) {
         const isLast = at === all.length - 1
