@@ -20,7 +20,7 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
     keep: () => undefined,
   } as ConstructorParameters<typeof CrdtKeyspace>[1])
   const cas = new CasRequests({
-    paxos: { run: async ({ run }) => run(keyspace) },
+    paxos: { run: async ({ run }) => run(keyspace, data) },
     data,
     acceptors: { isEmpty: false },
     memberCount: typeof memberCount === 'number' ? () => memberCount : memberCount,
