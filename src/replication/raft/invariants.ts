@@ -147,12 +147,20 @@ export function checkCommitted(node: RaftView, committed: CommittedLog): void {
   let openCount = 0
   for (const { index } of node.configurations) {
     if (committed.isForced?.(index) === true) openCount = 0
-    const isCommitted =
-      index <= commitIndex ||
-      (index <= committed.lastIndex && node.endAt(index)?.chain === committed.chainAt(index))
-    if (!isCommitted) openCount++
+    if (index > commitIndex && !hasCommittedEntry(node, committed, index)) openCount++
   }
   assert(openCount <= 1, () => `the log of node ${id} has at most one uncommitted configuration`)
+}
+
+/** A chain checksum covers all earlier entries, so a later one stands in for one that had left the memory of its node. */
+function hasCommittedEntry(node: RaftView, committed: CommittedLog, index: number): boolean {
+  if (index > committed.lastIndex) return false
+  if (node.endAt(index)?.chain === committed.chainAt(index)) return true
+  for (let later = index + 1; later <= Math.min(node.lastIndex, committed.lastIndex); later++) {
+    const known = committed.chainAt(later)
+    if (known !== undefined && node.endAt(later)?.chain === known) return true
+  }
+  return false
 }
 
 /** Checks that the term, vote and entries in a message are durable on the sender's disk when it is sent. */
