@@ -8,6 +8,7 @@ import { nodeOfCommand, type ProcessNode, splitCommand } from '../test/processes
 import { Arguments } from '../test/support/arguments.ts'
 import { freePorts } from '../test/support/ports.ts'
 import { processorMs, processorMsByThread, residentBytes } from '../test/support/processes.ts'
+import { run } from './machine.ts'
 import { median } from './median.ts'
 import { minimalCommand } from './minimal/start.ts'
 import { type JobPlan, measureJobs } from './redis-jobs.ts'
@@ -24,6 +25,7 @@ const usage = `npm run bench -- redis [options] [NAME=COMMAND ...]
   --pipelines 1,16  requests that a client sends at once
   --commands set,get,incr,hset
   --keys 100000     each request names one at random
+  --together        loads all servers at once, on core 0 and from core 1; compare only their CPU times then
   --sessions 0      then puts so many texts of 300 bytes with an expiry into new servers, and reports their memory
   --jobs-seconds 0  instead, windows of BullMQ: three nodes of each COMMAND beside one Redis with appendfsync always
 redis-server and redis-benchmark 7.0 must be in PATH. Prints medians, and the CPU time of the server for each request, which
@@ -56,6 +58,7 @@ async function main(): Promise<void> {
   const commands = options.list('commands', 'set,get,incr,hset')
   const [keys, sessions] = [options.number('keys', 100_000), options.number('sessions', 0)]
   const jobsMs = 1_000 * options.number('jobs-seconds', 0)
+  const isTogether = options.flag('together')
   const words = options.words().length > 0 ? options.words() : ['quorate=bin/quorate']
   options.refuseUnknown()
   if (jobsMs > 0) return await compareJobs(words, { rounds, producers: clients, windowMs: jobsMs })
@@ -65,6 +68,7 @@ async function main(): Promise<void> {
   try {
     if (rounds > 0)
       await withServers(sides, join(directory, 'load'), async (servers) => {
+        if (isTogether) shareOneCore(servers)
         for (const pipeline of pipelines) {
           for (const command of commands) {
             const samples = new Map(servers.map((server): [Running, Sample[]] => [server, []]))
@@ -73,9 +77,12 @@ async function main(): Promise<void> {
             // The first window makes the keys, and Node compiles what the load needs.
             for (const server of servers) await measure(server, load)
             for (let round = 0; round < rounds; round++) {
-              for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
+              const order = round % 2 === 0 ? servers : servers.toReversed()
+              const take = async (server: Running): Promise<void> => {
                 samples.get(server)?.push(await measure(server, load))
               }
+              if (isTogether) await Promise.all(order.map(take))
+              else for (const server of order) await take(server)
             }
             print(`${command} ${clients}x${pipeline}`, samples)
             const figures = [...samples.values()].map((all) => median(all.map(({ perSecond }) => perSecond)))
@@ -188,6 +195,13 @@ async function withServers(
     await Promise.all(servers.map(({ node }) => node.end('SIGTERM')))
     rmSync(root, { recursive: true, force: true })
   }
+}
+
+/** A change of the machine's speed then affects all servers alike. The loads inherit the core of this process. */
+function shareOneCore(servers: readonly Running[]): void {
+  const pin = (pid: number, core: number): string => run('taskset', ['-a', '-p', '-c', `${core}`, `${pid}`])
+  for (const { node } of servers) pin(node.servingPid(), 0)
+  pin(process.pid, 1)
 }
 
 async function measure({ port, node }: Running, load: RedisLoad): Promise<Sample> {
