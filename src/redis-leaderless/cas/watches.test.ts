@@ -42,6 +42,20 @@ for (const kept of ['all', 2] as const) {
   })
 }
 
+test('of the transactions that share a Paxos round, only the first keeps its watch', async () => {
+  const nodes = await startSharded(3, { kept: 'all' })
+  const ask = await nodes.clientAt(nodes.cluster.members[0])
+  assert.equal(await ask('MSETNX {shop}a 10 {shop}b 10'), ':1')
+  // The first to arrive has a round of its own. All others wait for the next one.
+  const racers = ['a', 'b', 'a', 'b'].map((name) => ({
+    node: 0,
+    watched: `{shop}${name}`,
+    write: `DECR {shop}${name}`,
+  }))
+  assert.equal(await countWinners(nodes, racers), 2)
+  assert.equal(await ask('MGET {shop}a {shop}b'), '*2 9 9')
+})
+
 test('a majority also checks the watched keys of its slot that the transaction does not use', async () => {
   const nodes = await startSharded(3, { kept: 'all' })
   const ask = await nodes.clientAt(nodes.cluster.members[0])
