@@ -231,7 +231,7 @@ export class SimulatedCluster {
     }
     this.crash(survivor)
     present(survivor.membership, 'it is a member').isForced = true
-    this.groups.forced()
+    this.groups.forced(others.map(({ membership }) => membership?.memberId))
     this.#record(true, `a majority is lost, ${survivor.name} continues alone`)
     this.start(survivor)
   }

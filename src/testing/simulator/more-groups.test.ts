@@ -5,27 +5,30 @@ import type { Applied } from '../../etcd/mvcc/index.ts'
 import type { GroupDefinition, QuorateNode, StateMachine } from '../../replication/groups/index.ts'
 import { MoreGroups } from './more-groups.ts'
 
+type Machine = StateMachine<unknown> | undefined
+
 /** A run with one more group on two servers, whose state machines the test drives. */
-async function start(): Promise<{ groups: MoreGroups; machines: StateMachine<unknown>[] }> {
+async function start(): Promise<{ groups: MoreGroups; machines: Machine[] }> {
   const groups = new MoreGroups(1, () => 0)
-  const machines: StateMachine<unknown>[] = []
+  return { groups, machines: [await startMember(groups, 1n), await startMember(groups, 2n)] }
+}
+
+async function startMember(groups: MoreGroups, nodeId: bigint): Promise<Machine> {
+  let machine: Machine
   const never = new Promise<never>(() => undefined)
   const node = {
-    name: 'n1',
-    group: { clusterId: 1n },
+    group: { clusterId: 1n, nodeId },
     raft: { configuration: { voters: [1n] } },
     startGroup: async ({ createMachine }: GroupDefinition<unknown>) => {
-      machines.push(createMachine())
+      machine = createMachine()
       return { propose: () => never }
     },
   } as unknown as QuorateNode<Applied>
-  const time = { startTimer: () => undefined } as never
-  await groups.start(node, time, 'n1')
-  await groups.start(node, time, 'n2')
-  return { groups, machines }
+  await groups.start(node, { startTimer: () => undefined } as never, `n${nodeId}`)
+  return machine
 }
 
-function apply(machine: StateMachine<unknown> | undefined, index: number, text: string): void {
+function apply(machine: Machine, index: number, text: string): void {
   machine?.apply({ index, term: 1, timeMs: 0, command: bytesFromLatin1(text) })
 }
 
@@ -50,10 +53,24 @@ test('a text that is applied twice is a violation', async () => {
   assert.match(groups.violations[0]?.facts ?? '', /"a" is at 1 and 2/)
 })
 
-test('a forced new cluster may replace earlier texts', async () => {
+test('a forced new cluster may replace a text that a member of the old one applies again', async () => {
   const { groups, machines } = await start()
   apply(machines[0], 1, 'a')
-  groups.forced()
-  apply(machines[1], 1, 'b')
+  groups.forced([1n])
+  apply(await startMember(groups, 1n), 1, 'a')
+  apply(await startMember(groups, 2n), 1, 'b')
   assert.deepEqual(groups.violations, [])
+})
+
+test('after a forced new cluster, a text from the other history is a violation on both sides', async () => {
+  const { groups, machines } = await start()
+  apply(machines[0], 1, 'a')
+  groups.forced([1n])
+  apply(await startMember(groups, 2n), 1, 'b')
+  apply(await startMember(groups, 1n), 1, 'b')
+  apply(await startMember(groups, 3n), 1, 'a')
+  assert.deepEqual(
+    groups.violations.map(({ facts }) => facts),
+    ['group 1: 1 is "a" and "b"', 'group 1: 1 is "b" and "a"'],
+  )
 })

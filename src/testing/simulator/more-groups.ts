@@ -28,7 +28,9 @@ export class MoreGroups {
   readonly catalog: CatalogWriters
   readonly violations: Violation[] = []
   /** One for each group of each cluster. A wiped member may bootstrap another cluster. */
-  readonly #records = new Map<string, GroupRecord>()
+  #records = new Map<string, GroupRecord>()
+  /** For each member that a forced new cluster has left behind: the records until then. */
+  readonly #earlierRecords = new Map<NodeId | undefined, Map<string, GroupRecord>>()
   readonly #voters = new Map<bigint, readonly NodeId[]>()
   /** The latest replica of each group on each server. */
   readonly #replicas = new Map<string, Group<number>>()
@@ -43,12 +45,12 @@ export class MoreGroups {
 
   /** Opens the groups on this server and writes to them until it stops. */
   async start(node: QuorateNode<Applied>, time: Time, writer: string): Promise<void> {
-    const { clusterId } = node.group
+    const { clusterId, nodeId } = node.group
     this.#firstCluster ??= clusterId
     const voters = this.#voters.get(clusterId) ?? node.raft.configuration.voters
     this.#voters.set(clusterId, voters)
     for (let group = 1; group <= this.count; group++) {
-      const record = this.#recordOf(clusterId, group)
+      const record = this.#recordOf(clusterId, group, this.#earlierRecords.get(nodeId))
       const started = await node.startGroup({
         group,
         voters,
@@ -71,12 +73,14 @@ export class MoreGroups {
     })
   }
 
-  /** Must be called when a member forces a new cluster: it may lack texts that others had acknowledged. */
-  forced(): void {
-    for (const { texts, indexes } of this.#records.values()) {
-      texts.clear()
-      indexes.clear()
-    }
+  /**
+   * Must be called before a member starts to force a new cluster: it may lack texts that others had acknowledged. The members
+   * that it leaves behind apply those again when they restart, so they must agree with the earlier history.
+   */
+  forced(leftBehind: readonly (NodeId | undefined)[]): void {
+    for (const member of leftBehind)
+      if (!this.#earlierRecords.has(member)) this.#earlierRecords.set(member, this.#records)
+    this.#records = new Map()
     this.catalog.forced()
   }
 
@@ -116,10 +120,10 @@ export class MoreGroups {
     indexes.set(text, index)
   }
 
-  #recordOf(clusterId: bigint, group: number): GroupRecord {
+  #recordOf(clusterId: bigint, group: number, records = this.#records): GroupRecord {
     const name = `${clusterId} ${group}`
-    const record = this.#records.get(name) ?? { texts: new Map(), indexes: new Map(), lastAnsweredMs: -1 }
-    this.#records.set(name, record)
+    const record = records.get(name) ?? { texts: new Map(), indexes: new Map(), lastAnsweredMs: -1 }
+    records.set(name, record)
     return record
   }
 
