@@ -2,7 +2,7 @@
 // Kafka, which needs Java and Maven.
 //   npm run build && node --test --test-force-exit test/clients/run-command.ts
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import {
   cpSync,
@@ -18,6 +18,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import test, { after, type TestContext } from 'node:test'
+import { promisify } from 'node:util'
 import { kafkaClassPath } from '../../bench/kafka-java.ts'
 import { kafkaWord, startBrokers } from '../../bench/kafka-servers.ts'
 import { connect } from '../../src/index.ts'
@@ -29,6 +30,7 @@ const installed = join(project, 'node_modules/quorate')
 const executable = join(installed, 'bin/quorate')
 after(() => rmSync(project, { recursive: true, force: true }))
 
+const smallHeap = ['--max-old-space-size=64', '--max-semi-space-size=2']
 const head = "import { program } from 'quorate/streams'\n"
 const files = {
   'package.json': '{ "type": "module" }',
@@ -52,6 +54,15 @@ const files = {
     process.on('exit', () => console.log('heap', process.getBuiltinModule('v8').getHeapStatistics().heap_size_limit))
     console.log('working', process.pid)
     export default large`,
+  // Commits are rare, as with a slow cluster, so only the limit on uncommitted output bounds the heap.
+  'small.js': `${head}
+    import { connect } from 'quorate'
+    import { runBatch } from 'quorate/streams'
+    const small = program('small')
+    small.stream('ids').groupBy(String).aggregate({ initial: () => 0, add: (sum, n) => sum + n }).to('sums')
+    const client = connect(process.argv.slice(2))
+    await runBatch(client, small, { job: 'all', commitIntervalMs: 5000, stateDirectory: 'small' })
+    await client.close()`,
   'typed.js': `${head}
     export const typed = program('typed')
     typed.stream('amounts', { schema: true }).groupBy(() => 'all').sum((amount) => amount)
@@ -225,20 +236,26 @@ test('at three nodes of Quorate', async (t) => {
 
   await t.test('a job reads and writes by schema', (inner) => checkSchemas(inner, cluster))
 
+  await t.test('many small rows wait for their commit in bounded memory', async () => {
+    await client.topic('ids').create({ partitions: 1 })
+    await client.topic('ids').publishAll(Array.from({ length: 100_000 }, (_, value) => ({ value })))
+    const job = promisify(execFile)(process.execPath, [...smallHeap, 'small.js', ...endpoints], {
+      cwd: project,
+    })
+    await assert.doesNotReject(job)
+  })
+
   await t.test('state of ten times the heap completes in bounded memory', async (inner) => {
     const count = 181_000
     await client.topic('numbers').create({ partitions: 2 })
     await client.topic('numbers').publishAll(Array.from({ length: count }, (_, value) => ({ value })))
-    const job = run(inner, 'large.js --job all --restarts 0', [
-      '--max-old-space-size=64',
-      '--max-semi-space-size=2',
-    ])
+    const job = run(inner, 'large.js --job all --restarts 0 --state-dir large', smallHeap)
     const [worker] = await job.workers(1)
     const peak = { anonymousKb: 0, diskBytes: 0 }
     const measure = (): void => {
       const [, kb] = /RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${worker}/status`, 'utf8')) ?? []
       peak.anonymousKb = Math.max(peak.anonymousKb, Number(kb ?? 0))
-      const state = join(project, 'quorate.state')
+      const state = join(project, 'large')
       const sizes = readdirSync(state, { recursive: true, encoding: 'utf8' }).map(
         (file) => statSync(join(state, file)).size,
       )

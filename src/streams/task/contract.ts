@@ -71,7 +71,7 @@ export interface Task {
   drain(): Promise<TaskOutput>
   /** The last call has left work undone, so `advance` has to come before `feed`. A `drain` may come in between. */
   readonly hasRest: boolean
-  /** About the size of what `drain` would return. */
+  /** About the memory of what `drain` would return. */
   readonly pendingBytes: number
   /** Grows with each record or timer that is begun, so a call that is slow can be told from one that hangs. */
   readonly stepCount: number

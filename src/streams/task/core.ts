@@ -11,6 +11,8 @@ import type { Mark } from './watermarks.ts'
 const progressKey = 'p'
 const progressVersion = 1
 const errorLengthMax = 1_000
+/** The heap that a pending record or row takes besides its bytes. For a small one, that is ten times its size. */
+const pendingCostBytes = 256
 
 /** What both kinds of task have: state, output, the way to fail, and the record of their progress in time. */
 export class Core<Progress> {
@@ -52,7 +54,10 @@ export class Core<Progress> {
   }
 
   get pendingBytes(): number {
-    return this.state.pendingBytes + this.outbox.pendingBytes
+    const { state, outbox } = this
+    return (
+      state.pendingBytes + outbox.pendingBytes + pendingCostBytes * (state.pendingCount + outbox.pendingCount)
+    )
   }
 
   /** Takes back the output of the record in hand, and makes it a dead letter or throws. `place` says where it comes from. */

@@ -45,6 +45,7 @@ export class Outbox {
   readonly schemas: Schemas
   #records: OutputRecord[] = []
   #shuffled: Shuffled[] = []
+  #cellCount = 0
   #keptRecords = 0
   #keptShuffled = 0
   #keptBytes = 0
@@ -56,6 +57,11 @@ export class Outbox {
   constructor(routes: readonly Route[], schemas: Schemas) {
     this.schemas = schemas
     this.routes = routes
+  }
+
+  /** Of the records, lines and cells that it holds until the next drain. */
+  get pendingCount(): number {
+    return this.#records.length + this.#shuffled.length + this.#cellCount
   }
 
   publish(record: OutputRecord): void {
@@ -88,6 +94,7 @@ export class Outbox {
       const checked = checkedKey(key)
       cell = { total: undefined, timeMs: 0 }
       cells.set(checked, cell)
+      this.#cellCount++
       this.#add(checked.length + overheadBytes)
     }
     return cell
@@ -147,6 +154,7 @@ export class Outbox {
     }
     this.#records = []
     this.#shuffled = []
+    this.#cellCount = 0
     this.pendingBytes = 0
     this.keep()
     return records

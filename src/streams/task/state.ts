@@ -29,6 +29,11 @@ export class State {
     this.#store = store
   }
 
+  /** Of the entries that it holds until the next drain. */
+  get pendingCount(): number {
+    return this.#written.size
+  }
+
   get(key: string): string | undefined {
     const written = this.#written.get(key)
     this.touchedBytes += written?.length ?? 0
