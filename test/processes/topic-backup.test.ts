@@ -9,7 +9,7 @@ import { utf8Encode } from '../../src/base/util/index.ts'
 import { ClientArguments, connectionFlags } from '../../src/cli/shared/client-arguments.ts'
 import { connectMember } from '../../src/cli/shared/member-flags.ts'
 import { encodeTransactRequest } from '../../src/etcd/codec/index.ts'
-import { connectKafkajs, createTopic, kafkajsClient } from '../clients/kafka/kafkajs.ts'
+import { connectKafkajs, createTopic, deleteRecords, kafkajsClient } from '../clients/kafka/kafkajs.ts'
 import { allKeys, messagesOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
@@ -159,8 +159,6 @@ test('topics are restored with their offsets, groups and whole transactions from
   const { cluster, brokers } = await planBrokers(t)
   await cluster.start()
   const [keys, topics] = [join(cluster.directory, 'keys.db'), join(cluster.directory, 'topics')]
-  const admin = connectKafkajs(brokers).admin()
-  await admin.connect()
   await createTopic(brokers, 'plain', 2, { 'retention.ms': '-1' })
   await createTopic(brokers, 'compacted', 1, {
     'cleanup.policy': 'compact',
@@ -183,9 +181,7 @@ test('topics are restored with their offsets, groups and whole transactions from
     await sleep(600)
   }
   await producer.disconnect()
-  // kafkajs looks for the leader only in this call.
-  await admin.fetchTopicOffsets('plain')
-  await admin.deleteTopicRecords({ topic: 'plain', partitions: [{ partition: 0, offset: '30' }] })
+  await deleteRecords(brokers, 'plain', 30)
   await run(brokers, 'group', 'reset', 'readers', '--topic', 'plain', '--to', '60')
   await run(brokers, 'group', 'configure', 'queue', 'share.auto.offset.reset=earliest')
   await run(brokers, 'consume', 'plain', '--queue', 'queue', '--count', '10')
@@ -222,7 +218,6 @@ test('topics are restored with their offsets, groups and whole transactions from
     settings: await run(brokers, 'topic', 'describe', 'compacted', '--json'),
   }
   assert.ok(before.plain.length < 200 && before.plain.length > 100)
-  await admin.disconnect()
   await Promise.all(cluster.nodes.map((node) => node.end('SIGKILL')))
 
   const restored = await planBrokers(t)

@@ -1,7 +1,7 @@
 // Topics with settings, records, transactions, committed offsets and the state of a share group.
 import assert from 'node:assert/strict'
 import { CompressionTypes } from 'kafkajs'
-import { connectKafkajs, createTopic } from '../clients/kafka/kafkajs.ts'
+import { connectKafkajs, createTopic, deleteRecords } from '../clients/kafka/kafkajs.ts'
 import { eventually } from '../processes/harness.ts'
 import { runCommand, type Sample, type Server } from './sample.ts'
 
@@ -28,12 +28,7 @@ export const topics: Sample = {
     await producer.disconnect()
     for (const [i, end] of (['commit', 'abort', 'commit'] as const).entries()) await transact(server, i, end)
 
-    const admin = connectKafkajs(brokers).admin()
-    await admin.connect()
-    // kafkajs looks for the leader only in this call.
-    await admin.fetchTopicOffsets('plain')
-    await admin.deleteTopicRecords({ topic: 'plain', partitions: [{ partition: 0, offset: '10' }] })
-    await admin.disconnect()
+    await deleteRecords(brokers, 'plain', 10)
     await runCommand(server, 'group', 'reset', 'readers', '--topic', 'plain', '--to', '30')
     await runCommand(server, 'group', 'configure', 'queue', 'share.auto.offset.reset=earliest')
     await runCommand(server, 'consume', 'jobs', '--queue', 'queue', '--count', `${doneCount}`)

@@ -3,7 +3,16 @@ import assert from 'node:assert/strict'
 import { type Admin, CompressionTypes, type ConfigResourceTypes, type Consumer, type Producer } from 'kafkajs'
 import type { Claim } from '../report.ts'
 import { Arrivals, eventually } from './arrivals.ts'
-import { assertRefused, connectKafkajs, createTopic, quickConsumer, toMessage, toRecord } from './kafkajs.ts'
+import {
+  assertRefused,
+  atLeader,
+  connectKafkajs,
+  createTopic,
+  deleteRecords,
+  quickConsumer,
+  toMessage,
+  toRecord,
+} from './kafkajs.ts'
 import { assertOffsets, assertSameRecords, newName, numberedRecords, type StoredRecord } from './records.ts'
 
 // Node cannot import this value by name.
@@ -154,7 +163,7 @@ const claims: Record<string, (tools: Tools) => Promise<void>> = {
     await consumer.disconnect()
   },
 
-  'finds offsets by time, and reads from an offset': async ({ brokers, admin, producer }) => {
+  'finds offsets by time, and reads from an offset': async ({ brokers, producer }) => {
     const topic = newName('positions')
     await createTopic(brokers, topic, 1)
     for (const first of [0, 10, 20]) {
@@ -164,9 +173,10 @@ const claims: Record<string, (tools: Tools) => Promise<void>> = {
       }))
       await producer.send({ topic, messages })
     }
-    const [offsets] = await admin.fetchTopicOffsets(topic)
+    const [offsets] = await atLeader(brokers, (admin) => admin.fetchTopicOffsets(topic))
     assert.deepEqual(offsets, { partition: 0, offset: '30', high: '30', low: '0' })
-    const at = async (time: number) => (await admin.fetchTopicOffsetsByTimestamp(topic, time))[0]?.offset
+    const at = async (time: number) =>
+      (await atLeader(brokers, (admin) => admin.fetchTopicOffsetsByTimestamp(topic, time)))[0]?.offset
     assert.equal(await at(1_700_000_000_000), '0')
     assert.equal(await at(1_700_000_000_001), '10')
     assert.equal(await at(1_700_000_000_020), '20')
@@ -177,14 +187,12 @@ const claims: Record<string, (tools: Tools) => Promise<void>> = {
     assertSameRecords(records, numberedRecords(22, 8))
   },
 
-  'deletes the first records': async ({ brokers, admin, producer }) => {
+  'deletes the first records': async ({ brokers, producer }) => {
     const topic = newName('trimmed')
     await createTopic(brokers, topic, 1)
     await producer.send({ topic, messages: numberedRecords(0, 20).map(toMessage) })
-    // kafkajs first has to know the topic.
-    await admin.fetchTopicOffsets(topic)
-    await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '15' }] })
-    assert.equal((await admin.fetchTopicOffsets(topic))[0]?.low, '15')
+    await deleteRecords(brokers, topic, 15)
+    assert.equal((await atLeader(brokers, (admin) => admin.fetchTopicOffsets(topic)))[0]?.low, '15')
     const records = await read(brokers, topic, 5)
     assertSameRecords(records, numberedRecords(15, 5))
     assertOffsets(records, 15)

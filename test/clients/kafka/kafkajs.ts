@@ -1,6 +1,8 @@
 // Uses the npm package kafkajs.
 import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
 import {
+  type Admin,
   CompressionTypes,
   type IHeaders,
   Kafka,
@@ -37,6 +39,40 @@ export async function createTopic(
   } finally {
     await admin.disconnect()
   }
+}
+
+/** The admin of kafkajs neither retries a request for offsets nor refreshes its metadata when a leader has moved. */
+export async function atLeader<Result>(
+  brokers: readonly string[],
+  call: (admin: Admin) => Promise<Result>,
+): Promise<Result> {
+  for (const endMs = performance.now() + 30_000; ; await sleep(50)) {
+    const admin = connectKafkajs(brokers).admin()
+    try {
+      await admin.connect()
+      return await call(admin)
+    } catch (error) {
+      if (!isRetriable(error) || performance.now() > endMs) throw error
+    } finally {
+      await admin.disconnect()
+    }
+  }
+}
+
+/** After its own retries, kafkajs wraps the last error. */
+function isRetriable(error: unknown): boolean {
+  return (
+    error instanceof Error && (('retriable' in error && error.retriable === true) || isRetriable(error.cause))
+  )
+}
+
+/** Deletes the first records of partition 0. */
+export function deleteRecords(brokers: readonly string[], topic: string, count: number): Promise<void> {
+  return atLeader(brokers, async (admin) => {
+    // kafkajs looks for the leader only in this call.
+    await admin.fetchTopicOffsets(topic)
+    await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: String(count) }] })
+  })
 }
 
 export function kafkajsClient(brokers: readonly string[]): RecordClient {

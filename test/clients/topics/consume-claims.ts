@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { kafkaClassPath } from '../../../bench/kafka-java.ts'
 import type { ConsumedRecord, SkippedRecords, TopicConsumer } from '../../../src/index.ts'
 import { Arrivals } from '../kafka/arrivals.ts'
-import { connectKafkajs, quickConsumer } from '../kafka/kafkajs.ts'
+import { connectKafkajs, deleteRecords, quickConsumer } from '../kafka/kafkajs.ts'
 import { KcatMember, produceWithKcat } from '../kafka/kcat.ts'
 import type { TopicClaim, TopicServers } from './claim.ts'
 import { underKills } from './publish-claims.ts'
@@ -138,8 +138,7 @@ export const consumeClaims: readonly TopicClaim[] = [
       try {
         await topic.publishAll(['read', 'deleted'].map((value) => ({ value })))
         await take(topic.consume({ group: name }), 1)
-        await admin.fetchTopicOffsets(name) // Otherwise kafkajs does not know the topic.
-        await admin.deleteTopicRecords({ topic: name, partitions: [{ partition: 0, offset: '2' }] })
+        await deleteRecords(servers.brokers, name, 2)
         for (const end of ['abort', 'commit'] as const) {
           const transaction = await producer.transaction()
           await transaction.send({ topic: name, messages: [{ value: end }] })
