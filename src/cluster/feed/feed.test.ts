@@ -200,3 +200,13 @@ test('a data node follows a core whose every response takes seconds', async (t) 
   await done(wired(data).catalog.confirm(20_000))
   assert.notEqual(wired(data).catalog.get('a'), undefined)
 })
+
+test('a voter that has begun to stop confirms no outdated catalog', async () => {
+  const { core, data, done, commit } = await open(1)
+  await done(wired(data).catalog.confirm(timeoutMs))
+  // Group 0 stops last, and applies entries until then.
+  await done(wired(core).cluster.stop())
+  const version = await commit(core, set('late'))
+  await done(wired(data).catalog.confirm(timeoutMs))
+  assert.equal(wired(data).catalog.get('late')?.version, version)
+})

@@ -49,7 +49,6 @@ const lagMsMax = 500
 /** On a core node: serves the requests of data nodes. It does nothing before the first one. */
 export class FeedSource {
   readonly #options: FeedSourceOptions
-  readonly #stopListening: () => void
   readonly #polls = new Set<() => void>()
   #entries: EntrySet | undefined
   #history: PastCommit[] = []
@@ -57,18 +56,14 @@ export class FeedSource {
 
   constructor(options: FeedSourceOptions) {
     this.#options = options
-    this.#stopListening = options.catalog.onChange((names) => this.#changed(names))
+    // It listens also while the node stops. Otherwise a stamp would pair the newest index with an outdated digest.
+    options.catalog.onChange((names) => this.#changed(names))
     options.rpc.handle(rpcKinds.feed, (bytes) => this.#respond(decodeRequest(bytes.subarray(rpcHeaderBytes))))
   }
 
   /** Ends the wait of all polls. */
   wake(): void {
     for (const end of this.#polls) end()
-  }
-
-  stop(): void {
-    this.#stopListening()
-    this.wake()
   }
 
   async #respond(request: FeedRequest): Promise<Uint8Array> {

@@ -133,7 +133,7 @@ export function openCluster(given: ClusterOptions): Cluster {
     async stop() {
       follower?.stop()
       record.stop()
-      source?.stop()
+      source?.wake()
       await dataNode?.stop()
       await placement.stop()
       liveness.stop()
