@@ -63,7 +63,9 @@ export class ReplicaHost {
           .all()
           .filter((placement) => isHolder(placement, id) && !this.isAbandoned(id))
           .map(({ number }) => number),
+      // After its stop, it no longer learns of new groups.
       hasUnstarted: () =>
+        this.#isStopped ||
         [...this.#named.keys()].some(
           (number) => placements.get(number) === undefined && !this.#started.has(number),
         ),
