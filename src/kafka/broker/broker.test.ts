@@ -239,6 +239,36 @@ test('old records expire, and a deleted topic takes the committed offsets of its
   await machines.stop()
 })
 
+test('a leader that has begun to stop deletes no records under an outdated retention', async (t) => {
+  const machines = new TopicMachines(['n1'])
+  await machines.start()
+  const broker = machines.brokerOf('n1')
+  const configuration = { 'retention.ms': '1000', 'segment.ms': '1000' }
+  const topic = await machines.run(() => broker.createTopic({ ...orders, configuration }, timeoutMs))
+  const barrier = Promise.withResolvers<void>()
+  const confirm = t.mock.method(broker, 'confirmCatalog', () => barrier.promise)
+  await machines.append(topic, 0, 'a')
+  await machines.scheduler.run(2_000)
+  await machines.append(topic, 0, 'b')
+  await machines.until(() => confirm.mock.callCount() > 0, 'the record is due')
+  const stopped = broker.stop()
+  await machines.run(() => broker.configureTopic('orders', () => ({ 'retention.ms': '-1' }), timeoutMs))
+  barrier.resolve()
+  await machines.run(() => stopped)
+  assert.deepEqual(await machines.valuesOf(topic, 0), ['a', 'b'])
+  await machines.stop()
+})
+
+test('a node that no longer starts replicas does not claim to have started all groups', async () => {
+  const machines = new TopicMachines(['n1'])
+  await machines.start()
+  const { cataloged } = machines.nodeOf('n1')
+  assert.equal(cataloged?.hasUnstarted(), false)
+  await machines.run(() => machines.placementOf('n1').stop())
+  assert.equal(cataloged?.hasUnstarted(), true)
+  await machines.stop()
+})
+
 test('a catalog entry that cannot be read stops no node and deletes no records', async () => {
   const machines = new TopicMachines(['n1'])
   await machines.start()

@@ -113,7 +113,7 @@ export class TopicBroker implements Broker {
   readonly #planner: GroupPlanner
   readonly #changes: TopicChanges
   readonly #coordination: Coordination
-  readonly #endWatch: () => void
+  #isStopped = false
   #ticker: Timer | undefined
   /** Partition groups that this node led at the last tick. */
   #led: readonly number[] = []
@@ -200,8 +200,10 @@ export class TopicBroker implements Broker {
       drainOutbox: (timeoutMs) => this.outbox.drained(timeoutMs),
       producerId: (timeoutMs) => this.producerId(timeoutMs),
     })
-    this.#endWatch = catalog.onChange((names) => {
+    catalog.onChange((names) => {
+      // Also while the node stops: work that is under way trusts the table after a read barrier, and deletes by it.
       this.#table.changed(names)
+      if (this.#isStopped) return
       if (!Outbox.owns(names)) this.#catalogChanged()
       this.outbox.changed(names)
       if (deletesTopic(names)) this.#cleanup.topicDeleted()
@@ -211,7 +213,7 @@ export class TopicBroker implements Broker {
 
   /** The partition groups stop with the node. */
   async stop(): Promise<void> {
-    this.#endWatch()
+    this.#isStopped = true
     this.#ticker?.cancel()
     this.#view.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
