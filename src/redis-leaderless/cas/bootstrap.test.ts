@@ -146,7 +146,8 @@ test('a lock whose tombstone was collected does not come back with a later reque
   }
 })
 
-test('a node whose GC watermark is too old is asked again after a pause', async () => {
+/** A new node whose only peer has too old a GC watermark for two seconds. */
+function besideLaggingPeer(): { scheduler: Scheduler; bootstrap: Bootstrap; acceptors: SlotAcceptors } {
   const scheduler = new Scheduler()
   const clock = new MachineClock(scheduler, { monotonicStartMs: 0, wallStartMs: 0 })
   const process = new SimulatedProcess(scheduler)
@@ -186,8 +187,23 @@ test('a node whose GC watermark is too old is asked again after a pause', async 
     time: createSimulatedTime({ clock, process, random: new SeededRandom(1) }),
     failed: (error) => assert.fail(String(error)),
   })
+  return { scheduler, bootstrap, acceptors }
+}
+
+test('a node whose GC watermark is too old is asked again after a pause', async () => {
+  const { scheduler, bootstrap, acceptors } = besideLaggingPeer()
   const ended = bootstrap.run()
   await scheduler.run(4_000)
   await ended
   assert(acceptors.isBootstrapped)
+})
+
+test('a copy that a stop cuts short does not count as complete', async () => {
+  const { scheduler, bootstrap, acceptors } = besideLaggingPeer()
+  const ended = bootstrap.run()
+  await scheduler.run(100)
+  bootstrap.stop()
+  await scheduler.complete(ended)
+  assert.equal(acceptors.isBootstrapped, false)
+  assert.equal(bootstrap.hasHeardAll, false)
 })
