@@ -41,6 +41,8 @@ interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFr
   readonly rpc: NodeRpc
   readonly server: RedisServer
   readonly isDataMember: boolean
+  /** An earlier run of this node has opened the replica. */
+  readonly hasOldLog: boolean
   readonly time: Time
   readonly entropy: Entropy
   readonly logger: Logger
@@ -80,15 +82,19 @@ export class LazyReplica {
   }
 
   handleRpcs(): void {
-    for (const kind of redisRpcKinds) {
-      this.#options.rpc.handle(kind, async (bytes) => {
-        // A node that has never opened the data needs no drain.
-        const isLeaving = kind === rpcKinds.placement && readRequest(bytes) !== 'status'
-        return isLeaving && this.opening === undefined
-          ? writeDrainResponse(true)
-          : (await this.open()).handle(bytes)
-      })
+    for (const kind of redisRpcKinds) this.#options.rpc.handle(kind, (bytes) => this.#handle(kind, bytes))
+  }
+
+  async #handle(kind: number, bytes: Uint8Array): Promise<Uint8Array> {
+    const request = kind === rpcKinds.placement ? readRequest(bytes) : undefined
+    if (request === 'ping') {
+      // A node that does not respond is removed without a drain. That is right after a failed open, but not during a slow one.
+      await Promise.race([this.opening, undefined])
+      return writeDrainResponse(false)
     }
+    const hasData = this.opening !== undefined || this.#options.hasOldLog
+    if (request === 'leave' && !hasData) return writeDrainResponse(true)
+    return (await this.open()).handle(bytes)
   }
 
   /** The data of the whole cluster: see `collectRedisData`. */

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
-import { present } from '../../base/util/index.ts'
+import { present, QuorateError } from '../../base/util/index.ts'
 import { Dataset } from '../../redis/dataset/index.ts'
+import { drain } from '../../redis-leaderless/service/index.ts'
 import type { Databases } from './databases.ts'
 
 const ok = { status: 'OK' }
@@ -104,4 +105,38 @@ test('a node without a majority is not ready, and goes on alone when a new clust
   await cluster.scheduler.complete(cluster.start(survivor))
   assert.deepEqual(await cluster.run(survivor, 'LPOP jobs'), ['a'])
   assert.equal(await check(), undefined)
+})
+
+test('a node that has not opened its data since its start is not drained while it has the only copy', async () => {
+  const cluster = new WiredCluster(3, ['--redis-mode=always-writable'])
+  await cluster.startAll()
+  const leaving = cluster.node(2)
+  await cluster.run(leaving, 'SET everywhere 1')
+  cluster.network.partition([leaving.name], ['n1', 'n2'], 'both')
+  assert.deepEqual(await cluster.run(leaving, 'SET alone 1'), [ok])
+  for (const node of cluster.nodes) {
+    cluster.crash(node)
+    node.flags = ['--listen-redis-urls=']
+  }
+  cluster.network.heal()
+  await cluster.startAll()
+  await cluster.scheduler.run(3_000)
+  assert.equal(databasesOf(leaving).replica.opening, undefined)
+  const { rpc } = present(cluster.node(0).wired, 'it runs').cluster
+  await cluster.scheduler.complete(drain(rpc, present(leaving.wired, 'it runs').node.group.nodeId))
+  const holders = cluster.nodes.filter((node) => databasesOf(node).replica.data?.store.data.key('alone'))
+  assert.ok(holders.some((node) => node !== leaving))
+})
+
+test('a node that is still opening its data is not taken for one that is down', async () => {
+  const cluster = new WiredCluster(2, ['--listen-redis-urls='])
+  await cluster.startAll()
+  const { rpc } = present(cluster.node(1).wired, 'it runs').cluster
+  const { nodeId } = present(cluster.node(0).wired, 'it runs').node.group
+  const opening = Promise.withResolvers<never>()
+  databasesOf(cluster.node(0)).replica.opening = opening.promise
+  const drained = (): Promise<void> => cluster.scheduler.complete(drain(rpc, nodeId))
+  await assert.rejects(drained(), { code: 'cluster-unhealthy' })
+  opening.reject(new QuorateError('data-damaged', 'its data cannot be read'))
+  await assert.doesNotReject(drained())
 })

@@ -100,6 +100,7 @@ export class Databases {
     const flushOthers = (): Promise<Reply> | undefined => this.#flushConsistent()
     this.replica = new LazyReplica({
       ...options,
+      hasOldLog: this.#hasOldLog,
       inFront: (store, { client }) => new FencedStore({ keeper, time, flushOthers }, client, store),
       beforeOpening: () => keeper.keepFence(),
       opened: () => this.#retireIfConsistent(),
