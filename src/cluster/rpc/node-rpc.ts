@@ -65,6 +65,8 @@ export async function dispatch(
 export class NodeRpc {
   readonly #peers: PeerRpc
   readonly #handlers = new Map<number, KindHandler>()
+  /** The kinds with a provisional handler, and who waits for the final one. */
+  readonly #awaited = new Map<number, (handler: KindHandler) => void>()
 
   constructor(peers: PeerRpc) {
     this.#peers = peers
@@ -79,7 +81,15 @@ export class NodeRpc {
   }
 
   handle(kind: RpcKind, handler: KindHandler): void {
-    assert(!this.#handlers.has(kind), 'a kind of RPC has one handler')
+    this.#awaited.get(kind)?.(handler)
+    const wasProvisional = this.#awaited.delete(kind)
+    assert(wasProvisional || !this.#handlers.has(kind), 'a kind of RPC has one handler')
     this.#handlers.set(kind, handler)
+  }
+
+  /** Serves a kind while the node starts. Resolves with the handler by which `handle` replaces this one. */
+  handleProvisionally(kind: RpcKind, handler: KindHandler): Promise<KindHandler> {
+    this.handle(kind, handler)
+    return new Promise((resolve) => this.#awaited.set(kind, resolve))
   }
 }

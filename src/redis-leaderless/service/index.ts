@@ -4,6 +4,6 @@
  * Files: `lazy-replica` (the start, and RPC handlers), `redis-data` (the chain of stores), and `write-fence` for a conversion to
  * the consistent mode.
  */
-export { drain, LazyReplica, type ReplicaConfig } from './lazy-replica.ts'
+export { deferDrain, drain, LazyReplica, type ReplicaConfig } from './lazy-replica.ts'
 export { openRedisData, type RedisCopies, type RedisData } from './redis-data.ts'
 export { frozenReply } from './write-fence.ts'

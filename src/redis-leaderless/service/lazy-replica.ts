@@ -4,9 +4,10 @@ import {
   type NodeBudget,
   randomU32,
   randomU64,
+  sleep,
   type Time,
 } from '../../base/io/index.ts'
-import { type NodeId, SeededRandom } from '../../base/util/index.ts'
+import { type NodeId, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
@@ -54,6 +55,8 @@ interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFr
 
 /** Every build with this version of commands has Redis data. */
 const redisClusterVersion = 3
+/** A drain waits this long for a node that is starting. */
+const startMsMax = 2_000
 
 /**
  * This node's replica of the always-writable database. A node without an address for clients opens it on the first RPC. The
@@ -151,4 +154,15 @@ export class LazyReplica {
 /** Resolves when a node may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
 export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
   return requestDrain({ ask: rpc.call.bind(rpc) }, member)
+}
+
+/** For a node with data on its disk, until `handleRpcs`. Without a handler it would count as down, and be removed undrained. */
+export function deferDrain(rpc: NodeRpc, time: Time): void {
+  const started = rpc.handleProvisionally(rpcKinds.placement, async (bytes): Promise<Uint8Array> => {
+    const request = readRequest(bytes)
+    if (request === 'status') throw new QuorateError('unimplemented', 'this node is still starting')
+    if (request === 'ping') return writeDrainResponse(false)
+    const handle = await Promise.race([started, sleep(time, startMsMax)])
+    return typeof handle === 'function' ? handle(bytes) : writeDrainResponse(false)
+  })
 }

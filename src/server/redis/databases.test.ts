@@ -5,6 +5,7 @@ import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluste
 import { present, QuorateError } from '../../base/util/index.ts'
 import { Dataset } from '../../redis/dataset/index.ts'
 import { drain } from '../../redis-leaderless/service/index.ts'
+import { WiredNode } from '../wiring/index.ts'
 import type { Databases } from './databases.ts'
 
 const ok = { status: 'OK' }
@@ -139,4 +140,28 @@ test('a node that is still opening its data is not taken for one that is down', 
   await assert.rejects(drained(), { code: 'cluster-unhealthy' })
   opening.reject(new QuorateError('data-damaged', 'its data cannot be read'))
   await assert.doesNotReject(drained())
+})
+
+test('a node that is starting with the only copy is drained when it serves, and not before', async (t) => {
+  const cluster = new WiredCluster(3, ['--redis-mode=always-writable'])
+  await cluster.startAll()
+  const { scheduler } = cluster
+  const leaving = cluster.node(2)
+  const { nodeId } = present(leaving.wired, 'it runs').node.group
+  await cluster.run(leaving, 'SET everywhere 1')
+  cluster.network.partition([leaving.name], ['n1', 'n2'], 'both')
+  assert.deepEqual(await cluster.run(leaving, 'SET alone 1'), [ok])
+  cluster.crash(leaving)
+  cluster.network.heal()
+  const ready = Promise.withResolvers<void>()
+  t.mock.method(WiredNode.prototype, 'ready', () => ready.promise)
+  void cluster.start(leaving)
+  await scheduler.run(15_000)
+  const { rpc } = present(cluster.node(0).wired, 'it runs').cluster
+  await assert.rejects(scheduler.complete(drain(rpc, nodeId)), { code: 'cluster-unhealthy' })
+  const drained = drain(rpc, nodeId)
+  await scheduler.run(500)
+  ready.resolve()
+  await scheduler.complete(drained)
+  assert.deepEqual(await cluster.run(cluster.node(0), 'EXISTS alone'), [1])
 })

@@ -16,7 +16,7 @@ export { describePart } from '../../redis-raft/log/index.ts'
 export { redisGroupNumber } from '../../redis-raft/service/index.ts'
 export { type BackupSummary, type ImageSummary, restoredImages, restoredRedisCatalog } from './backup.ts'
 export type { Databases, DatabasesStatus } from './databases.ts'
-export { checkRedisMode } from './mode-keeper.ts'
+export { checkRedisMode, hasOldLog } from './mode-keeper.ts'
 export { RequestLimit, requestText } from './program-requests.ts'
 export {
   type RedisClusterConfig,

@@ -288,8 +288,12 @@ export async function readMarks({
   disk,
   dataDirectory,
 }: Pick<ModeKeeperOptions, 'node' | 'disk' | 'dataDirectory'>): Promise<StartMarks> {
-  const isNew = node.log.recovered.every(({ group }) => group !== localGroupFirst)
-  return { isNew, hasMark: await hasMark(disk, dataDirectory, mark) }
+  return { isNew: !hasOldLog(node), hasMark: await hasMark(disk, dataDirectory, mark) }
+}
+
+/** Whether an earlier run of this node has opened the always-writable database. */
+export function hasOldLog(node: ModeKeeperOptions['node']): boolean {
+  return node.log.recovered.some(({ group }) => group === localGroupFirst)
 }
 
 /** Error `flag-invalid`: the flag contradicts the record, as far as this node has it. */

@@ -9,9 +9,10 @@ import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/ser
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
+import { deferDrain } from '../../redis-leaderless/service/index.ts'
 import { groupEntryName } from '../../redis-raft/service/index.ts'
 import { Scrubber } from '../../replication/scrub/index.ts'
-import { checkRedisMode, type Databases, type ServedRedis, serveRedis } from '../redis/index.ts'
+import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis } from '../redis/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
@@ -137,6 +138,7 @@ export class WiredNode implements GroupZero {
       }),
     )
     tellStarting(this.cluster.gossip)
+    if (hasOldLog(node)) deferDrain(this.cluster.rpc, platform.time)
     const { catalog } = this.cluster
     const common = { ...config, ...platform, node, group, core, catalog }
     this.catalog = catalog
