@@ -37,7 +37,7 @@ export function checkConsistent({ calls, heard, clockErrorMs }: ConsistentHistor
 }
 
 function checkLog(calls: readonly AtomicCall[]): Violation[] | undefined {
-  const final = calls.findLast(({ isFinal }) => isFinal)
+  const final = calls.findLast(({ isFinal, outcome }) => isFinal && outcome.kind === 'answered')
   const [log] = final === undefined ? [] : logsReadBy(final)
   if (log === undefined) return undefined
   for (const call of calls) {

@@ -7,7 +7,12 @@ import { workerPromises } from './check-workers.ts'
 import type { SimulatedCluster } from './cluster.ts'
 import type { ClusterNode } from './cluster-node.ts'
 import { ConsistentClient, channel, readsOf } from './consistent-client.ts'
-import { type AtomicCall, type ConsistentHistory, describeAtomicCall } from './consistent-history.ts'
+import {
+  type AtomicCall,
+  type AtomicOutcome,
+  type ConsistentHistory,
+  describeAtomicCall,
+} from './consistent-history.ts'
 import { ConsistentSession } from './consistent-session.ts'
 import type { ExtraSetup } from './extra-load.ts'
 import { FunctionUser } from './function-user.ts'
@@ -125,7 +130,11 @@ export class ConsistentLoad {
     const reader = this.#random.pick(nodes)
     await until(healedPromises.serves, reader, (session) => this.#pushToLeft(session, nodes))
     await until(healedPromises.serves, reader, (session) => this.#readFinally(session))
-    for (const node of nodes) await until(healedPromises.equal, node, (session) => this.#compare(session))
+    // After a new final read, the replicas that matched the earlier one are compared again.
+    for (let callCount = -1; callCount !== this.#calls.length && this.violations.length === 0; ) {
+      callCount = this.#calls.length
+      for (const node of nodes) await until(healedPromises.equal, node, (session) => this.#compare(session))
+    }
 
     const [workers, cache, functions] = [this.#workers, this.#cache, this.#functions]
     if (workers !== undefined) {
@@ -195,7 +204,7 @@ export class ConsistentLoad {
     for (let number = 1; number <= this.#rounds.data; number++) {
       const round = `data${number}`
       if (done.has(round)) continue
-      const outcome = await session.perform({ round, commands: readsOf(round), isFinal: true }, 'transaction')
+      const outcome = await readRound(session, round)
       if (outcome.kind !== 'answered') return `the last read of ${round} has no reply`
     }
     return undefined
@@ -208,13 +217,18 @@ export class ConsistentLoad {
       const [own, final] = [await Promise.all(reads), outcome.kind === 'answered' && outcome.replies].map(
         (all) => JSON.stringify(all),
       )
-      if (own !== final) return `${round} is ${own}, not ${final}`
+      if (own === final) continue
+      // A write whose client has given up can take effect after the final read. The checker judges both reads.
+      if (await session.prepare(['READWRITE'])) await readRound(session, round)
+      return `${round} is ${own}, not ${final}`
     }
     return undefined
   }
 
+  /** The latest final read of each round. */
   #finals(): AtomicCall[] {
-    return this.#calls.filter(({ isFinal, outcome }) => isFinal && outcome.kind === 'answered')
+    const finals = this.#calls.filter(({ isFinal, outcome }) => isFinal && outcome.kind === 'answered')
+    return [...new Map(finals.map((call) => [call.round, call])).values()]
   }
 
   /** Only reads. The other clients of a leader that is cut off soon wait for a write, and would not see what it shows. */
@@ -294,6 +308,10 @@ export class ConsistentLoad {
       return undefined
     }
   }
+}
+
+function readRound(session: ConsistentSession, round: string): Promise<AtomicOutcome> {
+  return session.perform({ round, commands: readsOf(round), isFinal: true }, 'transaction')
 }
 
 /** Resolves with a problem, or with nothing. */

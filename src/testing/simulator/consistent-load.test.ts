@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict'
+import test, { type TestContext } from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { consistentPromises } from './check-consistent.ts'
+import type { AtomicCommand } from './consistent-history.ts'
+import { healedPromises } from './consistent-load.ts'
+import { ConsistentSession } from './consistent-session.ts'
+import { drawOptions, simulate, startQuorate } from './index.ts'
+
+const { read } = ConsistentSession.prototype
+type Read = (session: ConsistentSession, command: AtomicCommand) => ReturnType<typeof read>
+
+/** Runs a cluster without faults. `readLog` replaces the reads of the first log with which the replicas are compared. */
+async function brokenPromises(t: TestContext, readLog: Read): Promise<string[]> {
+  t.mock.method(
+    ConsistentSession.prototype,
+    'read',
+    function (this: ConsistentSession, command: AtomicCommand) {
+      return command[1] === 'data1:log' ? readLog(this, command) : read.call(this, command)
+    },
+  )
+  const { violations } = await simulate(1, startQuorate, {
+    ...drawOptions(1, 3, true),
+    nodes: 3,
+    dataMembers: 0,
+    faults: [],
+    redisExtras: [],
+    members: false,
+    healsMajority: false,
+    chaosMs: 2_000,
+    healMs: 8_000,
+  })
+  return violations.map(({ promise }) => promise)
+}
+
+test('a replica that differs is reported, however often the final read is repeated', async (t) => {
+  if (isLeftOut(t)) return
+  let damaged: string | undefined
+  const promises = await brokenPromises(t, async (session, command) => {
+    damaged ??= session.host
+    return session.host === damaged ? ['damage'] : read.call(session, command)
+  })
+  assert.deepEqual(promises, [healedPromises.equal])
+})
+
+test('a change of all replicas after the final read is reported unless a call explains it', async (t) => {
+  if (isLeftOut(t)) return
+  let change: Promise<boolean> | undefined
+  const promises = await brokenPromises(t, async (session, command) => {
+    change ??= session.prepare(['RPUSH', 'data1:log', 'unexplained'])
+    await change
+    return read.call(session, command)
+  })
+  assert.deepEqual(promises, [consistentPromises.serializable])
+})
