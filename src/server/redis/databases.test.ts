@@ -32,6 +32,37 @@ test('FLUSHALL empties the databases of both modes, and creates none', async () 
   }
 })
 
+for (const role of ['follower', 'data node']) {
+  test(`FLUSHALL at a ${role} that has not heard of the consistent databases empties them`, async () => {
+    const cluster = new WiredCluster(3)
+    await cluster.startAll()
+    const leader = present(
+      cluster.nodes.find(({ wired }) => wired?.node.group.status().role === 'leader'),
+      'a node leads',
+    )
+    const candidates = role === 'follower' ? cluster.nodes : await cluster.addDataNodes(['d1'])
+    const late = present(
+      candidates.findLast((node) => node !== leader),
+      'another node exists',
+    )
+    await cluster.until(() => !databasesOf(late).isStarting, 'the node serves database 0')
+    await cluster.run(late, 'SET a 1')
+    for (const { name } of cluster.nodes) if (name !== late.name) cluster.network.clog(name, late.name, 500)
+    assert.deepEqual(await cluster.run(leader, 'SELECT 1', 'SET a 1'), [ok, ok])
+    assert.equal(databasesOf(late).consistent.exists, false)
+    assert.deepEqual(await cluster.run(late, 'FLUSHALL'), [ok])
+    assert.deepEqual(await cluster.run(leader, 'SELECT 1', 'DBSIZE'), [ok, 0])
+  })
+}
+
+test('FLUSHALL needs no majority while only the always-writable database is in use', async () => {
+  const cluster = new WiredCluster(3)
+  await cluster.startAll()
+  await cluster.run(cluster.node(0), 'SET a 1')
+  for (const node of cluster.nodes.slice(1)) cluster.crash(node)
+  assert.deepEqual(await cluster.run(cluster.node(0), 'DBSIZE', 'FLUSHALL', 'DBSIZE'), [1, ok, 0])
+})
+
 test('eviction leaves the copy of a conversion alone, since it could take half of a key', async () => {
   const cluster = new WiredCluster(1, ['--redis-maxmemory=1mb', '--redis-maxmemory-policy=allkeys-random'])
   await cluster.startAll()

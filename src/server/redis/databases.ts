@@ -75,6 +75,8 @@ export interface DatabasesStatus {
 }
 
 const readyMsMax = 2_000
+/** How long FLUSHALL waits to learn whether the consistent databases are in use. */
+const firstUseMsMax = 2_000
 
 /** The databases of one node in both modes, and the conversion between them. */
 export class Databases {
@@ -97,7 +99,7 @@ export class Databases {
     const random = new SeededRandom(randomU32(entropy))
     this.#options = options
     this.#hasOldLog = !marks.isNew
-    const flushOthers = (): Promise<Reply> | undefined => this.#flushConsistent()
+    const flushOthers = (): Promise<Reply | undefined> => this.#flushConsistent()
     this.replica = new LazyReplica({
       ...options,
       hasOldLog: this.#hasOldLog,
@@ -254,10 +256,18 @@ export class Databases {
   }
 
   /** Undefined if no client has used the consistent databases. */
-  #flushConsistent(): Promise<Reply> | undefined {
+  async #flushConsistent(): Promise<Reply | undefined> {
     const { consistent } = this
+    try {
+      // Their first use may have been acknowledged at another node.
+      if (!consistent.exists) await this.#options.catalog.confirm(firstUseMsMax)
+    } catch (error) {
+      // Database 0 stays writable without a majority.
+      if (!isQuorateError(error)) throw error
+    }
     if (!consistent.exists) return undefined
-    return consistent.run(1, [['FLUSHALL']]).then(([reply = null]) => reply)
+    const [reply = null] = await consistent.run(1, [['FLUSHALL']])
+    return reply
   }
 
   /** A request is passed on once, so that it cannot circle between nodes that disagree about the leader. */

@@ -10,7 +10,7 @@ import {
 } from '../../redis/server/index.ts'
 
 /** Undefined: the other mode is not in use. */
-export type FlushOthers = () => Promise<Reply> | undefined
+export type FlushOthers = () => Promise<Reply | undefined> | undefined
 
 export function hasFlushAll({ requests }: Batch): boolean {
   for (const { command } of requests) if (command.name === 'FLUSHALL') return true
