@@ -22,6 +22,7 @@ const lazyModules = { messaging: ['openMessaging', 'remoteRoute'], channels: ['o
 const plainExports = 'module.exports = { ...module.exports }'
 
 const { build, transform } = await import('esbuild').catch(endWithoutTools)
+const ownBuild = await readOwnBuild()
 const common = {
   bundle: true,
   // Only a server with a configuration file loads it.
@@ -32,6 +33,7 @@ const common = {
   platform: 'node',
   target: `node${oldestNode}`,
   plugins: [
+    { name: 'version and commit as constants', setup: replaceOwnBuild },
     { name: 'lmdb when it is needed', setup: replaceLmdb },
     { name: 'packages when they are needed', setup: replaceLazyPackages },
     { name: 'schema languages when they are needed', setup: replaceSchemaLanguages },
@@ -49,6 +51,19 @@ await buildPatterns()
 if (part !== '--executable') {
   await buildEntries()
   declareTypes()
+}
+
+/** Node 20 cannot import TypeScript, so esbuild removes the types first. */
+async function readOwnBuild() {
+  const { code } = await transform(readFileSync('src/server/main/read-build.ts', 'utf8'), { loader: 'ts' })
+  const { readBuild } = await import(`data:text/javascript,${encodeURIComponent(code)}`)
+  return readBuild(process.cwd())
+}
+
+function replaceOwnBuild({ onLoad }) {
+  onLoad({ filter: /main[\\/]own-build\.ts$/ }, () => ({
+    contents: `export const ownBuild = () => (${JSON.stringify(ownBuild)})`,
+  }))
 }
 
 /** The commands for topics are no part of a node, which would only start more slowly with them. */

@@ -1,4 +1,4 @@
-import { etcdVersion, flagHelp, quorateVersion } from '../server/main/index.ts'
+import { etcdVersion, flagHelp, ownBuild } from '../server/main/index.ts'
 
 export function helpText(): string {
   return `Quorate keeps the shared state of a backend, for clients of etcd, Kafka and Redis.
@@ -86,8 +86,10 @@ cluster are not allowed.
 
 /** Scripts read the etcd version as the third word of the first line that contains "Version". */
 export function versionText(): string {
+  const { version, commit = 'unknown' } = ownBuild()
   return `etcd Version: ${etcdVersion}
-quorate Version: ${quorateVersion}
+quorate Version: ${version}
 Quorate is an independent program that serves the API of this etcd version.
+quorate Commit: ${commit}
 `
 }

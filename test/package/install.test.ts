@@ -19,6 +19,7 @@ import test, { after } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { buildSync } from 'esbuild'
 import { freePorts } from '../support/ports.ts'
+import { git, headOf } from '../support/repository.ts'
 import { isLeftOut } from '../support/slow.ts'
 
 const root = resolve(import.meta.dirname, '../..')
@@ -111,6 +112,7 @@ test('the package works from a tarball without install scripts', async (t) => {
   install(project, packed(), '--ignore-scripts')
   run(project, process.execPath, 'use.mjs')
   assert.equal(run(project, process.execPath, 'count.mjs'), 'quorate/dist/index.cjs\n')
+  assert.equal(installedCommit(project)?.replace(/-dirty$/, ''), headOf(root))
   checkDependencies(project)
   compile(project)
   await serve(project)
@@ -121,6 +123,7 @@ test('the package is built during installation from a git URL', (t) => {
   const project = createProject('git')
   install(project, `git+${pathToFileURL(root)}`)
   run(project, process.execPath, 'use.mjs')
+  assert.equal(installedCommit(project), headOf(root))
 })
 
 for (const source of ['a tarball', 'a git URL']) {
@@ -225,6 +228,22 @@ function installOldestNode(): string {
 
 function install(project: string, from: string, ...options: string[]): void {
   run(project, 'npm', 'install', '--no-audit', '--no-fund', ...options, from)
+}
+
+/** The commit in `--version`, after the project has become a repository with a commit of its own. */
+function installedCommit(project: string): string | undefined {
+  git(project, 'init')
+  git(
+    project,
+    '-c',
+    'user.name=Ada',
+    '-c',
+    'user.email=ada@example.com',
+    'commit',
+    '--allow-empty',
+    '--message=first',
+  )
+  return /^quorate Commit: (.*)$/m.exec(run(project, process.execPath, executable, '--version'))?.[1]
 }
 
 /** An installation stays small, and no package in it has an install script, which npm would warn about or block. */

@@ -5,7 +5,7 @@ import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { configFromFlags, parseFlags } from '../../src/server/main/index.ts'
-import { type NodePlatform, Parts, WiredNode } from '../../src/server/wiring/index.ts'
+import { type NodePlatform, Parts, simulatedBuild, WiredNode } from '../../src/server/wiring/index.ts'
 import { plainAuthenticator } from '../../src/testing/simulator/authenticator.ts'
 import {
   RedisConnection,
@@ -104,6 +104,7 @@ export class WiredCluster {
       {
         ...world,
         logger,
+        build: simulatedBuild,
         kafkaNetwork: world.network,
         compression: noCompression,
         arePeersChecked: this.arePeersChecked,

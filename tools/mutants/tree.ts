@@ -19,6 +19,7 @@ const copied = [
   'tsconfig.build.json',
   'biome.json',
   '.gitignore',
+  '.gitattributes',
 ]
 
 export interface Tree extends Place {

@@ -48,6 +48,8 @@ export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEnt
   readonly joinToken?: string | undefined
   /** The release of this build. */
   readonly version: string
+  /** The commit of this build, if it is known. */
+  readonly commit?: string | undefined
   /** Which side of a network partition is not `Liveness.isCutOff`. */
   readonly splitRule: SplitRule
   /** The node has joined, with or without roles. */
@@ -166,7 +168,7 @@ function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTabl
  * Format: docs/internals/formats/peers.md.
  */
 function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonly bigint[]): GossipMember {
-  const { node, splitRule, version, zone } = options
+  const { node, splitRule, version, commit, zone } = options
   const gossip = new GossipMember({
     ...options,
     cluster: node.group.clusterId,
@@ -186,6 +188,7 @@ function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonl
   })
   rpc.handle(rpcKinds.gossip, (request) => gossip.respond(request.subarray(rpcHeaderBytes)))
   gossip.tell('version', version)
+  if (commit !== undefined) gossip.tell('commit', commit)
   if (zone !== '') gossip.tell('zone', zone)
   return gossip
 }

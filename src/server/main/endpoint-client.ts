@@ -8,7 +8,7 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { isIP, isIPv6, type LookupFunction } from 'node:net'
 import type { EndpointClient, EndpointRequest, EndpointResponse } from '../../kafka/webhooks/index.ts'
-import { quorateVersion } from '../wiring/index.ts'
+import { ownBuild } from './own-build.ts'
 
 /** A response is discarded. The connection of one that is longer or slower cannot be used again. */
 const responseBytesMax = 64 * 1024
@@ -67,7 +67,7 @@ export class NodeEndpointClient implements EndpointClient {
       headers: {
         ...headers,
         'content-length': body.length,
-        'user-agent': `quorate/${quorateVersion}`,
+        'user-agent': `quorate/${ownBuild().version}`,
       },
       signal,
       lookup: lookupIn(addresses),

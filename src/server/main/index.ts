@@ -8,6 +8,7 @@
  * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
  *   `snapshot-download`.
  * - `schema-registry`: the ways into the schema registry, with `load-registry`.
+ * - `own-build`: the version and commit of this program, which `read-build` finds.
  * - `endpoint-client`: HTTP requests of webhooks. `record-*`: the codecs for Kafka records that need Node's zlib.
  */
 export { describeEntry } from '../../etcd/server/index.ts'
@@ -26,8 +27,9 @@ export {
 } from '../config/index.ts'
 export type { ServerStatus } from '../monitor/index.ts'
 export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
-export { etcdVersion, quorateVersion } from '../wiring/index.ts'
+export { etcdVersion } from '../wiring/index.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
+export { ownBuild } from './own-build.ts'
 export { recordCompression } from './record-compression.ts'
 export { schemaRegistryPath } from './schema-registry.ts'
 export { type Server, startServer } from './server.ts'

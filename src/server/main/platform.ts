@@ -9,6 +9,7 @@ import { certificateEndsOf, createTlsServer, peerNetwork, secureNetwork } from '
 import type { NodePlatform } from '../wiring/index.ts'
 import { NodeEndpointClient } from './endpoint-client.ts'
 import type { ServerEnvironment } from './environment.ts'
+import { ownBuild } from './own-build.ts'
 import { recordCompression } from './record-compression.ts'
 import type { ReservedPorts } from './reserved-ports.ts'
 
@@ -34,6 +35,7 @@ export async function createPlatform(
   const peers = ports.forPeers(peerNetwork(network, peerTls, logger))
   return {
     ...instrumented({ ...environment, network: peers }, instruments),
+    build: ownBuild(),
     arePeersChecked: arePeersChecked(config),
     beforeJoining: () => ports.reserve(config),
     kafkaNetwork: (isKafkaSecure && secured) || network,

@@ -11,6 +11,7 @@ const status: ServerStatus = {
   clusterId: 0xc1n,
   memberId: 0xa1n,
   version: '3.6.6',
+  quorateVersion: '1.2.3',
   group: {
     role: 'follower',
     term: 2,

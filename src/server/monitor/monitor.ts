@@ -78,6 +78,8 @@ export class ServerMonitor implements StatusSource {
       clusterId: node.group.clusterId,
       memberId: node.group.nodeId,
       version: etcdVersion,
+      quorateVersion: platform.build.version,
+      quorateCommit: platform.build.commit,
       group: { ...group, problems },
       alarms: this.health.alarms.list(),
       failedProposals: wired.failedProposals,

@@ -12,7 +12,12 @@ export interface ServerStatus {
   readonly name: string
   readonly clusterId: bigint
   readonly memberId: bigint
+  /** That of etcd's API. */
   readonly version: string
+  /** The release of this node. `members` has the entries `version` and `commit` of every node. */
+  readonly quorateVersion: string
+  /** Undefined if the build does not know its commit. */
+  readonly quorateCommit?: string | undefined
   readonly group: GroupStatus
   /** The alarms of all members that this member knows of. */
   readonly alarms: readonly Alarm[]

@@ -13,6 +13,7 @@ import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import type { RedisClusterConfig, RedisEnvironment } from '../redis/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
+import type { Build } from './version.ts'
 
 /** The settings of group 0 and the peer connections. Optional ones have the defaults of `openNode`. */
 export interface GroupZeroConfig {
@@ -127,6 +128,7 @@ export interface GroupZeroPlatform {
 
 /** Everything that differs between a process and the simulator. */
 export interface NodePlatform extends GroupZeroPlatform {
+  readonly build: Build
   /** Default: no limits. */
   readonly budget?: NodeBudget | undefined
   /** For Kafka clients, and for this node as a client of the brokers. */

@@ -32,4 +32,4 @@ export { isWildcard, memberLogin, type OwnBroker, visitorLogin } from './own-bro
 export { Parts } from './parts.ts'
 export { recordTransactions } from './record-transactions.ts'
 export { advertisedAs } from './told-addresses.ts'
-export { etcdVersion, quorateVersion, storageVersion } from './version.ts'
+export { type Build, etcdVersion, simulatedBuild, storageVersion } from './version.ts'

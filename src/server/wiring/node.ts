@@ -29,7 +29,6 @@ import { recordTransactions } from './record-transactions.ts'
 import { quotaOf, type StoreQuota } from './store-quota.ts'
 import { TokenKeyCreation } from './token-key.ts'
 import { advertisedAs, tellAddresses, tellStarting } from './told-addresses.ts'
-import { quorateVersion } from './version.ts'
 import { type ServedWebhooks, serveWebhooks } from './webhooks.ts'
 
 const readyTimeoutMs = 10_000
@@ -131,7 +130,8 @@ export class WiredNode implements GroupZero {
         copy,
         catalog: catalogOf(group, core, platform.time),
         applied: core,
-        version: quorateVersion,
+        version: platform.build.version,
+        commit: platform.build.commit,
         splitRule: config.redisSplitRule,
         isDataMember: this.isDataMember,
         copiedEntries: [placementName, settingsName, modeRecordName, groupEntryName],

@@ -12,7 +12,7 @@ import { defaultEtcdOptions } from '../../etcd/server/index.ts'
 import { noCompression } from '../../kafka/compression/index.ts'
 import { defaultGroupLimits, type GroupLimits } from '../../replication/groups/index.ts'
 import { createStore, type StoreBackend } from '../../replication/tables/index.ts'
-import type { NodeConfig, NodePlatform } from '../../server/wiring/index.ts'
+import { type NodeConfig, type NodePlatform, simulatedBuild } from '../../server/wiring/index.ts'
 import { plainAuthenticator } from './authenticator.ts'
 import { openStore } from './machine-store.ts'
 import { urlOf } from './messages.ts'
@@ -87,6 +87,7 @@ export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): 
     ...world,
     logger,
     failed,
+    build: simulatedBuild,
     kafkaNetwork: world.network,
     compression: noCompression,
     redis: { ...world, logger, sha1 },
