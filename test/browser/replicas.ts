@@ -87,6 +87,12 @@ async function testReplicas(tab: BrowserTab): Promise<void> {
     await shows('.summary', /groups are under-replicated\s+n3 does not answer/)
     await shows(nodes, /n3\s+No answer/)
     await picture('node-down')
+    await tab.read("location.hash = 'cluster'")
+    await shows(
+      '[aria-label=Versions]',
+      /n3\s+voter\s+[\d.]+ when last seen\s+[0-9a-f]{8}\S*\s+n4\s+data\s+[\d.]+\s+[0-9a-f]{8}/,
+    )
+    await tab.read("location.hash = 'replicas'")
     assert.match(await command('members'), /\nn3 .* silent .*Under-replicated groups: \d+ of \d+/s)
     // The metric has the view of this node, which may notice later than the leader does.
     await eventually(

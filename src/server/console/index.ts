@@ -26,7 +26,7 @@
 export type { Counter, Gauge, HistoryReport, Measure, NodeHistory } from './history-data.ts'
 export type { TopicSource } from './kafka-routes.ts'
 export { type LeaseSource, LockFinder } from './lock-finder.ts'
-export type { ClusterReport, MemberReport, ReportedMember } from './page-data.ts'
+export type { ClusterReport, MemberReport, ReportedBuild, ReportedMember } from './page-data.ts'
 
 export { createPageHandler } from './page-server.ts'
 export { RedisRoutes } from './redis-routes.ts'

@@ -6,10 +6,22 @@ export interface ClusterReport {
   /** The member that responds. */
   readonly memberId: string
   readonly members: readonly ReportedMember[]
+  /** Of all nodes, also data nodes. With access control, absent until the visitor has logged in. */
+  readonly builds?: readonly ReportedBuild[]
   /** Absent unless the replicas are placed on subsets of the nodes. */
   readonly groups?: { readonly leaderless: number; readonly underReplicated: number }
   /** Whether this address takes changes from users who have logged in. `no-users`: access control is off. */
   readonly changes?: 'allowed' | 'no-users' | 'never'
+}
+
+/** The version and commit that a node has last told by gossip. Each is undefined if it is unknown. */
+export interface ReportedBuild {
+  /** Its id, if it has never started. */
+  readonly name: string
+  readonly role: 'voter' | 'learner' | 'data'
+  readonly isUp: boolean
+  readonly version: string | undefined
+  readonly commit: string | undefined
 }
 
 export interface ReportedMember {

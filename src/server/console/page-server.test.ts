@@ -77,7 +77,7 @@ async function startPage(t: TestContext, keys: readonly string[], settings: Page
     ]),
   )
   const rules = { hosts: new Set<string>(), origins: new Set<string>(), ownNames: new Set<string>() }
-  const report = async () => ({ clusterId: 'c', memberId: 'm', members })
+  const report = async () => ({ clusterId: 'c', memberId: 'm', members, builds: [] })
   const services = { calls, gateway, locks: noLeases, topics: () => undefined }
   const replicas = async () => ({
     isActive: false,
@@ -213,6 +213,13 @@ test('only users see the nodes and their replicas', async (t) => {
   const statusFor = async (headers: Record<string, string>): Promise<number> =>
     (await fetch(`${url}/page/replicas`, { headers })).status
   assert.deepEqual([await statusFor({ authorization: 'token' }), await statusFor({})], [200, 400])
+})
+
+test('only users see the builds of the nodes', async (t) => {
+  const { url } = await startPage(t, [])
+  const builds = async (headers: Record<string, string>): Promise<ClusterReport['builds']> =>
+    ((await (await fetch(`${url}/page/status`, { headers })).json()) as ClusterReport).builds
+  assert.deepEqual([await builds({ authorization: 'token' }), await builds({})], [[], undefined])
 })
 
 test('only users see the addresses of the members', async (t) => {

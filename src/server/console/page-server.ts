@@ -146,7 +146,7 @@ async function serve(
       () => true,
       () => false,
     )
-    sendJson(response, 200, isUser ? cluster : withoutAddresses(cluster))
+    sendJson(response, 200, isUser ? cluster : publicPartOf(cluster))
   } else if (pathname === '/page/replicas') {
     await new VisitorCalls(calls, request.socket, token).checkUser()
     sendJson(response, 200, await replicas())
@@ -181,8 +181,8 @@ async function serve(
   } else sendText(response, 404, 'not found')
 }
 
-/** Whether the members work is for everybody, as at /health and /metrics. */
-function withoutAddresses(cluster: ClusterReport): ClusterReport {
+/** Whether the members work is for everybody, as at /health and /metrics. Their addresses and builds are for users. */
+function publicPartOf({ builds: _, ...cluster }: ClusterReport): ClusterReport {
   const members = cluster.members.map((member) => ({ ...member, peerUrls: [], clientUrls: [] }))
   return { ...cluster, members }
 }

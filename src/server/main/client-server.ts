@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { TlsServer } from '../../base/platform/index.ts'
+import { formatId } from '../../base/util/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   createClientHandler,
@@ -18,6 +19,7 @@ import {
   type LeaseSource,
   LockFinder,
   RedisRoutes,
+  type ReportedBuild,
   type TopicSource,
 } from '../console/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
@@ -130,7 +132,11 @@ export function createClientServer(
     gateway,
     locks: new LockFinder(leasesForConsole(wired)),
     hasUsers: () => wired.access.control.isEnabled,
-    report: async () => ({ ...(await reports.read()), ...groupsForConsole(wired) }),
+    report: async () => ({
+      ...(await reports.read()),
+      ...groupsForConsole(wired),
+      builds: buildsForConsole(wired),
+    }),
     replicas: () => monitor.placement(),
     history: (minutes: 1 | 60) => histories.read(minutes),
     redis: new RedisRoutes(redisForConsole(wired)),
@@ -185,6 +191,20 @@ function groupsForConsole({ cluster, controller }: WiredNode): Pick<ClusterRepor
   const leaderless = groups.filter(({ leader }) => leader === '').length
   const underReplicated = groups.filter(({ copies, liveCopies }) => liveCopies < copies).length
   return { groups: { leaderless, underReplicated } }
+}
+
+function buildsForConsole({ cluster }: WiredNode): ReportedBuild[] {
+  const gossiped = new Map(cluster.gossip.report().members.map((member) => [member.id, member]))
+  return cluster.nodes.all().map(({ id, name, role }) => {
+    const seen = gossiped.get(id)
+    return {
+      name: name || formatId(id),
+      role,
+      isUp: seen?.status === 'alive',
+      version: seen?.entries.get('version'),
+      commit: seen?.entries.get('commit'),
+    }
+  })
 }
 
 function leasesForConsole({ node, core, platform: { time } }: WiredNode): LeaseSource {

@@ -1,9 +1,10 @@
 import { type ComponentChild, h } from 'preact'
-import type { ClusterReport, MemberReport, ReportedMember } from '../page-data.ts'
+import type { ClusterReport, MemberReport, ReportedBuild, ReportedMember } from '../page-data.ts'
 import { type Chart, chartsView } from './chart.ts'
 import { countOf, countText, durationText, millisecondsText, sizeText } from './format.ts'
 import { type Finding, healthOf, lagOf, leaderOf, nameOfMember } from './health.ts'
 import type { HistoryWatch } from './history-watch.ts'
+import { tableView } from './list-parts.ts'
 import { commandsChart } from './redis-activity-view.ts'
 import { diskWriteMs, perSecond } from './series.ts'
 
@@ -56,6 +57,7 @@ export function clusterView(
       ),
     ),
     chartsView(history, charts),
+    cluster.builds && buildsView(cluster.builds),
     h(
       'section',
       { class: 'occurrences' },
@@ -71,8 +73,23 @@ export function clusterView(
   ]
 }
 
-function byName(members: readonly ReportedMember[]): readonly ReportedMember[] {
-  return members.toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }))
+function byName<Named extends { readonly name: string }>(nodes: readonly Named[]): readonly Named[] {
+  return nodes.toSorted((left, right) => left.name.localeCompare(right.name, 'en', { numeric: true }))
+}
+
+function buildsView(builds: readonly ReportedBuild[]): ComponentChild {
+  const rows = byName(builds).map(({ name, role, isUp, version, commit }) => [
+    name,
+    role,
+    version === undefined ? 'unknown' : `${version}${isUp ? '' : ' when last seen'}`,
+    commit ?? 'unknown',
+  ])
+  return h(
+    'section',
+    { 'aria-label': 'Versions' },
+    h('h2', {}, 'Versions'),
+    tableView('Table of versions', ['Node', 'Role', 'Version', 'Commit'], rows),
+  )
 }
 
 function findingView({ tone, title, text, next, command }: Finding): ComponentChild {
