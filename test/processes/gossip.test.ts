@@ -56,7 +56,10 @@ test('members notice who is killed, paused or stopped, and who is back', async (
   assert.ok((await seen(first)).suspicionHundredths > 300)
   const table = startProgram(['members', '--endpoints', first.endpoint])
   await table.ended()
-  assert.match(table.stdout, /^ID +NAME +VOTES +CLIENT URLS +PEER URLS +STATE +SUSPICION +ZONE\n/)
+  assert.match(
+    table.stdout,
+    /^ID +NAME +VOTES +CLIENT URLS +PEER URLS +STATE +SUSPICION +ZONE +VERSION +COMMIT\n/,
+  )
   assert.match(table.stdout, /n3 .* failed \d+ s ago /)
 
   await third.startReady()

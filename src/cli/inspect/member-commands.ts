@@ -10,7 +10,7 @@ import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import { atFirstMember, callMember, findEndpoint, memberList } from '../shared/member-flags.ts'
 import { byName, printJson, printTable } from '../shared/output.ts'
 import { printMessage } from '../shared/terminal.ts'
-import { livenessCells, livenessOf } from './member-liveness.ts'
+import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
 import { viewOf } from './status.ts'
@@ -95,18 +95,20 @@ async function printMembers(args: KeyArguments): Promise<void> {
     peerUrls,
     ...(view && { state: 'unknown', coordinates: id === view.coordinator, ...livenessOf(seen.get(id)) }),
     ...(placement && placementOf(placement, hexId(id))),
+    ...buildOf(seen.get(id)),
   }))
   if (args.isJson) for (const row of rows) printJson(row)
   else
     printTable(
       [
         ...['ID', 'NAME', 'VOTES', 'CLIENT URLS', 'PEER URLS'],
-        ...(view === undefined ? [] : ['STATE', 'SUSPICION', 'ZONE']),
+        ...(view === undefined ? [] : ['STATE', 'SUSPICION', 'ZONE', 'VERSION', 'COMMIT']),
       ],
       rows.map((row, i) => [
         ...[row.id, row.name || undefined, row.votes ? 'yes' : 'no'],
         ...[row.clientUrls.join(), row.peerUrls.join()],
         ...(view === undefined ? [] : livenessCells(seen.get(all[i]?.id ?? 0n), view.coordinator)),
+        ...(view === undefined ? [] : [row.quorateVersion ?? 'unknown', row.quorateCommit ?? 'unknown']),
       ]),
     )
   if (placement !== undefined && !args.isJson) printPlacement(placement)

@@ -24,6 +24,15 @@ export function livenessCells(seen: MemberView | undefined, coordinator: bigint)
   ]
 }
 
+/** What the node has last told of its build. The releases before 0.2.0 tell no commit, and the first one tells nothing. */
+export function buildOf(seen: MemberView | undefined): {
+  readonly quorateVersion: string | undefined
+  readonly quorateCommit: string | undefined
+} {
+  const told = new Map(seen?.entries.map(({ name, value }) => [name, value]))
+  return { quorateVersion: told.get('version'), quorateCommit: told.get('commit') }
+}
+
 function stateText({ state, stateSeconds }: MemberView): string {
   if (state === 'unknown') return 'not seen yet'
   const time = timeText(stateSeconds)

@@ -98,6 +98,7 @@ function jsonOf({ id, name, role, status, told, problems }: Report): object {
     role,
     version: status?.version,
     quorateVersion: told?.version,
+    quorateCommit: told?.commit,
     term: status?.raftTerm,
     appliedIndex: status?.raftAppliedIndex,
     bytes: status?.dbSize,

@@ -66,7 +66,7 @@ export const membersHelp: string = `Shows and changes the members of a cluster. 
 Usage:
   quorate status                     the role, release, addresses and problems of each node; exit code 1 if a voter or
                                      learner does not respond
-  quorate members                    the members, with their addresses and liveness; with data nodes, also replicas and moves
+  quorate members                    each node's addresses, liveness and version; with data nodes, also replicas and moves
   quorate members drain NAME         move its replicas to other nodes, and show the progress
   quorate members remove NAME        drain a member if it runs, and remove it for good
 

@@ -17,6 +17,7 @@ export interface NodeAddresses {
   readonly isUp: boolean
   /** The release of Quorate. */
   readonly version: string | undefined
+  readonly commit: string | undefined
   readonly kafka: ServedAddress | undefined
   readonly redis: ServedAddress | undefined
   /** Only for a node that has joined. MemberList has these of the others. */
@@ -75,6 +76,7 @@ export function nodeAddressesOf({ header, members }: MembersViewResponse): NodeA
         id,
         isUp: state === 'alive',
         version: told.get('version'),
+        commit: told.get('commit'),
         kafka: addressOf(told.get('kafka')),
         redis: addressOf(told.get('redis')),
         joined: name === undefined ? undefined : { name, clientUrls: told.get('clients')?.split(',') ?? [] },
