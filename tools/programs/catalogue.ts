@@ -205,6 +205,11 @@ const tools: Program[] = [
     file: 'tools/call-path.ts',
     summary: 'prints the files that a put and a get pass through',
   },
+  {
+    name: 'release',
+    file: 'tools/release.ts',
+    summary: 'sets the version, dates the changelog and commits both',
+  },
 ]
 
 /** By npm script. Its default program runs when the arguments begin with no name. */
