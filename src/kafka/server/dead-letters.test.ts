@@ -114,6 +114,23 @@ test('a new leader copies the dead letters that the one before has left, also wi
   next.stop()
 })
 
+test('a new leader that has not heard of the dead-letter topic drops no letter', async () => {
+  const { broker, time, host, share } = await rejected({ value: utf8Encode('v') })
+  await share.save()
+  host.stop()
+  const configuration = broker.groupConfiguration('work')
+  await broker.configureGroup('work', () => ({}))
+  broker.confirmCatalog = async () => {
+    await broker.configureGroup('work', () => configuration)
+  }
+
+  const next = new ShareHost({ broker, time, logger: silentLogger })
+  await passUntil(time, () => broker.topic('failed') !== undefined)
+  next.stop()
+  const failed = broker.topic('failed') ?? assert.fail('the topic is created')
+  assert.equal(broker.partition(failed, 0).endOffset, 1)
+})
+
 test('a record stays dead while the permissions of the node may be outdated', async () => {
   const { broker, time, host, share, lease } = await rejected({ value: utf8Encode('v') })
   lease.isLost = true

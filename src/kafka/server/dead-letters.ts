@@ -81,6 +81,8 @@ export class DeadLetters {
   /** Returns the offset up to which the records were copied. */
   async #copy({ place, share: { counts } }: HostedShare, dead: DeadRecords): Promise<number> {
     const { broker, time } = this.#options
+    // The record died under a configuration with a topic, which this node may not have heard of.
+    if (shareSettings(broker, place.group).deadLetterTopic === '') await broker.confirmCatalog(timeoutMs)
     const { deadLetterTopic, copiesRecords } = shareSettings(broker, place.group)
     // A group that takes its own dead letters would never end.
     if (deadLetterTopic === '' || deadLetterTopic === place.topic.name) return dead.end
