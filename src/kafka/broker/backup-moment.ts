@@ -184,12 +184,18 @@ function unfinishedIn(log: EventLog): Unfinished {
   return { index: log.appliedIndex, open, ending }
 }
 
-function awaitEnded(replica: Replica, ending: Unfinished['ending'], timeoutMs: number): Promise<void> {
+/** Resolves when these transactions have their markers. */
+export function awaitEnded(replica: Replica, ending: Unfinished['ending'], timeoutMs: number): Promise<void> {
   const hasEnded = ([transactionalId, number]: readonly [string, number]): boolean => {
     const transaction = replica.log.transaction(transactionalId)?.transaction
     return transaction?.number !== number || !isEnding(transaction)
   }
-  return replica.waitApplied(() => ending.every(hasEnded), timeoutMs)
+  // While a snapshot replaces the state, the log is empty and knows no transaction.
+  const { appliedIndex } = replica.log
+  return replica.waitApplied(
+    () => replica.log.appliedIndex >= appliedIndex && ending.every(hasEnded),
+    timeoutMs,
+  )
 }
 
 /** `isWanted` gets the names of consumer groups. The offsets of those `transactions` that are committing count already. */
