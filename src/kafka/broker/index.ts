@@ -67,6 +67,7 @@ export {
   type Topic,
   type TopicConfiguration,
   type TransactionStore,
+  topicIdOf,
 } from './contract.ts'
 export type { Outbox } from './outbox.ts'
 export type { PartitionGroup } from './partition-group.ts'

@@ -1,5 +1,5 @@
 import { QuorateError, utf8Encode } from '../../base/util/index.ts'
-import { partitionName, type Topic } from '../broker/index.ts'
+import { partitionName, type Topic, topicIdOf } from '../broker/index.ts'
 import {
   errorCodes,
   type OffsetCommitRequest,
@@ -16,6 +16,7 @@ import {
 import type { CommittedOffset, PartitionName } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
 import { coordinatorFailure } from './group-host.ts'
+import { catchUpTopics } from './new-topics.ts'
 import { forbidden } from './permissions.ts'
 import { firstTimes, mapInTurns, mapPartitions, parallelItemsMax } from './turns.ts'
 
@@ -107,8 +108,12 @@ export function commitProblem(topic: Topic | undefined, partition: OffsetCommitR
 
 export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
   async handle(call, request) {
+    // Offsets are stored by topic id. A node that has missed a topic would report none, and the consumer would skip records.
+    const knowsTopics = await catchUpTopics(call)
+    const isUnsure = (offsets: GroupOffsets): boolean => !knowsTopics && offsets.hasUnknownTopic
     if (call.version < 8) {
       const offsets = await GroupOffsets.read(call, request.groupId, request.requireStable)
+      if (isUnsure(offsets)) return refuseFetch(request, errorCodes.coordinatorLoadInProgress)
       const topics = await offsets.topicsOf(request.topics)
       return { throttleTimeMs: 0, topics, errorCode: errorCodes.none, groups: [] }
     }
@@ -124,13 +129,12 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
               epochs.checkFetch({ groupId, memberId, memberEpoch }),
             ) ?? errorCodes.none
           if (refused !== errorCodes.none) return { groupId, topics: [], errorCode: refused }
-          const offsets = read.get(groupId) ?? GroupOffsets.read(call, groupId, request.requireStable)
-          read.set(groupId, offsets)
-          return {
-            groupId,
-            topics: await (await offsets).topicsOf(topics),
-            errorCode: errorCodes.none,
-          }
+          const reading = read.get(groupId) ?? GroupOffsets.read(call, groupId, request.requireStable)
+          read.set(groupId, reading)
+          const offsets = await reading
+          if (isUnsure(offsets))
+            return { groupId, topics: [], errorCode: errorCodes.coordinatorLoadInProgress }
+          return { groupId, topics: await offsets.topicsOf(topics), errorCode: errorCodes.none }
         } catch (error) {
           return { groupId, topics: [], errorCode: coordinatorFailure(error).errorCode }
         }
@@ -139,7 +143,11 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
     )
     return { throttleTimeMs: 0, topics: [], errorCode: errorCodes.none, groups }
   },
-  fail: (request, { errorCode }) => ({
+  fail: (request, { errorCode }) => refuseFetch(request, errorCode),
+}
+
+function refuseFetch(request: OffsetFetchRequest, errorCode: number): OffsetFetchResponse {
+  return {
     throttleTimeMs: 0,
     // Version 1 has errors only here.
     topics: (request.topics ?? []).map(({ name, partitionIndexes }) => ({
@@ -148,7 +156,7 @@ export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
     })),
     errorCode,
     groups: request.groups.map(({ groupId }) => ({ groupId, topics: [], errorCode })),
-  }),
+  }
 }
 
 const noOffset: OffsetFetchResponsePartition = {
@@ -161,6 +169,8 @@ const noOffset: OffsetFetchResponsePartition = {
 
 /** The offsets of one group for one request. Each is returned once, however often the request asks for it. */
 class GroupOffsets {
+  /** The topic of an offset was deleted, or this node has not heard of it yet. */
+  readonly hasUnknownTopic: boolean
   readonly #call: Call
   readonly #committed: ReadonlyMap<PartitionName, CommittedOffset>
   readonly #pending: ReadonlySet<PartitionName>
@@ -175,6 +185,9 @@ class GroupOffsets {
     this.#call = call
     this.#committed = new Map(committed.map((offset) => [offset.partition, offset]))
     this.#pending = pending
+    this.hasUnknownTopic = [...this.#committed.keys(), ...pending].some(
+      (name) => call.broker.topicById(topicIdOf(name)) === undefined,
+    )
   }
 
   /** `isStable`: an offset that a transaction is about to change is an error, after which the consumer asks again. */

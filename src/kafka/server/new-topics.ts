@@ -5,6 +5,17 @@ import type { GuardedHandler } from './guard.ts'
 /** After this time the node responds with what it knows. Clients retry when a topic is unknown. */
 const confirmTimeoutMs = 500
 
+/** Resolves with whether this node knows every topic that was acknowledged before. */
+export async function catchUpTopics({ broker }: Call): Promise<boolean> {
+  try {
+    await broker.confirmCatalog(confirmTimeoutMs)
+    return true
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return false
+  }
+}
+
 /**
  * A client can use a topic as soon as any node has created it. So a node that lacks a topic of the request first makes sure that
  * it is not behind. `namesOf` may leave out topics that the request has only by id.
@@ -14,11 +25,7 @@ export function withNewTopics<Request, Response>(
   namesOf: (request: Request) => readonly (string | undefined)[],
 ): GuardedHandler<Request, Response> {
   const handleLater = async (call: Call, request: Request): Promise<Response | undefined> => {
-    try {
-      await call.broker.confirmCatalog(confirmTimeoutMs)
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-    }
+    await catchUpTopics(call)
     return await handler.handle(call, request)
   }
   return {
