@@ -11,7 +11,8 @@ export interface Bar {
   readonly group: string
   readonly name: string
   readonly ratio: number
-  readonly target: number
+  /** The ratio as text, since a bar ends at the edge of the chart. */
+  readonly label: string
   readonly limit: number | undefined
 }
 
@@ -45,41 +46,29 @@ export function drawRatios(title: string, all: readonly Bar[]): string {
       bars.left +
         (bars.plot * Math.log(Math.min(most, Math.max(least, ratio)) / least)) / Math.log(most / least),
     )
-  const bar = (from: number, to: number, y: number, isMet: boolean): string =>
-    `<path d="M${from} ${y}H${to}" stroke-width="11" stroke="${isMet ? '#1f62b5' : '#f0a868'}"/>`
-  const targetMark = (x: number, y: number): string =>
-    `<path d="M${x} ${y - 8}v16" stroke="#000" stroke-width="2"/>`
+  const bar = (ratio: number, y: number): string =>
+    `<path d="M${xOf(1)} ${y}H${xOf(ratio)}" stroke-width="11" stroke="${ratio >= 1 ? '#1f62b5' : '#f0a868'}"/>`
   const limitMark = (x: number, y: number): string =>
     `<circle cx="${x}" cy="${y}" r="3.5" fill="#fff" stroke="#000"/>`
   const text = (x: number, y: number, words: string | number, style = ''): string =>
     `<text x="${x}" y="${y + 4}"${style}>${words}</text>`
   let y = bars.top - bars.row
-  const rows = all.flatMap(({ group, name, ratio, target, limit }, i) => {
+  const rows = all.flatMap(({ group, name, ratio, label, limit }, i) => {
     const isFirst = group !== all[i - 1]?.group
     y += isFirst ? 2 * bars.row + 6 : bars.row
     return [
       ...(isFirst ? [text(12, y - bars.row, group, ' font-weight="bold"')] : []),
       text(24, y, name),
-      bar(xOf(1), xOf(ratio), y, ratio >= target),
-      targetMark(xOf(target), y),
+      bar(ratio, y),
       ...(limit === undefined ? [] : [limitMark(xOf(limit), y)]),
-      text(bars.width - 12, y, ratio.toFixed(2), ' text-anchor="end"'),
+      text(bars.width - 12, y, label, ' text-anchor="end"'),
     ]
   })
   const grid = bars.ticks.flatMap((tick) => [
     `<path d="M${xOf(tick)} ${bars.top}V${y + 10}" stroke="${tick === 1 ? '#666' : '#ddd'}"/>`,
     text(xOf(tick), bars.top - 10, tick, ' text-anchor="middle"'),
   ])
-  const legend = [
-    ...[
-      bar(12, 32, 46, true),
-      text(38, 46, 'target met'),
-      bar(122, 142, 46, false),
-      text(148, 46, 'not met'),
-    ],
-    ...[targetMark(222, 46), text(230, 46, 'target'), limitMark(292, 46)],
-    text(302, 46, 'limit: a Node server that only reads, syncs and replies'),
-  ]
+  const legend = [limitMark(18, 46), text(28, 46, 'limit: a Node server that only reads, syncs and replies')]
   return svgOf(title, bars.width, y + 22, [...legend, ...grid, ...rows])
 }
 

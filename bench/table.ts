@@ -10,7 +10,7 @@ export interface TableRow {
   readonly values: readonly [number, number]
 }
 
-/** A table in markdown, as in docs/reference/performance.md. A ratio above 1 means that the second server is better. */
+/** A table in markdown. A ratio above 1 means that the second server is better. */
 export function tableOf(
   servers: readonly [string, string],
   rows: readonly TableRow[],

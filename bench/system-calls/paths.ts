@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import * as codec from '../../src/kafka/codec/index.ts'
 import type { ProcessCluster } from '../../test/processes/harness.ts'
+import type { WholeNode } from '../compare/servers.ts'
 import { createTopic } from '../kafka-topics.ts'
 import { connectTo } from '../minimal/log.ts'
 import { measureLoad, type OperationName } from '../parts.ts'
-import type { WholeNode } from '../targets/servers.ts'
 
 /** Sends `count` requests or pipelines, and checks the responses. */
 export type Path = (count: number) => Promise<unknown>

@@ -1,32 +1,30 @@
 // What the benchmarks conclude from their figures.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { chartOfRows, type Row, tableOfRows } from '../../bench/compare/report.ts'
 import { countsOf, regressionsOf } from '../../bench/system-calls/counts.ts'
-import { chartOfRows, type Row, tableOfRows } from '../../bench/targets/report.ts'
 
-test('a row is met, near the limit or not met, whether more or less is better', () => {
+test('a ratio above 1 favours Quorate, whether more or less is better', () => {
   const rowOf = (unit: Row['unit'], values: Row['values']): Row => ({
     work: 'w',
-    peer: 'p',
+    id: 'i',
+    heading: 'h',
     unit,
-    target: 2,
     values,
     p99Ms: {},
   })
   const rows = [
     rowOf('/s', { peer: 10, quorate: 20 }),
     rowOf('/s', { peer: 10, quorate: 9, limit: 10 }),
-    rowOf('/s', { peer: 10, quorate: 8, limit: 10 }),
+    rowOf(' ms', { peer: null, quorate: 8 }),
     rowOf(' MiB', { peer: 30, quorate: 10 }),
     rowOf(' s', { peer: 30, quorate: null }),
   ]
   const lines = tableOfRows(rows).split('\n').slice(3)
   assert.deepEqual(
-    lines.map((line) => line.split(/ *\| */)).map((cells) => `${cells[4]} ${cells[9]}`),
-    ['2.00 met', '0.90 near the limit', '0.80 **not met**', '3.00 met', '0.00 **not met**'],
+    lines.map((line) => line.split(/ *\| */)).map((cells) => `${cells[4]} ${cells[5]}`.trim()),
+    ['2.00', '0.90 1.00', '∞', '3.00', '0.00'],
   )
-  const larger = { ...rowOf('/s', { peer: 10, quorate: 20 }), tenfold: { peer: 8, quorate: 12 } }
-  assert.match(tableOfRows([larger]), /\| 2\.00 +\| 1\.50 +\|/)
   assert.doesNotMatch(chartOfRows(rows), /NaN|Infinity|undefined/)
 })
 

@@ -34,7 +34,7 @@ export interface JobLoad {
   close(): Promise<void>
 }
 
-interface JobProgram {
+export interface JobProgram {
   readonly queueName: string
   openJobLoad(
     system: string,

@@ -36,7 +36,7 @@ const sets = { command: 'set', clients: 64, pipeline: 1 }
 export function mixedSuite(plan: Plan): Suite<Running> {
   const keys = plan.data(100_000)
   return {
-    peer: 'etcd, Kafka and Redis side by side, all synced',
+    heading: 'etcd, Kafka and Redis side by side, all synced',
     start: (side) => (side === 'peer' ? startPeers(plan.commands.etcd) : startQuorate(plan.commands.quorate)),
     works: [
       {
@@ -48,12 +48,11 @@ export function mixedSuite(plan: Plan): Suite<Running> {
             work: 'all three loads at once: geometric mean',
             metric: 'meanPerSecond',
             unit: '/s',
-            target: 1.5,
           },
-          { work: 'its puts, 100 x 10', metric: 'putsPerSecond', unit: '/s', p99Metric: 'putsP99Ms' },
+          { work: 'its puts', metric: 'putsPerSecond', unit: '/s', p99Metric: 'putsP99Ms' },
           { work: 'its records of 1 KiB, batches of 16 KiB', metric: 'recordsPerSecond', unit: '/s' },
-          { work: 'its SETs, 64 clients', metric: 'setsPerSecond', unit: '/s' },
-          { work: 'most resident memory meanwhile', metric: 'residentMib', unit: ' MiB', target: 3 },
+          { work: 'its SETs', metric: 'setsPerSecond', unit: '/s' },
+          { work: 'most resident memory meanwhile', metric: 'residentMib', unit: ' MiB' },
         ],
         warmUp: async ({ cluster, bootstrap, redis, settle }) => {
           await fillTopic({ bootstrap, settle, size: 1 }, kafkaClassPath(), plan.data(200_000), 1_024)

@@ -2,15 +2,23 @@ import { type ProcessCluster, startCluster } from '../../test/processes/harness.
 import { measureCatchUp } from '../cluster-parts.ts'
 import { type Load, runLoad } from '../h2load.ts'
 import { startMinimal } from '../minimal/start.ts'
-import { fill, leaderOf, measureLoad, measureRandomLoad, operations } from '../parts.ts'
+import { fill, leaderOf, measureLeaderKill, measureLoad, measureRandomLoad, operations } from '../parts.ts'
 import type { Sample } from '../rounds.ts'
 import type { Side } from './report.ts'
 import { orStop, serversOf } from './servers.ts'
-import { type Plan, rateOf, type Servers, type Shown, type Suite, type Work } from './suite.ts'
+import {
+  type Plan,
+  rateOf,
+  type Servers,
+  type Shown,
+  type Suite,
+  suiteWithoutServers,
+  type Work,
+} from './suite.ts'
 
 type Running = Servers & { readonly cluster: ProcessCluster }
 
-const peer = 'etcd 3.6'
+const headings = { one: 'etcd, one node', three: 'etcd, three nodes' } as const
 const busy = { connections: 100, streams: 10 }
 
 export function etcdSuites(plan: Plan): Suite[] {
@@ -45,39 +53,51 @@ export function etcdSuites(plan: Plan): Suite[] {
   })
   const many = { ...busy, requests: 150_000 }
   const one = [
-    oneKey('etcd-put-one', rateOf('puts of one key, 100 x 10', 3), 'put', many),
-    randomKeys('etcd-put-random', rateOf('puts of random keys, 100 x 10', 3), 'put'),
-    oneKey('etcd-read-one', rateOf('linearizable reads of one key, 100 x 10', 6), 'range', many),
-    randomKeys('etcd-read-random', rateOf('linearizable reads of random keys, 100 x 10', 6), 'range'),
+    oneKey('etcd-put-one', rateOf('puts of one key'), 'put', many),
+    randomKeys('etcd-put-random', rateOf('puts of random keys'), 'put'),
+    oneKey('etcd-read-one', rateOf('linearizable reads of one key'), 'range', many),
+    randomKeys('etcd-read-random', rateOf('linearizable reads of random keys'), 'range'),
   ]
   const waiting = { connections: 1, streams: 1, requests: 6_000 }
   const three = [
-    oneKey('etcd-waiting', rateOf('puts of one waiting client, three nodes', 1.1), 'put', waiting),
+    randomKeys('etcd-three', rateOf('puts of random keys'), 'put'),
+    oneKey('etcd-waiting', rateOf('puts of one waiting client'), 'put', waiting),
   ]
   return [
-    { peer, start: startOf(1), works: one },
-    { peer, start: startOf(3), works: three },
-    ...(plan.data(1) > 1 ? [] : [catchUpSuite(plan)]),
+    { heading: headings.one, start: startOf(1), works: one },
+    { heading: headings.three, start: startOf(3), works: three },
+    // A catch-up of more data would exceed the 8 GiB that etcd recommends at most.
+    suiteWithoutServers(
+      headings.three,
+      plan.data(1) > 1 ? [failover(plan)] : [failover(plan), catchUp(plan)],
+    ),
   ]
 }
 
-/** Each sample starts its own nodes. More data would exceed the 8 GiB that etcd recommends at most. */
-function catchUpSuite(plan: Plan): Suite {
+function failover(plan: Plan): Work<Servers> {
+  return {
+    id: 'etcd-failover',
+    rounds: plan.rounds.quick,
+    hasLimit: false,
+    shown: [{ work: 'from a kill of the leader to the next put', metric: 'ms', unit: ' ms' }],
+    measure: async (_, side) => ({ ms: await measureLeaderKill(commandOf(plan, side)) }),
+  }
+}
+
+function catchUp(plan: Plan): Work<Servers> {
   const behindMib = plan.data(1_024)
   const sizes = { ...busy, behindMib, keyCount: 1_000_000, warmUpMs: 1_000, countedMs: plan.load(5_000) }
   const work = `a follower catches up ${behindMib.toLocaleString('en')} MiB under load`
-  const catchUp: Work<Servers> = {
+  return {
     id: 'etcd-catch-up',
     rounds: plan.rounds.catchUp,
     hasLimit: false,
     shown: [
-      { work, metric: 'caughtUpSeconds', unit: ' s', target: 1, p99Metric: 'otherPutsP99Ms' },
+      { work, metric: 'caughtUpSeconds', unit: ' s', p99Metric: 'otherPutsP99Ms' },
       { work: 'puts meanwhile', metric: 'putsPerSecondMeanwhile', unit: '/s' },
     ],
     measure: (_, side) => measureCatchUp(commandOf(plan, side), sizes),
   }
-  const nothing = async (): Promise<void> => undefined
-  return { peer, start: async () => ({ settle: nothing, stop: nothing }), works: [catchUp] }
 }
 
 function commandOf({ commands }: Plan, side: Side): string {

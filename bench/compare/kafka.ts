@@ -3,13 +3,24 @@ import {
   type FilledTopic,
   fillTopic,
   measureConsume,
+  measureLeaderKill,
   measureProduce,
   pushOutOfMemory,
 } from '../kafka-parts.ts'
 import { Brokers, kafkaWord, startBrokers } from '../kafka-servers.ts'
 import { startMinimal } from '../minimal/start.ts'
+import type { Sample } from '../rounds.ts'
+import type { Side } from './report.ts'
 import { orStop } from './servers.ts'
-import { type Plan, rateOf, type Servers, type Shown, type Suite, type Work } from './suite.ts'
+import {
+  type Plan,
+  rateOf,
+  type Servers,
+  type Shown,
+  type Suite,
+  suiteWithoutServers,
+  type Work,
+} from './suite.ts'
 
 /** `topics` are by the size of their records. */
 type Running = Servers & {
@@ -19,8 +30,12 @@ type Running = Servers & {
   hasConsumed?: boolean
 }
 
+export function kafkaSuites(plan: Plan): Suite[] {
+  return [oneBroker(plan), ...threeBrokers(plan)]
+}
+
 /** Each broker first gets the topic with records of 1 KiB. That warms it up, and the producers find it holding this data. */
-export function kafkaSuite(plan: Plan): Suite<Running> {
+function oneBroker(plan: Plan): Suite<Running> {
   const common = { rounds: plan.rounds.java, hasLimit: true }
   const topicAt = async (
     { brokers, classPath, topics }: Running,
@@ -36,7 +51,7 @@ export function kafkaSuite(plan: Plan): Suite<Running> {
     return {
       ...common,
       id: `kafka-consume-${recordBytes}-${isCold ? 'cold' : 'tail'}`,
-      shown: [rateOf(work, 1, 'recordsPerSecond')],
+      shown: [rateOf(work, 'recordsPerSecond')],
       warmUp: async (running, side) => {
         const topic = await topicAt(running, recordBytes)
         // The first consumer makes a broker start its group coordinator, and compile its fetch path.
@@ -49,13 +64,7 @@ export function kafkaSuite(plan: Plan): Suite<Running> {
         measureConsume(running.brokers, running.classPath, await topicAt(running, recordBytes), isCold),
     }
   }
-  const produce = (
-    isSynced: boolean,
-    batchKib: number,
-    records: number,
-    target: number,
-    ...more: Shown[]
-  ): Work<Running> => {
+  const produce = (isSynced: boolean, batchKib: number, records: number, ...more: Shown[]): Work<Running> => {
     const work = `produce 1 KiB, ${isSynced ? 'both' : 'only Quorate'} synced, batches of ${batchKib} KiB`
     const load = {
       records: plan.load(records),
@@ -66,7 +75,7 @@ export function kafkaSuite(plan: Plan): Suite<Running> {
     return {
       ...common,
       id: `kafka-produce-${isSynced ? 'synced' : 'unsynced'}-${batchKib}`,
-      shown: [rateOf(work, target, 'recordsPerSecond'), ...more],
+      shown: [rateOf(work, 'recordsPerSecond'), ...more],
       measure: async ({ brokers, classPath }) => {
         const sample = await measureProduce(brokers, classPath, load)
         return { ...sample, megabytesPerProcessorSecond: 1_000 / (sample.processorMsPerMb ?? Number.NaN) }
@@ -78,13 +87,13 @@ export function kafkaSuite(plan: Plan): Suite<Running> {
     metric: 'megabytesPerProcessorSecond',
   }
   return {
-    peer: 'Kafka 4.2',
+    heading: 'Kafka, one node',
     start: async (side) => {
       const classPath = kafkaClassPath()
       const brokers =
         side === 'limit'
           ? new Brokers(await startMinimal('kafka', 1))
-          : await startBrokers(side === 'peer' ? kafkaWord : plan.commands.quorate, 1, classPath)
+          : await startBrokers(commandOf(plan, side), 1, classPath)
       const running = {
         brokers,
         classPath,
@@ -96,11 +105,40 @@ export function kafkaSuite(plan: Plan): Suite<Running> {
       return running
     },
     works: [
-      ...[1_024, 100].flatMap((recordBytes) => [consume(recordBytes, false), consume(recordBytes, true)]),
-      produce(true, 16, 150_000, 4),
-      produce(true, 256, 400_000, 2),
-      produce(false, 16, 300_000, 1),
-      produce(false, 256, 500_000, 1, { ...perProcessorTime, unit: ' MB/s', target: 1 }),
+      consume(1_024, false),
+      consume(1_024, true),
+      consume(100, false),
+      produce(true, 16, 150_000),
+      produce(true, 256, 400_000),
+      produce(false, 16, 300_000),
+      produce(false, 256, 500_000, { ...perProcessorTime, unit: ' MB/s' }),
     ],
   }
+}
+
+/** Topics have three replicas, of which two must confirm. */
+function threeBrokers(plan: Plan): Suite[] {
+  const heading = 'Kafka, three nodes'
+  const common = { rounds: plan.rounds.java, hasLimit: false }
+  const load = { records: plan.load(150_000), recordBytes: 1_024, batchBytes: 16_384, topic: {} }
+  const measure = (brokers: Brokers): Promise<Sample> => measureProduce(brokers, kafkaClassPath(), load)
+  const produce: Work<Brokers> = {
+    ...common,
+    id: 'kafka-three',
+    shown: [rateOf('produce 1 KiB, only Quorate synced, batches of 16 KiB', 'recordsPerSecond')],
+    warmUp: measure,
+    measure,
+  }
+  const failover: Work<Servers> = {
+    ...common,
+    id: 'kafka-failover',
+    shown: [{ work: 'from a kill of the leader to the next record', metric: 'ms', unit: ' ms' }],
+    measure: (_, side) => measureLeaderKill(commandOf(plan, side), kafkaClassPath()),
+  }
+  const start = (side: Side): Promise<Brokers> => startBrokers(commandOf(plan, side), 3, kafkaClassPath())
+  return [{ heading, start, works: [produce] }, suiteWithoutServers(heading, [failover])]
+}
+
+function commandOf({ commands }: Plan, side: Side): string {
+  return side === 'peer' ? kafkaWord : commands.quorate
 }

@@ -20,7 +20,8 @@ export interface Servers {
 
 /** Servers that run side by side, while the load moves from one to the next. */
 export interface Suite<Running extends Servers = Servers> {
-  readonly peer: string
+  /** Names the peer and the size of the clusters. */
+  readonly heading: string
   start(side: Side): Promise<Running>
   readonly works: readonly Work<Running>[]
 }
@@ -42,16 +43,21 @@ export interface Shown {
   readonly work: string
   readonly metric: string
   readonly unit: Unit
-  readonly target?: number
   readonly p99Metric?: string
 }
 
-export function rateOf(work: string, target: number, metric = 'requestsPerSecond'): Shown {
-  return { work, metric, unit: '/s', target, p99Metric: 'p99Ms' }
+export function rateOf(work: string, metric = 'requestsPerSecond'): Shown {
+  return { work, metric, unit: '/s', p99Metric: 'p99Ms' }
+}
+
+/** For works in which each sample starts its own nodes. */
+export function suiteWithoutServers(heading: string, works: readonly Work<Servers>[]): Suite {
+  const nothing = async (): Promise<void> => undefined
+  return { heading, start: async () => ({ settle: nothing, stop: nothing }), works }
 }
 
 /** Yields the rows as they are measured. */
-export async function* measureSuite({ peer, start, works }: Suite, taken: Rounds): AsyncGenerator<Row> {
+export async function* measureSuite({ heading, start, works }: Suite, taken: Rounds): AsyncGenerator<Row> {
   const running = new Map<Side, Servers>()
   const use = async <Result>(side: Side, load: (servers: Servers) => Promise<Result>): Promise<Result> => {
     const servers = running.get(side) ?? (await start(side))
@@ -69,8 +75,8 @@ export async function* measureSuite({ peer, start, works }: Suite, taken: Rounds
       )
       const figuresOf = (metric = ''): Row['values'] =>
         Object.fromEntries([...medians].map(([side, sample]) => [side, sample[metric]]))
-      for (const { work, metric, unit, target, p99Metric } of shown) {
-        yield { work, peer, unit, target, values: figuresOf(metric), p99Ms: figuresOf(p99Metric) }
+      for (const { work, metric, unit, p99Metric } of shown) {
+        yield { id, heading, work, unit, values: figuresOf(metric), p99Ms: figuresOf(p99Metric) }
       }
     }
   } finally {

@@ -1,5 +1,5 @@
-// Measures Quorate beside etcd, Kafka and Redis, and compares the ratios with their targets. See ../README.md.
-import { existsSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+// Measures Quorate beside etcd, Kafka and Redis. See ../README.md.
+import { existsSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { exitOnSignals } from '../../test/processes/harness.ts'
@@ -10,9 +10,9 @@ import { versionOf } from '../parts.ts'
 import { storeResult } from '../result-file.ts'
 import { Rounds } from '../rounds.ts'
 import { etcdSuites } from './etcd.ts'
-import { kafkaSuite } from './kafka.ts'
+import { kafkaSuites } from './kafka.ts'
 import { mixedSuite } from './mixed.ts'
-import { redisSuite } from './redis.ts'
+import { redisSuites } from './redis.ts'
 import { chartOfRows, type Row, tableOfRows } from './report.ts'
 import { measureSuite, type Plan, type Suite } from './suite.ts'
 
@@ -26,9 +26,6 @@ const usage = `npm run bench -- [options]
   --quorate bin/quorate  the command of Quorate
   --etcd COMMAND         etcd 3.6 or later; default: the one of \`npm run qualify\`, or else the one in PATH
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
-  --chart FILE           another place for the chart
-  --from FILE,FILE       measures nothing, and shows stored results; a later row replaces one of the same name, and
-                         those of --data 10 fill a column
   --parts PARTS          instead, etcd in depth: see --parts all --help
 Needs h2load, Java 17, Maven, and Redis 7.0. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
 The servers store their data under TMPDIR, which must be on a disk.
@@ -44,11 +41,9 @@ async function main(): Promise<void> {
   const options = new Arguments(usage)
   const { plan, settings } = planOf(options)
   const wanted = options.list('rows', '')
-  const [isList, from] = [options.flag('list'), options.list('from', '')]
-  const [out, chart] = [options.text('out', 'bench/results'), options.maybe('chart')]
+  const isList = options.flag('list')
+  const out = options.text('out', 'bench/results')
   options.refuseUnknown()
-  if (from.length > 0 && wanted.length > 0) options.fail('--from shows all stored rows, and takes no --rows')
-  if (from.length > 0) return report(storedRows(from, options), chart)
   const suites = chosenSuites(plan, wanted, options)
   const ids = suites.flatMap(({ works }) => works.map(({ id }) => id))
   if (isList) return console.log(ids.join('\n'))
@@ -66,18 +61,16 @@ async function main(): Promise<void> {
       for await (const row of measureSuite(suite, taken)) rows.push(row)
     } catch (error) {
       // The other rows took long, and are still good.
-      console.error(`rows beside ${suite.peer} are missing:`, error)
+      console.error(`rows of "${suite.heading}" are missing:`, error)
       process.exitCode = 1
     }
     console.error(`${rows.length} rows after ${Math.round(performance.now() / 1_000)} s`)
   }
-  if (out === 'none' || rows.length === 0) return report(rows, chart)
-  const name = ['targets', ...wanted.slice(0, 1), ...(settings.data === 1 ? [] : [`${settings.data}x`])].join(
-    '-',
-  )
+  console.log(tableOfRows(rows))
+  if (out === 'none' || rows.length === 0) return
   const result = { ...begin, versions, settings, rows, samples: taken.samples }
-  const path = storeResult(out, name, result)
-  report(rows, chart ?? path.replace(/json$/, 'svg'))
+  const path = storeResult(out, 'compare', result)
+  writeFileSync(path.replace(/json$/, 'svg'), chartOfRows(rows))
   console.log(`stored in ${path}`)
 }
 
@@ -104,13 +97,7 @@ function planOf(options: Arguments): { plan: Plan; settings: { data: number; sca
 }
 
 function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments): Suite[] {
-  const all: Suite[] = [
-    ...etcdSuites(plan),
-    kafkaSuite(plan),
-    redisSuite(plan, 1),
-    redisSuite(plan, 3),
-    mixedSuite(plan),
-  ]
+  const all: Suite[] = [...etcdSuites(plan), ...kafkaSuites(plan), ...redisSuites(plan), mixedSuite(plan)]
   const names = (word: string, id: string): boolean => `${id}-`.startsWith(`${word}-`)
   for (const word of wanted) {
     if (!all.some(({ works }) => works.some(({ id }) => names(word, id)))) options.fail(`unknown row ${word}`)
@@ -153,7 +140,8 @@ async function findPeers(
   if (needs('etcd')) {
     versions.h2load = versionAt('h2load')
     versions.etcd = await versionAfterStart(plan.commands.etcd)
-    if (/^3\.[0-5]\./.test(versions.etcd)) options.fail(`the targets are for etcd 3.6, not ${versions.etcd}`)
+    if (/^3\.[0-5]\./.test(versions.etcd))
+      options.fail(`the comparison needs etcd 3.6 or later, not ${versions.etcd}`)
   }
   if (needs('kafka')) {
     Object.assign(versions, { java: versionAt('java').split('\n')[0], kafka: kafkaVersion })
@@ -169,29 +157,6 @@ async function findPeers(
     versions.redis = versionAt('redis-server')
   }
   return versions
-}
-
-function storedRows(paths: readonly string[], options: Arguments): Row[] {
-  const results = paths.map((path): { settings: { data: number }; rows: Row[] } =>
-    JSON.parse(readFileSync(path, 'utf8')),
-  )
-  const byName = (data: number): Map<string, Row> => {
-    const rows = results.flatMap(({ settings, rows }) => (settings.data === data ? rows : []))
-    return new Map(rows.map((row) => [`${row.peer} ${row.work}`, row]))
-  }
-  const sizes = [...new Set(results.map(({ settings }) => settings.data))].sort((a, b) => a - b)
-  if (sizes.length === 1) return [...byName(sizes[0] as number).values()]
-  if (sizes.join() !== '1,10')
-    options.fail(`results with --data ${sizes.join(' and ')} do not fit into one table`)
-  const tenfold = byName(10)
-  return [...byName(1)].map(([name, row]) => ({ ...row, tenfold: tenfold.get(name)?.values }))
-}
-
-function report(rows: readonly Row[], chart: string | undefined): void {
-  console.log(tableOfRows(rows))
-  if (chart === undefined) return
-  writeFileSync(chart, chartOfRows(rows))
-  console.log(`\ndrawn in ${chart}`)
 }
 
 await main()
