@@ -5,17 +5,15 @@ import { homedir } from 'node:os'
 import { basename, join } from 'node:path'
 import { killTree } from '../test/support/processes.ts'
 
-export const kafkaVersion = '4.2.0'
+export const kafkaVersion: string = process.env.KAFKA_VERSION ?? '4.2.0'
 /** The broker is compiled against log4j, but does not name it as a dependency. */
 const log4jVersion = '2.25.3'
 export const toolHeap = '-Xmx512m'
 
-/** Returns the class path of Kafka with its tools. */
-export function kafkaClassPath(): string {
-  return mavenClassPath(`kafka-${kafkaVersion}`, [
-    ...['kafka_2.13', 'kafka-tools', 'connect-mirror'].map(
-      (name) => `org.apache.kafka:${name}:${kafkaVersion}`,
-    ),
+/** Returns the class path of Kafka with its tools, and with these further artifacts of the project. */
+export function kafkaClassPath(...extras: readonly string[]): string {
+  return mavenClassPath(['kafka', ...extras, kafkaVersion].join('-'), [
+    ...['kafka_2.13', 'kafka-tools', ...extras].map((name) => `org.apache.kafka:${name}:${kafkaVersion}`),
     ...['api', 'core', 'slf4j-impl'].map((name) => `org.apache.logging.log4j:log4j-${name}:${log4jVersion}`),
   ])
 }

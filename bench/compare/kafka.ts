@@ -126,7 +126,7 @@ function threeBrokers(plan: Plan): Suite[] {
     ...common,
     id: 'kafka-three',
     shown: [rateOf('produce 1 KiB, only Quorate synced, batches of 16 KiB', 'recordsPerSecond')],
-    warmUp: measure,
+    warmUp: (brokers) => measureProduce(brokers, kafkaClassPath(), { ...load, records: plan.data(200_000) }),
     measure,
   }
   const failover: Work<Servers> = {

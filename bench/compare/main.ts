@@ -27,7 +27,8 @@ const usage = `npm run bench -- [options]
   --etcd COMMAND         etcd 3.6 or later; default: the one of \`npm run qualify\`, or else the one in PATH
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
   --parts PARTS          instead, etcd in depth: see --parts all --help
-Needs h2load, Java 17, Maven, and Redis 7.0. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
+Needs h2load, Java 17, Maven, and Redis 7.0 or later. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
+A Redis in PATH comes first. KAFKA_VERSION chooses another Kafka than ${kafkaVersion}.
 The servers store their data under TMPDIR, which must be on a disk.
 Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`
 
@@ -150,7 +151,7 @@ async function findPeers(
   if (needs('redis')) {
     const installed = join(tools, 'redis-debian')
     if (existsSync(installed)) {
-      process.env.PATH = `${join(installed, 'usr', 'bin')}:${process.env.PATH}`
+      process.env.PATH = `${process.env.PATH}:${join(installed, 'usr', 'bin')}`
       process.env.LD_LIBRARY_PATH = join(installed, 'libraries')
     }
     for (const tool of ['redis-benchmark', 'redis-cli']) versionAt(tool)

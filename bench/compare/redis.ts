@@ -92,7 +92,9 @@ function jobWork(plan: Plan, route: Route): Work<Running> {
     await withRedis(place, (redis) => redis.must('FLUSHALL'))
     const load = openJobs(program, [`redis://${place.host}:${place.redisPort}`], clients)
     try {
-      return await measureJobWindow(load, clients, plan.load(5_000))
+      // The first window includes the time to connect.
+      await measureJobWindow(load, clients, plan.load(1_000))
+      return await measureJobWindow(load, clients, plan.load(10_000))
     } finally {
       await load.close()
     }

@@ -17,7 +17,7 @@ const partitions = [0, 1, 2]
 const retry = { retries: 100, maxRetryTime: 1_000 }
 
 test('MirrorMaker copies records, settings and offsets while a node is killed', async (t) => {
-  const classPath = kafkaClassPath()
+  const classPath = kafkaClassPath('connect-mirror')
   const brokers = await startBrokers(kafkaWord, 1, classPath)
   t.after(() => brokers.stop())
   const source = connectKafkajs([brokers.bootstrap], retry)
