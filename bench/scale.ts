@@ -61,7 +61,7 @@ if (values.nodes === allSizes) {
     },
     { title: 'Replicas for one more node', lines: [line('moved', 'moved'), line('its share', 'share')] },
   ])
-  const path = join(import.meta.dirname, '..', 'docs', 'reference', 'scale.svg')
+  const path = join(import.meta.dirname, '..', 'docs', 'internals', 'design', 'scale.svg')
   const result = { ...source, isSimulated: true, points }
   writeFileSync(path, chart)
   console.log(`${path}\n${storeResult(join(import.meta.dirname, 'results'), 'scale', result)}`)
