@@ -15,8 +15,8 @@ import {
 } from '../codec/index.ts'
 import type { CommittedOffset, PartitionName } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
+import { catchUpCatalog } from './catch-up.ts'
 import { coordinatorFailure } from './group-host.ts'
-import { catchUpTopics } from './new-topics.ts'
 import { forbidden } from './permissions.ts'
 import { firstTimes, mapInTurns, mapPartitions, parallelItemsMax } from './turns.ts'
 
@@ -109,7 +109,7 @@ export function commitProblem(topic: Topic | undefined, partition: OffsetCommitR
 export const offsetFetch: Handler<OffsetFetchRequest, OffsetFetchResponse> = {
   async handle(call, request) {
     // Offsets are stored by topic id. A node that has missed a topic would report none, and the consumer would skip records.
-    const knowsTopics = await catchUpTopics(call)
+    const knowsTopics = await catchUpCatalog(call.broker)
     const isUnsure = (offsets: GroupOffsets): boolean => !knowsTopics && offsets.hasUnknownTopic
     if (call.version < 8) {
       const offsets = await GroupOffsets.read(call, request.groupId, request.requireStable)
@@ -169,8 +169,6 @@ const noOffset: OffsetFetchResponsePartition = {
 
 /** The offsets of one group for one request. Each is returned once, however often the request asks for it. */
 class GroupOffsets {
-  /** The topic of an offset was deleted, or this node has not heard of it yet. */
-  readonly hasUnknownTopic: boolean
   readonly #call: Call
   readonly #committed: ReadonlyMap<PartitionName, CommittedOffset>
   readonly #pending: ReadonlySet<PartitionName>
@@ -185,8 +183,12 @@ class GroupOffsets {
     this.#call = call
     this.#committed = new Map(committed.map((offset) => [offset.partition, offset]))
     this.#pending = pending
-    this.hasUnknownTopic = [...this.#committed.keys(), ...pending].some(
-      (name) => call.broker.topicById(topicIdOf(name)) === undefined,
+  }
+
+  /** The topic of an offset was deleted, or this node has not heard of it yet. */
+  get hasUnknownTopic(): boolean {
+    return [...this.#committed.keys(), ...this.#pending].some(
+      (name) => this.#call.broker.topicById(topicIdOf(name)) === undefined,
     )
   }
 

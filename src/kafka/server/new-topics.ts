@@ -1,20 +1,6 @@
-import { isQuorateError } from '../../base/util/index.ts'
 import type { Call } from './call.ts'
+import { catchUpCatalog } from './catch-up.ts'
 import type { GuardedHandler } from './guard.ts'
-
-/** After this time the node responds with what it knows. Clients retry when a topic is unknown. */
-const confirmTimeoutMs = 500
-
-/** Resolves with whether this node knows every topic that was acknowledged before. */
-export async function catchUpTopics({ broker }: Call): Promise<boolean> {
-  try {
-    await broker.confirmCatalog(confirmTimeoutMs)
-    return true
-  } catch (error) {
-    if (!isQuorateError(error)) throw error
-    return false
-  }
-}
 
 /**
  * A client can use a topic as soon as any node has created it. So a node that lacks a topic of the request first makes sure that
@@ -25,7 +11,7 @@ export function withNewTopics<Request, Response>(
   namesOf: (request: Request) => readonly (string | undefined)[],
 ): GuardedHandler<Request, Response> {
   const handleLater = async (call: Call, request: Request): Promise<Response | undefined> => {
-    await catchUpTopics(call)
+    await catchUpCatalog(call.broker)
     return await handler.handle(call, request)
   }
   return {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import test from 'node:test'
+import test, { type TestContext } from 'node:test'
 import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
 import { silentLogger, unlimitedBudget } from '../../base/io/index.ts'
-import { emptyBytes } from '../../base/util/index.ts'
+import { emptyBytes, QuorateError } from '../../base/util/index.ts'
 import { errorCodes, writeBatch } from '../codec/index.ts'
 import type { Exchange } from './client-connection.ts'
 import { ShareHost } from './share-host.ts'
@@ -20,6 +20,37 @@ test('a new group begins where a configuration says that this node did not know 
   const { share } = await host.open({ topic, partition: 0, group: 'work' })
   assert.equal(share.startOffset, 0)
   host.stop()
+})
+
+/** A host that has taken over two partitions, in which the group `work` has begun before. */
+async function nextLeader(t: TestContext) {
+  const broker = new MemoryBroker({ id: 1, host: 'localhost', port: 9092 })
+  const topic = await broker.createTopic({ name: 'jobs', partitions: 2, configuration: {} })
+  const options = { broker, time: new ManualTime(), logger: silentLogger }
+  const before = new ShareHost(options)
+  for (const partition of [0, 1]) await before.open({ topic, partition, group: 'work' })
+  before.stop()
+  const host = new ShareHost(options)
+  t.after(() => host.stop())
+  return { broker, open: (partition: number) => host.open({ topic, partition, group: 'work' }) }
+}
+
+test('a new leader learns the configuration of a group before it delivers records', async (t) => {
+  const { broker, open } = await nextLeader(t)
+  broker.confirmCatalog = async () => {
+    await broker.configureGroup('work', () => ({ 'share.delivery.count.limit': '9' }))
+  }
+  assert.equal((await open(0)).share.limits.deliveriesMax, 9)
+})
+
+test('while the core is down, a new leader waits for it once, and then serves the groups', async (t) => {
+  const { broker, open } = await nextLeader(t)
+  const confirmCatalog = t.mock.method(broker, 'confirmCatalog', () =>
+    Promise.reject(new QuorateError('timeout', 'there is no majority')),
+  )
+  await open(0)
+  await open(1)
+  assert.equal(confirmCatalog.mock.callCount(), 1)
 })
 
 test('the partitions of sessions count against the budget of the node', async () => {
