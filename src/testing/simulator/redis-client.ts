@@ -169,6 +169,8 @@ export class RedisClient {
     if (random.chance(0.3)) {
       const key = 'number'
       const { reply, ...call } = await this.#call(['MULTI'], ['SET', key, '0', 'NX'], ['INCR', key], ['EXEC'])
+      // Access control can begin while the transaction waits for a majority. It then refuses the commands one by one.
+      if (Array.isArray(reply) && errorOf(reply[1])?.startsWith('NOAUTH')) return
       const output = Array.isArray(reply) ? Number(reply[1]) : undefined
       this.#note({ ...call, key, request: { kind: 'next' }, output })
       return
