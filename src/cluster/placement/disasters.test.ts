@@ -100,6 +100,31 @@ for (const [kind, old, lagging, complete] of [
   })
 }
 
+test('an old copy that has caught up abstains after a restart, but only within two minutes', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new PlacedCluster(3)
+  await cluster.startAll()
+  await cluster.createTopic(1)
+  const restore = await copyDisk(cluster, cluster.named('n3'))
+  await cluster.write()
+  await cluster.scheduler.run(5_000)
+  restore()
+  await start(cluster, 'n3')
+  for (const [wholeMs, isElected] of [
+    [10_000, false],
+    [130_000, true],
+  ] as const) {
+    await cluster.scheduler.run(wholeMs)
+    for (const name of ['n1', 'n3']) cluster.crash(cluster.named(name))
+    await cluster.scheduler.run(5_000)
+    const started = cluster.start(cluster.named('n3'))
+    await cluster.scheduler.run(10_000)
+    assert.equal(cluster.wired('n2').node.group.leader !== 0n, isElected)
+    await start(cluster, 'n1')
+    await cluster.scheduler.complete(started)
+  }
+})
+
 test('a cluster whose disks were all copied at different times elects leaders again', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await create(['n3', 'd1', 'd2'])

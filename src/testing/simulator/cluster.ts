@@ -389,7 +389,9 @@ export class SimulatedCluster {
     const isFaulty = (node: ClusterNode): boolean => node.isDamaged || node === this.lastOldCopy
     const rank = new Map(this.nodes.map((node) => [node, isFaulty(node) ? 1 : this.#random.unit()]))
     const byRank = [...this.nodes].sort((left, right) => (rank.get(right) ?? 0) - (rank.get(left) ?? 0))
-    for (const node of byRank.slice(0, count)) {
+    // Damaged nodes can take all places. The old copy then stays, and the majority must not depend on its vote.
+    const voters = byRank.slice(count).filter((node) => node !== this.lastOldCopy)
+    for (const node of byRank.slice(0, voters.length > this.nodes.length / 2 ? count : count - 1)) {
       const how = this.#random.pick(['dead', 'paused', 'cut off', 'hung'] as const)
       this.mark(`left out: ${how}`)
       node.isLeftOut = true

@@ -87,6 +87,26 @@ test('a place takes the rare path only if it is enabled, and never after the clu
   story.assertSound()
 })
 
+test('a minority is left out unless the others would need the vote of an old copy', async () => {
+  for (const [oldCopy, damaged, leftOut] of [
+    ['n2', undefined, ['n2']],
+    [undefined, 'n1', ['n1']],
+    ['n1', 'n1', ['n1']],
+    ['n2', 'n1', []],
+  ] as const) {
+    const story = new Story(240, { nodes: 3, healsMajority: true })
+    const { cluster } = story
+    await story.leader()
+    cluster.lastOldCopy = cluster.nodes.find(({ name }) => name === oldCopy)
+    for (const node of cluster.nodes) node.isDamaged = node.name === damaged
+    cluster.heal()
+    assert.deepEqual(
+      cluster.nodes.filter(({ isLeftOut }) => isLeftOut).map(({ name }) => name),
+      leftOut,
+    )
+  }
+})
+
 test('a healed majority serves, whatever state the others are in', async () => {
   const ways = new Set<string>()
   for (let seed = 240; seed < 256; seed++) {

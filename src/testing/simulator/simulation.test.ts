@@ -71,6 +71,17 @@ for (const [defect, promise, change] of cases) {
   })
 }
 
+test('a healed majority that does not serve is reported', async () => {
+  const fake = startFakeServer('none')
+  const start: typeof fake = (setup) => (setup.name === 'n1' ? fake(setup) : new Promise(() => undefined))
+  const options = shortOptions(1, { nodes: 3, faults: [], chaosMs: 500, healMs: 2_000, healsMajority: true })
+  const { violations } = await simulate(1, start, options)
+  assert.deepEqual(
+    violations.map(({ promise }) => promise),
+    ['a healed cluster serves'],
+  )
+})
+
 test('a server that never serves again breaks no other promise', async () => {
   const fake = startFakeServer('none')
   const start: typeof fake = (setup) => (setup.name === 'n3' ? new Promise(() => undefined) : fake(setup))
