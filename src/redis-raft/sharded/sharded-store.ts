@@ -41,6 +41,8 @@ export class ShardedStore implements ConsistentStore {
   /** Of batches that have run, while an earlier one of their pipeline waits for another shard. */
   readonly #early = new Map<Batch, Reply>()
   #watch: { readonly slot: number; readonly group: number; isBroken: boolean } | undefined
+  /** A WATCH has reached no shard. Many clients send the transaction without checking that reply. */
+  #hasWatchFailed = false
   /** That of the last request with a key. WAIT is about its shard. */
   #lastSlot: number | undefined
 
@@ -56,22 +58,31 @@ export class ShardedStore implements ConsistentStore {
   #route(batches: readonly Batch[], form: Form): Replies {
     const first = batches[0] as Batch
     if (isAboutChannels(first)) return this.#client.server.turns.run(() => this.#executeHere(batches))
-    if (this.#routes.table === undefined)
-      return this.#routes
-        .open()
-        .then((refusal) => (refusal === undefined ? this.#route(batches, form) : batches.map(() => refusal)))
+    if (this.#routes.table === undefined) return this.#routeWhenOpen(batches, form)
     if (this.#early.has(first)) return this.#takeEarly(batches)
     const slot = slotOfBatch(first)
     if (slot === 'several') return [crossSlot]
+    if (first.isTransaction && this.#hasWatchFailed) return [watchBroken]
     if (first.isTransaction && this.#watch !== undefined) return this.#commit(first, slot, form)
     if (slot === 'none') return this.#executeKeyless(first, form)
-    if (!first.isTransaction && first.requests[0]?.command.name === 'WATCH')
-      return this.#addWatch(first, slot)
+    if (isWatch(first)) return this.#addWatch(first, slot)
     this.#lastSlot = slot
     return this.#executeKeyed(batches, form)
   }
 
+  async #routeWhenOpen(batches: readonly Batch[], form: Form): Promise<readonly Reply[]> {
+    const refusal = await this.#routes.open()
+    if (refusal === undefined) return this.#route(batches, form)
+    this.#hasWatchFailed ||= batches.some(isWatch)
+    return batches.map(() => refusal)
+  }
+
   unwatch(): void {
+    this.#hasWatchFailed = false
+    this.#unwatchShard()
+  }
+
+  #unwatchShard(): void {
     if (this.#watch !== undefined) this.#storeOn(this.#watch.group).unwatch()
     this.#watch = undefined
   }
@@ -149,7 +160,7 @@ export class ShardedStore implements ConsistentStore {
     const replies = await executeOn(this.#storeOn(group), [batch])
     if (replies.length > 0) return replies
     if (earlier === undefined) {
-      this.unwatch()
+      this.#unwatchShard()
       return this.#addWatch(batch, slot)
     }
     earlier.isBroken = true
@@ -194,6 +205,10 @@ export class ShardedStore implements ConsistentStore {
 function isAboutChannels({ requests, isTransaction }: Batch): boolean {
   const name = isTransaction ? undefined : requests[0]?.command.name
   return name === 'PUBLISH' || name === 'PUBSUB'
+}
+
+function isWatch({ requests, isTransaction }: Batch): boolean {
+  return !isTransaction && requests[0]?.command.name === 'WATCH'
 }
 
 function slotOfBatch({ requests }: Batch): Request['slot'] {

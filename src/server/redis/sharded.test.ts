@@ -100,6 +100,28 @@ test('an unused port has no shards, and one node serves all slots by the rules o
   }
 })
 
+test('a WATCH that fails before the node knows the shards aborts its transaction', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new ShardCluster(3, [])
+  // The only node with the port redirects no client.
+  cluster.node(0).flags = [portFlag('n1')]
+  await cluster.startAll()
+  const { ask } = await clientAt(cluster, cluster.node(0))
+  const overwrite = async (): Promise<string> => {
+    await ask('MULTI')
+    await ask('SET', 'a', 'mine')
+    return ask('EXEC')
+  }
+  for (const node of cluster.nodes.slice(1)) cluster.crash(node)
+  assert.match(await ask('WATCH', 'a'), /^-CLUSTERDOWN The shards cannot be created/)
+
+  await cluster.startAll()
+  assert.equal(await cluster.at(cluster.node(0), 'SET a theirs'), '+OK')
+  assert.equal(await overwrite(), '$-1')
+  assert.equal(await ask('GET', 'a'), '$6 theirs')
+  assert.equal(await overwrite(), '*1 +OK')
+})
+
 test('each data command names its keys, or is known to span slots', () => {
   const unnamed = commandTable.filter(({ data, flags }) => data && !data.keys && !flags.has('allKeys'))
   // `requestKeys` finds those of streams and of commands with `numkeys`. SWAPDB is refused.
