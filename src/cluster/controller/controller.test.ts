@@ -167,7 +167,9 @@ test('a live node is drained before its removal, and a dead one is repaired righ
   const remove = (id: bigint, timeoutMs: number): Promise<unknown> =>
     cluster.ask(
       (control) =>
-        control.beforeRemoval(id, timeoutMs).then(() => cluster.wired('n1').cluster.nodes.remove(id)),
+        control
+          .beforeRemoval(id, timeoutMs)
+          .then((check) => cluster.wired('n1').cluster.nodes.remove(id, check)),
       'n1',
     )
   cluster.failed = ({ name }, error) => assert.equal(name, 'd1', `${error}`)
@@ -179,6 +181,48 @@ test('a live node is drained before its removal, and a dead one is repaired righ
   await cluster.scheduler.run(7_000)
   await remove(dead, 100)
   await cluster.untilView((view) => isWhole(view) && view.moves.length === 0, 'all is repaired', 30_000)
+  await cluster.checkRecords()
+})
+
+/** The removal of the empty node d1 has passed its check. `remove` is its last step. */
+async function halfRemoved() {
+  const cluster = await grown([])
+  await cluster.ask((control) => control.configure({ isPaused: true }))
+  await cluster.addDataNodes(['d1'], ['--listen-redis-urls=', '--roles=kafka'])
+  const id = cluster.idOf('d1')
+  const check = await cluster.ask((control) => control.beforeRemoval(id, 100), 'n1')
+  await cluster.ask((control) => control.configure({ isPaused: false }), 'n1')
+  return { cluster, id, remove: () => cluster.wired('n1').cluster.nodes.remove(id, check) }
+}
+
+test('an empty node gets no replica while it is being removed', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, remove } = await halfRemoved()
+  assert.equal(replicasIn(await cluster.untilRest()).d1, 0)
+  assert.equal(await cluster.scheduler.complete(remove()), true)
+})
+
+test('a removal is refused if the node gets a replica before its commit', async (t) => {
+  if (isLeftOut(t)) return
+  const { cluster, id, remove } = await halfRemoved()
+  const { catalog } = cluster.wired('n1')
+  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const commit = catalog.commit.bind(catalog)
+  t.mock.method(catalog, 'commit', async (...args: Parameters<typeof commit>) => {
+    if (args[0].some(({ name }) => name === 'data-members')) {
+      reached.resolve()
+      await released.promise
+    }
+    return commit(...args)
+  })
+  const delayed = remove()
+  await cluster.scheduler.complete(reached.promise)
+
+  await cluster.ask((control) => control.drain(id, false), 'n1')
+  assert.notEqual(replicasIn(await cluster.untilRest()).d1, 0)
+  released.resolve()
+  await assert.rejects(cluster.scheduler.complete(delayed), { code: 'catalog-changed' })
+  await assert.rejects(cluster.scheduler.complete(remove()), refused(/has just got a replica of group/))
   await cluster.checkRecords()
 })
 
@@ -200,7 +244,7 @@ test('a node that has just joined is not taken for dead before its first report 
   const topic = { name: 'more', partitions: 12, configuration: {} }
   await cluster.scheduler.complete(cluster.wired('d2').broker.createTopic(topic, 30_000))
   assert.ok(cluster.placements.some(({ voters }) => voters.includes(id)))
-  const prepare = (timeoutMs: number): Promise<void> =>
+  const prepare = (timeoutMs: number): Promise<unknown> =>
     cluster.ask((control) => control.beforeRemoval(id, timeoutMs), 'n1')
   await assert.rejects(prepare(100), refused(/has \d+ replicas left/))
   await prepare(7_000)

@@ -50,21 +50,41 @@ export async function setDraining(
   await nodes.setDraining(id, isDraining)
 }
 
+export interface PreparedRemoval {
+  /** The replicas that must move first. */
+  readonly replicas: number
+  /** The groups that the node had at the check. It says nothing about a group that comes later. */
+  readonly checked: readonly number[]
+}
+
+/** Error `placement-refused`. */
+export async function prepareRemoval(
+  options: OperationOptions,
+  controller: Controller,
+  id: NodeId,
+): Promise<PreparedRemoval> {
+  const { nodes, placements } = options
+  const node = nodes.get(id)
+  // The planner would fill an empty node during the rest of its removal. A voter is marked in the member list instead.
+  const takesReplicas = node?.role === 'data' && node.roles.length > 0 && !node.isDraining
+  if (takesReplicas && placements.groupsOn(id).length === 0) await nodes.setDraining(id, true)
+  const checked = placements.groupsOn(id)
+  return { checked, replicas: await drainForRemoval(options, controller, id) }
+}
+
 /**
  * Resolves with the replicas that must move before the node is removed, and begins their drain. Those of a silent node need
  * not: they are repaired as soon as it is gone. Only its moving groups must first show that they can do without it.
  * Error `placement-refused`.
  */
-export async function prepareRemoval(
+async function drainForRemoval(
   { nodes, placements, time }: OperationOptions,
   controller: Controller,
   id: NodeId,
 ): Promise<number> {
   const situation = controller.situation()
   const node = situation.nodes.find((other) => other.id === id)
-  const held = situation.groups.filter(
-    ({ voters, move }) => voters.includes(id) || move?.former.includes(id),
-  ).length
+  const held = placements.groupsOn(id).length
   if (node === undefined || held === 0 || controller.abandoned.has(id)) return 0
   // A node that is still starting may have replicas already. One without roles is never asked for a report.
   if (node.roles.length > 0 && controller.observations.isNew(id, time.monotonicMs())) return held

@@ -185,19 +185,35 @@ export class PlacementControl {
     await this.#ask({ kind: 'cancel', group })
   }
 
-  /** Resolves when the node may be removed. If its drain takes longer, it goes on after the error `placement-refused`. */
-  async beforeRemoval(id: NodeId, timeoutMs: number): Promise<void> {
+  /**
+   * Resolves when the node may be removed. If its drain takes longer, it goes on after the error `placement-refused`. The result
+   * is for `NodeTable.remove`: it throws the same error if the node has got a replica since.
+   */
+  async beforeRemoval(id: NodeId, timeoutMs: number): Promise<() => void> {
+    const checked = new Set(await this.#awaitDrain(id, timeoutMs))
+    return () => {
+      const added = this.#options.placements.groupsOn(id).find((group) => !checked.has(group))
+      if (added !== undefined)
+        throw refusal(`the member has just got a replica of group ${added}: remove it again, which drains it`)
+    }
+  }
+
+  /** Resolves with the groups that can do without their replica on the node. */
+  async #awaitDrain(id: NodeId, timeoutMs: number): Promise<readonly number[]> {
     const { placements, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
     while (placements.isActive) {
-      const { replicas } = await this.#ask({ kind: 'remove', id: formatId(id) })
-      if (replicas === 0) return
+      const known = placements.groupsOn(id)
+      const { replicas, checked } = await this.#ask({ kind: 'remove', id: formatId(id) })
+      // An older controller names no groups.
+      if (replicas === 0) return Array.isArray(checked) ? checked : known
       if (time.monotonicMs() + roundMs / 2 > endMs)
         throw refusal(
           `the member is being drained, and has ${replicas} replicas left: "quorate members remove" waits for that`,
         )
       await sleep(time, roundMs / 2)
     }
+    return []
   }
 
   #follow(): void {
@@ -329,7 +345,7 @@ export class PlacementControl {
     if (controller === undefined)
       throw refusal('every voter holds every group until a data node joins, or the number of replicas is set')
     const [id = noNode] = 'id' in request ? idsOf([request.id]) : []
-    if (request.kind === 'remove') return { replicas: await prepareRemoval(options, controller, id) }
+    if (request.kind === 'remove') return await prepareRemoval(options, controller, id)
     if (request.kind === 'drain') await setDraining(options, controller, id, request.isDraining === true)
     else if (request.kind === 'abandon') abandon(controller, id)
     else if (request.kind === 'cancel') await cancelMove(options, controller, Number(request.group))

@@ -206,12 +206,20 @@ export class NodeTable {
     })
   }
 
-  /** Resolves with false if no such node has joined. Errors: those of `Catalog.update`. */
-  async remove(id: NodeId): Promise<boolean> {
+  /**
+   * Resolves with false if no such node has joined. `check` runs on the current catalog before each attempt. Errors: its own, and
+   * those of `Catalog.update`.
+   */
+  async remove(id: NodeId, check?: () => void): Promise<boolean> {
     if (this.dataMember(id) === undefined) return false
     await this.#change(
       (list) => withoutDataMember(list, id) ?? list,
-      () => [{ name: recordName(id), value: undefined, expected: undefined }],
+      () => {
+        check?.()
+        // A commit that is delayed fails if the drain was undone meanwhile.
+        const name = recordName(id)
+        return [{ name, value: undefined, expected: this.#options.catalog.get(name)?.version ?? 0 }]
+      },
     )
     return true
   }

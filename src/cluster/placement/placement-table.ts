@@ -40,6 +40,11 @@ export class PlacementTable {
     return this.#values().filter(isPlacement)
   }
 
+  /** The groups of which the node should have a replica. */
+  groupsOn(id: NodeId): readonly number[] {
+    return this.all().flatMap((placement) => (isHolder(placement, id) ? [placement.number] : []))
+  }
+
   pendingSplits(): readonly PendingSplit[] {
     return this.#values().filter((value): value is PendingSplit => !isPlacement(value))
   }

@@ -58,11 +58,7 @@ export class ReplicaHost {
     const { node, placements } = options
     node.cataloged = {
       isPlaced: (number) => placements.get(number) !== undefined,
-      placedOn: (id) =>
-        placements
-          .all()
-          .filter((placement) => isHolder(placement, id) && !this.isAbandoned(id))
-          .map(({ number }) => number),
+      placedOn: (id) => (this.isAbandoned(id) ? [] : placements.groupsOn(id)),
       // After its stop, it no longer learns of new groups.
       hasUnstarted: () =>
         this.#isStopped ||

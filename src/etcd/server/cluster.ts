@@ -42,9 +42,9 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       unary(node, writeRules, async (bytes, call) => {
         const { id } = decodeMemberIdRequest(bytes)
         // Half of the time, so that the client gets the reason, not a timeout. The drain of Redis data expires, so it is last.
-        await node.placement?.beforeRemoval(id, longWaitOptions(node, call).timeoutMs / 2)
+        const check = await node.placement?.beforeRemoval(id, longWaitOptions(node, call).timeoutMs / 2)
         await node.drain?.(id)
-        if ((await node.dataMembers?.remove(id)) === true) return respond(group.members())
+        if ((await node.dataMembers?.remove(id, check)) === true) return respond(group.members())
         return respond(await group.removeMember(id, longWaitOptions(node, call)))
       }),
     ],

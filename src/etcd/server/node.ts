@@ -68,8 +68,8 @@ export interface EtcdNode {
   readonly dataMembers?: {
     /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */
     expect(peerUrl: string): Promise<void>
-    /** Resolves with false if there is no such data member. Errors: those of a proposal. */
-    remove(id: NodeId): Promise<boolean>
+    /** Resolves with false if there is no such data member. Errors: those of `check` and of a proposal. */
+    remove(id: NodeId, check?: () => void): Promise<boolean>
   }
 }
 
