@@ -31,8 +31,10 @@ export function createCounts(): RedisCounts {
   }
 }
 
-/** At most this part of the time goes into counting keys. */
+/** The part of the time that may go into counting keys. */
 const countShare = 1 / 100
+/** A count also takes long if it waits for other work, or if the process stalls. */
+const cachedMsMax = 10_000
 
 /** Counts the keys, and caches the result in proportion to the time that the count took. */
 export class KeyCount {
@@ -52,7 +54,7 @@ export class KeyCount {
     if (startedMs < this.#validUntilMs) return this.latest
     this.latest = yield* this.#count()
     const endedMs = this.#monotonicMs()
-    this.#validUntilMs = endedMs + (endedMs - startedMs) / countShare
+    this.#validUntilMs = endedMs + Math.min((endedMs - startedMs) / countShare, cachedMsMax)
     return this.latest
   }
 }
