@@ -69,6 +69,20 @@ test('a member that disappears from the node table is removed for good', async (
   assert.equal(cluster.seen('m1', 'm3')?.status, 'removed')
 })
 
+test('a member that is removed before gossip has seen it listed does not count as the other side of a split', async () => {
+  const cluster = new GossipMachines(1)
+  cluster.listed = [1n]
+  for (const name of names(3)) cluster.start(name)
+  await cluster.until('all know each other', 20_000, () => cluster.allAreRight)
+  cluster.removed = [2n, 3n]
+  for (const name of ['m2', 'm3']) cluster.kill(name)
+  await cluster.scheduler.run(60_000)
+  assert.deepEqual(
+    ['m2', 'm3'].map((name) => cluster.seen('m1', name)?.status),
+    ['removed', 'removed'],
+  )
+})
+
 test('what a member tells about itself reaches all', async () => {
   const cluster = await startMembers(3)
   const { member } = cluster.at('m1')

@@ -48,6 +48,8 @@ export interface GossipMemberOptions {
    * The ids in the node table. A member that disappears from it was removed for good, and gossip spreads that.
    */
   listed(): readonly NodeId[]
+  /** The recorded removals. They include members that came and went before this one looked at `listed`. */
+  removed(): readonly NodeId[]
   /**
    * An RPC without retries to `respond` of the member at `address`. Rejects with a QuorateError after `timeoutMs`.
    */
@@ -241,11 +243,11 @@ export class GossipMember {
     // A list without this member is not known yet, or this member is the one that was removed.
     if (!listed.has(this.#options.id)) return
     for (const id of listed) this.#everListed.add(id)
-    const gone = [...this.#everListed].filter((id) => !listed.has(id))
-    if (gone.length === 0) return
+    const gone = new Set([...this.#everListed, ...this.#options.removed()].filter((id) => !listed.has(id)))
+    if (gone.size === 0) return
     const known = this.#gossip?.members(this.#options.time.monotonicMs()) ?? []
     for (const { id, status } of known) {
-      if (gone.includes(id) && status !== 'removed') this.#do((gossip, nowMs) => gossip.remove(id, nowMs))
+      if (gone.has(id) && status !== 'removed') this.#do((gossip, nowMs) => gossip.remove(id, nowMs))
     }
   }
 

@@ -92,7 +92,7 @@ export function openCluster(given: ClusterOptions): Cluster {
   const dataNode = copy && new DataNode({ ...given, rpc, copy, description, seed: Number(self % 1_000n) })
   const { catalog } = dataNode ?? given
   const options = { ...given, catalog }
-  const gossip = gossipOver(rpc, options, () => nodes.listed)
+  const gossip = gossipOver(rpc, options, () => nodes)
   const nodes: NodeTable = new NodeTable(options)
   const liveness = new Liveness({ time, rpc, node, nodes, gossip })
   const placement = openPlacement({ ...options, rpc, nodes })
@@ -167,7 +167,7 @@ function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTabl
  * Gossip messages travel as RPCs, so they are as secure as the peer connections, and the address of a node is its id.
  * Format: docs/internals/formats/peers.md.
  */
-function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonly bigint[]): GossipMember {
+function gossipOver(rpc: NodeRpc, options: ClusterOptions, nodes: () => NodeTable): GossipMember {
   const { node, splitRule, version, commit, zone } = options
   const gossip = new GossipMember({
     ...options,
@@ -177,8 +177,9 @@ function gossipOver(rpc: NodeRpc, options: ClusterOptions, listed: () => readonl
     // Only one side names a coordinator, even if all sides serve clients.
     splitRule: splitRule === 'keep-all' ? 'keep-majority' : splitRule,
     membersMax: gossipMembersMax,
-    seeds: () => listed().map(formatId),
-    listed,
+    seeds: () => nodes().listed.map(formatId),
+    listed: () => nodes().listed,
+    removed: () => nodes().list().removed,
     call: async (address, message, timeoutMs) => {
       const [to] = idsOf([address])
       if (to === undefined) throw new QuorateError('address-invalid', 'this is not the id of a member')

@@ -24,6 +24,7 @@ export class GossipMachines {
   splitRule: SplitRule = 'keep-all'
   /** The agreed list. Empty while a test does not use it. */
   listed: readonly NodeId[] = []
+  removed: readonly NodeId[] = []
   seeds: readonly string[] = ['m1', 'm2', 'm3']
   /** Directed links `from>to` that deliver nothing. */
   readonly cuts: Set<string> = new Set()
@@ -60,6 +61,7 @@ export class GossipMachines {
       membersMax: 1000,
       seeds: () => seeds ?? this.seeds,
       listed: () => this.listed,
+      removed: () => this.removed,
       call: (to, message, timeoutMs) => this.#call(host, to, { message, timeoutMs }),
     })
     host.member.start()
