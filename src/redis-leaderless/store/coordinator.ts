@@ -68,7 +68,7 @@ export class Coordinator implements Store {
       const refusal = isRead(batch) ? undefined : this.#options.clockRefusal()
       return refusal === undefined ? cas.run(batch, executor) : [refusal]
     }
-    if (antiEntropy.isAlone) return this.#runHere(batch)
+    if (antiEntropy.isAlone) return this.#runAlone(batch)
     if (cas.needsTrial(batch)) return this.#withQuorums(batch, this.#try(batch))
     this.#noteUses(batch, 'inexact')
     return this.#afterPending(batch, () => this.#runHere(batch))
@@ -85,6 +85,12 @@ export class Coordinator implements Store {
 
   get #isLocal(): boolean {
     return this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
+  }
+
+  #runAlone(batch: Batch): Replies {
+    const rounds = this.#options.cas.sharedRoundsFor(batch)
+    if (rounds === undefined) return this.#runHere(batch)
+    return rounds.then(() => this.#executor.client.server.turns.run(() => this.#execute(batch)))
   }
 
   #runHere(batch: Batch): Replies {
