@@ -386,8 +386,10 @@ export class SimulatedCluster {
   /** Leaves out as many nodes as a majority can do without. Those that may be unable to vote come first. */
   #leaveMinorityOut(): void {
     const count = this.#random.between(1, Math.floor((this.nodes.length - 1) / 2) + 1)
-    const isFaulty = (node: ClusterNode): boolean => node.isDamaged || node === this.lastOldCopy
-    const rank = new Map(this.nodes.map((node) => [node, isFaulty(node) ? 1 : this.#random.unit()]))
+    // A damaged node may never start again, so it comes before the old copy.
+    const rankOf = (node: ClusterNode): number =>
+      node.isDamaged ? 2 : node === this.lastOldCopy ? 1 : this.#random.unit()
+    const rank = new Map(this.nodes.map((node) => [node, rankOf(node)]))
     const byRank = [...this.nodes].sort((left, right) => (rank.get(right) ?? 0) - (rank.get(left) ?? 0))
     // Damaged nodes can take all places. The old copy then stays, and the majority must not depend on its vote.
     const voters = byRank.slice(count).filter((node) => node !== this.lastOldCopy)

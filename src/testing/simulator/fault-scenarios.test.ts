@@ -93,6 +93,7 @@ test('a minority is left out unless the others would need the vote of an old cop
     [undefined, 'n1', ['n1']],
     ['n1', 'n1', ['n1']],
     ['n2', 'n1', []],
+    ['n2', 'n3', []],
   ] as const) {
     const story = new Story(240, { nodes: 3, healsMajority: true })
     const { cluster } = story
