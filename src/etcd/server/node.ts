@@ -69,7 +69,7 @@ export interface EtcdNode {
     /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of a proposal. */
     expect(peerUrl: string): Promise<void>
     /** Resolves with false if there is no such data member. Errors: those of `check` and of a proposal. */
-    remove(id: NodeId, check?: () => void): Promise<boolean>
+    remove(id: NodeId, check: (() => void) | undefined): Promise<boolean>
   }
 }
 
