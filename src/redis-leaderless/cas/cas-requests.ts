@@ -82,7 +82,7 @@ export class CasRequests {
     return this.#options.acceptors.isEmpty && this.#options.memberCount() < 2 && this.#sharedRounds.size === 0
   }
 
-  /** What a node that has just become the last one must wait for. They may have read their keys, and would miss a local write. */
+  /** The last member waits for these rounds before it runs the batch locally, because they would miss its writes. */
   sharedRoundsFor({ requests }: Batch): Promise<unknown> | undefined {
     if (this.#sharedRounds.size === 0) return undefined
     const rounds = requests.flatMap(keysOf).flatMap((key) => this.#sharedRounds.get(key) ?? [])
