@@ -58,8 +58,6 @@ export class CasRequests {
   readonly #options: CasRequestsOptions
   /** For each key, the last batch of `runIfPossible` that is still being decided. */
   readonly #pending = new Map<string, Promise<unknown>>()
-  /** For each key, the last open round of this node that began while there were other members. */
-  readonly #sharedRounds = new Map<string, Promise<unknown>>()
 
   constructor(options: CasRequestsOptions) {
     this.#options = options
@@ -79,14 +77,7 @@ export class CasRequests {
 
   /** The last node of a cluster keeps using Paxos, so that nodes that join later learn its changes of linearizable keys. */
   get isUnused(): boolean {
-    return this.#options.acceptors.isEmpty && this.#options.memberCount() < 2 && this.#sharedRounds.size === 0
-  }
-
-  /** The last member waits for these rounds before it runs the batch locally, because they would miss its writes. */
-  sharedRoundsFor({ requests }: Batch): Promise<unknown> | undefined {
-    if (this.#sharedRounds.size === 0) return undefined
-    const rounds = requests.flatMap(keysOf).flatMap((key) => this.#sharedRounds.get(key) ?? [])
-    return rounds.length === 0 ? undefined : Promise.allSettled(rounds)
+    return this.#options.acceptors.isEmpty && this.#options.memberCount() < 2
   }
 
   /** Whether only a trial can tell if the batch depends on what other nodes write. */
@@ -164,7 +155,7 @@ export class CasRequests {
   }
 
   async #decide(batch: Batch, executor: Runner, isOptional: boolean): Promise<Reply> {
-    const { paxos, data, memberCount } = this.#options
+    const { paxos, data } = this.#options
     const { requests } = batch
     const named = new Set(requests.flatMap(keysOf))
     const slot = commonSlot([...named])
@@ -176,7 +167,7 @@ export class CasRequests {
     const isRead = !requests.some(({ command }) => command.kind === 'script' || command.access === 'write')
     const isConditional = requests.length === 1 && requests.every((request) => request.isConditional)
     const runs = new Map<Reply, DryRun>()
-    const round = paxos.run({
+    const chosen = await paxos.run({
       keys,
       isRead,
       isOptional,
@@ -196,9 +187,6 @@ export class CasRequests {
         return run.replies
       },
     })
-    if (memberCount() > 1) for (const key of keys) this.#sharedRounds.set(key, round)
-    const chosen = await round
-    for (const key of keys) if (this.#sharedRounds.get(key) === round) this.#sharedRounds.delete(key)
     await runs.get(chosen)?.publish()
     return chosen
   }

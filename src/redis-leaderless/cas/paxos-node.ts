@@ -60,6 +60,7 @@ const silenceMs = 1_000
 const rpcAgeMsMax = 30_000
 /** An acceptor finishes a proposal that its proposer has not committed, after up to twice this time. */
 const unfinishedMsMax = 2_000
+const sweepEveryMs = 30_000
 /** An attempt waits so long for the round of another proposer, which it would only preempt. */
 const yieldMsMax = 100
 const yieldLookMs = 2
@@ -120,6 +121,10 @@ export class PaxosNode {
   #heldBytes = 0
   /** For slots with a proposal that was not committed here when they started. */
   readonly #unfinished = new Map<number, Timer>()
+  #nextSweepMs = Number.NEGATIVE_INFINITY
+  /** No round of an epoch before this one is open. */
+  #finishedEpoch: number | undefined
+  #finishing: Promise<Reply> | undefined
   #isStopped = false
 
   constructor(options: PaxosNodeOptions) {
@@ -159,17 +164,44 @@ export class PaxosNode {
     return this.#bootstrap.hasHeardAll
   }
 
-  /** Call it when the members or the placement have changed. */
+  /** Call it periodically, and when the placement has changed. */
   followCluster(): void {
     void this.#bootstrap.run()
+    if (this.#options.members.cluster().ids.length < 2) void this.finishEarlierRounds()
+    else if (this.#nowMs >= this.#nextSweepMs) this.#sweep()
+  }
+
+  /** Finds the proposals that are still open because this node has restarted, or has found no majority for them. */
+  #sweep(): void {
+    const { local, members } = this.#options
+    this.#nextSweepMs = this.#nowMs + sweepEveryMs
+    for (const slot of local.acceptors.openSlots)
+      if (this.#votersOf(slot).all.includes(members.self)) this.#finishLater(slot)
+  }
+
+  /**
+   * For the last member, whose local runs would miss the rounds that are open from the time with other members. Undefined if
+   * there are none. Resolves with null, or with one of `problems`.
+   */
+  finishEarlierRounds(): Promise<Reply> | undefined {
+    const { members, local } = this.#options
+    const { epoch } = members.cluster()
+    if (this.#finishedEpoch === epoch || this.#finishing !== undefined) return this.#finishing
+    const slots = new Set([...this.#slots.keys(), ...local.acceptors.openSlots])
+    if (slots.size === 0) this.#finishedEpoch = epoch
+    else {
+      this.#finishing = this.#finishAll([...slots]).then((problem) => {
+        this.#finishing = undefined
+        if (problem === null) this.#finishedEpoch = epoch
+        return problem === problems.unknown ? problems.quorum : problem
+      })
+    }
+    return this.#finishing
   }
 
   /** Commits the proposals that are only accepted here. Resolves with false if one of them found no majority. */
   async finishOpen(): Promise<boolean> {
-    const replies = await Promise.all(
-      this.#options.local.acceptors.openSlots.map((slot) => this.#finish(slot)),
-    )
-    return replies.every((reply) => reply === null)
+    return (await this.#finishAll(this.#options.local.acceptors.openSlots)) === null
   }
 
   /** Resolves with the reply of the request, or with one of `problems`. */
@@ -179,6 +211,10 @@ export class PaxosNode {
       request.keys.every((key) => slotOf(key) === slot),
       'all keys are in one slot',
     )
+    return this.#enqueue(slot, request)
+  }
+
+  #enqueue(slot: number, request: CasRequest): Promise<Reply> {
     return new Promise((resolve) => {
       const waiting = { request, endMs: this.#nowMs + this.#options.timeoutMs, resolve }
       const others = this.#slots.get(slot)
@@ -267,12 +303,17 @@ export class PaxosNode {
     this.#unfinished.set(slot, time.startTimer(unfinishedMsMax * (1 + random()), finish))
   }
 
-  /** A request that changes nothing commits the open proposal. */
+  /** Resolves with the first problem, or with null. */
+  async #finishAll(slots: readonly number[]): Promise<Reply> {
+    const replies = await Promise.all(slots.map((slot) => this.#finish(slot)))
+    return replies.find((reply) => reply !== null) ?? null
+  }
+
+  /** A request that changes nothing follows the waiting ones, and commits the open proposal. */
   async #finish(slot: number): Promise<Reply> {
     const [update] = this.#options.local.acceptors.of(slot).last?.value ?? []
-    return update === undefined
-      ? null
-      : this.run({ keys: [update.key], isRead: false, size: 0, run: () => null })
+    if (update === undefined && !this.#slots.has(slot)) return null
+    return this.#enqueue(slot, { keys: update ? [update.key] : [], isRead: false, size: 0, run: () => null })
   }
 
   async #decideAll(slot: number): Promise<void> {

@@ -151,6 +151,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     store,
     antiEntropy,
     cas,
+    paxos,
     inexactUses,
     clockRefusal,
     quorums: copies,

@@ -11,7 +11,7 @@ import {
   watchBroken,
 } from '../../redis/server/index.ts'
 import { type AntiEntropy, countOf, type Quorum } from '../anti-entropy/index.ts'
-import { type CasRequests, exactnessOf, type InexactUses } from '../cas/index.ts'
+import { type CasRequests, exactnessOf, type InexactUses, type PaxosNode } from '../cas/index.ts'
 import type { LocalStore } from './local-store.ts'
 
 export interface Quorums {
@@ -27,6 +27,7 @@ export interface CoordinatorOptions {
   /** The local one, without notifications: a dry run adds its own. */
   readonly database: Database
   readonly cas: CasRequests
+  readonly paxos: Pick<PaxosNode, 'finishEarlierRounds'>
   readonly inexactUses: Pick<InexactUses, 'note'>
   /** The error for a write, while the clock of this node is out of bounds. */
   readonly clockRefusal: () => Reply | undefined
@@ -76,21 +77,28 @@ export class Coordinator implements Store {
 
   /** Whether this node is alone, without Paxos or quorums. The members do not change during a task. */
   #needsNobody(): boolean {
-    const { cas, antiEntropy } = this.#options
+    const { cas, paxos, antiEntropy } = this.#options
     const { taskCount } = this.#executor.client.server.turns
-    if (this.#localTask !== taskCount && antiEntropy.isAlone && cas.isUnused && this.#isLocal)
-      this.#localTask = taskCount
-    return this.#localTask === taskCount
+    if (this.#localTask === taskCount) return true
+    if (!antiEntropy.isAlone || !cas.isUnused || !this.#isLocal) return false
+    if (paxos.finishEarlierRounds() !== undefined) return false
+    this.#localTask = taskCount
+    return true
   }
 
   get #isLocal(): boolean {
     return this.#isOne(this.#options.quorums.reads) && this.#isOne(this.#writeQuorum())
   }
 
+  /** A batch that a larger cluster might decide by Paxos must not overtake the rounds that such a cluster has left open. */
   #runAlone(batch: Batch): Replies {
-    const rounds = this.#options.cas.sharedRoundsFor(batch)
-    if (rounds === undefined) return this.#runHere(batch)
-    return rounds.then(() => this.#executor.client.server.turns.run(() => this.#execute(batch)))
+    const { cas, paxos } = this.#options
+    const isConditional = cas.needsTrial(batch) || batch.requests.some((request) => request.isConditional)
+    const rounds = isConditional ? paxos.finishEarlierRounds() : undefined
+    if (rounds === undefined) return this.#afterPending(batch, () => this.#runHere(batch))
+    return rounds.then((problem) =>
+      problem === null ? this.#executor.client.server.turns.run(() => this.#execute(batch)) : [problem],
+    )
   }
 
   #runHere(batch: Batch): Replies {

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict'
+import test, { type TestContext } from 'node:test'
+import { LeaderlessCluster } from '../../../test/support/leaderless-cluster.ts'
+import { present, SeededRandom } from '../../base/util/index.ts'
+import { Scheduler } from '../../testing/simulator/index.ts'
+
+const seeds = Array.from({ length: 10 }, (_, i) => i + 1)
+
+async function started(seed: number, count = 2) {
+  const scheduler = new Scheduler()
+  const cluster = new LeaderlessCluster(scheduler, new SeededRandom(seed), count)
+  await cluster.startAll()
+  const [last, other] = cluster.members
+  assert(last !== undefined && other !== undefined)
+  const { store, antiEntropy } = present(last.running, 'the member runs')
+  const until = async (holds: () => boolean): Promise<void> =>
+    assert.ok(await scheduler.runUntil(holds, scheduler.now + 10_000), `seed ${seed}`)
+  const removeOther = (): Promise<void> => {
+    cluster.remove(other)
+    return until(() => antiEntropy.isAlone)
+  }
+  return { scheduler, cluster, last, other, store, until, removeOther }
+}
+
+/** The other member has acknowledged Ada's lock, and its commit has not reached any other. */
+async function withUncommittedLock(t: TestContext, seed: number, count = 2) {
+  const members = await started(seed, count)
+  const { scheduler, cluster, last, other, store } = members
+  const proposer = present(other.running, 'the member runs').store
+  const handle = proposer.handleProposer.bind(proposer)
+  t.mock.method(proposer, 'handleProposer', (request: Parameters<typeof handle>[0]) => {
+    if (request.kind === 'commit')
+      for (const member of [last, other])
+        cluster.cut(
+          [member],
+          cluster.members.filter((one) => one !== member),
+        )
+    return handle(request)
+  })
+  const ada = await cluster.connect(other)
+  assert.deepEqual(await scheduler.complete(ada.call('SET', 'lock', 'ada', 'NX')), { status: 'OK' })
+  // The acceptor's own attempt to commit finds no majority.
+  await scheduler.run(20_000)
+  assert.equal(store.data.key('lock'), undefined)
+  return members
+}
+
+test('a lock has one winner although the only other member is removed during its round', async () => {
+  for (const seed of seeds) {
+    const { scheduler, cluster, last, store, until, removeOther } = await started(seed)
+    const [ada, bob] = [await cluster.connect(last), await cluster.connect(last)]
+    const first = ada.call('SET', 'lock', 'ada', 'NX')
+    await until(() => store.acceptors.openSlots.length > 0)
+    await removeOther()
+    const second = bob.call('SET', 'lock', 'bob', 'NX')
+    const replies = await scheduler.complete(Promise.all([first, second]))
+    assert.deepEqual(replies, [{ status: 'OK' }, null], `seed ${seed}`)
+  }
+})
+
+test('the last member does not give away a lock that the removed one has granted', async (t) => {
+  for (const seed of seeds) {
+    const { scheduler, cluster, last, removeOther } = await withUncommittedLock(t, seed)
+    const bob = await cluster.connect(last)
+    await removeOther()
+    assert.equal(await scheduler.complete(bob.call('SET', 'lock', 'bob', 'NX')), null, `seed ${seed}`)
+  }
+})
+
+test('the last member commits the open proposals without a request', async (t) => {
+  const { scheduler, cluster, last, store, until, removeOther } = await withUncommittedLock(t, 1)
+  await removeOther()
+  await until(() => store.acceptors.openSlots.length === 0)
+  const bob = await cluster.connect(last)
+  assert.equal(await scheduler.complete(bob.call('GET', 'lock')), 'ada')
+})
+
+test('the acceptors commit the lock of a dead proposer when they have a majority again', async (t) => {
+  const { scheduler, cluster, last, other, store } = await withUncommittedLock(t, 1, 3)
+  cluster.crash(other)
+  cluster.heal()
+  await cluster.until(() => store.data.key('lock') !== undefined, 'the lock is committed', 40_000)
+  const bob = await cluster.connect(last)
+  assert.equal(await scheduler.complete(bob.call('GET', 'lock')), 'ada')
+})
