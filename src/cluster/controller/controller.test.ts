@@ -1,10 +1,11 @@
 // The production controller on whole nodes in virtual time.
 import assert from 'node:assert/strict'
-import test from 'node:test'
+import test, { type TestContext } from 'node:test'
 import { LargeCluster } from '../../../test/support/large-cluster.ts'
 import { PlacedCluster } from '../../../test/support/placed-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present } from '../../base/util/index.ts'
+import { type Catalog, type CatalogChange, idsOf, objectOf } from '../catalog/index.ts'
 import { Observations } from './observations.ts'
 import type { MoveView, PlacementView } from './view.ts'
 
@@ -202,29 +203,89 @@ test('an empty node gets no replica while it is being removed', async (t) => {
   assert.equal(await cluster.scheduler.complete(remove()), true)
 })
 
-test('a removal is refused if the node gets a replica before its commit', async (t) => {
+/** Holds back the first commit of a node that `matches`. */
+function delayCommit(
+  t: TestContext,
+  { catalog }: { catalog: Catalog },
+  matches: (change: CatalogChange) => boolean,
+) {
+  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const ended = Promise.withResolvers<number>()
+  const commit = catalog.commit.bind(catalog)
+  let isHeld = false
+  t.mock.method(catalog, 'commit', (...args: Parameters<typeof commit>) => {
+    if (isHeld || !args[0].some(matches)) return commit(...args)
+    isHeld = true
+    reached.resolve()
+    ended.resolve(released.promise.then(() => commit(...args)))
+    return ended.promise
+  })
+  const release = (): Promise<number> => {
+    released.resolve()
+    return ended.promise
+  }
+  return { reached: reached.promise, release }
+}
+
+const isRemoval = ({ name }: CatalogChange): boolean => name === 'data-members'
+
+test('a removal is refused if the node gets a replica from an older controller before its commit', async (t) => {
   if (isLeftOut(t)) return
   const { cluster, id, remove } = await halfRemoved()
-  const { catalog } = cluster.wired('n1')
-  const [reached, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-  const commit = catalog.commit.bind(catalog)
-  t.mock.method(catalog, 'commit', async (...args: Parameters<typeof commit>) => {
-    if (args[0].some(({ name }) => name === 'data-members')) {
-      reached.resolve()
-      await released.promise
-    }
-    return commit(...args)
-  })
+  const { placements } = present(cluster.coreLeader?.wired, 'the core has a leader').cluster
+  t.mock.method(placements, 'fenced', (changes: readonly CatalogChange[]) => changes)
+  const removal = delayCommit(t, cluster.wired('n1'), isRemoval)
   const delayed = remove()
-  await cluster.scheduler.complete(reached.promise)
+  await cluster.scheduler.complete(removal.reached)
 
   await cluster.ask((control) => control.drain(id, false), 'n1')
   assert.notEqual(replicasIn(await cluster.untilRest()).d1, 0)
-  released.resolve()
+  void removal.release()
   await assert.rejects(cluster.scheduler.complete(delayed), { code: 'catalog-changed' })
   await assert.rejects(cluster.scheduler.complete(remove()), refused(/has just got a replica of group/))
   await cluster.checkRecords()
 })
+
+/** Each begins a commit that gives the empty data node a replica. */
+const writers: Record<string, (wired: ReturnType<PlacedCluster['wired']>) => Promise<unknown>> = {
+  'a move': ({ controller }) => controller.configure({ isPaused: false }),
+  'a new topic': ({ broker }) =>
+    broker.createTopic({ name: 'new', partitions: 4, configuration: {} }, 30_000),
+}
+
+for (const [writer, write] of Object.entries(writers)) {
+  for (const winner of [writer, 'the removal']) {
+    test(`${writer} and the removal of its node exclude each other: ${winner} commits first`, async (t) => {
+      if (isLeftOut(t)) return
+      const cluster = await grown([])
+      const { scheduler } = cluster
+      cluster.failed = ({ name }, error) => assert.equal(name, 'd1', `${error}`)
+      await cluster.ask((control) => control.configure({ isPaused: true }))
+      await cluster.addDataNodes(['d1'], ['--listen-redis-urls=', '--roles=kafka'])
+      await cluster.untilView(({ moves }) => moves.length > 0, 'moves to d1 are planned')
+      const id = cluster.idOf('d1')
+      const leader = present(cluster.coreLeader?.wired, 'the core has a leader')
+      const placing = delayCommit(
+        t,
+        leader,
+        ({ name, value }) => name.startsWith('replicas/') && idsOf(objectOf(value).voters).includes(id),
+      )
+      const written = write(leader)
+      await scheduler.complete(placing.reached)
+      const check = await scheduler.complete(leader.controller.beforeRemoval(id, 100))
+      const removal = delayCommit(t, leader, isRemoval)
+      const isRemoved = leader.cluster.nodes.remove(id, check).catch(() => false)
+      await scheduler.complete(removal.reached)
+
+      const [first, second] = winner === writer ? [placing, removal] : [removal, placing]
+      await scheduler.complete(first.release())
+      await assert.rejects(scheduler.complete(second.release()), { code: 'catalog-changed' })
+      assert.equal(await scheduler.complete(isRemoved), winner !== writer)
+      assert.equal(leader.cluster.placements.groupsOn(id).length > 0, winner === writer)
+      await scheduler.complete(written)
+    })
+  }
+}
 
 test('a node that has just joined is not taken for dead before its first report is due', async (t) => {
   if (isLeftOut(t)) return

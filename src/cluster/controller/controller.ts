@@ -191,7 +191,7 @@ export class Controller {
     for (const { next } of changes)
       checkChange(placements.get(next.number), next, this.observations.group(next.number))
     const written = changes.map(({ next }) => placementChange(next, placements.versionOf(next.number)))
-    await catalog.commit(written, { timeoutMs: commitTimeoutMs })
+    await catalog.commit(placements.fenced(written), { timeoutMs: commitTimeoutMs })
     for (const { next, event, cause } of changes) {
       if (event === undefined || (next.reason === 'adoption' && event === 'move-ended')) continue
       const voters = next.voters.map((id) => nodes.get(id)?.name || formatId(id)).join()

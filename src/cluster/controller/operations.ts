@@ -149,12 +149,11 @@ export async function cancelMove(
     if (led === undefined) throw refusal(`group ${number} has no leader that could say how far its move is`)
     if (!led.isSettled || joiningOf(placement, led).length === 0)
       throw refusal(`the move of group ${number} is about to end`)
-    return {
-      changes: [
-        placementChange(movedTo(placement, led.voters, cancelledReason), placements.versionOf(number)),
-      ],
-      value: undefined,
-    }
+    const change = placementChange(
+      movedTo(placement, led.voters, cancelledReason),
+      placements.versionOf(number),
+    )
+    return { changes: placements.fenced([change]), value: undefined }
   })
 }
 

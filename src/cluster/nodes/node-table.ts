@@ -9,7 +9,7 @@ import {
 } from '../../replication/groups/index.ts'
 import type { Catalog, CatalogChange, CatalogEntry } from '../catalog/index.ts'
 import { membersEntryName } from '../feed/index.ts'
-import { activatePlacement } from '../placement/index.ts'
+import { activatePlacement, removalFence } from '../placement/index.ts'
 import { type CoreMembers, coreMembersOf, decodeCoreMembers } from './core-members.ts'
 import {
   type DataMember,
@@ -211,14 +211,15 @@ export class NodeTable {
    * those of `Catalog.update`.
    */
   async remove(id: NodeId, check?: () => void): Promise<boolean> {
+    const { catalog } = this.#options
     if (this.dataMember(id) === undefined) return false
     await this.#change(
       (list) => withoutDataMember(list, id) ?? list,
       () => {
         check?.()
-        // A commit that is delayed fails if the drain was undone meanwhile.
+        // The version of the record guards against an older controller, which fills only nodes whose drain was undone.
         const name = recordName(id)
-        return [{ name, value: undefined, expected: this.#options.catalog.get(name)?.version ?? 0 }]
+        return [{ name, value: undefined, expected: catalog.get(name)?.version ?? 0 }, removalFence(catalog)]
       },
     )
     return true

@@ -11,6 +11,7 @@
  * 2. A missing entry drops no replica, and neither does one that is older than the replica's configuration.
  * 3. An announcement never replaces one of a higher term. A local replica may report a higher term, but only while it runs.
  * 4. A group's voters do not change from the reservation of its child until the child is placed.
+ * 5. A data node gets no replica between the check of its removal and the commit: both writers use `removalFence`.
  *
  * Files in reading order: `contract`, `placement-table` (the catalog entries), `activation`, `replica-host` (this node's
  * replicas), `directory` with `announcements` (the leaders of all groups), `group-calls`, `splits`, and `services`, which starts
@@ -27,6 +28,6 @@ export type {
 } from './contract.ts'
 export type { GroupDirectory } from './directory.ts'
 export { type GroupCalls, groupCallKinds } from './group-calls.ts'
-export { type PlacementTable, placementChange, settingsName } from './placement-table.ts'
+export { type PlacementTable, placementChange, removalFence, settingsName } from './placement-table.ts'
 export type { ReplicaHost } from './replica-host.ts'
 export { openPlacement, type PlacementServices } from './services.ts'

@@ -70,12 +70,27 @@ export class PlacementTable {
     return this.#catalog.get(prefix + number)?.version ?? 0
   }
 
+  /** Adds the `removalFence` if one of the changes gives a node a replica. */
+  fenced(changes: readonly CatalogChange[]): readonly CatalogChange[] {
+    return changes.some((change) => this.#addsHolder(change))
+      ? [...changes, removalFence(this.#catalog)]
+      : changes
+  }
+
   /** `listener` must not throw or take long. Returns a function that ends the calls. */
   onChange(listener: () => void): () => void {
     return this.#catalog.onChange((names) => {
       if (names === undefined || [...names].some((name) => name === settingsName || name.startsWith(prefix)))
         listener()
     })
+  }
+
+  #addsHolder({ name, value }: CatalogChange): boolean {
+    if (!name.startsWith(prefix) || value === undefined) return false
+    const after = decode({ name, value })
+    if (!isPlacement(after)) return false
+    const before = this.get(after.number)
+    return before === undefined || after.voters.some((id) => !isHolder(before, id))
   }
 
   #values(): (Placement | PendingSplit)[] {
@@ -104,6 +119,15 @@ export function placementChange({ number, ...placement }: Placement, expected: n
   return { name: prefix + number, value: encode(placement), expected }
 }
 
+/**
+ * Rewrites the settings as they are. Of the commits that are planned on one catalog and have this fence, only the first succeeds.
+ * The removal of a node has it, and so must each commit that gives a node a replica.
+ */
+export function removalFence(catalog: CatalogReads): CatalogChange {
+  const entry = catalog.get(settingsName)
+  return { name: settingsName, value: entry?.value, expected: entry?.version ?? 0 }
+}
+
 export function reservationChange({ child, ...split }: PendingSplit): CatalogChange {
   return { name: prefix + child, value: encode({ ...split, isReserved: true }), expected: 0 }
 }
@@ -112,7 +136,7 @@ function encode(json: object): Uint8Array {
   return utf8Encode(JSON.stringify(json, (_, value) => (typeof value === 'bigint' ? formatId(value) : value)))
 }
 
-function decode({ name, value }: CatalogEntry): Placement | PendingSplit {
+function decode({ name, value }: Pick<CatalogEntry, 'name' | 'value'>): Placement | PendingSplit {
   const json = objectOf(value)
   const number = Number(name.slice(prefix.length))
   if (json.isReserved === true) {

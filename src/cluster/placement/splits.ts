@@ -204,7 +204,7 @@ export class GroupSplits {
         placementChange(placementOfChild(parent, split, self), placements.versionOf(child)),
         ...splitter.changesFor(split),
       ]
-      return { value: true, changes }
+      return { value: true, changes: placements.fenced(changes) }
     })
     if (isFinished) logger.log('info', 'group-split', { group: number, child })
   }

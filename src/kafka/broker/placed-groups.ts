@@ -85,7 +85,8 @@ export class PlacedGroups {
       ? this.#assign(groups, wanted)
       : spread(groups, replicationFactor > this.defaultCopies ? own() : shared, wanted)
     const used = new Set(partitions)
-    return { partitions, changes: groups.flatMap((group) => this.#changesFor(group, used.has(group.number))) }
+    const changes = groups.flatMap((group) => this.#changesFor(group, used.has(group.number)))
+    return { partitions, changes: this.#options.placements.fenced(changes) }
   }
 
   /** Without the groups whose replicas were all on removed nodes. A move cannot repair those. */

@@ -208,7 +208,8 @@ export class Reassignments implements ReassignmentStore {
     for (const [number, moving] of this.#movingByGroup(table.reassigning)) {
       const placement = placements.get(number)
       const step = placement && nextStep(placement, table.partitionsIn(number), moving, offline)
-      if (placement !== undefined && step !== undefined) return this.#changesFor(placement, step)
+      if (placement !== undefined && step !== undefined)
+        return placements.fenced(this.#changesFor(placement, step))
     }
     return []
   }

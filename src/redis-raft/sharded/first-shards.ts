@@ -1,7 +1,7 @@
 import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { activatePlacement, placementChange } from '../../cluster/placement/index.ts'
+import { activatePlacement, placementChange, removalFence } from '../../cluster/placement/index.ts'
 import { evenStarts } from '../../redis/slots/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { redisGroupNumber } from '../service/index.ts'
@@ -28,7 +28,7 @@ export async function createShards(options: FirstShardsOptions, timeoutMs: numbe
   }))
 }
 
-function firstEntries({ nodes, controller }: FirstShardsOptions): readonly CatalogChange[] {
+function firstEntries({ catalog, nodes, controller }: FirstShardsOptions): readonly CatalogChange[] {
   const nodeCount = nodes.all().filter(({ roles }) => roles.includes('redis')).length
   const placed = controller.newGroups({
     role: 'redis',
@@ -41,5 +41,6 @@ function firstEntries({ nodes, controller }: FirstShardsOptions): readonly Catal
     ...shards.map(({ group, voters, leader }) =>
       placementChange({ number: group, role: 'redis', epoch: 1, voters, leader }, 0),
     ),
+    removalFence(catalog),
   ]
 }

@@ -120,7 +120,7 @@ export class PlacementOperator {
         free.splice(random.between(0, free.length), 1).map(({ id }) => id),
       )
       const change = placementChange(movedTo(placement, voters, 'reassignment'), placements.versionOf(number))
-      return { changes: [change], value: undefined }
+      return { changes: placements.fenced([change]), value: undefined }
     })
   }
 
