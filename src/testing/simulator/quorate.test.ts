@@ -44,8 +44,10 @@ for (const line of readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8')
   test(`seed ${seed} keeps every promise; it once found: ${finding}`, async (t) => {
     if (isLeftOut(t)) return
     const changed = JSON.parse(change) as Partial<SimulationOptions>
-    const { dataNodes } = changed
-    const drawn = dataNodes ? drawPlacedOptions(Number(seed), dataNodes) : drawOptions(Number(seed))
+    const { dataNodes, redisClients, consistentRedis } = changed
+    const drawn = dataNodes
+      ? drawPlacedOptions(Number(seed), dataNodes)
+      : drawOptions(Number(seed), redisClients, consistentRedis)
     await passes(t, Number(seed), { ...drawn, ...changed }, simulate)
   })
 }
