@@ -38,8 +38,14 @@ const drainMs = 200
 export const startQuorate: StartServer = async (setup) => {
   const parts = new Parts()
   const stopped = Promise.withResolvers<unknown>()
-  const wired = await WiredNode.open(configOf(setup), platformOf(setup, stopped.resolve), parts)
-  return new QuorateUnderSimulation(wired, setup, { parts, stopped: stopped.promise })
+  try {
+    const wired = await WiredNode.open(configOf(setup), platformOf(setup, stopped.resolve), parts)
+    return new QuorateUnderSimulation(wired, setup, { parts, stopped: stopped.promise })
+  } catch (error) {
+    if (!isQuorateError(error, 'stopped')) throw error
+    // Like a server, it reports why the node has failed. A stop without a cause remains a violation.
+    throw await Promise.race([stopped.promise, error])
+  }
 }
 
 function noDownloads(): never {
