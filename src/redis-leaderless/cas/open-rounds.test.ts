@@ -78,6 +78,8 @@ test('the last member commits the open proposals without a request', async (t) =
 test('the acceptors commit the lock of a dead proposer when they have a majority again', async (t) => {
   const { scheduler, cluster, last, other, store } = await withUncommittedLock(t, 1, 3)
   cluster.crash(other)
+  // Its last messages must time out, or they would bring the lock.
+  await scheduler.run(120_000)
   cluster.heal()
   await cluster.until(() => store.data.key('lock') !== undefined, 'the lock is committed', 40_000)
   const bob = await cluster.connect(last)
