@@ -346,6 +346,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const { log, group: first } = this
     const isLocal = number >= localGroupFirst
     const isFavoured = this.seeds.starting(number)
+    this.#others.starting(number)
     const logger = groupLogger(nodeLogger, number)
     const limits = { ...this.#options.limits, ...definition.limits }
     // The first batch after a restore says what the files must have, so they are not cleared before.

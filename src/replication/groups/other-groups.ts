@@ -25,6 +25,8 @@ export class OtherGroups {
   readonly #started = new Map<number, Started>()
   /** Groups that have data on this node and do not run. Group 0 changes no votes before it knows theirs. */
   readonly #awaited = new Set<number>()
+  /** Groups that have begun to start, and were not dropped since. A start that fails may leave files. */
+  readonly #attempted = new Set<number>()
 
   constructor(seeds: Seeds) {
     this.#seeds = seeds
@@ -35,7 +37,7 @@ export class OtherGroups {
   }
 
   get stored(): readonly number[] {
-    const all = new Set([...this.#started.keys(), ...this.#awaited, ...this.#seeds.unstarted])
+    const all = new Set([...this.#attempted, ...this.#awaited, ...this.#seeds.unstarted])
     return [...all].filter((number) => number < localGroupFirst)
   }
 
@@ -59,6 +61,10 @@ export class OtherGroups {
     for (const number of numbers) if (number > 0 && number < localGroupFirst) this.#awaited.add(number)
   }
 
+  starting(number: number): void {
+    this.#attempted.add(number)
+  }
+
   add(group: ReplicatedGroup<unknown>, files: Started['files']): void {
     this.#started.set(group.number, { group, files, hasFailed: false })
     this.#awaited.delete(group.number)
@@ -80,6 +86,7 @@ export class OtherGroups {
     // No `await` between this check and the end of a group that runs: it may be acknowledging a later epoch.
     if ((started?.group.replicas.epoch ?? (await storedEpoch(replica))) > epoch) return false
     this.#started.delete(number)
+    this.#attempted.delete(number)
     this.#awaited.add(number)
     this.#seeds.starting(number)
     const stopping = started?.group.stop('at once')
