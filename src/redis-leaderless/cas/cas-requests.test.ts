@@ -22,7 +22,7 @@ function open(memberCount: number | (() => number)): (line: string) => Promise<r
   const cas = new CasRequests({
     paxos: { run: async ({ run }) => run(keyspace, data) },
     data,
-    acceptors: { isEmpty: false },
+    acceptors: { isEmpty: false, isClaimed: () => false },
     memberCount: typeof memberCount === 'number' ? () => memberCount : memberCount,
     reachesMajority: () => true,
   })

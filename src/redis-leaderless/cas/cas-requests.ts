@@ -22,7 +22,7 @@ export interface CasRequestsOptions {
   readonly paxos: Pick<PaxosNode, 'run'>
   /** The local replica. */
   readonly data: CrdtMap
-  readonly acceptors: Pick<SlotAcceptors, 'isEmpty'>
+  readonly acceptors: Pick<SlotAcceptors, 'isEmpty' | 'isClaimed'>
   readonly memberCount: () => number
   /** Whether a majority of the slot's replicas seems to be reachable. */
   readonly reachesMajority: (slot: number) => boolean
@@ -66,10 +66,11 @@ export class CasRequests {
   /** Whether the batch uses or creates a linearizable key. */
   isNeeded({ requests }: Batch): boolean {
     if (this.isUnused) return false
-    const { data, memberCount } = this.#options
+    const { acceptors, data, memberCount } = this.#options
     const isAlone = memberCount() < 2
     for (const request of requests) {
-      for (const key of keysOf(request)) if (isLinearizable(data.key(key))) return true
+      for (const key of keysOf(request))
+        if (isLinearizable(data.key(key)) || acceptors.isClaimed(key)) return true
       if (!isAlone && request.isConditional && request.problem === undefined) return true
     }
     return false

@@ -85,3 +85,29 @@ test('the acceptors commit the lock of a dead proposer when they have a majority
   const bob = await cluster.connect(last)
   assert.equal(await scheduler.complete(bob.call('GET', 'lock')), 'ada')
 })
+
+test('a read at an acceptor never misses the lock of a dead proposer', async (t) => {
+  for (const seed of seeds.slice(0, 3)) {
+    const { scheduler, cluster, last, other } = await withUncommittedLock(t, seed, 3)
+    const bob = await cluster.connect(last)
+    cluster.crash(other)
+    await scheduler.run(120_000)
+    assert.match(
+      JSON.stringify(await scheduler.complete(bob.call('GET', 'lock'))),
+      /NOQUORUM/,
+      `seed ${seed}`,
+    )
+    assert.equal(await scheduler.complete(bob.call('GET', '{lock}:other')), null, `seed ${seed}`)
+    cluster.heal()
+    assert.equal(await scheduler.complete(bob.call('GET', 'lock')), 'ada', `seed ${seed}`)
+  }
+})
+
+test('a read at the last member sees the lock that the removed one has granted', async (t) => {
+  for (const seed of seeds) {
+    const { scheduler, cluster, last, removeOther } = await withUncommittedLock(t, seed)
+    const bob = await cluster.connect(last)
+    await removeOther()
+    assert.equal(await scheduler.complete(bob.call('GET', 'lock')), 'ada', `seed ${seed}`)
+  }
+})

@@ -1,5 +1,5 @@
-import { ByteWriter } from '../../base/util/index.ts'
-import { slotCount } from '../../redis/crdt/index.ts'
+import { ByteWriter, StringSet } from '../../base/util/index.ts'
+import { makesLinearizable, slotCount, slotOf } from '../../redis/crdt/index.ts'
 import { type Acceptor, handle, newAcceptor, type Reply } from './acceptor.ts'
 import { compareBallots, noBallot } from './ballot.ts'
 import { type SlotRequest, type Updates, writeRequest } from './messages.ts'
@@ -12,6 +12,8 @@ export class SlotAcceptors {
    */
   isBootstrapped: boolean
   readonly #slots = new Map<number, Acceptor<Updates>>()
+  /** For the slots that have some: the keys that become linearizable with the open proposal. */
+  readonly #claimedKeys = new Map<number, StringSet>()
 
   constructor(isBootstrapped = true) {
     this.isBootstrapped = isBootstrapped
@@ -33,7 +35,19 @@ export class SlotAcceptors {
   handle(request: SlotRequest): { readonly reply: Reply<Updates>; readonly updates: Updates } {
     const { acceptor, reply } = handle(this.of(request.slot), request)
     this.#slots.set(request.slot, acceptor)
+    if (request.kind !== 'prepare') this.#noteClaims(request.slot, acceptor)
     return { reply, updates: request.kind === 'commit' ? request.proposal.value : [] }
+  }
+
+  /** Whether an open proposal makes the key linearizable. Its proposer may have acknowledged the write already. */
+  isClaimed(key: string): boolean {
+    return this.#claimedKeys.size > 0 && (this.#claimedKeys.get(slotOf(key))?.has(key) ?? false)
+  }
+
+  #noteClaims(slot: number, { last, isCommitted }: Acceptor<Updates>): void {
+    const claims = last === undefined || isCommitted ? [] : last.value.filter(makesLinearizable)
+    if (claims.length === 0) this.#claimedKeys.delete(slot)
+    else this.#claimedKeys.set(slot, new StringSet(claims.map(({ key }) => key)))
   }
 
   /** Requests whose replay gives the current state. */

@@ -12,7 +12,7 @@ import {
 import { CrdtKey, type PartName, type PartRegisters, type RegisterChange } from './crdt-key.ts'
 import { digestOfRegisters, SlotDigests } from './digests.ts'
 import { PackedKeys } from './packed-keys.ts'
-import { emptyRegister, hasValue, lastChange, type Register } from './register.ts'
+import { casActor, emptyRegister, hasValue, lastChange, type Register } from './register.ts'
 import { bytesOfCollection, bytesOfKey, bytesOfRegister } from './sizes.ts'
 
 /** A delta: the new state of one register. Merging it twice, or after a later one, changes nothing. */
@@ -23,6 +23,11 @@ export interface Update<P extends PartName = PartName> {
   /** The member of a set or sorted set, the field of a hash, or the element of a list or stream. '' for the other parts. */
   readonly field: string
   readonly register: PartRegisters[P]
+}
+
+/** Whether the update carries a string that Paxos wrote. */
+export function makesLinearizable({ part, register }: Update): boolean {
+  return part === 'string' && register.values.some(({ actor }) => actor === casActor)
 }
 
 /** Identifies a register. */

@@ -35,7 +35,7 @@
 
 export { slotCount, slotOf } from '../structures/index.ts'
 export { type CrdtKey, isLinearizable, type PartName, type PartRegisters } from './crdt-key.ts'
-export { CrdtMap, idOf, type RegisterName, type Update } from './crdt-map.ts'
+export { CrdtMap, idOf, makesLinearizable, type RegisterName, type Update } from './crdt-map.ts'
 export { digestOfRegister, isChanged } from './digests.ts'
 export { withoutLargeSiblings } from './large-siblings.ts'
 export { type Element, type Elements, orderElements } from './list-registers.ts'
