@@ -1,17 +1,40 @@
-import { type NodeBudget, Semaphore } from '../../base/io/index.ts'
+import { type NodeBudget, Semaphore, type Time } from '../../base/io/index.ts'
+import { sizeOf } from './response-parts.ts'
 
 const usualBytesMax = 256 * 1024 * 1024
 const readsMax = 32
+/** A read of recent batches copies them without a wait. After so many bytes, other work gets a turn. */
+const turnBytesMax = 8 * 1024 * 1024
 
 /** The records that all Fetch requests have read and not yet put into a response. From then on, their connections count them. */
 export class FetchMemory {
   usedBytes = 0
   /** A read returns at least one batch, whatever it has reserved. So only the number of reads bounds what they hold. */
-  readonly reads: Semaphore = new Semaphore(readsMax)
+  readonly #reads = new Semaphore(readsMax)
+  #turnBytes = 0
   readonly #budget: NodeBudget
 
   constructor(budget: NodeBudget) {
     this.#budget = budget
+  }
+
+  /** Runs `read` when it is its turn. */
+  async read(
+    time: Pick<Time, 'yieldBulkTurn'>,
+    read: () => Promise<readonly Uint8Array[]>,
+  ): Promise<readonly Uint8Array[]> {
+    if (!this.#reads.tryAcquire()) await this.#reads.acquire()
+    try {
+      if (this.#turnBytes >= turnBytesMax) {
+        await time.yieldBulkTurn()
+        this.#turnBytes = 0
+      }
+      const batches = await read()
+      this.#turnBytes += sizeOf(batches)
+      return batches
+    } finally {
+      this.#reads.release()
+    }
   }
 
   /** Negative above the limit. */

@@ -251,11 +251,10 @@ class BatchReader {
     { partition, next }: Position,
     bytesMax: number,
   ): Promise<readonly Uint8Array[]> {
-    const { fetchMemory, freeAfterResponse } = this.#call
+    const { fetchMemory, freeAfterResponse, time } = this.#call
     fetchMemory.usedBytes += bytesMax
-    if (!fetchMemory.reads.tryAcquire()) await fetchMemory.reads.acquire()
     try {
-      const batches = await this.#reads.read(topic, partition, next, bytesMax)
+      const batches = await fetchMemory.read(time, () => this.#reads.read(topic, partition, next, bytesMax))
       for (const memory of new Set(batches.map(({ buffer }) => buffer))) {
         this.#heldBytes += memory.byteLength
         fetchMemory.usedBytes += memory.byteLength
@@ -264,7 +263,6 @@ class BatchReader {
       return batches
     } finally {
       fetchMemory.usedBytes -= bytesMax
-      fetchMemory.reads.release()
     }
   }
 

@@ -186,18 +186,9 @@ class ShareFetch {
     }
   }
 
-  async #read(
-    { topic, partition }: SharePlace,
-    from: number,
-    bytesMax: number,
-  ): Promise<readonly Uint8Array[]> {
-    const { broker, fetchMemory } = this.#call
-    if (!fetchMemory.reads.tryAcquire()) await fetchMemory.reads.acquire()
-    try {
-      return await broker.read(topic, partition, from, bytesMax)
-    } finally {
-      fetchMemory.reads.release()
-    }
+  #read({ topic, partition }: SharePlace, from: number, bytesMax: number): Promise<readonly Uint8Array[]> {
+    const { broker, fetchMemory, time } = this.#call
+    return fetchMemory.read(time, () => broker.read(topic, partition, from, bytesMax))
   }
 
   #acquire(
