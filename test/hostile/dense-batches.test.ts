@@ -80,7 +80,7 @@ async function serve(t: TestContext, ...batches: readonly Uint8Array[]) {
         text: JSON.stringify({ topic: 'dense', partition: 0, ...request }),
         onClose: (listener) => void closers.push(listener),
       })
-      const { records }: { records: { offset: number }[] } = JSON.parse(pieces.join(''))
+      const { records }: { records: { offset: number }[] } = JSON.parse([...pieces].join(''))
       return records.map(({ offset }) => offset)
     },
   }

@@ -56,7 +56,9 @@ export interface JsonCall {
 
 export interface JsonResult {
   readonly status: GrpcStatus
-  readonly pieces: readonly string[]
+  readonly pieces: Iterable<string>
+  /** The memory that the pieces take until they are sent. */
+  readonly heldBytes: number
 }
 
 /** Errors: a GrpcError or a JsonError. */
@@ -152,11 +154,10 @@ export class Gateway {
       onClose: (listener: () => void) => void response.once('close', listener),
     }
     const text = await readBody(request, this.#jsonBytesMax, this.#held)
-    const { status, pieces } = await this.#hold(text.length, route({ ...caller, text }))
+    const { status, pieces, heldBytes } = await this.#hold(text.length, route({ ...caller, text }))
     setStatus(response, status)
     setHeaders(response, noMetadata)
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0)
-    await this.#hold(bytes, sendPieces(response, pieces, { time: this.#options.time, isLast: true }))
+    await this.#hold(heldBytes, sendPieces(response, pieces, { time: this.#options.time, isLast: true }))
   }
 
   #admit(request: IncomingMessage): void {

@@ -46,7 +46,7 @@ function routesAt(cluster: SpreadCluster, name: string) {
       text: JSON.stringify({ topic: 'orders', ...body }),
       onClose() {},
     })
-    return JSON.parse(pieces.join(''))
+    return JSON.parse([...pieces].join(''))
   }
   return {
     start,

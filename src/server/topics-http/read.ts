@@ -12,7 +12,8 @@ import {
   RecordReader,
 } from '../../kafka/client/index.ts'
 import { cursorOf, type Offsets, offsetsOf } from './cursor.ts'
-import { jsonSizeOf, recordJson } from './record-json.ts'
+import { JsonPieces } from './json-pieces.ts'
+import { addRecord, jsonSizeOf } from './record-json.ts'
 import type { ReadRequest } from './requests.ts'
 
 /** A response ends with the record that exceeds it. */
@@ -42,7 +43,7 @@ export async function readRecords(
   { shared, own, reserve }: ReadMeans,
   request: ReadRequest,
   decompress: ReadOptions['decompress'],
-): Promise<readonly string[]> {
+): Promise<JsonPieces> {
   const { time } = shared
   const endMs = time.monotonicMs() + request.waitMs
   const topic = present((await shared.topics([request.topic]))[0], 'a missing topic is an error')
@@ -64,21 +65,22 @@ export async function readRecords(
       page.endTurn(position.partition)
       if (isOver()) break
     }
-    if (page.records.length === 0 && time.monotonicMs() < endMs) {
+    if (page.count === 0 && time.monotonicMs() < endMs) {
       const partitionBytesMax = Math.ceil(pageBytes / positions.length)
       const options = { decompress, interrupted, partitionBytesMax, waitMs: fetchWaitMs }
       const reader = new RecordReader(own, page.positions, options)
       const timer = time.startTimer(endMs - time.monotonicMs(), () => reader.stop())
-      await page.fill(reader, () => page.records.length > 0).finally(() => timer.cancel())
+      await page.fill(reader, () => page.count > 0).finally(() => timer.cancel())
     }
   } catch (error) {
     // The next read meets the error again.
-    if (page.records.length === 0 || !isQuorateError(error)) throw error
+    if (page.count === 0 || !isQuorateError(error)) throw error
   }
   const more =
     page.isCut || positions.some((each, i) => (page.offsets.get(each.partition) ?? 0) < (ends[i] ?? 0))
   const next = cursorOf(topic, request.partition, page.offsets)
-  return ['{"records":[', page.records.join(), `],"next":"${next}","more":${more}}\n`]
+  page.json.add(`],"next":"${next}","more":${more}}\n`)
+  return page.json
 }
 
 async function startOf(
@@ -99,7 +101,8 @@ async function startOf(
 
 /** The records of a response, and the offsets behind them. */
 class Page {
-  readonly records: string[] = []
+  readonly json = new JsonPieces()
+  count = 0
   readonly offsets: Offsets
   /** A record that was fetched had no room. */
   isCut = false
@@ -110,11 +113,12 @@ class Page {
   constructor(request: ReadRequest, positions: readonly Position[], reserve: ReadMeans['reserve']) {
     this.#request = request
     this.#reserve = reserve
+    this.json.add('{"records":[')
     this.offsets = new Map(positions.map(({ partition, offset }) => [partition, offset]))
   }
 
   get isFull(): boolean {
-    return this.records.length === this.#request.limit || this.#bytes >= pageBytes
+    return this.count === this.#request.limit || this.#bytes >= pageBytes
   }
 
   get positions(): readonly Position[] {
@@ -154,10 +158,13 @@ class Page {
       const text = `the record at offset ${offset} of partition ${partition} has more than ${recordBytesMax} bytes`
       throw new QuorateError('request-too-large', `${text}; read it with a Kafka client`)
     }
-    if (bytes >= largeRecordBytesMin) this.#reserve(jsonSizeOf(record, this.#request.format))
-    const json = recordJson(record, this.#request.format)
-    this.records.push(json)
-    this.#bytes += json.length
+    const { format } = this.#request
+    const largeBytes = bytes >= largeRecordBytesMin ? jsonSizeOf(record, format) : undefined
+    if (largeBytes !== undefined) this.#reserve(largeBytes)
+    if (this.count++ > 0) this.json.add(',')
+    const before = this.json.heldBytes
+    addRecord(this.json, record, format)
+    this.#bytes += largeBytes ?? this.json.heldBytes - before
     this.offsets.set(partition, offset + 1)
   }
 }

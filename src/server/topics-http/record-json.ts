@@ -1,12 +1,13 @@
-import { emptyBytes, utf8Decode } from '../../base/util/index.ts'
+import { isUtf8 } from 'node:buffer'
+import { emptyBytes } from '../../base/util/index.ts'
 import type { OutgoingRecord, ReceivedRecord } from '../../kafka/client/index.ts'
 import type { RecordHeader } from '../../kafka/codec/index.ts'
 import type { Fields } from './fields.ts'
+import type { Format, JsonPieces } from './json-pieces.ts'
 import { isJsonText } from './json-syntax.ts'
 
 /** A value comes in the first form that fits it, from the one that the reader asks for on. */
-export const formats = ['json', 'text', 'base64'] as const
-export type Format = (typeof formats)[number]
+export const formats: readonly Format[] = ['json', 'text', 'base64']
 
 const valueFields = ['value', 'valueText', 'valueBase64'] as const
 export const recordFields: readonly string[] = [
@@ -52,22 +53,20 @@ function bytesOf(fields: Fields, name: string): Uint8Array | undefined {
   return fields.oneOf([name, base64]) === base64 ? fields.base64(base64) : fields.bytes(name)
 }
 
-/** Without its offset, `recordOf` reads the result as the same record. */
-export function recordJson(record: ReceivedRecord, format: Format): string {
+/** Without its offset, `recordOf` reads the JSON as the same record. */
+export function addRecord(json: JsonPieces, record: ReceivedRecord, format: Format): void {
   const { partition, offset, timestamp, key, value, headers } = record
-  const fields = [
-    `"partition":${partition},"offset":${offset},"timestamp":${timestamp}`,
-    bytesField('key', key),
-    valueField(value, format),
-  ]
-  const named = headers.map(
-    (each) => `{"key":${JSON.stringify(each.key)},${bytesField('value', each.value)}}`,
-  )
-  if (named.length > 0) fields.push(`"headers":[${named.join()}]`)
-  return `{${fields.join()}}`
+  json.add(`{"partition":${partition},"offset":${offset},"timestamp":${timestamp}`)
+  addField(json, 'key', key)
+  addValue(json, value, format)
+  for (const [i, header] of headers.entries()) {
+    json.add(`${i === 0 ? ',"headers":[' : '},'}{"key":${JSON.stringify(header.key)}`)
+    addField(json, 'value', header.value)
+  }
+  json.add(headers.length === 0 ? '}' : '}]}')
 }
 
-/** About the length of `recordJson`, without creating it. */
+/** About the length of the record's JSON, without creating it. */
 export function jsonSizeOf({ key, value, headers }: ReceivedRecord, format: Format): number {
   const own =
     textSizeOf(key) + (format === 'base64' ? base64Growth * (value?.length ?? 0) : textSizeOf(value))
@@ -83,21 +82,28 @@ function textSizeOf(bytes: Uint8Array = emptyBytes): number {
   return size
 }
 
-function valueField(bytes: Uint8Array | undefined, format: Format): string {
-  if (bytes === undefined) return '"value":null'
-  const text = format === 'base64' ? undefined : utf8Decode(bytes)
-  if (text === undefined) return base64Field('value', bytes)
-  // The text `null` would look like a tombstone.
-  const isJson = format === 'json' && isJsonText(bytes) && text.trim() !== 'null'
-  return isJson ? `"value":${text}` : `"valueText":${JSON.stringify(text)}`
+function addValue(json: JsonPieces, bytes: Uint8Array | undefined, format: Format): void {
+  if (bytes === undefined) json.add(',"value":null')
+  else if (format === 'base64' || !isUtf8(bytes)) addString(json, 'valueBase64', bytes, 'base64')
+  else if (format === 'json' && isJsonText(bytes) && !isNull(bytes)) {
+    json.add(',"value":')
+    json.addBytes(bytes, 'json')
+  } else addString(json, 'valueText', bytes, 'text')
 }
 
-function bytesField(name: string, bytes: Uint8Array | undefined): string {
-  if (bytes === undefined) return `"${name}":null`
-  const text = utf8Decode(bytes)
-  return text === undefined ? base64Field(name, bytes) : `"${name}":${JSON.stringify(text)}`
+/** For a JSON text. As a value, `null` would look like a tombstone. */
+function isNull(text: Uint8Array): boolean {
+  return text.find((byte) => byte > 0x20) === 'n'.charCodeAt(0)
 }
 
-function base64Field(name: string, { buffer, byteOffset, length }: Uint8Array): string {
-  return `"${name}Base64":"${Buffer.from(buffer, byteOffset, length).toString('base64')}"`
+function addField(json: JsonPieces, name: string, bytes: Uint8Array | undefined): void {
+  if (bytes === undefined) json.add(`,"${name}":null`)
+  else if (isUtf8(bytes)) addString(json, name, bytes, 'text')
+  else addString(json, `${name}Base64`, bytes, 'base64')
+}
+
+function addString(json: JsonPieces, name: string, bytes: Uint8Array, format: Format): void {
+  json.add(`,"${name}":"`)
+  json.addBytes(bytes, format)
+  json.add('"')
 }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { QuorateError } from '../../base/util/index.ts'
 import { cursorOf, offsetsOf } from './cursor.ts'
-import { type Format, recordJson } from './record-json.ts'
+import { type Format, JsonPieces } from './json-pieces.ts'
+import { addRecord } from './record-json.ts'
 import { produceRequestOf, readRequestOf } from './requests.ts'
 import { resultOf } from './routes.ts'
 
@@ -11,7 +12,9 @@ function echo(fields: string, format: Format = 'json'): string {
   const [{ key, value, headers = [] } = {}] = produceRequestOf(`{"topic":"t",${fields}}`).records
   const bytes = typeof value === 'string' ? Buffer.from(value) : value
   const place = { topic: 't', partition: 0, offset: 0, timestamp: 0 }
-  return recordJson({ ...place, key, value: bytes, headers }, format).replace(/^.*?"timestamp":0,|}$/g, '')
+  const json = new JsonPieces()
+  addRecord(json, { ...place, key, value: bytes, headers }, format)
+  return [...json].join('').replace(/^.*?"timestamp":0,|}$/g, '')
 }
 
 test('a record comes back as it was written', () => {
@@ -72,7 +75,8 @@ test('next fits only the topic and the partition that it comes from', () => {
 test('an error says which records may be stored', () => {
   const [refused, lost] = [new QuorateError('timeout', 'late'), new QuorateError('outcome-unknown', 'lost')]
   const stored = { partition: 0, offset: 3 }
-  const told = (...outcomes: Parameters<typeof resultOf>[0]) => JSON.parse(resultOf(outcomes).pieces.join(''))
+  const told = (...outcomes: Parameters<typeof resultOf>[0]) =>
+    JSON.parse([...resultOf(outcomes).pieces].join(''))
   assert.throws(() => told(refused, refused), refused)
   assert.equal(told(stored, refused).outcome, 'partial')
   assert.deepEqual(told(stored, refused).records, [stored, { outcome: 'none', message: 'late' }])

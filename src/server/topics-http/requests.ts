@@ -1,6 +1,7 @@
 import { type OutgoingRecord, offsetAt, type Start } from '../../kafka/client/index.ts'
 import { Fields } from './fields.ts'
-import { type Format, formats, recordFields, recordOf } from './record-json.ts'
+import type { Format } from './json-pieces.ts'
+import { formats, recordFields, recordOf } from './record-json.ts'
 
 const recordsMax = 1_000
 const limitDefault = 100

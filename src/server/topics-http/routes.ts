@@ -86,7 +86,7 @@ export class TopicRoutes {
       const pieces = await readRecords({ shared, own, reserve }, { ...request, waitMs }, decompress)
       // The permission may have ended during the wait.
       this.#check(call, 'read', request.topic)
-      return { status: grpcStatus.ok, pieces }
+      return { status: grpcStatus.ok, pieces, heldBytes: pieces.heldBytes }
     } finally {
       this.#readers.delete(own)
       own.close()
@@ -158,15 +158,17 @@ export function resultOf(outcomes: readonly Outcome[]): JsonResult {
       ? { outcome: each.code === 'outcome-unknown' ? 'unknown' : 'none', message: each.message }
       : each,
   )
-  if (first === undefined) return { status: grpcStatus.ok, pieces: [`${JSON.stringify({ records })}\n`] }
+  if (first === undefined) return resultWith(grpcStatus.ok, { records })
   const status = unknown === undefined ? grpcStatus.aborted : grpcStatus.deadlineExceeded
   const message =
     unknown?.message ?? `${errors.length} of ${outcomes.length} records failed: ${first.message}`
   const outcome = unknown === undefined ? 'partial' : 'unknown'
-  return {
-    status,
-    pieces: [`${JSON.stringify({ error: message, message, code: status, outcome, records })}\n`],
-  }
+  return resultWith(status, { error: message, message, code: status, outcome, records })
+}
+
+function resultWith(status: GrpcStatus, body: object): JsonResult {
+  const text = `${JSON.stringify(body)}\n`
+  return { status, pieces: [text], heldBytes: text.length }
 }
 
 function loginNeeded(): GrpcError {
