@@ -1,10 +1,18 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { LeaderlessCluster } from '../../../test/support/leaderless-cluster.ts'
-import { present, SeededRandom } from '../../base/util/index.ts'
+import { present, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { Scheduler } from '../../testing/simulator/index.ts'
 
 const seeds = Array.from({ length: 10 }, (_, i) => i + 1)
+const takeLock = ['SET', 'lock', 'ada', 'NX']
+/** A majority decides it, but its key stays ordinary. */
+const takeByScript = [
+  'EVAL',
+  "if redis.call('GET', KEYS[1]) then return false end return redis.call('SETEX', KEYS[1], 600, 'taken')",
+  '1',
+  'lock',
+]
 
 async function started(seed: number, count = 2) {
   const scheduler = new Scheduler()
@@ -23,7 +31,7 @@ async function started(seed: number, count = 2) {
 }
 
 /** The other member has acknowledged Ada's lock, and its commit has not reached any other. */
-async function withUncommittedLock(t: TestContext, seed: number, count = 2) {
+async function withUncommittedLock(t: TestContext, seed: number, count = 2, take = takeLock) {
   const members = await started(seed, count)
   const { scheduler, cluster, last, other, store } = members
   const proposer = present(other.running, 'the member runs').store
@@ -38,7 +46,7 @@ async function withUncommittedLock(t: TestContext, seed: number, count = 2) {
     return handle(request)
   })
   const ada = await cluster.connect(other)
-  assert.deepEqual(await scheduler.complete(ada.call('SET', 'lock', 'ada', 'NX')), { status: 'OK' })
+  assert.deepEqual(await scheduler.complete(ada.call(...take)), { status: 'OK' })
   // The acceptor's own attempt to commit finds no majority.
   await scheduler.run(20_000)
   assert.equal(store.data.key('lock'), undefined)
@@ -65,6 +73,27 @@ test('the last member does not give away a lock that the removed one has granted
     await removeOther()
     assert.equal(await scheduler.complete(bob.call('SET', 'lock', 'bob', 'NX')), null, `seed ${seed}`)
   }
+})
+
+test('a script at the last member sees the write of a script that the removed one has acknowledged', async (t) => {
+  for (const seed of seeds) {
+    const { scheduler, cluster, last, removeOther } = await withUncommittedLock(t, seed, 2, takeByScript)
+    const bob = await cluster.connect(last)
+    await removeOther()
+    assert.equal(await scheduler.complete(bob.call(...takeByScript)), null, `seed ${seed}`)
+  }
+})
+
+test('the last member refuses a script while it cannot finish an open round', async (t) => {
+  const { scheduler, cluster, last, store, removeOther } = await withUncommittedLock(t, 1, 2, takeByScript)
+  const bob = await cluster.connect(last)
+  const acceptor = t.mock.method(store, 'handleProposer', () => {
+    throw new QuorateError('overloaded', 'the disk is full')
+  })
+  await removeOther()
+  assert.match(JSON.stringify(await scheduler.complete(bob.call(...takeByScript))), /NOQUORUM/)
+  acceptor.mock.restore()
+  assert.equal(await scheduler.complete(bob.call(...takeByScript)), null)
 })
 
 test('the last member commits the open proposals without a request', async (t) => {
