@@ -54,8 +54,8 @@ export class SimulatedCluster {
   readonly unreachable: Set<ClusterNode> = new Set()
   /** When a server last became the leader. */
   lastElectedAt = 0
-  /** The last node that started from an old copy of its disk. It may not vote until it has caught up. */
-  lastOldCopy: ClusterNode | undefined
+  /** The nodes that have started from an old copy. After a restart, they vote only with a leader or with all others up. */
+  readonly oldCopies: Set<ClusterNode> = new Set()
   /** Called after an event for each node whose raft state it changed: that of the Redis group if it runs, or of group 0. */
   readonly onMoved: Set<(node: ClusterNode, raft: RaftView) => void> = new Set()
   readonly scheduler: Scheduler
@@ -263,7 +263,14 @@ export class SimulatedCluster {
     const areFilesSpared = coreCount < 3 || (this.shared !== undefined && !this.options.consistentRedis)
     // The operator replaces only members of group 0.
     if (node.membership?.isDataMember === true) return false
+    if (this.oldCopies.size > 0 && !this.canElectWithout([node])) return false
     return !areFilesSpared && node.membership?.wipe === 'none' && areWhole && arePresent
+  }
+
+  /** Whether the other nodes have a majority whose disks are neither damaged nor old copies. For runs with fixed members. */
+  canElectWithout(absent: readonly ClusterNode[]): boolean {
+    const sound = this.nodes.filter((node) => !node.isDamaged && !this.oldCopies.has(node))
+    return sound.filter((node) => !absent.includes(node)).length > this.nodes.length / 2
   }
 
   /** Whether the servers run groups beside group 0. Only those know which nodes have everything that is acknowledged in them. */
@@ -386,14 +393,15 @@ export class SimulatedCluster {
   /** Leaves out as many nodes as a majority can do without. Those that may be unable to vote come first. */
   #leaveMinorityOut(): void {
     const count = this.#random.between(1, Math.floor((this.nodes.length - 1) / 2) + 1)
-    // A damaged node may never start again, so it comes before the old copy.
+    // A damaged node may never start again, so it comes before the old copies.
     const rankOf = (node: ClusterNode): number =>
-      node.isDamaged ? 2 : node === this.lastOldCopy ? 1 : this.#random.unit()
+      node.isDamaged ? 2 : this.oldCopies.has(node) ? 1 : this.#random.unit()
     const rank = new Map(this.nodes.map((node) => [node, rankOf(node)]))
     const byRank = [...this.nodes].sort((left, right) => (rank.get(right) ?? 0) - (rank.get(left) ?? 0))
-    // Damaged nodes can take all places. The old copy then stays, and the majority must not depend on its vote.
-    const voters = byRank.slice(count).filter((node) => node !== this.lastOldCopy)
-    for (const node of byRank.slice(0, voters.length > this.nodes.length / 2 ? count : count - 1)) {
+    const absent = byRank.slice(0, count)
+    // With too many old copies, an election needs every node.
+    if (this.oldCopies.size > 0 && !this.canElectWithout(absent)) return
+    for (const node of absent) {
       const how = this.#random.pick(['dead', 'paused', 'cut off', 'hung'] as const)
       this.mark(`left out: ${how}`)
       node.isLeftOut = true

@@ -88,23 +88,38 @@ test('a place takes the rare path only if it is enabled, and never after the clu
 })
 
 test('a minority is left out unless the others would need the vote of an old copy', async () => {
-  for (const [oldCopy, damaged, leftOut] of [
+  for (const [oldCopies, damaged, leftOut] of [
     ['n2', undefined, ['n2']],
     [undefined, 'n1', ['n1']],
     ['n1', 'n1', ['n1']],
     ['n2', 'n1', []],
     ['n2', 'n3', []],
+    ['n1 n2', undefined, []],
   ] as const) {
     const story = new Story(240, { nodes: 3, healsMajority: true })
     const { cluster } = story
     await story.leader()
-    cluster.lastOldCopy = cluster.nodes.find(({ name }) => name === oldCopy)
+    for (const node of cluster.nodes) if (oldCopies?.includes(node.name)) cluster.oldCopies.add(node)
     for (const node of cluster.nodes) node.isDamaged = node.name === damaged
     cluster.heal()
     assert.deepEqual(
       cluster.nodes.filter(({ isLeftOut }) => isLeftOut).map(({ name }) => name),
       leftOut,
     )
+  }
+})
+
+test('beside an old copy, a disk is damaged only if a majority stays sound', async () => {
+  for (const [nodes, expected] of [
+    [3, 'n1'],
+    [5, 'n1 n2 n3 n4 n5'],
+  ] as const) {
+    const story = new Story(240, { nodes })
+    const { cluster } = story
+    for (const node of cluster.nodes) await story.putUntilAnswered([node], `through ${node.name}`)
+    for (const node of cluster.nodes.slice(0, 1)) cluster.oldCopies.add(node)
+    const damageable = cluster.nodes.filter((node) => cluster.mayDamage(node))
+    assert.equal(damageable.map(({ name }) => name).join(' '), expected)
   }
 })
 

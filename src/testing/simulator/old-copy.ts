@@ -14,12 +14,12 @@ export function startFromCopy(cluster: SimulatedCluster, node: ClusterNode, copy
   const mayStart = untilHarmless(cluster, node)
   const attempt = (left: number): void => {
     if (node.life !== undefined || node.membership !== membership) return
-    const isHarmless = mayStart()
+    const isHarmless = mayStart() && (!cluster.hasDamage || cluster.canElectWithout([node]))
     if (isHarmless) {
       node.machine.disk.restore(copy)
       // The copy does not contain the state store. The node rebuilds it from snapshot and log.
       membership.data = {}
-      cluster.lastOldCopy = node
+      cluster.oldCopies.add(node)
       cluster.mark('old-copy-started')
     }
     if (isHarmless || left === 0) cluster.restart(node)
