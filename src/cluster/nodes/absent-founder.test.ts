@@ -49,3 +49,13 @@ test('a new cluster takes users without a member that has never started', async 
   await cluster.scheduler.complete(catalog.update(5_000, plan))
   assert.ok(access.control.user(rootUser))
 })
+
+test('the cluster version rises after the removal of the member that has held it back', async () => {
+  const cluster = await startTwoOfThree()
+  const { group } = cluster.wired('n1').node
+  const absent = group.members().find(({ peerUrls }) => peerUrls.includes('http://n3:2380'))
+  assert.ok(absent)
+  assert.equal(group.status().clusterVersion, 1)
+  await cluster.scheduler.complete(group.removeMember(absent.id, { timeoutMs: 5_000 }))
+  await cluster.until(() => group.status().clusterVersion === 3, 'the version rises', 5_000)
+})

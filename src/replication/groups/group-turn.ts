@@ -222,6 +222,7 @@ export class GroupTurn<Result> {
     changes.promoteReadyLearner()
     changes.cancelAbandonedRemoval()
     changes.raiseVersionOfStarted()
+    changes.raiseVersionAfterRemoval()
   }
 
   #roleChanged(change: { role: Role; term: number; leader: NodeId; cause: string }): void {

@@ -35,6 +35,7 @@ import {
   type PublishedFacts,
   readyToPromote,
   withoutRemoval,
+  withRaisedVersion,
   withVersion,
   withVersionOfStarted,
 } from './membership.ts'
@@ -260,6 +261,13 @@ export class MemberChanges {
     const { list } = this.#options.applied
     if (list.members.every(({ commandVersion }) => commandVersion > 0)) return
     const raised = withVersionOfStarted(list, this.view)
+    if (raised !== list) this.#proposeAtTick(raised)
+  }
+
+  /** Called at each tick. The change that removes a member cannot raise the version, because that member still counts. */
+  raiseVersionAfterRemoval(): void {
+    const { list } = this.#options.applied
+    const raised = list.removed.length === 0 ? list : withRaisedVersion(list)
     if (raised !== list) this.#proposeAtTick(raised)
   }
 

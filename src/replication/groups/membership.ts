@@ -65,7 +65,7 @@ export function changeMemberList(
  * Raises the cluster version to the lowest command version of all members. A member that has not published its version has 0,
  * so nothing is raised before it does. A leaving member counts too: until its removal is committed, it may even lead.
  */
-function withRaisedVersion(list: MemberList): MemberList {
+export function withRaisedVersion(list: MemberList): MemberList {
   const { members, leaving } = list
   const lowest = Math.min(
     automaticVersionMax,
