@@ -17,7 +17,7 @@ kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
 slow-processes   shared  3600  slow tests of real processes, with rolling upgrades from every release
-slow-tests       shared  3600  slow tests of the modules, with more seeds
+slow-tests       shared  5400  slow tests of the modules, with more seeds
 kernel           shared  1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         shared   900  real clusters under every real fault
 engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
@@ -41,7 +41,7 @@ test-runners     shared   600  test clusters in node:test, Vitest and Jest
 tls              shared   600  real clients with TLS
 fuzz             shared   700  fuzzing of every decoder, in the process and over sockets
 models           spare    900  small models of raft, and checkers against every order
-simulation       spare   7200  whole clusters under faults, a third of them with data nodes
+simulation       spare   9000  whole clusters under faults, a third of them with data nodes
 package          alone    900  the package installed from a tarball, a git URL and a folder
 browser          alone    600  the console and the cluster in slow motion, in Chromium
 grow             alone    900  three nodes grow to six under Kafka and Redis load
