@@ -19,7 +19,7 @@ services:
   n1:
     <<: *member
     volumes: ["n1:/var/lib/quorate", "./secrets:/etc/quorate:ro,z"]
-    ports: ["2379:2379", "9092:9092", "6379:6379"]
+    ports: ["2379:2379", "9092:9092", "6379:6379", "26380:26379"]
     environment:
       <<: *cluster
       QUORATE_NAME: n1
@@ -27,10 +27,11 @@ services:
       QUORATE_ADVERTISE_CLIENT_URLS: https://${ADDRESS:?set it to the address of this machine}:2379
       QUORATE_ADVERTISE_KAFKA_URLS: SASL_SSL://${ADDRESS}:9092
       QUORATE_ADVERTISE_REDIS_URLS: rediss://${ADDRESS}:6379
+      QUORATE_ADVERTISE_REDIS_SENTINEL_URL: rediss://${ADDRESS}:26380
   n2:
     <<: *member
     volumes: ["n2:/var/lib/quorate", "./secrets:/etc/quorate:ro,z"]
-    ports: ["22379:2379", "19092:9092", "16379:6379"]
+    ports: ["22379:2379", "19092:9092", "16379:6379", "26381:26379"]
     environment:
       <<: *cluster
       QUORATE_NAME: n2
@@ -38,10 +39,11 @@ services:
       QUORATE_ADVERTISE_CLIENT_URLS: https://${ADDRESS}:22379
       QUORATE_ADVERTISE_KAFKA_URLS: SASL_SSL://${ADDRESS}:19092
       QUORATE_ADVERTISE_REDIS_URLS: rediss://${ADDRESS}:16379
+      QUORATE_ADVERTISE_REDIS_SENTINEL_URL: rediss://${ADDRESS}:26381
   n3:
     <<: *member
     volumes: ["n3:/var/lib/quorate", "./secrets:/etc/quorate:ro,z"]
-    ports: ["32379:2379", "29092:9092", "26379:6379"]
+    ports: ["32379:2379", "29092:9092", "26379:6379", "26382:26379"]
     environment:
       <<: *cluster
       QUORATE_NAME: n3
@@ -49,5 +51,6 @@ services:
       QUORATE_ADVERTISE_CLIENT_URLS: https://${ADDRESS}:32379
       QUORATE_ADVERTISE_KAFKA_URLS: SASL_SSL://${ADDRESS}:29092
       QUORATE_ADVERTISE_REDIS_URLS: rediss://${ADDRESS}:26379
+      QUORATE_ADVERTISE_REDIS_SENTINEL_URL: rediss://${ADDRESS}:26382
 
 volumes: { n1: {}, n2: {}, n3: {} }

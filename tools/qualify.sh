@@ -28,6 +28,7 @@ streams          shared   900  stream workers at Quorate and Kafka while workers
 run-command      shared   900  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
 redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 redis-apps       shared   900  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
+redis-sentinel   shared   900  six Sentinel clients with TLS and users, while each node is killed
 redis-shards     shared   900  clients of Redis Cluster and BullMQ while shards split and move
 redis-compare    shared   900  commands and scripts with the replies of Redis
 redis-split      shared   600  Redis clients on both sides of a network partition
@@ -114,17 +115,20 @@ stage_redis_shards() {
   suite test/clients/redis/sharded.ts
 }
 
-stage_redis_apps() {
+stage_redis_apps() { suite_with_job_queues test/clients/redis/applications.ts; }
+stage_redis_sentinel() { suite_with_job_queues test/clients/redis/sentinel.ts; }
+
+suite_with_job_queues() {
   need_redis
   need_debian ruby-sidekiq
   cached celery-5.7.0-rq-3.1.0-django-5.2.20 pip install -q --root-user-action=ignore 'celery[redis]==5.7.0' rq==3.1.0 django==5.2.20 --target
-  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-5.2.20 suite test/clients/redis/applications.ts
+  PYTHONPATH=$tools/celery-5.7.0-rq-3.1.0-django-5.2.20 suite "$1"
 }
 
 stage_redis_failover() {
   need_redis
   # After a first failover, one host of Redis Cluster can have two primaries, and may not survive a second.
-  npm run redis:failover -- --systems quorate,sentinel,cluster --rounds 1
+  npm run redis:failover -- --systems quorate,quorate-sentinel,sentinel,cluster --rounds 1
 }
 
 stage_tls() { suite test/clients/tls.ts; }

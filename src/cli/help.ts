@@ -74,6 +74,8 @@ Usage:
         URLs to listen on for Redis clients, one for each node (default: ports 6379, 16379 and 26379 of 127.0.0.1)
   --listen-redis-cluster-urls URL,URL,URL
         The same for Redis Cluster (default, unless --listen-redis-urls is set: ports 7379, 17379 and 27379 of 127.0.0.1)
+  --listen-redis-sentinel-urls URL,URL,URL
+        The same for Sentinel (default, unless --listen-redis-urls is set: ports 26380, 26381 and 26382 of 127.0.0.1)
   --listen-schema-registry-urls URL,URL,URL
         For the schema registry (default, unless --listen-client-urls is set: ports 8081, 18081 and 28081 of 127.0.0.1)
   --listen-metrics-urls URL,URL,URL

@@ -139,8 +139,8 @@ export class WiredCluster {
   }
 
   /** Error `connect-failed`. */
-  connect({ name }: StoryNode): Promise<RedisConnection> {
-    return RedisConnection.open(this.scheduler, this.#clients, { host: name, port: redisPort })
+  connect({ name }: StoryNode, port: number = redisPort): Promise<RedisConnection> {
+    return RedisConnection.open(this.scheduler, this.#clients, { host: name, port })
   }
 
   /** Runs commands on one connection, and resolves with their replies. Each is split at its spaces. */

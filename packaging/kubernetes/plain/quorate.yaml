@@ -10,6 +10,7 @@ spec: # Clients connect here, to the members that are ready.
     - { name: client, port: 2379 }
     - { name: kafka, port: 9092 }
     - { name: redis, port: 6379 }
+    - { name: sentinel, port: 26379 }
 ---
 apiVersion: v1
 kind: Service
@@ -26,6 +27,7 @@ spec: # Gives each member a name. Members must find each other before any of the
     - { name: metrics, port: 2381 }
     - { name: kafka, port: 9092 }
     - { name: redis, port: 6379 }
+    - { name: sentinel, port: 26379 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -101,6 +103,7 @@ spec:
                 value: "kafka://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:9092",
               }
             - { name: QUORATE_LISTEN_REDIS_URLS, value: "redis://0.0.0.0:6379" }
+            - { name: QUORATE_LISTEN_REDIS_SENTINEL_URLS, value: "redis://0.0.0.0:26379" }
             - name: QUORATE_ADVERTISE_REDIS_URLS
               value: redis://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
           ports:
@@ -109,6 +112,7 @@ spec:
             - { name: metrics, containerPort: 2381 }
             - { name: kafka, containerPort: 9092 }
             - { name: redis, containerPort: 6379 }
+            - { name: sentinel, containerPort: 26379 }
           startupProbe: # a start reads the whole state before the port opens
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 5

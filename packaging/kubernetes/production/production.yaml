@@ -30,6 +30,7 @@ spec:
             - name: QUORATE_ADVERTISE_KAFKA_URLS
               value: SASL_SSL://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:9092
             - { name: QUORATE_LISTEN_REDIS_URLS, value: "rediss://0.0.0.0:6379" }
+            - { name: QUORATE_LISTEN_REDIS_SENTINEL_URLS, value: "rediss://0.0.0.0:26379" }
             - name: QUORATE_ADVERTISE_REDIS_URLS
               value: rediss://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
             # Older versions of keys are deleted. Without this, their history grows until the disk is full.

@@ -38,6 +38,7 @@ spec:
                 value: "SSL://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:9092",
               }
             - { name: QUORATE_LISTEN_REDIS_URLS, value: "rediss://0.0.0.0:6379" }
+            - { name: QUORATE_LISTEN_REDIS_SENTINEL_URLS, value: "rediss://0.0.0.0:26379" }
             - name: QUORATE_ADVERTISE_REDIS_URLS
               value: rediss://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
           volumeMounts:

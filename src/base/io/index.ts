@@ -4,6 +4,7 @@
  * generator, so it runs the same product code.
  */
 
+export { advertisedAs, isLoopback } from './addresses.ts'
 export { type NodeBudget, type Shortage, unlimitedBudget, type Writer } from './budget.ts'
 export type { DatagramSocket, Datagrams } from './datagrams.ts'
 export type { Disk, DiskFile, OpenOptions } from './disk.ts'

@@ -22,6 +22,8 @@ const kafkaPorts = [9092, 19092, 29092]
 const kafkaUrls = kafkaPorts.map((port) => `kafka://127.0.0.1:${port}?optional`)
 const redisPorts = [6379, 16379, 26379]
 const redisClusterPorts = [7379, 17379, 27379]
+/** Sentinel's usual port, 26379, is the Redis port of the third node. */
+const sentinelPorts = [26380, 26381, 26382]
 const registryPorts = [8081, 18081, 28081]
 /** Flags that take one URL per node, with their defaults. */
 const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
@@ -33,6 +35,7 @@ const urlFlags: ReadonlyMap<FlagName, readonly string[]> = new Map([
   ['listen-kafka-urls', kafkaUrls],
   ['listen-redis-urls', ['', '', '']],
   ['listen-redis-cluster-urls', ['', '', '']],
+  ['listen-redis-sentinel-urls', ['', '', '']],
   ['listen-schema-registry-urls', ['', '', '']],
 ])
 /** Flags that `quorate cluster` sets for each node. Users cannot set them. */
@@ -44,6 +47,7 @@ const reservedFlags: readonly FlagName[] = [
   'advertise-kafka-urls',
   'advertise-redis-urls',
   'advertise-redis-cluster-url',
+  'advertise-redis-sentinel-url',
   'advertise-schema-registry-url',
   'force-new-cluster',
   'join',
@@ -56,6 +60,7 @@ const overrides: readonly string[] = [
     '--advertise-kafka-urls=',
     '--advertise-redis-urls=',
     '--advertise-redis-cluster-url=',
+    '--advertise-redis-sentinel-url=',
     '--advertise-schema-registry-url=',
     '--peer-dial=',
     '--join=',
@@ -82,8 +87,10 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
   const freeRedisPorts = await freePorts(redisPorts)
   const silentUrls = redisUrls.filter((_, i) => !freeRedisPorts.includes(redisPorts[i] as number))
   // Who moves or closes the ports of Redis expects no further ones.
-  if (!values.given.has('listen-redis-urls'))
+  if (!values.given.has('listen-redis-urls')) {
     defaults.set('listen-redis-cluster-urls', await optionalUrls('redis', redisClusterPorts))
+    defaults.set('listen-redis-sentinel-urls', await optionalUrls('redis', sentinelPorts))
+  }
   // The same holds for the client ports, which also serve the schema registry.
   if (!values.given.has('listen-client-urls'))
     defaults.set('listen-schema-registry-urls', await optionalUrls('http', registryPorts))
@@ -124,7 +131,7 @@ export async function runCluster(clusterArgs: readonly string[]): Promise<void> 
     if (isStopping) return
   }
   const serving = plans.filter((_, i) => !nodes[i]?.hasFailed)
-  say(welcome(serving, plans, silentUrls))
+  say(welcome(serving, plans, silentUrls, values['redis-sentinel-name']))
   if (log !== undefined) log.level = 'debug'
 }
 
@@ -210,6 +217,7 @@ function planNodes(
       kafkaUrl,
       redisUrl,
       redisClusterUrl,
+      sentinelUrl: urlOf('listen-redis-sentinel-urls', i),
       registryUrl: urlOf('listen-schema-registry-urls', i),
       args,
       isVoter,
@@ -242,6 +250,7 @@ function welcome(
   plans: readonly NodePlan[],
   all: readonly NodePlan[],
   silentUrls: readonly string[],
+  masterName: string,
 ): string {
   const endpoints = plans
     .filter(({ isVoter }) => isVoter)
@@ -254,6 +263,10 @@ function welcome(
   const [, redisPort] = /:(\d+)(?:,|$)/.exec(redis) ?? []
   const redisText = redis || `not served, because the ports ${redisPorts.join(', ')} are in use`
   const sharded = placesOf(plans.map((plan) => plan.redisClusterUrl).filter((url) => url !== ''))
+  const sentinels = placesOf(
+    plans.flatMap(({ sentinelUrl, redisUrl }) => (silentUrls.includes(redisUrl) ? [] : sentinelUrl || [])),
+  )
+  const sentinelLine = sentinels && `\n  Sentinel:  ${sentinels} (master ${masterName})`
   const registry =
     plans.flatMap(({ registryUrl }) => registryUrl.replace('?optional', '') || []).join(',') ||
     `${plans[0]?.clientUrl.replace(/\/$/, '')}${schemaRegistryPath}`
@@ -293,7 +306,7 @@ function welcome(
   Console:   ${plans[0]?.clientUrl.replace(/\/?$/, '/')}
   etcd API:  ${endpoints}
   Kafka:     ${kafkaText}
-  Redis:     ${redisText}${sharded && `\n  Sharded:   ${sharded} (redis-cli -c)`}
+  Redis:     ${redisText}${sentinelLine}${sharded && `\n  Sharded:   ${sharded} (redis-cli -c)`}
   Schemas:   ${registry}
 
   Try it with any etcd client, for example Debian's etcd-client:

@@ -22,6 +22,7 @@ export interface NodePlan {
   /** The same for Redis clients. */
   readonly redisUrl: string
   readonly redisClusterUrl: string
+  readonly sentinelUrl: string
   readonly registryUrl: string
   /** The arguments of its process. */
   readonly args: readonly string[]

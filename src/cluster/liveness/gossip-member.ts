@@ -126,6 +126,11 @@ export class GossipMember {
     this.#entries.set(key, value)
   }
 
+  /** An entry of this member. */
+  told(key: string): string | undefined {
+    return this.#entries.get(key)
+  }
+
   /** Takes the message of another member, and returns the replies. Errors: those of `decodeMessage`. */
   async respond(bytes: Uint8Array): Promise<Uint8Array> {
     const message = decodeMessage(bytes)

@@ -33,6 +33,8 @@ export const rpcKinds = {
   shardAdmin: 38,
   shardMessages: 39,
   shardAddress: 40,
+  redisAddress: 43,
+  sentinelAddress: 44,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

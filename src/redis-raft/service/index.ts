@@ -18,12 +18,13 @@
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
  * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `roll-calls` with `waking`, `stall-watch`, `follower-reads`,
- * `group-entry`, `read-image`, `freeze`. For nodes without a replica:
+ * `group-entry`, `read-image`, `freeze`, `endpoints`. For nodes without a replica:
  * `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'
 export { ConsistentRedis } from './consistent-redis.ts'
+export { Endpoints } from './endpoints.ts'
 export { encodeGroupEntry, groupEntryName, redisGroupNumber } from './group-entry.ts'
 export { RedisGroup, type RedisGroupOptions, refusalOf } from './redis-group.ts'
 export { withStreamEnds } from './stream-ends.ts'

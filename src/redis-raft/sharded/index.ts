@@ -13,7 +13,7 @@
  * 4. Routing, elections and the first steps of a child need no core.
  * 5. While the leaders stay, the commands without keys cover each shard at exactly one node.
  *
- * Files in reading order: `sharded-redis`, `slots-entry`, `first-shards`, `shard-map`, `endpoints`, `sharded-store`, `own-slots`,
+ * Files in reading order: `sharded-redis`, `slots-entry`, `first-shards`, `shard-map`, `sharded-store`, `own-slots`,
  * `measured-shards`, `shard-channels` with `relay`, `shard-images`.
  */
 export type { SavedShard } from './shard-images.ts'

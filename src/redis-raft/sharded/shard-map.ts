@@ -9,8 +9,7 @@ import {
   topologyOf,
 } from '../../redis/slots/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
-import type { RedisGroup } from '../service/index.ts'
-import type { Endpoints } from './endpoints.ts'
+import type { Endpoints, RedisGroup } from '../service/index.ts'
 
 interface ShardMapOptions {
   readonly self: NodeId

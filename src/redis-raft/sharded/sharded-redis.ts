@@ -9,27 +9,23 @@ import type {
   ReplicaShape,
   Splitter,
 } from '../../cluster/placement/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import type {
-  Backend,
-  Client,
-  ConsistentDatabases,
-  ConsistentStore,
-  Sharding,
-} from '../../redis/server/index.ts'
+import type { Client, ConsistentDatabases, ConsistentStore, Sharding } from '../../redis/server/index.ts'
+import { emptyBackend } from '../../redis/server/index.ts'
 import type { ShardStart, SlotRange, SlotTable } from '../../redis/slots/index.ts'
 import { slotOf } from '../../redis/structures/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { encodeSplit } from '../log/index.ts'
 import {
   ClientStore,
+  Endpoints,
   RedisGroup,
   type RedisGroupOptions,
   refusalOf,
   waitMsMax,
   withStreamEnds,
 } from '../service/index.ts'
-import { Endpoints } from './endpoints.ts'
 import { createShards, type FirstShardsOptions } from './first-shards.ts'
 import { MeasuredShards } from './measured-shards.ts'
 import { ShardChannels } from './shard-channels.ts'
@@ -76,7 +72,7 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     const { node, server, catalog, replicas, splits, random } = options
     const { held } = this
     const common = { ...options, self: node.group.nodeId, held }
-    const endpoints = new Endpoints(common)
+    const endpoints = new Endpoints({ ...common, entry: 'redis-cluster', kind: rpcKinds.shardAddress })
     const map = new ShardMap({ ...common, endpoints })
     this.#options = options
     this.random = random
@@ -92,7 +88,7 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     }
     server.admin.measure('consistent', this.#measured)
     server.attach(this)
-    server.open(backendOf(this.#channels))
+    server.open(emptyBackend((message) => this.#channels.broadcast(message)))
     replicas.host(this.#kind())
     this.#stopListening = [
       splits.onChange(() => this.#learn()),
@@ -293,35 +289,4 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
 
 function childOf({ child, part }: PendingSplit): ShardStart {
   return { group: child, first: (part as { readonly first: number }).first }
-}
-
-/** The connections themselves have no data and wait for no disk: all keys are in the shards. */
-function backendOf(channels: ShardChannels): Backend {
-  const nothing = (): void => undefined
-  return {
-    database: {
-      start: () => ({ error: 'ERR This port has no always-writable database' }),
-      atOnce: (run) => run(),
-    },
-    storage: {
-      isDurable: true,
-      isDiskBehind: false,
-      isStalled: false,
-      followKeys: nothing,
-      followStalls: nothing,
-      prefetch: nothing,
-      hold: () => nothing,
-      whenDurable: (callback) => callback(),
-      watch: () => {
-        throw new QuorateError('unimplemented', 'this port has no always-writable database')
-      },
-    },
-    peers: {
-      isAlone: () => false,
-      isSharded: () => true,
-      isLoading: () => false,
-      broadcast: (message) => channels.broadcast(message),
-      waitForReplicas: () => 0,
-    },
-  }
 }

@@ -6,6 +6,7 @@ import { mayGrow, type Watch } from '../commands/index.ts'
 import type { FrozenDataset } from '../dataset/index.ts'
 import { systemDatabase } from '../dataset/index.ts'
 import type { Scripts } from '../scripting/index.ts'
+import type { Endpoint } from '../slots/index.ts'
 import type { Blocking } from './blocking.ts'
 import { type Channels, type Message, type Subscriber, Subscriptions } from './channels.ts'
 import { ClientStatus, type LinkDescription } from './client-status.ts'
@@ -15,6 +16,7 @@ import type { Login } from './login.ts'
 import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
 import { Request } from './request.ts'
+import type { Sentinel } from './sentinel-port.ts'
 import type { Sharding } from './sharding.ts'
 import type { ConsistentBackend, ConsistentStore, Database, Peers, SideSession, SlotKeys } from './store.ts'
 import type { Tracking } from './tracking.ts'
@@ -58,6 +60,10 @@ export interface ServerState {
   isTooMuch(bytes: number): boolean
   /** Undefined: there is only the always-writable database 0. */
   readonly consistent: ConsistentDatabases | undefined
+  /** Only for the server of the Sentinel port. */
+  readonly sentinel: Sentinel | undefined
+  /** The master, while this node is to call itself a replica. It accepts writes all the same. */
+  followed(): Endpoint | undefined
   readonly admin: Administration
   readonly turns: Turns
   readonly budget: NodeBudget

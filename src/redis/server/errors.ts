@@ -14,3 +14,5 @@ export function unknownSubcommand(name: string, action: string): Reply {
     error: `ERR unknown subcommand or wrong number of arguments for '${action}'. Try ${name.toUpperCase()} HELP.`,
   }
 }
+
+export const noLogin: { readonly error: string } = { error: 'NOAUTH Authentication required.' }

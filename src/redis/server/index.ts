@@ -27,7 +27,7 @@
  *
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
  * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`. The web console: `visit`.
- * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
+ * Sentinel: `sentinel-port`, `empty-backend`. Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `blocking-commands` with `blocking`, `waiting-clients`, `time-left` and `pending-input`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
  * MIGRATE: `migrate-request`, `migration`, `migrate-target`.
@@ -41,6 +41,7 @@ export { waitMsMax } from './blocking-commands.ts'
 export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from './channels.ts'
 export type { Client, ConsistentDatabases, Frozen, ServerState } from './client.ts'
 export { KeyCount } from './counts.ts'
+export { emptyBackend } from './empty-backend.ts'
 export { holdsTooMuch } from './errors.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
@@ -50,6 +51,7 @@ export { Pipeline } from './pipeline.ts'
 export { noticeKinds, type SharedChannels } from './publisher.ts'
 export { commonSlot, Request } from './request.ts'
 export { withScriptSource } from './script-commands.ts'
+export { accessAtSentinel, type Sentinel } from './sentinel-port.ts'
 export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
 export { crossSlot, type Sharding, spansShards } from './sharding.ts'
 export { type PipelineCall, StandIn } from './stand-in.ts'

@@ -4,6 +4,7 @@ import { type Steps, stepsOf } from '../../base/util/index.ts'
 import type { CommandStatistics } from '../admin/index.ts'
 import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { type SentinelView, sentinelFields } from '../sentinel/index.ts'
 import type { Client, ServerState } from './client.ts'
 import { withAllStatistics } from './command-statistics.ts'
 import { Request } from './request.ts'
@@ -18,8 +19,15 @@ export const redisVersion = '7.0.0'
 /** The average TTL is that of so many keys. */
 const ttlSampleCount = 16
 
-/** In the order of the reply. Those with `isExtra` must be asked for. */
-const sections: readonly { name: string; isExtra?: true; read(client: Client): Fields | Steps<Fields> }[] = [
+interface Section {
+  readonly name: string
+  /** It must be asked for. */
+  readonly isExtra?: true
+  read(client: Client): Fields | Steps<Fields>
+}
+
+/** In the order of the reply. */
+const sections: readonly Section[] = [
   { name: 'Server', read: ({ server }) => serverFields(server) },
   { name: 'Clients', read: ({ server }) => clientFields(server) },
   { name: 'Memory', read: ({ server }) => memoryFields(server) },
@@ -64,7 +72,8 @@ function* describeNode(client: Client, names: readonly string[]): Steps<readonly
     names.length === 0 ? ['default'] : names.map((name) => name.slice(0, 16).toLowerCase()),
   )
   const texts: string[] = []
-  for (const { name, isExtra, read } of sections) {
+  const { sentinel } = client.server
+  for (const { name, isExtra, read } of sentinel ? sectionsOfSentinel(sentinel.view) : sections) {
     const groups = [name.toLowerCase(), 'all', 'everything', ...(isExtra ? [] : ['default'])]
     if (!groups.some((group) => wanted.has(group))) continue
     texts.push(textOf(name, yield* stepsOf(read(client))))
@@ -77,7 +86,21 @@ function textOf(section: string, fields: Fields): string {
   return `# ${section}\r\n${known.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
 }
 
-export function modeOf({ consistent }: ServerState): string {
+function sectionsOfSentinel(view: SentinelView): readonly Section[] {
+  const common = sections.filter(({ name }) => name === 'Server' || name === 'Clients')
+  return [...common, { name: 'Sentinel', read: () => sentinelFields(view) }]
+}
+
+/** The reply to ROLE. */
+export function roleOf({ sentinel, followed }: ServerState): Reply {
+  if (sentinel !== undefined) return ['sentinel', [sentinel.view.name]]
+  const master = followed()
+  if (master === undefined) return ['master', 0, []]
+  return ['slave', master.host, master.port, master.isUp ? 'connected' : 'connect', 0]
+}
+
+export function modeOf({ consistent, sentinel }: ServerState): string {
+  if (sentinel !== undefined) return 'sentinel'
   return consistent?.sharding === undefined ? 'standalone' : 'cluster'
 }
 
@@ -167,11 +190,18 @@ function statisticsFields(client: Client): Fields {
   }
 }
 
-/** Every node takes writes, so clients must see a master. The other fields are about the log of the consistent databases. */
-function replicationFields({ admin }: ServerState): Fields {
+/** Every node takes writes, so by default clients see a master. The last fields are about the consistent databases. */
+function replicationFields({ admin, followed }: ServerState): Fields {
+  const master = followed()
   const { role, term, appliedIndex = 0 } = admin.options.groupStatus?.() ?? {}
   return {
-    role: 'master',
+    role: master === undefined ? 'master' : 'slave',
+    ...(master && {
+      master_host: master.host,
+      master_port: master.port,
+      master_link_status: master.isUp ? 'up' : 'down',
+      slave_read_only: 0,
+    }),
     connected_slaves: 0,
     master_repl_offset: appliedIndex,
     raft_role: role,

@@ -18,7 +18,7 @@ import {
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { notAllowed } from './errors.ts'
+import { noLogin, notAllowed } from './errors.ts'
 import { type Need, needsOf } from './needs.ts'
 import type { Request } from './request.ts'
 
@@ -51,7 +51,6 @@ type Refusal = { readonly error: string }
 /** Clients that send only a password mean this user. */
 const defaultUser = 'default'
 const searchedNeedsMax = 512
-const noLogin: Refusal = { error: 'NOAUTH Authentication required.' }
 const wrongPassword: Reply = { error: 'WRONGPASS invalid username-password pair or user is disabled.' }
 const noPassword: Reply = {
   error: [

@@ -63,6 +63,10 @@ export interface RedisServerOptions extends AdministrationOptions {
   readonly heldBytesMax?: number
   /** Where MIGRATE may connect. Default: nowhere. */
   readonly targetRule?: TargetRule
+  /** Makes it the server of the Sentinel port. */
+  readonly sentinel?: ServerState['sentinel']
+  /** Default: it always calls itself a master. */
+  readonly followed?: ServerState['followed']
 }
 
 /** A batch for the client of any node. That node has checked the login. */
@@ -289,6 +293,8 @@ export class RedisServer {
       writtenBytes,
       isTooMuch,
       consistent: this.#consistent,
+      sentinel: this.#options.sentinel,
+      followed: () => this.#options.followed?.(),
       turns: this.#turns,
       budget: this.#budget,
       blocking: new Blocking(time, databaseOf, this.#waits),

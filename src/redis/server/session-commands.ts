@@ -7,7 +7,7 @@ import type { Client } from './client.ts'
 import { clientNameError, isClientName } from './client-command.ts'
 import { syntaxError } from './errors.ts'
 import { functionSubcommands } from './function-commands.ts'
-import { modeOf, redisVersion } from './information.ts'
+import { modeOf, redisVersion, roleOf } from './information.ts'
 import type { Request } from './request.ts'
 import { scriptSubcommands } from './script-cache-commands.ts'
 import { ok, type Replies, type Work } from './store.ts'
@@ -38,7 +38,7 @@ const handlers: Readonly<Record<string, Handler>> = {
   READWRITE: (client) => allowStaleReads(client, false),
   REPLCONF: (client, args) => [configureSync(client, args)],
   QUIT: quit,
-  ROLE: () => [['master', 0, []]],
+  ROLE: ({ server }) => [roleOf(server)],
   // An OK would make an operator believe that there is a backup.
   SAVE: () => [noSave],
   BGSAVE: () => [noSave],
@@ -122,7 +122,9 @@ function greet(client: Client, version: 2 | 3, name = client.name): Reply {
   client.name = name
   client.version = version
   const facts = ['server', 'redis', 'version', redisVersion, 'proto', version, 'id', client.link.id]
-  return { map: [...facts, 'mode', modeOf(client.server), 'role', 'master', 'modules', []] }
+  const { server } = client
+  const role = server.sentinel ? [] : ['role', server.followed() === undefined ? 'master' : 'replica']
+  return { map: [...facts, 'mode', modeOf(server), ...role, 'modules', []] }
 }
 
 export function select(client: Client, index: string): Reply {

@@ -11,6 +11,7 @@ import { observed, rejected } from './observation.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
 import { executeWithLibraries } from './replicated-scripts.ts'
 import type { Request } from './request.ts'
+import { runAtSentinel } from './sentinel-port.ts'
 import { crossesModes, runSessionCommand, select } from './session-commands.ts'
 import { refusalAtNode } from './sharding.ts'
 import { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
@@ -71,6 +72,9 @@ export class Session {
   /** Call it in a task of `Turns`, and only after the previous request has settled. It may reject with a QuorateError. */
   run(request: Request, ignoresPause = false): Replies {
     const { client } = this
+    const { sentinel } = client.server
+    const atSentinel = sentinel && runAtSentinel(sentinel, client, request)
+    if (atSentinel !== undefined) return atSentinel
     if (!ignoresPause && this.#isPaused(request))
       return waitForPause(client, this.#runWith(request), (mayRun) => this.run(request, mayRun))
     return this.#lacksLease(request) ? this.#runAfterLease(request) : this.#runLeased(request)

@@ -1,5 +1,5 @@
 import type { NetworkInterfaceInfo } from 'node:os'
-import type { Address } from '../../base/io/index.ts'
+import { type Address, isLoopback } from '../../base/io/index.ts'
 import { parseAddress, urlOf } from '../../replication/groups/index.ts'
 import { isWildcard } from '../wiring/index.ts'
 
@@ -79,8 +79,4 @@ export function reachableHost(peers: readonly Address[], interfaces: Interfaces)
     .filter(({ internal, address }) => !internal && !/^(?:169\.254\.|fe80:)/i.test(address))
   const first = external.find(({ family }) => family === 'IPv4') ?? external[0]
   return first?.address ?? '127.0.0.1'
-}
-
-export function isLoopback({ host }: Address): boolean {
-  return host === 'localhost' || host === '::1' || host.startsWith('127.')
 }

@@ -1,12 +1,13 @@
 import { networkInterfaces } from 'node:os'
 import type { LogLevel } from '../../base/io/index.ts'
+import { isLoopback } from '../../base/io/index.ts'
 import { readDurationMs } from '../../base/util/index.ts'
 import type { BrowserRules } from '../../etcd/gateway/index.ts'
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../../kafka/webhook-rules/index.ts'
 import { parseAddress } from '../../replication/groups/index.ts'
 import type { CompactionPolicy, NodeConfig } from '../wiring/index.ts'
-import { advertisedClientUrls, advertisedRedis, type ClientAddress, isLoopback } from './advertised-urls.ts'
+import { advertisedClientUrls, advertisedRedis, type ClientAddress } from './advertised-urls.ts'
 import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import {
@@ -23,7 +24,7 @@ import { withJoinDefaults } from './join-defaults.ts'
 import { kafkaAddresses, kafkaSettings } from './kafka-config.ts'
 import { dialAddresses, initialCluster, joinedMembers, peerListeners } from './peer-config.ts'
 import { placementSettingsOf } from './placement-flags.ts'
-import { redisAddresses, redisConfigOf } from './redis-config.ts'
+import { redisAddresses, redisConfigOf, sentinelConfigOf, withSentinelDefault } from './redis-config.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
 import { type SchemaRegistryConfig, schemaRegistryAddresses, schemaRegistryOf } from './schema-registry.ts'
 import { initialRootOf, withTlsDirectory } from './secure-start.ts'
@@ -64,7 +65,9 @@ const progressNotifyMsMin = 100
 
 /** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
 export function configFromFlags(flags: FlagValues): ServerConfig {
-  const values = withTlsDirectory(withoutOtherRoles(withJoinDefaults(flags, networkInterfaces())))
+  const values = withTlsDirectory(
+    withoutOtherRoles(withJoinDefaults(withSentinelDefault(flags), networkInterfaces())),
+  )
   const description = nodeDescriptionOf(values)
   const clientAddresses = clientUrls(values, 'listen-client-urls')
   if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')
@@ -96,7 +99,14 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     throw invalid(values, 'listen-kafka-urls', text)
   }
   const redis = redisConfigOf(values, peerUrls)
+  const redisAddress = advertisedRedis(
+    [...redisAddresses(values, 'advertise-redis-urls'), ...redis.redisAddresses],
+    advertised.urls,
+    networkInterfaces(),
+  )
+  const redisSentinel = sentinelConfigOf(values, redisAddress, peerUrls)
   const listeners = {
+    'listen-redis-sentinel-urls': redisSentinel?.port?.addresses ?? [],
     'listen-redis-cluster-urls': redis.redisCluster?.addresses ?? [],
     'listen-kafka-urls': kafkaListen,
     'listen-redis-urls': redis.redisAddresses,
@@ -140,11 +150,8 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     advertisedKafka: kafka.urls.map(parseAddress)[0],
     kafkaSettings: kafkaSettings(values),
     ...redis,
-    advertisedRedis: advertisedRedis(
-      [...redisAddresses(values, 'advertise-redis-urls'), ...redis.redisAddresses],
-      advertised.urls,
-      networkInterfaces(),
-    ),
+    advertisedRedis: redisAddress,
+    redisSentinel,
     ...schemaRegistryOf(values, advertised.urls),
     webhookNetworks: webhookNetworks(values),
     ...logConfigOf(values),

@@ -1,10 +1,10 @@
 import { BlockList, isIP } from 'node:net'
 import { resolve } from 'node:path'
-import type { Address } from '../../base/io/index.ts'
+import { type Address, isLoopback } from '../../base/io/index.ts'
 import { crc32c, isQuorateError, utf8Encode } from '../../base/util/index.ts'
 import { parseAddress, urlOf } from '../../replication/groups/index.ts'
 import { isWildcard } from '../wiring/index.ts'
-import { type Interfaces, isLoopback, reachableHost } from './advertised-urls.ts'
+import { type Interfaces, reachableHost } from './advertised-urls.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 
 const usualPorts = { peer: 2380, client: 2379, kafka: 9092, redis: 6379, shards: 7379 }

@@ -1,11 +1,12 @@
 /** The flags for Redis clients. */
 import { networkInterfaces } from 'node:os'
+import { isLoopback } from '../../base/io/index.ts'
 import type { RedisCopies } from '../../redis-leaderless/service/index.ts'
 import { parseAddress } from '../../replication/groups/index.ts'
-import type { RedisClusterConfig } from '../redis/index.ts'
+import type { AdvertisedPort, SentinelConfig } from '../redis/index.ts'
 import { redisModes } from '../redis-mode/index.ts'
-import type { NodeConfig } from '../wiring/index.ts'
-import { advertisedClientUrls, type ClientAddress } from './advertised-urls.ts'
+import { isWildcard, type NodeConfig } from '../wiring/index.ts'
+import { type ClientAddress, reachableHost } from './advertised-urls.ts'
 import { address, choice, duration } from './flag-readers.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { redisSettingsOf } from './redis-settings.ts'
@@ -22,6 +23,18 @@ type RedisConfig = Pick<
   | 'isRedisRequired'
 >
 
+/**
+ * Returns the flags without the default Sentinel port, unless the node is alone and has the default Redis port. Another node on
+ * its machine may need port 26379 for Redis, and an operator who restricts the Redis port expects no further one.
+ */
+export function withSentinelDefault(values: FlagValues): FlagValues {
+  const listen = 'listen-redis-sentinel-urls'
+  const isPlaced = (['listen-redis-urls', 'initial-cluster', 'join'] as const).some((name) =>
+    values.given.has(name),
+  )
+  return isPlaced && !values.given.has(listen) ? { ...values, [listen]: '' } : values
+}
+
 export function redisConfigOf(values: FlagValues, peerUrls: readonly string[]): RedisConfig {
   const redisCluster = redisClusterOf(values, peerUrls)
   return {
@@ -36,25 +49,62 @@ export function redisConfigOf(values: FlagValues, peerUrls: readonly string[]): 
   }
 }
 
-function redisClusterOf(values: FlagValues, peerUrls: readonly string[]): RedisClusterConfig | undefined {
-  const [listen, advertise] = ['listen-redis-cluster-urls', 'advertise-redis-cluster-url'] as const
+function redisClusterOf(values: FlagValues, peerUrls: readonly string[]): AdvertisedPort | undefined {
+  const listen = 'listen-redis-cluster-urls'
+  const port = portOf(values, listen, 'advertise-redis-cluster-url', () =>
+    reachableHost(peerUrls.map(parseAddress), networkInterfaces()),
+  )
+  if (port !== undefined && values.join !== '' && values.roles === '')
+    throw invalid(values, listen, 'with --join, it needs --roles')
+  return port
+}
+
+/** `redis` is the advertised Redis address of this node. */
+export function sentinelConfigOf(
+  values: FlagValues,
+  redis: ClientAddress | undefined,
+  peerUrls: readonly string[],
+): SentinelConfig | undefined {
+  const port = portOf(values, 'listen-redis-sentinel-urls', 'advertise-redis-sentinel-url', () =>
+    redis === undefined || isLoopback(redis)
+      ? reachableHost(peerUrls.map(parseAddress), networkInterfaces())
+      : redis.host,
+  )
+  const name = values['redis-sentinel-name']
+  if (!/^[\w.:@/-]{1,128}$/.test(name))
+    throw invalid(
+      values,
+      'redis-sentinel-name',
+      `"${name}" must be one name of letters, digits and . _ - : @ /`,
+    )
+  const needsLogin = choice(values, 'redis-sentinel-login', ['required', 'optional']) === 'required'
+  const followerRole = choice(values, 'redis-follower-role', ['master', 'replica'])
+  return port === undefined && followerRole === 'master'
+    ? undefined
+    : { port, name, needsLogin, followerRole }
+}
+
+/** `ownHost` replaces a wildcard in the advertised address. */
+function portOf(
+  values: FlagValues,
+  listen: FlagName,
+  advertise: FlagName,
+  ownHost: () => string,
+): AdvertisedPort | undefined {
   const [addresses, wanted] = [redisAddresses(values, listen), redisAddresses(values, advertise)]
   const [first] = addresses
   if (wanted.length > (first === undefined ? 0 : 1))
     throw invalid(values, advertise, `must be one URL, and needs --${listen}`)
   if (first === undefined) return undefined
-  if (values.join !== '' && values.roles === '')
-    throw invalid(values, listen, 'with --join, it needs --roles')
   if (addresses.some(({ isSecure }) => isSecure !== first.isSecure))
     throw invalid(
       values,
       listen,
       'all URLs must begin with rediss:// or none, because clients get only one address of a member',
     )
-  const {
-    urls: [url = ''],
-  } = advertisedClientUrls([wanted[0] ?? first], peerUrls.map(parseAddress), networkInterfaces())
-  return { addresses, advertised: parseAddress(url), isRequired: !values[listen].includes('?optional') }
+  const named = wanted[0] ?? first
+  const advertised = isWildcard(named) ? { ...named, host: ownHost() } : named
+  return { addresses, advertised, isRequired: !values[listen].includes('?optional') }
 }
 
 /** Reads addresses as clients of Redis write them: `redis://host:port`, with TLS `rediss://host:port`, or only `host:port`. */

@@ -16,6 +16,7 @@ const clientListeners: readonly (readonly [flag: FlagName, scheme: string, secur
   ['listen-schema-registry-urls', 'https', /^https:/i],
   ['listen-redis-urls', 'rediss', /^rediss:/i],
   ['listen-redis-cluster-urls', 'rediss', /^rediss:/i],
+  ['listen-redis-sentinel-urls', 'rediss', /^rediss:/i],
 ]
 
 /**

@@ -10,6 +10,7 @@ type ListenFlag =
   | 'listen-client-urls'
   | 'listen-redis-urls'
   | 'listen-redis-cluster-urls'
+  | 'listen-redis-sentinel-urls'
   | 'listen-kafka-urls'
   | 'listen-schema-registry-urls'
 
@@ -21,6 +22,7 @@ type ListenConfig = Pick<
   | 'redisAddresses'
   | 'isRedisRequired'
   | 'redisCluster'
+  | 'redisSentinel'
   | 'kafkaAddresses'
   | 'isKafkaRequired'
   | 'schemaRegistry'
@@ -51,6 +53,8 @@ export class ReservedPorts {
       await this.#hold('listen-kafka-urls', address)
     for (const address of config.redisCluster?.isRequired ? config.redisCluster.addresses : [])
       await this.#hold('listen-redis-cluster-urls', address)
+    for (const address of config.redisSentinel?.port?.isRequired ? config.redisSentinel.port.addresses : [])
+      await this.#hold('listen-redis-sentinel-urls', address)
     for (const address of config.schemaRegistry?.isRequired ? config.schemaRegistry.addresses : [])
       await this.#hold('listen-schema-registry-urls', address)
     for (const address of config.redisAddresses) {

@@ -1,4 +1,5 @@
 import type { Address, NodeBudget } from '../../base/io/index.ts'
+import { advertisedAs } from '../../base/io/index.ts'
 import { clientNameOf, type TlsServer } from '../../base/platform/index.ts'
 import { isQuorateError, QuorateError, stackOf } from '../../base/util/index.ts'
 import { createClientHandler } from '../../etcd/gateway/index.ts'
@@ -7,7 +8,7 @@ import { urlOf } from '../../replication/groups/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
 import type { OpenRegistry } from '../schema-registry/index.ts'
-import { advertisedAs, kafkaAccess, type WiredNode } from '../wiring/index.ts'
+import { kafkaAccess, type WiredNode } from '../wiring/index.ts'
 import { loadRegistry } from './load-registry.ts'
 
 /** The root of the registry on the ports for etcd clients. */

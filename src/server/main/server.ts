@@ -150,6 +150,7 @@ async function open(
   await schemaRegistry.listen(tls)
   await ports.release('listen-redis-urls')
   await ports.release('listen-redis-cluster-urls')
+  await ports.release('listen-redis-sentinel-urls')
   await ports.release('listen-kafka-urls')
   const { kafka, redis } = await wired.serve()
   const networks = { plain: environment.network, secure: platform.redis.secureNetwork }

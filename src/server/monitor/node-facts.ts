@@ -76,5 +76,6 @@ function listenersOf(config: ServerConfig, { served, platform }: WiredNode): Lis
     ...of('listen-schema-registry-urls', config.schemaRegistry?.addresses ?? []),
     ...of('listen-redis-urls', served?.redis.addresses.length === 0 ? [] : config.redisAddresses),
     ...of('listen-redis-cluster-urls', config.redisCluster?.addresses ?? []),
+    ...of('listen-redis-sentinel-urls', served?.redis.sentinelAddresses ?? []),
   ]
 }

@@ -1,13 +1,4 @@
-import {
-  type Address,
-  type Disk,
-  type Entropy,
-  type Logger,
-  type Network,
-  sleep,
-  type Time,
-} from '../../base/io/index.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { type Address, advertisedAs, type Disk, type Entropy, sleep, type Time } from '../../base/io/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
@@ -18,10 +9,13 @@ import type { ReplicaConfig } from '../../redis-leaderless/service/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
 import { Databases } from './databases.ts'
+import { type AdvertisedPort, listen, type Networks } from './listeners.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
+import { NodeSentinel, type SentinelConfig } from './sentinel.ts'
 
 export interface ServedRedis {
   readonly addresses: readonly Address[]
+  readonly sentinelAddresses: readonly Address[]
   /** Undefined if this node serves none. */
   readonly clients: RedisServer | undefined
   /** Also those without an address. */
@@ -32,21 +26,13 @@ export interface ServedRedis {
   stop(): Promise<void>
 }
 
-/** The port of the sharded database. */
-export interface RedisClusterConfig {
-  readonly addresses: readonly Address[]
-  /** An address in use is an error. */
-  readonly isRequired: boolean
-  /** Port 0 stands for that of the first listener. */
-  readonly advertised: Address
-}
-
 interface RedisConfig extends ReplicaConfig {
   readonly dataDirectory: string
   readonly redisAddresses: readonly Address[]
   /** An address in use is an error. */
   readonly isRedisRequired: boolean
-  readonly redisCluster?: RedisClusterConfig | undefined
+  readonly redisCluster?: AdvertisedPort | undefined
+  readonly redisSentinel?: SentinelConfig | undefined
   readonly redisMode?: RedisMode | undefined
   readonly redisSettings?: RedisServerOptions['settings']
   /** Scripts must end before an election begins. */
@@ -55,15 +41,12 @@ interface RedisConfig extends ReplicaConfig {
 
 export interface RedisEnvironment
   extends Pick<
-    RedisServerOptions,
-    'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1' | 'process' | 'targetRule'
-  > {
-  readonly network: Network
-  /** For addresses with TLS. */
-  readonly secureNetwork?: Network | undefined
+      RedisServerOptions,
+      'memory' | 'freeBytes' | 'cpuMs' | 'budget' | 'sha1' | 'process' | 'targetRule'
+    >,
+    Networks {
   readonly time: Time
   readonly entropy: Entropy
-  readonly logger: Logger
 }
 
 interface RedisParts extends Omit<Cluster, 'ready' | 'stop'> {
@@ -94,7 +77,7 @@ export async function serveRedis(
 ): Promise<ServedRedis> {
   const { logger, time } = environment
   // Other nodes can send calls before `Databases.open` has resolved.
-  let opened: Databases | undefined
+  let opened: { readonly databases: Databases; readonly sentinel: NodeSentinel } | undefined
   const self = parts.node.group.nodeId
   const common = { ...environment, electionMs: config.electionMs, access: withProgramUser(parts.access) }
   const clusterServer = new RedisServer({
@@ -105,7 +88,8 @@ export async function serveRedis(
   const server = new RedisServer({
     ...common,
     adminCluster: new CatalogCluster({ ...parts, self }),
-    groupStatus: () => opened?.consistent.group?.status(),
+    groupStatus: () => opened?.databases.consistent.group?.status(),
+    followed: () => opened?.sentinel.followed,
     settings: config.redisSettings ?? {},
   })
   const databases: Databases = await Databases.open({
@@ -117,7 +101,11 @@ export async function serveRedis(
     flag: config.redisMode,
     flushDatabaseZero: () => local.run(['FLUSHDB'], new AbortController().signal),
   })
-  opened = databases
+  const sentinel = new NodeSentinel(config.redisSentinel, environment, {
+    ...parts,
+    consistent: databases.consistent,
+  })
+  opened = { databases, sentinel }
   const openLoaded = async (): Promise<void> => {
     await databases.replica.open()
     const endMs = time.monotonicMs() + startMsMax
@@ -127,7 +115,7 @@ export async function serveRedis(
   let addresses: readonly Address[] = []
   let clusterAddresses: readonly Address[] = []
   const stop = async (): Promise<void> => {
-    const stopped = Promise.all([server.stop(), clusterServer.stop()])
+    const stopped = Promise.all([server.stop(), clusterServer.stop(), sentinel.stop()])
     databases.stop()
     await stopped
   }
@@ -145,8 +133,9 @@ export async function serveRedis(
       const { advertised } = config.redisCluster
       clusterAddresses = await listen(clusterServer, config.redisCluster, environment)
       const [first] = clusterAddresses
-      if (first !== undefined) databases.sharded.serve({ ...advertised, port: advertised.port || first.port })
+      if (first !== undefined) databases.sharded.serve(advertisedAs(first, advertised))
     }
+    await sentinel.start(addresses.length > 0)
     if (config.redisAddresses.length > 0) await databases.replica.open()
   } catch (error) {
     await stop()
@@ -156,27 +145,16 @@ export async function serveRedis(
   if (addresses.length > 0) await openLoaded()
   for (const { host, port } of addresses) logger.log('info', 'serving-redis', { host, port })
   for (const { host, port } of clusterAddresses) logger.log('info', 'serving-redis-cluster', { host, port })
+  for (const { host, port } of sentinel.addresses)
+    logger.log('info', 'serving-redis-sentinel', { host, port })
   const servers = { numbered: server, sharded: clusterServer }
-  return { addresses, clients: addresses.length === 0 ? undefined : server, servers, databases, local, stop }
-}
-
-async function listen(
-  server: RedisServer,
-  { addresses, isRequired }: Pick<RedisClusterConfig, 'addresses' | 'isRequired'>,
-  { logger, network, secureNetwork }: RedisEnvironment,
-): Promise<readonly Address[]> {
-  const listening: Address[] = []
-  for (const address of addresses) {
-    try {
-      const listener = await server.listen(
-        address,
-        address.isSecure && secureNetwork ? secureNetwork : network,
-      )
-      listening.push({ ...listener.address, ...(address.isSecure && { isSecure: true }) })
-    } catch (error) {
-      if (isRequired || !isQuorateError(error, 'address-in-use')) throw error
-      logger.log('info', 'not-serving-redis', { cause: error.message })
-    }
+  return {
+    addresses,
+    sentinelAddresses: sentinel.addresses,
+    clients: addresses.length === 0 ? undefined : server,
+    servers,
+    databases,
+    local,
+    stop,
   }
-  return listening
 }

@@ -11,7 +11,7 @@ import type { SettingTexts } from '../../redis/admin/index.ts'
 import type { RedisCopies } from '../../redis-leaderless/service/index.ts'
 import type { GroupLimits, InitialMember, QuorateNode } from '../../replication/groups/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
-import type { RedisClusterConfig, RedisEnvironment } from '../redis/index.ts'
+import type { AdvertisedPort, RedisEnvironment, SentinelConfig } from '../redis/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
 import type { Build } from './version.ts'
 
@@ -84,7 +84,9 @@ export interface NodeConfig
   /** The address that clients are told for this node. Default: the first that it listens on. */
   readonly advertisedRedis?: Address | undefined
   /** Default: this node has no port for the sharded database. */
-  readonly redisCluster?: RedisClusterConfig | undefined
+  readonly redisCluster?: AdvertisedPort | undefined
+  /** Default: this node has no Sentinel port, and calls itself a master. */
+  readonly redisSentinel?: SentinelConfig | undefined
   /** The mode of Redis database 0. Default: the one that the cluster has recorded. */
   readonly redisMode?: RedisMode | undefined
   /** They hold until CONFIG SET changes them. */

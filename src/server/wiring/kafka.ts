@@ -1,4 +1,5 @@
 import type { Address } from '../../base/io/index.ts'
+import { advertisedAs } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { AclDirectory, planAccessChange } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
@@ -13,7 +14,6 @@ import {
 import type { KafkaAddress, NodeConfig, NodePlatform } from './contract.ts'
 import { type LocalRoute, openLocalRoute } from './local-route.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
-import { advertisedAs } from './told-addresses.ts'
 
 export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]

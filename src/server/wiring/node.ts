@@ -1,3 +1,4 @@
+import { advertisedAs } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { NodeAccessLease } from '../../cluster/access-lease/index.ts'
 import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
@@ -28,7 +29,7 @@ import { openPlacementControl } from './placement.ts'
 import { recordTransactions } from './record-transactions.ts'
 import { quotaOf, type StoreQuota } from './store-quota.ts'
 import { TokenKeyCreation } from './token-key.ts'
-import { advertisedAs, tellAddresses, tellStarting } from './told-addresses.ts'
+import { tellAddresses, tellStarting } from './told-addresses.ts'
 import { type ServedWebhooks, serveWebhooks } from './webhooks.ts'
 
 const readyTimeoutMs = 10_000

@@ -27,11 +27,6 @@ export function tellAddresses(
   gossip.tell('redis', entryOf(redis?.isSecure ? 'rediss' : 'redis', redis))
 }
 
-/** The address for clients of a listener. An advertised port 0 stands for that of the listener. */
-export function advertisedAs(listening: Address, advertised: Address | undefined): Address {
-  return advertised === undefined ? listening : { ...advertised, port: advertised.port || listening.port }
-}
-
 function entryOf(scheme: string, address: Address | undefined): string {
   if (address === undefined || address.host.length > hostLengthMax) return 'none'
   return urlOf(address).replace(/^https?/, scheme)

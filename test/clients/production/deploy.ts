@@ -14,13 +14,13 @@ import { createNetwork, type Launch, type Machine, repository } from './machines
 interface Member {
   readonly machine: Machine
   readonly launch: Launch
-  /** How a client reaches it: the host, and the ports for etcd, Kafka and Redis. */
-  readonly address: readonly [string, number, number, number]
+  /** How a client reaches it: the host, and the ports for etcd, Kafka, Redis and Sentinel. */
+  readonly address: readonly [string, number, number, number, number]
 }
 
 const page = readFileSync(join(repository, 'docs/operate/deploy.md'), 'utf8')
 const startDeadlineMs = 180_000
-const usualPorts = [2379, 9092, 6379] as const
+const usualPorts = [2379, 9092, 6379, 26379] as const
 
 test('systemd', async (t) => {
   const addMachine = await createNetwork(t)
@@ -62,11 +62,11 @@ test('Compose', async (t) => {
   for (const [name, service] of Object.entries(services)) {
     const machine = await addMachine(hosts[name] ?? '', hosts)
     await publish(operator, machine, service)
-    const [etcd = 0, kafka = 0, redis = 0] = usualPorts.map((port) =>
+    const [etcd = 0, kafka = 0, redis = 0, sentinel = 0] = usualPorts.map((port) =>
       Number(service.ports.find(({ target }) => target === port)?.published),
     )
     const launch = await containerOf(machine, service)
-    members.push({ machine, launch, address: [operator.address, etcd, kafka, redis] })
+    members.push({ machine, launch, address: [operator.address, etcd, kafka, redis, sentinel] })
   }
   const { machine, launch } = members[0] as Member
   const health = async () =>
@@ -150,7 +150,10 @@ async function serveWithOneDown(
   assert.equal(await client.run(at(first, write)), 'OK\n2\n')
 
   // With one address, these find the other protocols by what the nodes advertise.
-  const [host, port] = first.address
+  const [host, port, , , sentinelPort] = first.address
+  const asShop = 'REDISCLI_AUTH=$(cat shop-password) redis-cli --tls --cacert authority/ca.crt --user shop'
+  const findMaster = `${asShop} -h ${host} -p ${sentinelPort} sentinel get-master-addr-by-name mymaster`
+  assert.equal(await client.run(`set -- $(${findMaster}); ${asShop} -h $1 -p $2 llen shop:jobs`), '2\n')
   const login = `--endpoints https://${host}:${port} --ca-file authority/ca.crt --user shop --password-file shop-password`
   const read = `quorate consume shop.orders --from start --until-end ${login}; quorate redis ${login} llen shop:jobs`
   assert.match(await client.run(read), /^2 plums\n2 plums\n.*2\n$/)

@@ -8,10 +8,11 @@ import { eventually } from '../../processes/harness.ts'
 import { Arguments } from '../../support/arguments.ts'
 import { Laboratory, linksAround } from '../../support/laboratory.ts'
 import { doubledJobs, importJobProgram, type JobLoad, lostJobs } from './job-history.ts'
-import { type ServerSet, type System, startServerSet, systems } from './server-sets.ts'
+import { isQuorate, type ServerSet, type System, startServerSet, systems } from './server-sets.ts'
 
 const usage = `npm run redis:failover -- [options]
-  --systems quorate              also: sentinel, cluster. These run Redis with appendfsync always and min-replicas-to-write 1
+  --systems quorate              also: quorate-sentinel, whose clients use Sentinel; sentinel and cluster, which run Redis
+                                 with appendfsync always and min-replicas-to-write 1
   --faults partition,pause,kill  a network partition between the leader and the other hosts, SIGSTOP, or kill -9
   --rounds 2                     of each fault
   --fault-seconds 6              how long a pause or a partition lasts
@@ -40,7 +41,7 @@ options.refuseUnknown()
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-redis-failover-'))
 process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
-const needsHosts = faults.includes('partition') || chosen.some((system) => system !== 'quorate')
+const needsHosts = faults.includes('partition') || chosen.some((system) => !isQuorate(system))
 const laboratory = needsHosts ? new Laboratory(3) : undefined
 const { openJobLoad, queueName } = await importJobProgram(directory)
 const rows = [
@@ -56,7 +57,11 @@ async function examine(system: System): Promise<string[]> {
   const servers = await startServerSet(system, laboratory)
   try {
     await servers.leaderOf(queueName)
-    const load = openJobLoad(system, servers.urls, { lockMs, concurrency: 8, delayMs: jobDelayMs })
+    const load = openJobLoad(system === 'quorate-sentinel' ? 'sentinel' : system, servers.urls, {
+      lockMs,
+      concurrency: 8,
+      delayMs: jobDelayMs,
+    })
     let isOver = false
     const producing = load.produce(producers, producerPauseMs, () => isOver)
     const delaysMs = faults.map((): number[] => [])
@@ -74,7 +79,7 @@ async function examine(system: System): Promise<string[]> {
     await load.close()
     const [lost, doubled] = [lostJobs(load.history), doubledJobs(load.history)]
     for (const [error, count] of load.history.errors) console.log(`${system}: ${count} times ${error}`)
-    if (system === 'quorate' && lost.length + doubled.length > 0) {
+    if (isQuorate(system) && lost.length + doubled.length > 0) {
       console.log(
         `lost: ${lost.slice(0, 20)}\nhanded out twice:`,
         load.history.runs.filter(({ id }) => doubled.includes(id)),

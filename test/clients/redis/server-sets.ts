@@ -9,7 +9,7 @@ import type { Laboratory } from '../../support/laboratory.ts'
 import { freePorts } from '../../support/ports.ts'
 import { command } from '../../support/program.ts'
 
-export const systems = ['quorate', 'sentinel', 'cluster'] as const
+export const systems = ['quorate', 'quorate-sentinel', 'sentinel', 'cluster'] as const
 export type System = (typeof systems)[number]
 
 export interface ServerSet {
@@ -35,23 +35,40 @@ export async function startServerSet(
   laboratory?: Laboratory,
   program: string = command,
 ): Promise<ServerSet> {
-  if (system === 'quorate') return await startQuorate(laboratory, program)
+  if (isQuorate(system)) return await startQuorate(system, laboratory, program)
   if (laboratory === undefined) throw new Error(`${system} needs a laboratory`)
   return await (system === 'sentinel' ? startSentinel(laboratory) : startRedisCluster(laboratory))
 }
 
-async function startQuorate(laboratory: Laboratory | undefined, program: string): Promise<ServerSet> {
+export function isQuorate(system: System): boolean {
+  return system.startsWith('quorate')
+}
+
+async function startQuorate(
+  system: System,
+  laboratory: Laboratory | undefined,
+  program: string,
+): Promise<ServerSet> {
   const cluster = await planServers(program, {
     label: 'redis-clients',
     size: hostNumbers.length,
     extraFlags: ['--redis-mode=consistent', '--listen-kafka-urls='],
     ...(laboratory && { places: laboratory.places }),
   })
-  const ports = await freePorts(2 * hostNumbers.length)
-  const urls = cluster.nodes.map((node, i) => `redis://${node.host}:${ports[2 * i]}`)
-  const monitors = cluster.nodes.map((node, i) => `http://${node.host}:${ports[2 * i + 1]}`)
+  const ports = await freePorts(3 * hostNumbers.length)
+  const urls = cluster.nodes.map((node, i) => `redis://${node.host}:${ports[3 * i]}`)
+  const monitors = cluster.nodes.map((node, i) => `http://${node.host}:${ports[3 * i + 1]}`)
+  const sentinels = cluster.nodes.map((node, i) => `redis://${node.host}:${ports[3 * i + 2]}`)
+  const hasSentinel = system === 'quorate-sentinel'
   for (const [i, node] of cluster.nodes.entries())
-    node.flags = [...node.flags, `--listen-redis-urls=${urls[i]}`, `--listen-metrics-urls=${monitors[i]}`]
+    node.flags = [
+      ...node.flags,
+      `--listen-redis-urls=${urls[i]}`,
+      `--listen-metrics-urls=${monitors[i]}`,
+      ...(hasSentinel
+        ? [`--listen-redis-sentinel-urls=${sentinels[i]}`, '--redis-sentinel-name=primary']
+        : []),
+    ]
   await cluster.start().catch(async (error) => {
     await cluster.stop()
     throw error
@@ -64,7 +81,7 @@ async function startQuorate(laboratory: Laboratory | undefined, program: string)
   }
   return {
     hosts: cluster.nodes.map((node) => [node]),
-    urls,
+    urls: hasSentinel ? sentinels : urls,
     leaderOf: () => eventually('leader', findLeader, settledMsMax),
     stop: () => cluster.stop(),
   }

@@ -2,20 +2,22 @@ import type { Address, Time } from '../../base/io/index.ts'
 import { emptyBytes, isQuorateError, type NodeId, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import { type NodeRpc, type RpcKind, requestOf } from '../../cluster/rpc/index.ts'
 import type { Endpoint } from '../../redis/slots/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 
 interface EndpointsOptions {
+  /** The name of the gossip entry with the address, and the RPC that asks for it. */
+  readonly entry: string
+  readonly kind: RpcKind
   readonly self: NodeId
-  readonly gossip: Pick<GossipMember, 'tell' | 'report'>
+  readonly gossip: Pick<GossipMember, 'tell' | 'told' | 'report'>
   readonly nodes: Pick<NodeTable, 'list'>
   readonly node: Pick<QuorateNode<unknown>, 'unreachableMs'>
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly time: Time
 }
 
-const entryName = 'redis-cluster'
 const cachedMs = 100
 /** Some clients give up on CLUSTER SLOTS after a second. */
 const responseMsMax = 400
@@ -23,34 +25,36 @@ const responseMsMax = 400
 const toldMsMax = 60_000
 
 /**
- * The advertised addresses of the sharded database. They travel by gossip, so a change needs no core. Gossip takes seconds after
- * the start of either node, so a node that needs an address earlier asks for it.
+ * The advertised addresses of one Redis port on all nodes. They travel by gossip, so a change needs no core. Gossip takes seconds
+ * after the start of either node, so a node that needs an address earlier asks for it.
  *
- * An address is `scheme host port`. The request of the RPC is empty, and so is the response of a node without one.
+ * An address is `scheme host port`, or a URL. The request of the RPC is empty, and its response is the gossip entry.
  */
 export class Endpoints {
   readonly #options: EndpointsOptions
   /** The responses of nodes whose address was not in the gossip. */
   readonly #told = new Map<NodeId, { readonly address: string; readonly untilMs: number }>()
-  #own = ''
+  /** The entry of this node, when `#all` was read. */
+  #own: string | undefined
   #all: ReadonlyMap<NodeId, Endpoint> = new Map()
   #readMs = Number.NEGATIVE_INFINITY
   #asking: Promise<unknown> | undefined
 
   constructor(options: EndpointsOptions) {
     this.#options = options
-    options.rpc.handle(rpcKinds.shardAddress, () => utf8Encode(this.#own))
+    options.rpc.handle(options.kind, () => utf8Encode(options.gossip.told(options.entry) ?? ''))
   }
 
   advertise({ host, port, isSecure }: Address): void {
-    this.#own = `${isSecure ? 'rediss' : 'redis'} ${host} ${port}`
-    this.#options.gossip.tell(entryName, this.#own)
-    this.#readMs = Number.NEGATIVE_INFINITY
+    const { gossip, entry } = this.#options
+    gossip.tell(entry, `${isSecure ? 'rediss' : 'redis'} ${host} ${port}`)
   }
 
   get all(): ReadonlyMap<NodeId, Endpoint> {
-    const nowMs = this.#options.time.monotonicMs()
-    if (nowMs - this.#readMs < cachedMs) return this.#all
+    const { gossip, entry, time } = this.#options
+    const nowMs = time.monotonicMs()
+    if (nowMs - this.#readMs < cachedMs && gossip.told(entry) === this.#own) return this.#all
+    this.#own = gossip.told(entry)
     this.#readMs = nowMs
     this.#all = new Map(this.#read(nowMs).map((endpoint) => [endpoint.id, endpoint]))
     return this.#all
@@ -68,8 +72,8 @@ export class Endpoints {
   }
 
   async #ask(id: NodeId): Promise<void> {
-    const { rpc, time } = this.#options
-    const request = requestOf(rpcKinds.shardAddress, emptyBytes)
+    const { rpc, time, kind } = this.#options
+    const request = requestOf(kind, emptyBytes)
     try {
       const address = utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax })) ?? ''
       this.#told.set(id, { address, untilMs: time.monotonicMs() + toldMsMax })
@@ -80,21 +84,20 @@ export class Endpoints {
   }
 
   #read(nowMs: number): readonly Endpoint[] {
-    const { self, gossip, nodes, node } = this.#options
-    const gossiped = new Map(gossip.report().members.map(({ id, entries }) => [id, entries.get(entryName)]))
+    const { self, gossip, entry, nodes, node } = this.#options
+    const gossiped = new Map(gossip.report().members.map(({ id, entries }) => [id, entries.get(entry)]))
+    gossiped.set(self, this.#own)
     for (const [id, { untilMs }] of this.#told)
-      if (nowMs >= untilMs || gossiped.get(id) !== undefined) this.#told.delete(id)
+      if (nowMs >= untilMs || addressIn(gossiped.get(id)) !== undefined) this.#told.delete(id)
     return [...new Set([self, ...nodes.list().ids])].flatMap((id) => {
-      const address = id === self ? this.#own : (gossiped.get(id) ?? this.#told.get(id)?.address)
-      const [scheme, host, port] = address?.split(' ') ?? []
-      if (host === undefined) return []
-      return {
-        id,
-        host,
-        port: Number(port),
-        isSecure: scheme === 'rediss',
-        isUp: node.unreachableMs(id) === 0,
-      }
+      const address = addressIn(gossiped.get(id)) ?? addressIn(this.#told.get(id)?.address)
+      return address === undefined ? [] : { ...address, id, isUp: node.unreachableMs(id) === 0 }
     })
   }
+}
+
+function addressIn(text = ''): Omit<Endpoint, 'id' | 'isUp'> | undefined {
+  const [, scheme, host, port] =
+    /^(\w+) (\S+) (\d+)$/.exec(text) ?? /^(\w+):\/\/\[?(.+?)\]?:(\d+)$/.exec(text) ?? []
+  return host === undefined ? undefined : { host, port: Number(port), isSecure: scheme === 'rediss' }
 }
