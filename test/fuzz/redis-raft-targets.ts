@@ -79,6 +79,11 @@ function callTargets(): FuzzTarget[] {
       name: 'redis.call',
       seeds: [
         messages.writeMessage({ ...head, type: 'call', call }),
+        messages.writeMessage({
+          ...head,
+          type: 'calls',
+          calls: [4, 5].map((sequence) => ({ sequence, call })),
+        }),
         messages.writeMessage({ ...head, type: 'poll' }),
         messages.writeMessage({ ...head, type: 'tail', tail: { after: 8, open: new Set([4]) } }),
       ],
@@ -91,6 +96,17 @@ function callTargets(): FuzzTarget[] {
         finish(messages.encodeReplies(replies, { ...call, isStructured })),
       ),
       read: messages.readResponse,
+      refusals,
+    },
+    {
+      name: 'redis.bundle-response',
+      seeds: [
+        messages.writeResponses([
+          finish(messages.encodeReplies(replies, call)),
+          messages.writeStatus('pending'),
+        ]),
+      ],
+      read: messages.readResponses,
       refusals,
     },
     { name: 'redis.roll', seeds: [messages.writeRoll([1, 300])], read: messages.readRoll, refusals },

@@ -32,6 +32,19 @@ export type Attempted<Result> = (attempt: Attempt<Result>) => void
 /** How long a call waits for a leader, or for the commit of its effects. An election takes one to two seconds. */
 export const waitMsMax = 10_000
 
+/** Tells `done` of an attempt when it has ended. After `undefined`, another caller tells it. */
+export function passOn<Result>(
+  attempt: Outcome<Result> | Promise<Outcome<Result> | undefined>,
+  done: Attempted<Result>,
+): void {
+  if (attempt instanceof Promise)
+    attempt.then(
+      (outcome) => outcome === undefined || done(outcome),
+      (error: unknown) => done(Promise.reject(error)),
+    )
+  else done(attempt)
+}
+
 export function mayBlock({ batches: [first] }: Call): boolean {
   const kind = first?.isTransaction === false ? first.requests[0]?.command.kind : undefined
   return kind === 'blocking' || kind === 'wait'

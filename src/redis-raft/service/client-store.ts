@@ -23,6 +23,7 @@ import {
   mayBlock,
   mayWrite,
   type Outcome,
+  passOn,
   waitMsMax,
 } from './call.ts'
 import { diskFull, type FollowerReads } from './follower-reads.ts'
@@ -164,8 +165,12 @@ export class ClientStore implements ConsistentStore {
     const routes = this.#routes
     const call = mayBlock(whole) ? restOf(whole, routes.time.monotonicMs()) : whole
     const leadership = routes.leadership()
-    if (leadership === undefined) done(this.#attemptAsFollower(call, mayBeStale))
-    else if (mayBlock(call)) done(this.#blockAt(leadership, call))
+    if (leadership === undefined) {
+      const attempt = this.#attemptAsFollower(call, mayBeStale)
+      // `#persist` measures how long a call has blocked, so it needs the promise.
+      if (mayBlock(call)) done(attempt)
+      else passOn(attempt, done)
+    } else if (mayBlock(call)) done(this.#blockAt(leadership, call))
     else leadership.execute(call, this.#standInOn(leadership.server), done)
   }
 

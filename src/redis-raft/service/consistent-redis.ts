@@ -16,7 +16,7 @@ import {
 import type { Group, QuorateNode } from '../../replication/groups/index.ts'
 import { type CallingClient, ClientStore } from './client-store.ts'
 import { createGroup, firstVoters, groupEntryName, redisGroupNumber } from './group-entry.ts'
-import { readMessage, writeMessage, writeStatus } from './messages.ts'
+import { readMessage, turnAway, writeMessage } from './messages.ts'
 import { RedisGroup, type RedisGroupOptions } from './redis-group.ts'
 import { withStreamEnds } from './stream-ends.ts'
 
@@ -198,7 +198,7 @@ export class ConsistentRedis implements ConsistentDatabases {
     if (message.type === 'open') return this.open().then(() => emptyBytes)
     const group = this.groups.get(message.group)
     if (group !== undefined) return group.handle(message)
-    if (message.type === 'call') return writeStatus('retry')
+    if (message.type === 'call' || message.type === 'calls') return turnAway(message)
     throw new QuorateError('not-leader', 'this node does not have that Redis data')
   }
 }

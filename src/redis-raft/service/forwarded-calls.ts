@@ -1,9 +1,10 @@
 import type { Time } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import { type RedisServer, StandIn } from '../../redis/server/index.ts'
-import { type Call, mayBlock } from './call.ts'
+import type { Call, Outcome } from './call.ts'
 import type { Leadership } from './leadership.ts'
-import { type Message, writeStatus } from './messages.ts'
+import { type Message, type NumberedCall, writeResponses, writeStatus } from './messages.ts'
+import { StandIns } from './stand-ins.ts'
 
 export interface ForwardedCallsOptions {
   readonly leadership: Leadership
@@ -18,17 +19,21 @@ export interface ForwardedCallsOptions {
 /** The process of a node that forwards calls. */
 interface Origin {
   readonly node: NodeId
+  readonly run: number
   /** By sequence. */
   readonly attempts: Map<number, Attempt>
-  /** The stand-ins with watches, by the id of their client. */
-  readonly watching: Map<number, StandIn>
+  readonly standIns: StandIns
 }
+
+/** Gives an RPC the response to one call, once. Returns false if it has no room, and has sent `pending` instead. */
+type Respond = (response: Uint8Array) => boolean
+type Reject = (error: unknown) => void
 
 interface Attempt {
   readonly standIn: StandIn
-  /** Ends the RPC that waits for this attempt. */
-  respond: ((response: Uint8Array) => void) | undefined
-  /** Kept if no RPC was waiting for it. */
+  /** That of the RPC that waits for this attempt. */
+  respond: Respond | undefined
+  /** Kept until an RPC takes it. */
   response: Uint8Array | undefined
   /** When `respond` last changed. */
   sinceMs: number
@@ -38,6 +43,8 @@ interface Attempt {
 export const pollMs = 1_000
 /** Without a poll for so long, the origin counts as gone, and its blocked client pops nothing. */
 export const leaseMs = 2_000
+/** The limit for the response to a bundle. Polls fetch the replies that do not fit. */
+const bundledBytesMax = 1024 * 1024
 
 /** The leader's end of forwarding, for one term. */
 export class ForwardedCalls {
@@ -49,41 +56,33 @@ export class ForwardedCalls {
     this.#options = options
   }
 
-  handle({ type, node, run, number, call }: Message): Uint8Array | Promise<Uint8Array> {
+  handle({ type, node, run, number, call, calls }: Message): Uint8Array | Promise<Uint8Array> {
     const origin = this.#origins.get(run) ?? this.#addOrigin(node, run)
+    if (calls !== undefined) return this.#receiveAll(origin, calls)
+    if (call !== undefined)
+      return new Promise((resolve, reject) =>
+        this.#receive(origin, { sequence: number, call }, whole(resolve), reject),
+      )
     if (type === 'unwatch') {
-      origin.watching.get(number)?.unwatch()
-      origin.watching.delete(number)
+      origin.standIns.unwatch(number)
       return writeStatus('retry')
     }
     const attempt = origin.attempts.get(number)
-    if (attempt === undefined) {
-      if (call === undefined) return this.#fence(run, number)
-      // Until this node knows of the conversion too, it would refuse a SELECT, and FLUSHALL would spare database 0.
-      const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
-      // It also checks the commands of transactions and scripts, so it must not have older permissions.
-      const isAhead = call.accessCount > this.#options.server.loginOf(undefined).accessCount
-      return isEarly || isAhead || number <= (this.#options.fences.get(run) ?? 0)
-        ? writeStatus('retry')
-        : this.#begin(origin, call, { run, sequence: number })
-    }
-    if (type === 'cancel') {
-      attempt.standIn.client.leave()
-      return writeStatus('pending')
-    }
-    if (attempt.response === undefined) return this.#wait(attempt)
-    origin.attempts.delete(number)
-    return attempt.response
+    if (attempt === undefined) return this.#fence(run, number)
+    if (type !== 'cancel')
+      return new Promise((resolve) => this.#wait(origin, number, attempt, whole(resolve)))
+    attempt.standIn.client.leave()
+    return writeStatus('pending')
   }
 
   tick(): void {
     const nowMs = this.#options.time.monotonicMs()
     for (const origin of this.#origins.values()) {
-      if (!this.#options.isReachable(origin.node)) dropWatches(origin)
+      if (!this.#options.isReachable(origin.node)) origin.standIns.clear()
       for (const [sequence, attempt] of origin.attempts) {
         const ageMs = nowMs - attempt.sinceMs
         if (attempt.respond !== undefined) {
-          if (ageMs >= pollMs) this.#respond(attempt, writeStatus('pending'))
+          if (ageMs >= pollMs) this.#dismiss(attempt)
         } else if (ageMs >= leaseMs) {
           if (attempt.response === undefined) attempt.standIn.client.leave()
           else origin.attempts.delete(sequence)
@@ -94,17 +93,18 @@ export class ForwardedCalls {
 
   /** The term has ended. */
   end(): void {
-    for (const origin of this.#origins.values()) dropWatches(origin)
+    for (const origin of this.#origins.values()) origin.standIns.clear()
   }
 
   /** The clients of the node's earlier processes have gone. */
   #addOrigin(node: NodeId, run: number): Origin {
     for (const earlier of this.#origins.values()) {
       if (earlier.node !== node) continue
-      dropWatches(earlier)
+      earlier.standIns.clear()
       for (const { standIn } of earlier.attempts.values()) standIn.client.leave()
     }
-    const origin = { node, attempts: new Map(), watching: new Map() }
+    const standIns = new StandIns((call) => this.#standIn(node, call))
+    const origin = { node, run, attempts: new Map(), standIns }
     this.#origins.set(run, origin)
     return origin
   }
@@ -116,56 +116,89 @@ export class ForwardedCalls {
     return writeStatus((await leadership.barrier()) ? 'fenced' : 'elsewhere')
   }
 
-  #begin(origin: Origin, call: Call, id: { run: number; sequence: number }): Promise<Uint8Array> {
-    const { leadership } = this.#options
-    // A blocked stand-in may be sent away, so it is never the one with the watches.
-    const isOwn = mayBlock(call)
-    const standIn = (isOwn ? undefined : watcherOf(origin, call)) ?? this.#standIn(origin, call)
-    const attempt: Attempt = { standIn, respond: undefined, response: undefined, sinceMs: 0 }
-    origin.attempts.set(id.sequence, attempt)
-    const response = this.#wait(attempt)
-    const ended = leadership.executeForwarded(call, standIn, id).then((outcome) => {
-      if (standIn.isWatching) origin.watching.set(call.clientId, standIn)
-      else if (!isOwn) origin.watching.delete(call.clientId)
-      attempt.response =
-        typeof outcome === 'string' ? writeStatus(outcome === 'retry' ? 'retry' : 'elsewhere') : outcome
-      if (attempt.respond === undefined) return response
-      origin.attempts.delete(id.sequence)
-      this.#respond(attempt, attempt.response)
-      return response
-    })
-    return Promise.race([response, ended])
+  #receiveAll(origin: Origin, calls: readonly NumberedCall[]): Promise<Uint8Array> {
+    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
+    const responses = new Array<Uint8Array>(calls.length)
+    let [missingCount, freeBytes] = [calls.length, bundledBytesMax]
+    if (missingCount === 0) resolve(writeResponses(responses))
+    for (const [at, call] of calls.entries()) {
+      const respond: Respond = (response) => {
+        const fits = response.length <= freeBytes
+        if (fits) freeBytes -= response.length
+        responses[at] = fits ? response : writeStatus('pending')
+        if (--missingCount === 0) resolve(writeResponses(responses))
+        return fits
+      }
+      this.#receive(origin, call, respond, reject)
+    }
+    return promise
   }
 
-  #standIn({ node }: Origin, { clientId: id, remote, user, isInternal }: Call): StandIn {
+  #receive(origin: Origin, numbered: NumberedCall, respond: Respond, reject: Reject): void {
+    const known = origin.attempts.get(numbered.sequence)
+    if (known !== undefined) this.#wait(origin, numbered.sequence, known, respond)
+    else if (this.#mayBegin(origin, numbered)) this.#begin(origin, numbered, respond, reject)
+    else respond(writeStatus('retry'))
+  }
+
+  #mayBegin({ run }: Origin, { sequence, call }: NumberedCall): boolean {
+    // Until this node knows of the conversion too, it would refuse a SELECT, and FLUSHALL would spare database 0.
+    const isEarly = call.hasDatabaseZero && !this.#options.hasDatabaseZero()
+    // It also checks the commands of transactions and scripts, so it must not have older permissions.
+    const isAhead = call.accessCount > this.#options.server.loginOf(undefined).accessCount
+    return !isEarly && !isAhead && sequence > (this.#options.fences.get(run) ?? 0)
+  }
+
+  #begin(origin: Origin, { sequence, call }: NumberedCall, respond: Respond, reject: Reject): void {
+    const { leadership, time } = this.#options
+    const standIn = origin.standIns.take(call)
+    const attempt: Attempt = { standIn, respond, response: undefined, sinceMs: time.monotonicMs() }
+    origin.attempts.set(sequence, attempt)
+    const ended = (outcome: Outcome<Uint8Array>): void => {
+      origin.standIns.release(call, standIn)
+      attempt.response =
+        typeof outcome === 'string' ? writeStatus(outcome === 'retry' ? 'retry' : 'elsewhere') : outcome
+      this.#deliver(origin, sequence, attempt)
+    }
+    leadership.executeForwarded(call, standIn, { run: origin.run, sequence }, (outcome) => {
+      if (outcome instanceof Promise) outcome.then(ended, reject)
+      else ended(outcome)
+    })
+  }
+
+  #standIn(node: NodeId, { clientId: id, remote, user, isInternal }: Call): StandIn {
     const { leadership, server, isReachable } = this.#options
     const login = server.loginOf(user, isInternal)
     return new StandIn(leadership.server, { node, id, remote, login, isCutOff: () => !isReachable(node) })
   }
 
-  #wait(attempt: Attempt): Promise<Uint8Array> {
-    this.#respond(attempt, writeStatus('pending'))
-    return new Promise((resolve) => {
-      attempt.respond = resolve
-    })
+  /** A later RPC takes the place of an earlier one. */
+  #wait(origin: Origin, sequence: number, attempt: Attempt, respond: Respond): void {
+    this.#dismiss(attempt)
+    attempt.respond = respond
+    this.#deliver(origin, sequence, attempt)
   }
 
-  #respond(attempt: Attempt, response: Uint8Array): void {
-    attempt.respond?.(response)
+  #deliver({ attempts }: Origin, sequence: number, attempt: Attempt): void {
+    const { respond, response } = attempt
+    if (respond === undefined || response === undefined) return
+    attempt.respond = undefined
+    if (respond(response)) attempts.delete(sequence)
+    else attempt.sinceMs = this.#options.time.monotonicMs()
+  }
+
+  /** Ends the RPC that waits, if there is one. */
+  #dismiss(attempt: Attempt): void {
+    attempt.respond?.(writeStatus('pending'))
     attempt.respond = undefined
     attempt.sinceMs = this.#options.time.monotonicMs()
   }
 }
 
-/** The stand-in with the watches of a client. It has the permissions of one user, so another login ends the watches. */
-function watcherOf({ watching }: Origin, { clientId, user }: Call): StandIn | undefined {
-  const standIn = watching.get(clientId)
-  if (standIn?.client.login.user === user) return standIn
-  standIn?.unwatch()
-  return undefined
-}
-
-function dropWatches({ watching }: Origin): void {
-  for (const standIn of watching.values()) standIn.unwatch()
-  watching.clear()
+/** For an RPC about a single call. */
+function whole(resolve: (response: Uint8Array) => void): Respond {
+  return (response) => {
+    resolve(response)
+    return true
+  }
 }

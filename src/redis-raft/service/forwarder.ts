@@ -6,7 +6,17 @@ import { readPendingInput } from '../../redis/server/index.ts'
 import type { CallResult } from '../log/index.ts'
 import { type Call, type Outcome, waitMsMax } from './call.ts'
 import { pollMs } from './forwarded-calls.ts'
-import { type Message, readResponse, type Status, type Target, writeMessage, writeRoll } from './messages.ts'
+import {
+  bytesOf,
+  type CallResponse,
+  type Message,
+  type NumberedCall,
+  readResponse,
+  readResponses,
+  type Target,
+  writeMessage,
+  writeRoll,
+} from './messages.ts'
 
 export interface ForwarderOptions {
   readonly self: NodeId
@@ -22,8 +32,7 @@ export interface ForwarderOptions {
   isReachable(node: NodeId): boolean
 }
 
-interface Attempt extends Target {
-  readonly sequence: number
+interface Attempt extends Target, NumberedCall {
   /** This node hears of every entry that can name it. */
   isTraced: boolean
   /** The log has named it, without its replies. */
@@ -31,6 +40,13 @@ interface Attempt extends Target {
   /** Only for a call that may block. */
   readonly gone: AbortSignal | undefined
   readonly resolve: (outcome: Outcome<readonly Reply[]>) => void
+  readonly reject: (error: unknown) => void
+}
+
+/** The attempts of one turn, which travel in one message. */
+interface Bundle extends Target {
+  readonly attempts: Attempt[]
+  bytes: number
 }
 
 /** A response that takes longer counts as lost. */
@@ -38,6 +54,9 @@ const responseMsMax = 3 * pollMs
 /** The slowest transfer of a large call that is waited for. */
 const bytesPerMs = 5_000
 const retryMs = 50
+/** A bundle leaves at once when it has so many calls or bytes. A call of this size travels alone. */
+const bundleCountMax = 128
+const bundleBytesMax = 64 * 1024
 
 /** Sends calls to the leader, and finds out what became of them. */
 export class Forwarder {
@@ -46,6 +65,9 @@ export class Forwarder {
   readonly #options: ForwarderOptions
   /** By sequence. */
   readonly #attempts = new Map<number, Attempt>()
+  #bundle: Bundle | undefined
+  /** Its leader has a release that knows no bundles. */
+  #unbundledTerm: number | undefined
 
   constructor(options: ForwarderOptions) {
     this.#options = options
@@ -67,9 +89,19 @@ export class Forwarder {
   send(call: Call, target: Target, gone?: AbortSignal): Promise<Outcome<readonly Reply[]>> {
     const { promise, resolve, reject } = Promise.withResolvers<Outcome<readonly Reply[]>>()
     const { leader, term } = target
-    const attempt = { leader, term, sequence: ++this.count, isTraced: true, hasRun: false, gone, resolve }
+    const attempt = {
+      leader,
+      term,
+      sequence: ++this.count,
+      call,
+      isTraced: true,
+      hasRun: false,
+      gone,
+      resolve,
+      reject,
+    }
     this.#attempts.set(attempt.sequence, attempt)
-    this.#exchange(attempt, call).catch(reject)
+    this.#enqueue(attempt)
     if (gone === undefined) return promise
     const cancel = (): void => void this.#ask(target, this.#message('cancel', term, attempt.sequence))
     gone.addEventListener('abort', cancel)
@@ -86,6 +118,7 @@ export class Forwarder {
 
   /** Frees the watches of a client. If the message is lost, they go with the term. */
   unwatch(clientId: number): void {
+    this.#flush()
     const target = this.target()
     if (target !== undefined) void this.#ask(target, this.#message('unwatch', target.term, clientId))
   }
@@ -113,11 +146,66 @@ export class Forwarder {
     for (const attempt of this.#attempts.values()) this.#end(attempt, 'unknown')
   }
 
-  async #exchange(attempt: Attempt, call: Call): Promise<void> {
+  /** Attempts leave in the order of their sequences, because a fence refuses all lower ones. */
+  #enqueue(attempt: Attempt): void {
+    const { leader, term, call, gone } = attempt
+    const bytes = bytesOf(call)
+    // A blocked call would hold back the response to its whole bundle.
+    const isAlone = gone !== undefined || bytes >= bundleBytesMax || term === this.#unbundledTerm
+    if (isAlone || term !== this.#bundle?.term) this.#flush()
+    if (isAlone) {
+      this.#sendAlone(attempt)
+      return
+    }
+    if (this.#bundle === undefined) void this.#options.time.yieldTurn().then(() => this.#flush())
+    this.#bundle ??= { leader, term, attempts: [], bytes: 0 }
+    this.#bundle.bytes += bytes
+    if (this.#bundle.attempts.push(attempt) >= bundleCountMax || this.#bundle.bytes >= bundleBytesMax)
+      this.#flush()
+  }
+
+  #flush(): void {
+    const attempts = this.#bundle?.attempts.filter(({ sequence }) => this.#attempts.has(sequence)) ?? []
+    const [first] = attempts
+    this.#bundle = undefined
+    if (first === undefined) return
+    if (attempts.length === 1) this.#sendAlone(first)
+    else
+      this.#sendTogether(first, attempts).catch((error: unknown) => {
+        for (const { reject } of attempts) reject(error)
+      })
+  }
+
+  #sendAlone(attempt: Attempt): void {
+    const { term, sequence, call, reject } = attempt
+    this.#ask(attempt, this.#message('call', term, sequence, { call }))
+      .then((response) => this.#responded(attempt, response))
+      .catch(reject)
+  }
+
+  async #sendTogether({ leader, term }: Target, calls: readonly Attempt[]): Promise<void> {
+    let responses: readonly CallResponse[] = []
+    try {
+      responses = readResponses(await this.#call(leader, this.#message('calls', term, 0, { calls })))
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      // These attempts count as lost, so they are fenced and retried.
+      if (error.code === 'format-unsupported') this.#unbundledTerm = term
+    }
+    for (const [at, attempt] of calls.entries()) this.#responded(attempt, responses[at] ?? 'elsewhere')
+  }
+
+  #responded(attempt: Attempt, response: CallResponse): void {
+    if (typeof response !== 'string') this.#end(attempt, response)
+    else this.#pursue(attempt, response).catch(attempt.reject)
+  }
+
+  /** Polls until the attempt has an outcome. */
+  async #pursue(attempt: Attempt, first: CallResponse): Promise<void> {
     const { time } = this.#options
     const { term, sequence, gone } = attempt
     const isOpen = (): boolean => this.#attempts.has(sequence)
-    let response = await this.#ask(attempt, this.#message('call', term, sequence, call))
+    let response = first
     let endMs = time.monotonicMs() + waitMsMax
     while (isOpen()) {
       if (typeof response !== 'string' || response === 'retry') return this.#end(attempt, response)
@@ -135,19 +223,28 @@ export class Forwarder {
     return this.#options.catchUp()
   }
 
-  async #ask({ leader }: Target, message: Uint8Array): Promise<readonly Reply[] | Status> {
-    const timeoutMs = responseMsMax + message.length / bytesPerMs
+  async #ask({ leader }: Target, message: Uint8Array): Promise<CallResponse> {
     try {
-      return readResponse(await this.#options.rpc.call(leader, message, { timeoutMs, isSentOnce: true }))
+      return readResponse(await this.#call(leader, message))
     } catch (error) {
       if (isQuorateError(error)) return 'elsewhere'
       throw error
     }
   }
 
-  #message(type: Message['type'], term: number, number: number, call?: Call): Uint8Array {
+  #call(leader: NodeId, message: Uint8Array): Promise<Uint8Array> {
+    const timeoutMs = responseMsMax + message.length / bytesPerMs
+    return this.#options.rpc.call(leader, message, { timeoutMs, isSentOnce: true })
+  }
+
+  #message(
+    type: Message['type'],
+    term: number,
+    number: number,
+    body?: Pick<Message, 'call' | 'calls'>,
+  ): Uint8Array {
     const { self: node, group, run } = this.#options
-    return writeMessage({ type, group, node, run, term, number, ...(call && { call }) })
+    return writeMessage({ type, group, node, run, term, number, ...body })
   }
 
   /** No further entry will name the attempt. */

@@ -17,8 +17,8 @@
  *    A node that does not respond loses that turn for its clients, and delays the others once.
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
- * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `roll-calls` with `waking`, `stall-watch`, `follower-reads`,
- * `group-entry`, `read-image`, `freeze`, `endpoints`. For nodes without a replica:
+ * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `stand-ins`, `roll-calls` with `waking`, `stall-watch`,
+ * `follower-reads`, `group-entry`, `read-image`, `freeze`, `endpoints`. For nodes without a replica:
  * `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'

@@ -31,6 +31,7 @@ import {
   mayBlock,
   mayWrite,
   type Outcome,
+  passOn,
   waitMsMax,
   whileValid,
 } from './call.ts'
@@ -141,15 +142,16 @@ export class Leadership implements Speculation {
    * Runs a call of another node. The result is its encoded replies. Large ones are encoded when they may leave: until then, the
    * replies of many calls can share one string.
    */
-  async executeForwarded(call: Call, standIn: StandIn, id: CallId): Promise<Outcome<Uint8Array>> {
-    const outcome = await this.#outcomeOf({
-      call,
-      standIn,
-      id,
-      conclude: (replies, hasEffects) => this.#encode(replies, call, hasEffects ? id : undefined),
-    })
-    if (typeof outcome === 'string' || outcome instanceof Uint8Array) return outcome
-    return await this.server.turns.run(() => encodeReplies(outcome, call))
+  executeForwarded(call: Call, standIn: StandIn, id: CallId, done: Attempted<Uint8Array>): void {
+    const conclude = (replies: readonly Reply[], hasEffects: boolean) =>
+      this.#encode(replies, call, hasEffects ? id : undefined)
+    const encoded = (outcome: Outcome<Uint8Array | readonly Reply[]>): Attempt<Uint8Array> =>
+      typeof outcome === 'string' || outcome instanceof Uint8Array
+        ? outcome
+        : this.server.turns.run(() => encodeReplies(outcome, call))
+    this.#execute<Uint8Array | readonly Reply[]>({ call, standIn, id, conclude }, (attempt) =>
+      done(attempt instanceof Promise ? attempt.then(encoded) : encoded(attempt)),
+    )
   }
 
   /** Encodes short replies at once, and logs the result of a call with effects. */
@@ -468,19 +470,6 @@ export class Leadership implements Speculation {
         : sleep(time, replicasPollMs).then(poll)
     return poll()
   }
-}
-
-/** Tells `done` of an attempt, unless that turns out to wait in `#release`, which tells it. */
-function passOn<Result>(
-  attempt: Outcome<Result> | Promise<Outcome<Result> | undefined>,
-  done: Attempted<Result>,
-): void {
-  if (attempt instanceof Promise)
-    attempt.then(
-      (outcome) => outcome === undefined || done(outcome),
-      (error: unknown) => done(Promise.reject(error)),
-    )
-  else done(attempt)
 }
 
 function unchanged(replies: readonly Reply[]): readonly Reply[] {

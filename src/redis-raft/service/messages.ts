@@ -7,6 +7,8 @@
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
  *   call, 4 for structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent, 64
  *   if it is resumed. A reader ignores flags that it does not know.
+ * - A message of the type `calls` has a `list of (varint sequence | call)` in place of the call. Its response is a list of sized
+ *   responses, one for each.
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
@@ -41,7 +43,13 @@ const types = [
   'image',
   'moreImage',
   'rollCall',
+  'calls',
 ] as const
+
+export interface NumberedCall {
+  readonly sequence: number
+  readonly call: Call
+}
 
 export interface Message {
   readonly type: (typeof types)[number]
@@ -52,6 +60,7 @@ export interface Message {
   readonly term: number
   readonly number: number
   readonly call?: Call
+  readonly calls?: readonly NumberedCall[]
   readonly tail?: Pick<TailRequest, 'after' | 'open'>
 }
 
@@ -62,7 +71,8 @@ export interface Message {
  * - `elsewhere`: this node does not know.
  */
 const statuses = ['retry', 'pending', 'fenced', 'elsewhere'] as const
-export type Status = (typeof statuses)[number]
+type Status = (typeof statuses)[number]
+export type CallResponse = readonly Reply[] | Status
 
 /** A leader and its term. */
 export interface Target {
@@ -75,8 +85,20 @@ const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is
 const nameSizeMax = 1_024
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
-export function writeMessage({ type, group, node, run, term, number, call, tail }: Message): Uint8Array {
-  const writer = new ByteWriter(256 + (call === undefined ? 0 : argumentBytesOf(call)))
+export function writeMessage({
+  type,
+  group,
+  node,
+  run,
+  term,
+  number,
+  call,
+  calls,
+  tail,
+}: Message): Uint8Array {
+  const bytes =
+    call === undefined ? (calls ?? []).reduce((sum, one) => sum + bytesOf(one.call), 0) : bytesOf(call)
+  const writer = new ByteWriter(128 + bytes)
   writer.raw(header)
   writer.u8(types.indexOf(type))
   writer.u32(group)
@@ -85,6 +107,11 @@ export function writeMessage({ type, group, node, run, term, number, call, tail 
   writer.u53(term)
   writer.u53(number)
   if (call !== undefined) writeCall(writer, call)
+  if (calls !== undefined)
+    writeList(writer, calls, (one) => {
+      writer.varint(one.sequence)
+      writeCall(writer, one.call)
+    })
   if (tail !== undefined) {
     writer.varint((tail.after ?? -1) + 1)
     writeList(writer, [...tail.open], (sequence) => writer.varint(sequence))
@@ -105,6 +132,10 @@ export function readMessage(bytes: Uint8Array): Message {
     reader.u53(),
   ]
   if (type === 'call') return { type, group, node, run, term, number, call: readCall(reader) }
+  if (type === 'calls') {
+    const calls = readList(reader, () => ({ sequence: reader.varint(), call: readCall(reader) }))
+    return { type, group, node, run, term, number, calls }
+  }
   if (type !== 'tail' && type !== 'catchUp') return { type, group, node, run, term, number }
   const after = reader.varint() - 1
   const tail = {
@@ -114,9 +145,9 @@ export function readMessage(bytes: Uint8Array): Message {
   return { type, group, node, run, term, number, tail }
 }
 
-/** An estimate: each time that a writer grows, it allocates and copies. */
-function argumentBytesOf({ batches }: Call): number {
-  let bytes = 0
+/** An estimate of a call in a message. Each time that a writer grows, it allocates and copies. */
+export function bytesOf({ batches }: Call): number {
+  let bytes = 96
   for (const { requests } of batches)
     for (const { args } of requests) for (const arg of args) bytes += arg.length + 3
   return bytes
@@ -210,8 +241,27 @@ export function writeStatus(status: Status): Uint8Array {
 }
 
 /** Errors: `frame-malformed`. */
-export function readResponse(bytes: Uint8Array): readonly Reply[] | Status {
+export function readResponse(bytes: Uint8Array): CallResponse {
   const reader = new ByteReader(bytes)
   const status = reader.u8()
   return status === 0 ? readList(reader, () => unpackReply(reader)) : (statuses[status - 1] ?? 'elsewhere')
+}
+
+/** The response to the type `calls`. */
+export function writeResponses(responses: readonly Uint8Array[]): Uint8Array {
+  const writer = new ByteWriter(responses.reduce((sum, { length }) => sum + length + 4, 4))
+  writeList(writer, responses, (response) => writer.sized(response))
+  return writer.view()
+}
+
+/** Errors: `frame-malformed`. */
+export function readResponses(bytes: Uint8Array): readonly CallResponse[] {
+  const reader = new ByteReader(bytes)
+  return readList(reader, () => readResponse(reader.sized()))
+}
+
+/** The response of a node that does not lead in the term of the message. */
+export function turnAway({ call, calls }: Message): Uint8Array {
+  if (calls !== undefined) return writeResponses(calls.map(() => writeStatus('retry')))
+  return writeStatus(call === undefined ? 'elsewhere' : 'retry')
 }

@@ -20,7 +20,7 @@ import { type Image, ImageTransfers, receiveImage } from './image-transfer.ts'
 import { Leadership } from './leadership.ts'
 import { LogEvents } from './log-events.ts'
 import { LogTail } from './log-tail.ts'
-import { type Message, readRoll, type Target, writeMessage, writeStatus } from './messages.ts'
+import { type Message, readRoll, type Target, turnAway, writeMessage } from './messages.ts'
 import { readImage } from './read-image.ts'
 import { writeTailResponse } from './recent-events.ts'
 import { Replica } from './replica.ts'
@@ -251,7 +251,7 @@ export class RedisGroup implements Routes {
       return this.#images.next(`${run} ${number}`, type === 'image' ? () => this.image() : undefined)
     }
     const calls = this.leadership()?.term === term ? this.#leading?.calls : undefined
-    return calls?.handle(message) ?? writeStatus(type === 'call' ? 'retry' : 'elsewhere')
+    return calls?.handle(message) ?? turnAway(message)
   }
 
   /** Starts this node's replica. Errors: those of `startGroup`. */

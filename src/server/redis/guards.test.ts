@@ -155,6 +155,20 @@ test('a client that is blocked through a follower gets nothing after its passwor
   assert.equal(await story.call(root, 'LLEN', 'app/jobs'), 1)
 })
 
+test('the leader follows each new login and password of a client of a follower', async () => {
+  const story = await Story.begin(3)
+  await story.enableAccessControl()
+  const client = await story.client(story.follower, 'root')
+  const count = (key: string): Promise<Reply> =>
+    story.call(client, 'EVAL', `return redis.call('INCR', '${key}')`, '0')
+  assert.equal(await count('secret'), 1)
+  await story.call(client, 'AUTH', 'alice', 'alice')
+  assert.match(errorIn(await count('secret')), /^NOPERM/)
+  await story.administer({ kind: 'changePassword', user: 'alice', credentials: credentialsOf('new') })
+  await story.call(client, 'AUTH', 'alice', 'new')
+  assert.equal(await count('app/a'), 1)
+})
+
 test('a blocked request is not retried at the next leader with a permission that has ended', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.begin(3)
