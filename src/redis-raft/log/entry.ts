@@ -9,6 +9,7 @@
  *
  * The log of a shard also has splits: `u8 128 | varint child | varint first slot`.
  */
+import { Slab } from '../../base/util/index.ts'
 import { ByteReader, ByteWriter, concatBytes, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
 import { readList, writeList } from '../../redis/codec/index.ts'
 import type { ShardStart } from '../../redis/slots/index.ts'
@@ -53,6 +54,8 @@ const splitMark = 128
 const kinds = { continued: 0, effects: 1, result: 2, notice: 3 } as const
 /** The head of a part, and that of one piece. */
 const overheadBytes = 48
+/** For records until they are copied into their part. */
+const slab = new Slab()
 
 /** The parts of a commit unit. They are encoded as they are read. */
 export function* partsOf(records: Iterable<LogRecord>, options: PartsOptions): Iterable<Uint8Array> {
@@ -140,13 +143,14 @@ function readHead(reader: ByteReader): PartHead {
 
 function encodeRecord(record: LogRecord): [kind: number, bytes: Uint8Array] {
   if ('effects' in record) return [kinds.effects, record.effects]
-  const writer = new ByteWriter(64)
   if ('result' in record) {
+    const writer = new ByteWriter(slab.take(16 + record.result.replies.length))
     writer.u53(record.result.run)
     writer.varint(record.result.sequence)
     writer.raw(record.result.replies)
     return [kinds.result, writer.view()]
   }
+  const writer = new ByteWriter(slab.take(64))
   writer.varint(record.notice.kind)
   writeList(writer, record.notice.strings, (text) => writer.sizedLatin1(text))
   return [kinds.notice, writer.view()]

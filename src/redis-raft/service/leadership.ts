@@ -69,6 +69,9 @@ interface Execution<Result> {
   conclude(replies: readonly Reply[], hasEffects: boolean): Result | Steps<Result>
 }
 
+/** The replies to a forwarded call, encoded unless they are large. */
+type Forwarded = Uint8Array | readonly Reply[]
+
 /** A call after its task. Undefined: it waits until its result is safe. */
 type Ended<Result> = Attempt<Result> | undefined
 
@@ -145,24 +148,26 @@ export class Leadership implements Speculation {
   executeForwarded(call: Call, standIn: StandIn, id: CallId, done: Attempted<Uint8Array>): void {
     const conclude = (replies: readonly Reply[], hasEffects: boolean) =>
       this.#encode(replies, call, hasEffects ? id : undefined)
-    const encoded = (outcome: Outcome<Uint8Array | readonly Reply[]>): Attempt<Uint8Array> =>
+    const encoded = (outcome: Outcome<Forwarded>): Attempt<Uint8Array> =>
       typeof outcome === 'string' || outcome instanceof Uint8Array
         ? outcome
         : this.server.turns.run(() => encodeReplies(outcome, call))
-    this.#execute<Uint8Array | readonly Reply[]>({ call, standIn, id, conclude }, (attempt) =>
+    this.#execute<Forwarded>({ call, standIn, id, conclude }, (attempt) =>
       done(attempt instanceof Promise ? attempt.then(encoded) : encoded(attempt)),
     )
   }
 
   /** Encodes short replies at once, and logs the result of a call with effects. */
-  *#encode(replies: readonly Reply[], call: Call, id?: CallId): Steps<Uint8Array | readonly Reply[]> {
+  #encode(replies: readonly Reply[], call: Call, id?: CallId): Forwarded | Steps<Forwarded> {
     // The estimate is too high for short items.
     const sizeMax =
       id !== undefined && !this.#writer.isBehind ? 4 * loggedRepliesBytesMax : earlyRepliesBytesMax
-    const bytes = sizeOfReply(replies, sizeMax) > sizeMax ? undefined : yield* encodeReplies(replies, call)
+    const encoding = sizeOfReply(replies, sizeMax) > sizeMax ? undefined : encodeReplies(replies, call)
+    return afterSteps<Uint8Array | undefined, Forwarded>(encoding, (bytes) => {
     const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
     if (id !== undefined) this.#writer.add({ result: { ...id, replies: logged } })
     return logged === bytes ? bytes : replies
+})
   }
 
   /** Changes the data for this node itself. Resolves with true when that is committed. */

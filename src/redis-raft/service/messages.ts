@@ -15,6 +15,7 @@
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
  * is a `list of varint sequence`: the blocked attempts whose clients are still connected.
  */
+import { Slab } from '../../base/util/index.ts'
 import { ByteReader, ByteWriter, type NodeId, QuorateError, type Steps } from '../../base/util/index.ts'
 import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
@@ -83,6 +84,8 @@ export interface Target {
 const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is too large to be sent.' }
 /** The leader needs the name of a client only for its slow log. */
 const nameSizeMax = 1_024
+/** For short responses. None is kept longer than its call. */
+const slab = new Slab()
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
 
 export function writeMessage({
@@ -205,7 +208,17 @@ function readCall(reader: ByteReader): Call {
 }
 
 /** The response with these replies. The forwarding node passes them on as they are, unless they are errors. */
-export function* encodeReplies(
+export function encodeReplies(replies: readonly Reply[], call: Call): Uint8Array | Steps<Uint8Array> {
+  if (call.isStructured || !isShortReply(replies)) return encodeInSteps(replies, call)
+  const writer = new ByteWriter(slab.take(sizeOfReply(replies, replyBytesMax) + 16 * replies.length))
+  writer.u8(0)
+  writeList(writer, replies, (reply) =>
+    packReply(writer, isError(reply) ? reply : { encoded: writeReply(reply, call.version) }),
+  )
+  return writer.view()
+}
+
+function* encodeInSteps(
   replies: readonly Reply[],
   { version, isStructured }: Call,
 ): Steps<Uint8Array> {
