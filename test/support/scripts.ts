@@ -81,6 +81,12 @@ export function startMachine(limits: ConstructorParameters<typeof Machine>[0]): 
     return run
   }
   const settings = defaultJsonSettings()
-  installGlobals(machine, { run: open, jsonSettings: () => settings, log: () => undefined, sha1 })
+  installGlobals(machine, {
+    cpuMs: () => 0,
+    run: open,
+    jsonSettings: () => settings,
+    log: () => undefined,
+    sha1,
+  })
   return machine
 }

@@ -15,7 +15,6 @@
  * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
  * `reply-list`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with `geohash`.
  * Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs: `server-commands` with
- * `blocking-pops`.
  *
  * Source: the command reference of Redis.
  */
@@ -44,6 +43,7 @@ export { copyKey } from './move-commands.ts'
 export { parseIndex } from './numbers.ts'
 export { copyValue } from './rdb-values.ts'
 export { commandFacts, findCommand, isWriteRequest, mayGrow, requestKeys } from './records.ts'
+export { redisVersion, redisVersionNumber } from './redis-version.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { type ServerCommand, serverCommands } from './server-commands.ts'
 export { pack, unpack } from './stream.ts'

@@ -1,6 +1,7 @@
 import {
   type Machine,
   makeBaseLibrary,
+  makeLibrary,
   makeMathLibrary,
   makeStringLibrary,
   makeTableLibrary,
@@ -16,7 +17,12 @@ import { makeStructLibrary } from './struct-library.ts'
 interface Host extends RedisHost {
   /** The settings of the script's user. */
   readonly jsonSettings: () => JsonSettings
+  /** The CPU time of this process so far, in milliseconds. */
+  readonly cpuMs: () => number
 }
+
+/** The cost of `os.clock`, which is a system call. */
+const clockSteps = 2_000
 
 /** Installs the globals that Redis gives scripts, read-only. */
 export function installGlobals(machine: Machine, host: Host): void {
@@ -24,6 +30,11 @@ export function installGlobals(machine: Machine, host: Host): void {
   const { globals } = machine
   machine.showCaught = (error) => errorMessage(error) ?? error
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) globals.set(name, value)
+  const redis = makeRedisLibrary(machine, host)
+  const clock = (): number => {
+    machine.meter.spend(clockSteps)
+    return host.cpuMs() / 1_000
+  }
   const names = {
     string: makeStringLibrary(machine),
     table: makeTableLibrary(machine),
@@ -32,7 +43,10 @@ export function installGlobals(machine: Machine, host: Host): void {
     cjson: makeJsonLibrary(machine, jsonSettings),
     cmsgpack: makeMessagePackLibrary(machine),
     struct: makeStructLibrary(machine),
-    redis: makeRedisLibrary(machine, host),
+    os: makeLibrary(machine, { clock }),
+    redis,
+    // Its name in Valkey.
+    server: redis,
     _G: globals,
     _VERSION: 'Lua 5.1',
   }

@@ -82,7 +82,7 @@ function readHead(code: string): { readonly name: string } | Refusal {
   return /^#!lua$/i.test(first) ? { name } : { error: `ERR Engine '${first.slice(2)}' not found` }
 }
 
-/** The only global is a small `redis`, so a library registers the same functions on every node. */
+/** The only global is a small `redis`, also named `server`, so a library registers the same functions on every node. */
 function runWithLoader(machine: Machine, main: LuaFunction, functions: Map<string, LibraryFunction>): void {
   const { globals } = machine
   const usual = globals.map
@@ -102,7 +102,10 @@ function runWithLoader(machine: Machine, main: LuaFunction, functions: Map<strin
     if (typeof name === 'string' && sharedName.test(name)) loader.set(name, value)
   refuseUnknownNames(machine, loader)
   loader.isReadonly = true
-  globals.map = new Map([['redis', loader]])
+  globals.map = new Map([
+    ['redis', loader],
+    ['server', loader],
+  ])
   try {
     machine.run(main)
   } finally {

@@ -1,3 +1,4 @@
+import { redisVersion, redisVersionNumber } from '../commands/index.ts'
 import {
   type Arguments,
   costs,
@@ -13,7 +14,6 @@ import {
 import { valueFromReply } from './replies.ts'
 import type { ScriptRun } from './script-run.ts'
 
-const redisVersion = '7.0.0'
 const [sha1Steps, sha1StepsPerByte] = [2_000, 3]
 const levels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 }
 const replicationFlags = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 }
@@ -41,7 +41,7 @@ export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost
     ...levels,
     ...replicationFlags,
     REDIS_VERSION: redisVersion,
-    REDIS_VERSION_NUM: 0x70000,
+    REDIS_VERSION_NUM: redisVersionNumber,
     call: (args) => {
       const value = call(args)
       if (errorMessage(value) !== undefined) throw new LuaError(value, machine.location)

@@ -313,7 +313,8 @@ export class Scripts {
       this.#jsonSettings.set(user, settings)
       return settings
     }
-    installGlobals(machine, { run, jsonSettings, log: this.#options.log, sha1: this.#options.sha1 })
+    const { log, sha1 } = this.#options
+    installGlobals(machine, { run, jsonSettings, log, sha1, cpuMs: this.#gauges.cpuMs })
     this.#machine = machine
     return machine
   }

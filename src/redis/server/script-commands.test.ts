@@ -75,3 +75,11 @@ test('a script gets the members of a set in order from SORT BY a constant', asyn
     '*3 $1 a $1 b $1 c',
   )
 })
+
+test('scripts have the name server for redis, the version, and of os only the clock', async (t) => {
+  const client = await (await serveRedis(t))()
+  const values =
+    'server == redis, redis.REDIS_VERSION_NUM == 0x070204, os.clock() >= 0, next(os, [[clock]]) == nil'
+  assert.equal(await client.run(`EVAL "return {${values}}" 0`), '*4 :1 :1 :1 :1')
+  assert.match(await client.run('EVAL "os.clock = 1" 0'), /readonly table/)
+})
