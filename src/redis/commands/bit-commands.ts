@@ -23,6 +23,9 @@ interface Page extends Range {
   readonly value: string
 }
 
+/** The source keys of BITOP, with how often it names each. */
+type Sources = StringMap<number>
+
 export const wrongOffset: Refusal = { error: 'ERR bit offset is not an integer or out of range' }
 
 const { read, fastRead, change, storing } = presets({ group: 'bitmap', type: 'string' })
@@ -58,7 +61,7 @@ export const bitCommands: Readonly<Record<string, Command>> = {
 
 function* countBits(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
   if (keyspace.typeOf(key) === undefined) return 0
-  const range = args.length === 1 ? errors.syntax : readRange(args, keyspace.stringSize(key))
+  const range = readRange(args, keyspace.stringSize(key))
   if ('error' in range) return range
   let count = 0
   for (const page of pagesOf(keyspace, key, range)) {
@@ -135,11 +138,14 @@ function findInPage({ value, first, end }: Page, bit: number): number | undefine
 
 function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly string[]): Steps<Reply> {
   const operation = name.toUpperCase()
-  if (!/^(AND|OR|XOR|NOT)$/.test(operation)) return errors.syntax
+  if (!/^(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE)$/.test(operation)) return errors.syntax
   if (operation === 'NOT' && keys.length > 1) {
     return { error: 'ERR BITOP NOT must be called with a single source key.' }
   }
-  // A key that is named again changes nothing, or for XOR undoes itself.
+  if (/^(DIFF|DIFF1|ANDOR)$/.test(operation) && keys.length < 2) {
+    return { error: `ERR BITOP ${operation} must be called with at least two source keys.` }
+  }
+  // A key that is named again is not read again.
   const counts = new StringMap<number>()
   yield* eachInSteps(keys, (key) => counts.set(key, (counts.get(key) ?? 0) + 1))
   let [shortest, size] = [Number.POSITIVE_INFINITY, 0]
@@ -153,18 +159,63 @@ function* combine(keyspace: Keyspace, [name = '', to = '', ...keys]: readonly st
   if (hasOtherType) return errors.wrongType
   const bytes = new Uint8Array(size)
   if (operation === 'AND' || operation === 'NOT') bytes.fill(0xff, 0, shortest)
+  if (/^(AND|OR|XOR|NOT)$/.test(operation)) yield* mixAll(keyspace, bytes, counts, operation)
+  else if (operation === 'ONE') yield* keepSingleBits(keyspace, bytes, counts)
+  else yield* compareWithFirst(keyspace, bytes, counts, { first: keys[0] as string, operation })
+  if (size === 0) yield* keyspace.remove(to)
+  else keyspace.setString(to, latin1FromBytes(bytes))
+  yield* keyspace.removeReplaced()
+  return size
+}
+
+function* mixAll(keyspace: Keyspace, bytes: Uint8Array, counts: Sources, operation: string): Steps<void> {
   for (const [key, count] of counts) {
-    const end = operation === 'XOR' && count % 2 === 0 ? 0 : 8 * keyspace.stringSize(key)
+    const hasEffect = operation === 'XOR' ? count % 2 === 1 : count > 0
+    const end = hasEffect ? 8 * keyspace.stringSize(key) : 0
     for (const { offset, value } of pagesOf(keyspace, key, { first: 0, end })) {
       mix(bytes.subarray(offset / 8), value, operation)
       yield
     }
     yield
   }
-  if (size === 0) yield* keyspace.remove(to)
-  else keyspace.setString(to, latin1FromBytes(bytes))
-  yield* keyspace.removeReplaced()
-  return size
+}
+
+/** ONE: the bits that exactly one source has. */
+function* keepSingleBits(keyspace: Keyspace, bytes: Uint8Array, counts: Sources): Steps<void> {
+  const seen = new Uint8Array(bytes.length)
+  for (const [key, count] of counts) {
+    for (const { offset, value } of pagesOf(keyspace, key, { first: 0, end: 8 * keyspace.stringSize(key) })) {
+      for (let i = 0, at = offset / 8; i < value.length; i++, at++) {
+        const byte = value.charCodeAt(i)
+        const fresh = count === 1 ? byte & ~(seen[at] as number) : 0
+        bytes[at] = ((bytes[at] as number) & ~byte) | fresh
+        seen[at] = (seen[at] as number) | byte
+      }
+      yield
+    }
+    yield
+  }
+}
+
+/** The bits that only the first source has (DIFF), that only the others have (DIFF1), or that both have (ANDOR). */
+function* compareWithFirst(
+  keyspace: Keyspace,
+  bytes: Uint8Array,
+  counts: Sources,
+  { first, operation }: { readonly first: string; readonly operation: string },
+): Steps<void> {
+  counts.set(first, (counts.get(first) as number) - 1)
+  yield* mixAll(keyspace, bytes, counts, 'OR')
+  const firstMask = operation === 'DIFF1' ? 0xff : 0
+  const othersMask = operation === 'DIFF' ? 0xff : 0
+  for (let start = 0; start < bytes.length; start += pageSize) {
+    const page = bytes.subarray(start, start + pageSize)
+    const value = keyspace.stringRange(first, start, start + pageSize).padEnd(page.length, '\0')
+    for (let at = 0; at < page.length; at++) {
+      page[at] = (value.charCodeAt(at) ^ firstMask) & ((page[at] as number) ^ othersMask)
+    }
+    yield
+  }
 }
 
 /** NOT is XOR into bytes of ones. */

@@ -60,12 +60,12 @@ function scanWith(
     *run(keyspace, [key = '', cursor = '', ...args]) {
       if (!isCursor(cursor)) return invalidCursor
       if (keyspace.typeOf(key) === undefined) return ['0', []]
-      const options = readOptions(args)
+      const options = readOptions(args, part)
       if ('error' in options) return options
       if (options.type !== undefined) return errors.syntax
       const { fields, next } = yield* fieldsFrom(keyspace, key, part, Number(cursor), options.count)
       const wanted = yield* filterInSteps(fields, (field) => options.glob?.matches(field) !== false)
-      const found = yield* detailOf === undefined
+      const found = yield* detailOf === undefined || options.isOnlyNames
         ? listOf(wanted, String)
         : pairsOf(wanted, (field) => detailOf(keyspace, key, field))
       return 'error' in found ? found : [next, found]
@@ -105,13 +105,22 @@ interface ScanOptions {
   readonly count: number
   readonly glob: Glob | undefined
   readonly type: string | undefined
+  /** NOVALUES or NOSCORES. */
+  readonly isOnlyNames: boolean
 }
 
-function readOptions(options: readonly string[]): ScanOptions | Refusal {
+function readOptions(options: readonly string[], part?: FieldsName): ScanOptions | Refusal {
   let [count, pattern, type]: [number, string | undefined, string | undefined] = [10, undefined, undefined]
-  for (let i = 0; i < options.length; i += 2) {
-    const value = options[i + 1]
+  let isOnlyNames = false
+  for (let i = 0; i < options.length; i++) {
     const name = options[i]?.toUpperCase()
+    if (name === 'NOVALUES' || name === 'NOSCORES') {
+      const [ownPart, command] = name === 'NOVALUES' ? ['hash', 'HSCAN'] : ['sortedSet', 'ZSCAN']
+      if (part !== ownPart) return { error: `ERR ${name} option can only be used in ${command}` }
+      isOnlyNames = true
+      continue
+    }
+    const value = options[++i]
     if (value === undefined) return errors.syntax
     if (name === 'COUNT') {
       const number = parseIndex(value)
@@ -123,7 +132,7 @@ function readOptions(options: readonly string[]): ScanOptions | Refusal {
     else return errors.syntax
   }
   const glob = pattern === undefined ? undefined : Glob.parse(pattern)
-  return glob !== undefined && 'error' in glob ? glob : { count, glob, type }
+  return glob !== undefined && 'error' in glob ? glob : { count, glob, type, isOnlyNames }
 }
 
 /** Each option has a value, and the last pattern counts. */

@@ -27,6 +27,8 @@ interface Source {
   readonly type: 'set' | 'sortedSet'
   readonly count: number
   readonly weight: number
+  /** AGGREGATE COUNT: each member has the score 1. */
+  readonly isCounted: boolean
 }
 
 /** A repeated key is read again, because it has its own weight. This bounds the members that one request rereads. */
@@ -113,7 +115,7 @@ function* calculate(
     const size = keyspace.count(key, type)
     if (seen.has(key)) repeatedCount += size
     seen.add(key)
-    return { key, type, count: size, weight: options.weights[at++] as number }
+    return { key, type, count: size, weight: options.weights[at++] as number, isCounted: options.isCounted }
   })
   if (repeatedCount > repeatedCountMax) return errors.tooMuchWork
   return { scores: yield* combine(keyspace, sources, options.join) }
@@ -135,9 +137,10 @@ function readOptions(
   args: readonly string[],
   keyCount: number,
   command: string,
-): { readonly weights: readonly number[]; readonly join: Join } | Refusal {
+): { readonly weights: readonly number[]; readonly join: Join; readonly isCounted: boolean } | Refusal {
   let weights: readonly (number | undefined)[] = Array.from({ length: keyCount }, () => 1)
   let join = joins.SUM as Join
+  let isCounted = false
   for (let i = 0; i < args.length; ) {
     const arg = command.startsWith('zdiff') ? undefined : args[i]?.toUpperCase()
     if (arg === 'WEIGHTS' && i + keyCount < args.length) {
@@ -145,7 +148,9 @@ function readOptions(
       if (weights.includes(undefined)) return { error: 'ERR weight value is not a float' }
       i += 1 + keyCount
     } else if (arg === 'AGGREGATE' && i + 1 < args.length) {
-      const named = joins[args[i + 1]?.toUpperCase() ?? '']
+      const name = args[i + 1]?.toUpperCase() ?? ''
+      isCounted = name === 'COUNT'
+      const named = joins[isCounted ? 'SUM' : name]
       if (named === undefined) return errors.syntax
       join = named
       i += 2
@@ -153,14 +158,19 @@ function readOptions(
       return errors.syntax
     }
   }
-  return { weights: weights as readonly number[], join }
+  return { weights: weights as readonly number[], join, isCounted }
 }
 
 /** The members of a plain set have the score 1. Undefined for one that is not there. */
-function scoreIn(keyspace: Keyspace, { key, type, weight }: Source, member: string): number | undefined {
+function scoreIn(
+  keyspace: Keyspace,
+  { key, type, weight, isCounted }: Source,
+  member: string,
+): number | undefined {
   const score =
     type === 'set' ? (keyspace.has(key, type, member) ? 1 : undefined) : keyspace.score(key, member)
   if (score === undefined) return undefined
+  if (isCounted) return weight
   return Number.isNaN(score * weight) ? 0 : score * weight
 }
 
