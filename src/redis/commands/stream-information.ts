@@ -108,6 +108,8 @@ function* describeConsumers(keyspace: Keyspace, key: string, group: string): Ste
       ...['name', name],
       ...['pending', deliveries.count],
       ...['idle', Math.max(0, keyspace.nowMs - Number(value))],
+      // A consumer has one time, which a read that finds no new entry does not change.
+      ...['inactive', Math.max(0, keyspace.nowMs - Number(value))],
     ],
   }))
 }
@@ -126,6 +128,7 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
       map: [
         ...['name', consumer],
         ...['seen-time', Number(value)],
+        ...['active-time', Number(value)],
         ...['pel-count', deliveries.count],
         ...['pending', deliveries.slice(0, countMax).map(({ id, atMs, count }) => [showId(id), atMs, count])],
       ],

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { SeededRandom } from '../../../src/base/util/index.ts'
-import { writeReply } from '../../../src/redis/codec/index.ts'
+import { type Reply, writeReply } from '../../../src/redis/codec/index.ts'
 import { CrdtKeyspace, execute, requestKeys } from '../../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../../src/redis/crdt/index.ts'
 import { listed, notInRedis } from '../../support/redis-page.ts'
@@ -68,7 +68,10 @@ async function compare(draw: (random: SeededRandom) => readonly string[]): Promi
       for (const [index, request] of requests.entries()) {
         const watch = beginWatch()
         watch.add(watchedIn(request))
-        const [own, real] = [writeReply(execute(one, request), 2), answers[4 * index + 2] ?? '']
+        const [own, real] = [
+          writeReply(withoutActiveTimes(execute(one, request)), 2),
+          answers[4 * index + 2] ?? '',
+        ]
         // Of two faults in one request, each side may name another one.
         if (own.startsWith('-WRONGTYPE') && real.startsWith('-')) continue
         const shown = `${mode}, seed ${seed}, request ${index}: ${JSON.stringify(request)}`
@@ -79,6 +82,16 @@ async function compare(draw: (random: SeededRandom) => readonly string[]): Promi
       }
     }
   }
+}
+
+/** Redis 7.2 added one field to each description of a consumer. */
+function withoutActiveTimes(reply: Reply): Reply {
+  if (Array.isArray(reply)) return reply.map(withoutActiveTimes)
+  if (typeof reply !== 'object' || reply === null || !('map' in reply)) return reply
+  const map = reply.map as readonly Reply[]
+  if (map[4] === 'idle' && map[6] === 'inactive') return { map: map.toSpliced(6, 2) }
+  if (map[2] === 'seen-time' && map[4] === 'active-time') return { map: map.toSpliced(4, 2) }
+  return { map: map.map(withoutActiveTimes) }
 }
 
 /** Sets and hashes have no order, times differ a little, and some numbers are about the memory of Redis. */
