@@ -7,8 +7,10 @@ export interface BlockingOperation {
   readonly keys: readonly string[]
   /** The type that a key must have, as TYPE names it. */
   readonly type: 'list' | 'zset' | 'stream'
-  /** The consumer group of XREADGROUP. */
+  /** For XREADGROUP: the same for all consumers that compete for the same entries. */
   readonly group?: string
+  /** For what becomes available with time, without a change: a read of one key whose reply has items if `take` is worth a try. */
+  readonly poll?: (key: string) => readonly string[]
   /** 0 for ever. */
   readonly timeoutMs: number
   readonly timeoutReply: Reply

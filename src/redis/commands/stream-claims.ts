@@ -1,6 +1,13 @@
-import { countInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import { countInSteps, eachInSteps, mapInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Delivery, deliveryField, encodeDelivery, type StreamGroup } from '../structures/index.ts'
+import {
+  type Delivery,
+  deliveriesByTime,
+  deliveryField,
+  encodeDelivery,
+  type StreamEntry,
+  type StreamGroup,
+} from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { type EventRule, firstKey, newConsumers, noEvents } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -55,6 +62,9 @@ function* listPending(keyspace: Keyspace, [key = '', group = '', ...args]: reado
   const deliveries = consumer === undefined ? found.deliveries : found.consumers.get(consumer)?.deliveries
   const shown: Reply[] = []
   const { nowMs } = keyspace
+  // Blocked consumers that claim ask this often, and their group has the index.
+  const oldest = found.byTime?.at(0)
+  if (oldest !== undefined && nowMs - oldest.atMs < idleMs) return []
   for (const one of deliveriesFrom(deliveries, start)) {
     if (shown.length >= count || one.id > end) break
     yield
@@ -207,6 +217,35 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     }
   }
   return [next, claimed, deleted]
+}
+
+/** A pending entry as it was before a consumer claimed it. */
+interface Claim {
+  readonly entry: StreamEntry
+  readonly idleMs: number
+  readonly count: number
+}
+
+/** XREADGROUP CLAIM: the entries that have been idle longest come first. As in Redis, deleted ones stay pending. */
+export function* claimIdle(
+  keyspace: Keyspace,
+  name: GroupName,
+  wanted: { readonly consumer: string; readonly idleMs: number; readonly countMax: number },
+): Steps<readonly Claim[]> {
+  const { nowMs } = keyspace
+  const found: Claim[] = []
+  const deliveries = yield* deliveriesByTime(findGroup(keyspace, name) as StreamGroup)
+  yield* someInSteps(deliveries, ({ id, atMs, count }) => {
+    const idleMs = Math.max(0, nowMs - atMs)
+    if (idleMs < wanted.idleMs) return true
+    const entry = findEntry(keyspace, name.key, id)
+    if (entry !== undefined) found.push({ entry, idleMs, count })
+    return found.length === wanted.countMax
+  })
+  yield* eachInSteps(found, ({ entry, count }) =>
+    deliver(keyspace, name, { id: entry.id, consumer: wanted.consumer, atMs: nowMs, count: count + 1 }),
+  )
+  return found
 }
 
 /** Makes the consumer the only owner of a pending entry. */

@@ -6,7 +6,7 @@ import { allKeys, newConsumers } from './event-rules.ts'
 import type { Args } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { entriesIn, findEntry, showEachOnce } from './stream.ts'
-import { deliver } from './stream-claims.ts'
+import { claimIdle, deliver } from './stream-claims.ts'
 import {
   afterEntry,
   countsOf,
@@ -16,7 +16,7 @@ import {
   saveGroup,
   touchConsumer,
 } from './stream-groups.ts'
-import { lastId, nextId, noId, readId, showId } from './stream-ids.ts'
+import { firstId, lastId, nextId, noId, readId, showId } from './stream-ids.ts'
 import { readStreamsRequest, type StreamsRequest } from './stream-requests.ts'
 
 const reading = {
@@ -46,18 +46,22 @@ export const streamReads: Readonly<Record<string, Command>> = {
 /** A request can repeat a stream very often. No client could read a reply with more entries than this. */
 const entryCountMax = 1_100_000
 
-type Show = (entry: StreamEntry) => Reply
+type Show = (entry: StreamEntry) => readonly Reply[]
 type Reader = NonNullable<StreamsRequest['reader']>
+type GroupRequest = StreamsRequest & { readonly reader: Reader }
 
 const nothing: Reply = { noList: true }
 const onlyOfGroups: Refusal = {
   error:
     'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
 }
-const notOfGroups: Refusal = {
-  error:
-    'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by ' +
-    'specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.',
+
+function notOfGroups(id: string): Refusal {
+  return {
+    error:
+      `ERR The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by ` +
+      `specifying a proper ID, or use the > ID to get new messages. The ${id} ID would just return an empty result set.`,
+  }
 }
 
 function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
@@ -99,7 +103,7 @@ function refusalOf(
       error: `NOGROUP No such key '${key}' or consumer group '${reader.group}' in XREADGROUP with GROUP option`,
     }
   }
-  if (after === '$') return reader === undefined ? undefined : notOfGroups
+  if (after === '$' || after === '+') return reader === undefined ? undefined : notOfGroups(after)
   if (after === '>') return reader === undefined ? onlyOfGroups : undefined
   return readId(after) === undefined ? noId : undefined
 }
@@ -111,6 +115,8 @@ function entriesAfter(
   { key, after }: Stream,
   { countMax }: StreamsRequest,
 ): readonly StreamEntry[] {
+  if (after === '+')
+    return entriesIn(keyspace, key, { first: firstId, last: lastId, countMax: 1, isReverse: true })
   // All entries so far are older than `$`.
   const first = after === '$' ? undefined : nextId(readId(after) ?? lastId)
   if (first === undefined) return []
@@ -120,22 +126,44 @@ function entriesAfter(
 function* readForGroup(
   keyspace: Keyspace,
   stream: Stream,
-  request: StreamsRequest & { readonly reader: Reader },
+  request: GroupRequest,
   show: Show,
 ): Steps<readonly Reply[]> {
   const { group, consumer } = request.reader
   const name = { key: stream.key, group }
-  const found = findGroup(keyspace, name) as StreamGroup
   if (stream.after !== '>') {
+    const found = findGroup(keyspace, name) as StreamGroup
     touchConsumer(keyspace, name, consumer)
     return yield* readAgain(keyspace, name, found.consumers.get(consumer), { ...stream, ...request }, show)
   }
-  let state = groupState(found)
-  const entries = entriesAfter(keyspace, { key: stream.key, after: showId(state.lastId) }, request)
+  const { claimIdleMs: idleMs } = request
+  if (idleMs === undefined) return yield* readNew(keyspace, name, request, show)
+  // With CLAIM, each entry is followed by its idle time and the number of its earlier deliveries.
+  const countMax = request.countMax || Number.POSITIVE_INFINITY
+  const claims = yield* claimIdle(keyspace, name, { consumer, idleMs, countMax })
+  const claimed = yield* mapInSteps(
+    claims,
+    (claim): Reply => [...show(claim.entry), claim.idleMs, claim.count],
+  )
+  if (claimed.length === countMax) return claimed
+  const rest = { ...request, countMax: countMax - claimed.length }
+  return claimed.concat(yield* readNew(keyspace, name, rest, (entry) => [...show(entry), 0, 0]))
+}
+
+/** The entries that the group has not delivered yet. */
+function* readNew(
+  keyspace: Keyspace,
+  name: GroupName,
+  request: GroupRequest,
+  show: Show,
+): Steps<readonly Reply[]> {
+  const { consumer } = request.reader
+  let state = groupState(findGroup(keyspace, name) as StreamGroup)
+  const entries = entriesAfter(keyspace, { key: name.key, after: showId(state.lastId) }, request)
   // Must change nothing: a blocked consumer retries after each change.
   if (entries.length === 0) return []
   touchConsumer(keyspace, name, consumer)
-  const counts = countsOf(keyspace, stream.key)
+  const counts = countsOf(keyspace, name.key)
   yield* eachInSteps(entries, ({ id }) => {
     state = afterEntry(counts, state, id)
     if (!request.isAcknowledged) deliver(keyspace, name, { id, consumer, atMs: keyspace.nowMs, count: 1 })

@@ -9,6 +9,8 @@ export interface StreamsRequest {
   readonly blockMs: number | undefined
   /** Only for XREADGROUP. */
   readonly reader: { readonly group: string; readonly consumer: string } | undefined
+  /** CLAIM: it first takes the pending entries that have been idle for so long. */
+  readonly claimIdleMs: number | undefined
   /** NOACK. */
   readonly isAcknowledged: boolean
   readonly streams: readonly { readonly key: string; readonly after: string }[]
@@ -29,7 +31,13 @@ export function nameProblem(...names: readonly string[]): Refusal | undefined {
 /** The errors are those of Redis, except the one about long names. */
 export function readStreamsRequest([command = '', ...args]: readonly string[]): StreamsRequest | Refusal {
   const name = command.toUpperCase()
-  let options: Options = { countMax: 0, blockMs: undefined, reader: undefined, isAcknowledged: false }
+  let options: Options = {
+    countMax: 0,
+    blockMs: undefined,
+    reader: undefined,
+    claimIdleMs: undefined,
+    isAcknowledged: false,
+  }
   let at = 0
   while (!/^streams$/i.test(args[at] ?? '')) {
     const [option = '', ...values] = args.slice(at, at + 3)
@@ -63,7 +71,7 @@ function readOption(
   option: string,
   [value, second]: readonly string[],
 ): (Partial<Options> & { readonly size: number }) | Refusal {
-  if (/^(GROUP|NOACK)$/.test(option) && command === 'XREAD') {
+  if (/^(GROUP|NOACK|CLAIM)$/.test(option) && command === 'XREAD') {
     return { error: `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.` }
   }
   if (option === 'NOACK') return { isAcknowledged: true, size: 1 }
@@ -73,6 +81,12 @@ function readOption(
   const number = parseIndex(value)
   if (option === 'COUNT')
     return number === undefined ? errors.notInteger : { countMax: Math.max(0, number), size: 2 }
+  if (option === 'CLAIM') {
+    if (number === undefined) return { error: 'ERR min-idle-time is not an integer or out of range' }
+    return number < 0
+      ? { error: 'ERR min-idle-time must be a positive integer' }
+      : { claimIdleMs: number, size: 2 }
+  }
   if (option !== 'BLOCK') return errors.syntax
   if (number === undefined) return { error: 'ERR timeout is not an integer or out of range' }
   return number < 0 ? { error: 'ERR timeout is negative' } : { blockMs: number, size: 2 }

@@ -82,13 +82,13 @@ export function findEntry(keyspace: Keyspace, key: string, id: string): StreamEn
   return keyspace.entries(key).find({ id, value: '' })
 }
 
-export function showEntry({ id, value }: StreamEntry): Reply {
+export function showEntry({ id, value }: StreamEntry): readonly Reply[] {
   return [showId(id), unpack(value).slice(1)]
 }
 
 /** A `showEntry` for a request that can name an entry many times. They all share one reply. */
-export function showEachOnce(): (entry: StreamEntry) => Reply {
-  const shown = new Map<StreamEntry, Reply>()
+export function showEachOnce(): (entry: StreamEntry) => readonly Reply[] {
+  const shown = new Map<StreamEntry, readonly Reply[]>()
   return (entry) => {
     const reply = shown.get(entry) ?? showEntry(entry)
     shown.set(entry, reply)

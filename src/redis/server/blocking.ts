@@ -1,4 +1,4 @@
-import type { Time } from '../../base/io/index.ts'
+import type { Time, Timer } from '../../base/io/index.ts'
 import { finish, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { BlockingOperation } from '../commands/index.ts'
@@ -6,6 +6,7 @@ import { holdsTooMuch } from './errors.ts'
 import type { Login } from './login.ts'
 import { Request } from './request.ts'
 import { type Database, isError, type Replies } from './store.ts'
+import type { Turns } from './turns.ts'
 import { type Presence, type WaitingClient, WaitingClients } from './waiting-clients.ts'
 
 /** The parts of a `Call` that blocking needs. */
@@ -13,7 +14,14 @@ interface BlockingCall {
   readonly database: Database
   readonly isInTransaction: boolean
   readonly client: {
-    readonly server: { writtenBytes(): number; isTooMuch(bytes: number): boolean }
+    readonly server: {
+      readonly turns: Turns
+      readonly admin: { readonly pause: { readonly mode: string | undefined } }
+      /** Only the leader of a Raft group has it. */
+      readonly announce?: unknown
+      writtenBytes(): number
+      isTooMuch(bytes: number): boolean
+    }
     readonly gone: AbortSignal
     readonly login: Login
     readonly databaseNumber: number
@@ -31,6 +39,7 @@ export type Waits = Map<number, (reply: Reply | undefined) => void>
 
 /** The limit for all clients together. */
 const blockedKeyCountMax = 100_000
+const pollMs = 250
 const wrongType: Reply = { error: 'WRONGTYPE Operation against a key holding the wrong kind of value' }
 const tooMany: Reply = { error: 'ERR too many clients wait for keys' }
 
@@ -43,6 +52,8 @@ export class Blocking {
   readonly #clients = new Map<number, WaitingClients>()
   /** The databases in which a key with blocked clients has changed. */
   readonly #changed = new Set<number>()
+  /** The operations whose `poll` is due, with their databases. */
+  readonly #polls = new Map<BlockingOperation, number>()
   /** What the clients have written that `serve` is serving now. */
   #writtenBytes = 0
 
@@ -107,9 +118,48 @@ export class Blocking {
   /** Serves the clients whose keys have changed. */
   *serve(): Steps<void> {
     this.#writtenBytes = 0
+    if (this.#polls.size > 0) yield* this.#runPolls()
     for (const number of this.#changed) {
       yield* this.#clients.get(number)?.serve((key) => typeOf(this.#databaseOf(number), key)) ?? []
       this.#changed.delete(number)
+    }
+  }
+
+  /** Serving a client can cost a roll call, which holds back writes. So a read first finds out whether that is worth it. */
+  *#runPolls(): Steps<void> {
+    for (const [operation, number] of this.#polls) {
+      this.#polls.delete(operation)
+      for (const key of operation.keys) {
+        const read = Request.probe(operation.poll?.(key) ?? [])
+        const found = yield* stepsOf(this.#databaseOf(number).start(read))
+        if (Array.isArray(found) && found.length > 0) this.changed(number, key)
+        yield
+      }
+    }
+  }
+
+  /** Returns the function that stops it. */
+  #startPolling(
+    operation: BlockingOperation,
+    { server, login, databaseNumber }: BlockingCall['client'],
+  ): () => void {
+    const poll = (): void => {
+      timer = this.#time.startTimer(pollMs, poll)
+      if (server.admin.pause.mode !== undefined) return
+      // A leader calls `serve` at each tick, and replicates the effects.
+      const isLeader = server.announce !== undefined
+      if (!isLeader && !login.hasLease()) {
+        // For the next poll.
+        void login.awaitLease()
+        return
+      }
+      this.#polls.set(operation, databaseNumber)
+      if (!isLeader) void server.turns.run(() => this.serve())
+    }
+    let timer: Timer = this.#time.startTimer(pollMs, poll)
+    return () => {
+      timer.cancel()
+      this.#polls.delete(operation)
     }
   }
 
@@ -119,10 +169,8 @@ export class Blocking {
     return this.#block(operation, client)
   }
 
-  #block(
-    operation: BlockingOperation,
-    { server, gone, login, databaseNumber, link }: BlockingCall['client'],
-  ): Promise<readonly Reply[]> {
+  #block(operation: BlockingOperation, caller: BlockingCall['client']): Promise<readonly Reply[]> {
+    const { server, gone, login, databaseNumber, link } = caller
     const clients = this.#clients.get(databaseNumber) ?? new WaitingClients()
     this.#clients.set(databaseNumber, clients)
     const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
@@ -130,6 +178,7 @@ export class Blocking {
       clients.remove(client)
       if (this.#waits.get(link.id) === unblock) this.#waits.delete(link.id)
       timer?.cancel()
+      stopPolling?.()
       gone.removeEventListener('abort', leave)
       resolve([reply])
     }
@@ -172,6 +221,7 @@ export class Blocking {
     const { deletedReply, timeoutMs } = operation
     if (deletedReply !== undefined) client.lose = () => end(deletedReply)
     const timer = timeoutMs > 0 ? this.#time.startTimer(timeoutMs, leave) : undefined
+    const stopPolling = operation.poll && this.#startPolling(operation, caller)
     gone.addEventListener('abort', leave)
     clients.add(client)
     // The requests that an always-writable node forwards have no id.

@@ -153,7 +153,7 @@ function startRequest(call: Call, request: Request, context: Context): Work {
 }
 
 function dispatch(call: Call, request: Request, context: Context): Work {
-  const { command, args } = request
+  const { command } = request
   if (runsOnKeyspace(request, context)) {
     const work = call.database.start(request)
     return isSteps(work) ? inList(work) : [work]
@@ -166,7 +166,7 @@ function dispatch(call: Call, request: Request, context: Context): Work {
     case 'blocking':
       return runBlockingCommand(call, request)
     case 'wait':
-      return waitForReplicas(call, args.slice(1))
+      return waitForReplicas(call, request)
     case 'publish':
       return inList(publish(call.client, request))
     case 'pubsub':

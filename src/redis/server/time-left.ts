@@ -11,7 +11,7 @@ export function withTimeLeft(request: Request, nowMs: number): Request {
   const waitedMs = Math.floor(nowMs - request.waitsSinceMs)
   if (waitedMs === 0) return request
   const { command, args } = request
-  const timeoutMs = (command.kind === 'wait' ? parseIndex(args[2] ?? '') : request.blockMs) ?? 0
+  const timeoutMs = (command.kind === 'wait' ? parseIndex(args.at(-1) ?? '') : request.blockMs) ?? 0
   if (timeoutMs <= 0) return request
   // A timeout of 0 would be for ever. A request whose time is up still looks at the data once.
   const leftMs = Math.max(1, timeoutMs - waitedMs)

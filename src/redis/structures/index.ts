@@ -15,6 +15,7 @@ export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from
 export {
   consumerField,
   type Delivery,
+  deliveriesByTime,
   deliveryField,
   encodeDelivery,
   groupField,

@@ -1,3 +1,4 @@
+import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import { Order } from './order.ts'
 
 /** A pending entry: delivered to a consumer, and not acknowledged. */
@@ -21,6 +22,8 @@ export interface StreamConsumer {
 
 export interface StreamGroup extends StreamConsumer {
   readonly consumers: ReadonlyMap<string, StreamConsumer>
+  /** See `deliveriesByTime`. */
+  byTime?: Order<Delivery>
 }
 
 interface OwnConsumer {
@@ -30,6 +33,7 @@ interface OwnConsumer {
 
 interface OwnGroup extends OwnConsumer {
   readonly consumers: Map<string, OwnConsumer>
+  byTime?: Order<Delivery>
 }
 
 const consumerStart = /^C([0-9]{1,8}) /
@@ -50,6 +54,15 @@ export function deliveryField(group: string, id: string): string {
 
 export function encodeDelivery({ atMs, count, consumer }: Omit<Delivery, 'id'>): string {
   return `${atMs} ${count} ${consumer}`
+}
+
+/** The oldest first. Few groups need this index, so it is built on its first use. */
+export function* deliveriesByTime(group: StreamGroup): Steps<Iterable<Delivery>> {
+  if (group.byTime !== undefined) return group.byTime
+  const order = new Order<Delivery>((one, other) => one.atMs - other.atMs || compareIds(one, other), [])
+  yield* eachInSteps(group.deliveries, (delivery) => order.add(delivery))
+  group.byTime = order
+  return order
 }
 
 /** The groups of a stream by their names. Their registers arrive in any order. */
@@ -94,6 +107,7 @@ function setDelivery(group: OwnGroup, id: string, value: string | undefined): vo
   const before = group.deliveries.find({ id, consumer: '', atMs: 0, count: 0 })
   if (before !== undefined) {
     group.deliveries.remove(before)
+    group.byTime?.remove(before)
     const consumer = consumerOf(group, before.consumer)
     consumer.deliveries.remove(before)
     pruneIfEmpty(group.consumers, before.consumer, consumer)
@@ -102,6 +116,7 @@ function setDelivery(group: OwnGroup, id: string, value: string | undefined): vo
   if (value === undefined || start === undefined) return
   const delivery = { id, consumer: value.slice(start.length), atMs: Number(atMs), count: Number(count) }
   group.deliveries.add(delivery)
+  group.byTime?.add(delivery)
   consumerOf(group, delivery.consumer).deliveries.add(delivery)
 }
 
@@ -112,9 +127,11 @@ function consumerOf({ consumers }: OwnGroup, name: string): OwnConsumer {
 }
 
 function newConsumer(): OwnConsumer {
-  const compare = (one: Delivery, other: Delivery): number =>
-    one.id < other.id ? -1 : one.id > other.id ? 1 : 0
-  return { value: undefined, deliveries: new Order<Delivery>(compare, []) }
+  return { value: undefined, deliveries: new Order<Delivery>(compareIds, []) }
+}
+
+function compareIds(one: Delivery, other: Delivery): number {
+  return one.id < other.id ? -1 : one.id > other.id ? 1 : 0
 }
 
 function pruneIfEmpty<One extends OwnConsumer>(all: Map<string, One>, name: string, one: One): void {
