@@ -33,6 +33,9 @@ export const listed: Readonly<Record<'commands' | 'subcommands' | 'missingSubcom
 /** Quorate has them, and Redis 7.0 does not. */
 export const notInRedis: readonly string[] = [
   ...'HEXPIRE HEXPIREAT HEXPIRETIME HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HTTL'.split(' '),
+  ...'DELEX DELIFEQ DIGEST INCREX MSETEX'.split(' '),
+  ...'HGETDEL HGETEX HSETEX'.split(' '),
+  ...'WAITAOF XACKDEL XDELEX'.split(' '),
   'PEEK',
   'VDEL',
   'VGET',

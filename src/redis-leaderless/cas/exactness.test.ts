@@ -47,8 +47,16 @@ test('the page shows the table of exact writes', () => {
 
 test('options and the type of the data decide whether a write is exact', () => {
   const expected = {
-    decided: ['SET a b EX 5 NX'],
-    merged: ['GEOADD a 1 1 b', 'SET a get', 'ZADD a 1 nx', 'EXPIRE a 5'],
+    decided: ['SET a b EX 5 NX', 'SET a b IFDNE c', 'MSETEX 1 a b XX'],
+    merged: [
+      'DELEX a',
+      'MSETEX 1 nx xx',
+      'MSETEX 5 a b NX',
+      'GEOADD a 1 1 b',
+      'SET a get',
+      'ZADD a 1 nx',
+      'EXPIRE a 5',
+    ],
     inexact: [
       'GEOADD a NX 1 1 b',
       'INCR a',
@@ -87,6 +95,55 @@ test('a script that reads and writes has one winner, whatever its commands are',
     assert.deepEqual((await atAll('EVAL', script, '1', key, 'client$')).sort(), [0, 0, 1], key)
   assert.deepEqual((await atAll('EVAL', `return redis.call('INCR', KEYS[1])`, '1', 'hits')).sort(), [1, 2, 3])
   assert.deepEqual([0, 1, 2].map(warnings), ['', '', ''])
+})
+
+test('a compare-and-set has one winner, and needs a majority also in a script', async () => {
+  const { at, atAll, scheduler, warnings, isolateFirst } = await start()
+  await at(0, 'MSET', 'a', 'old', 'b', 'old', 'c', 'old', 'd', 'old', 'kept', 'old')
+  await scheduler.run(100)
+  for (const line of [
+    'SET a $ IFEQ old',
+    'SET b new IFNE new',
+    'DELEX c IFEQ old',
+    'DELIFEQ d old',
+    'MSETEX 2 {e}1 $ {e}2 $ NX EX 60',
+  ]) {
+    const replies = await atAll(...line.split(' '))
+    assert.deepEqual([replies.filter(Boolean).length, replies.some(isError)], [1, false], line)
+  }
+  assert.deepEqual((await atAll('INCREX', 'n', 'UBOUND', '2')).map(String).sort(), ['1,1', '2,0', '2,1'])
+  assert.deepEqual([0, 1, 2].map(warnings), ['', '', ''])
+  assert.match(JSON.stringify(await at(0, 'MSETEX', '2', 'f', '1', 'g', '1', 'NX')), /CROSSSLOT/)
+  isolateFirst()
+  for (const line of [
+    'SET kept new IFEQ old',
+    'DELEX kept IFEQ old',
+    'DELIFEQ kept old',
+    'MSETEX 1 kept new XX',
+  ]) {
+    for (const script of [[], ['EVAL', 'return redis.call(unpack(ARGV))', '1', 'kept']])
+      assert.match(JSON.stringify(await at(0, ...script, ...line.split(' '))), /NOQUORUM/, line)
+  }
+})
+
+test('a lock that has just expired can neither be renewed nor taken by a comparison', async () => {
+  const { at, scheduler } = await start()
+  await at(0, 'SET', 'lock', 'held', 'NX', 'PX', '1000')
+  await scheduler.run(1_200)
+  assert.equal(await at(0, 'SET', 'lock', 'held', 'IFEQ', 'held'), null)
+  assert.equal(await at(0, 'SET', 'lock', 'held', 'IFNE', 'held'), null)
+  await scheduler.run(1_000)
+  assert.deepEqual(await at(1, 'SET', 'lock', 'held', 'IFNE', 'held'), { status: 'OK' })
+})
+
+test('without a majority, INCREX goes on with a warning, and its increments count later', async () => {
+  const { at, atAll, cluster, scheduler, warnings, isolateFirst } = await start()
+  isolateFirst()
+  await atAll('INCREX', 'hits')
+  assert.match(warnings(0), /use INCREX in/)
+  cluster.heal()
+  await scheduler.run(10_000)
+  assert.equal(await at(1, 'GET', 'hits'), '3')
 })
 
 test('increments with fractions all count, and a later write of the same node follows them', async () => {

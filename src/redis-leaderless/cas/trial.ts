@@ -60,6 +60,6 @@ export class Trial implements Database {
   #isClaim(step: LockStep | undefined): boolean {
     if (step === 'set') return this.#hasTested
     if (step === 'setWithTtl') return this.#hasFoundFree && this.#named.size === 1 && !this.hasStrayed
-    return step === 'setIfMissing'
+    return step === 'conditional'
   }
 }

@@ -203,17 +203,18 @@ export class Router implements Store {
     }
   }
 
-  /** WAIT. Each node that has written knows how many others have its writes, and the minimum counts. */
+  /** WAIT and WAITAOF. Each node that has written knows how many others have its writes, and the minimum counts. */
   async #waitForReplicas(request: Request): Promise<Reply> {
     const { forwarder } = this.#options
     const forwarded = forwardedRequest(request, this.#user())
-    const waitMs = Math.min(Math.max(parseIndex(request.args[2] ?? '') ?? 0, 0) || waitMsMax, waitMsMax)
+    const waitMs = Math.min(Math.max(parseIndex(request.args.at(-1) ?? '') ?? 0, 0) || waitMsMax, waitMsMax)
     for (const member of this.#writers) if (!forwarder.isMember(member)) this.#writers.delete(member)
     const replies = await Promise.all(
       [forwarder.self, ...this.#writers].map(
         async (member) => (await forwarder.toMember(member, forwarded, waitMs)) ?? 0,
       ),
     )
-    return replies.find(isError) ?? Math.min(...replies.map(Number))
+    const count = Math.min(...replies.map((reply) => Number(Array.isArray(reply) ? reply[1] : reply)))
+    return replies.find(isError) ?? (request.command.name === 'WAIT' ? count : [1, count])
   }
 }

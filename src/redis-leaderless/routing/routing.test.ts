@@ -80,6 +80,7 @@ test('the next keeper answers while one is away, and a write without an answer i
   assert.equal(await far('WAIT 2 100'), ':0')
   cluster.heal()
   assert.equal(await far('WAIT 2 20000'), ':2')
+  assert.equal(await far('WAITAOF 1 2 20000'), '*2 :1 :2')
 })
 
 test('a client of a node without a replica reads its own write before the replicas have exchanged it', async () => {

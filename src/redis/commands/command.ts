@@ -14,7 +14,7 @@ interface DataCommand extends Facts {
   /** A read that is neither a hit nor a miss. */
   readonly isUncounted?: boolean
   /** Its part in a script that takes a lock. In the always-writable database, such a script needs a majority. */
-  readonly lockStep?: ByRequest<LockStep>
+  readonly lockStep?: ByRequest<LockStep | undefined>
   /** The error with which the sharded database refuses it. */
   readonly shardedError?: ByRequest<string | undefined>
   /** `args` has the arguments after the name. Work that grows with them or with the data is done in steps. */
@@ -39,7 +39,8 @@ export interface WriteCommand extends DataCommand {
   readonly events: EventRule
 }
 
-export type LockStep = 'get' | 'exists' | 'set' | 'setWithTtl' | 'setIfMissing'
+/** `conditional`: a write that tests its key itself, as SETNX does. */
+export type LockStep = 'get' | 'exists' | 'set' | 'setWithTtl' | 'conditional'
 
 export type Refusal = { readonly error: string }
 
@@ -92,6 +93,10 @@ type ErrorName =
   | 'keyTooLong'
   | 'noLists'
   | 'noStreams'
+
+export function wrongCount(command: string): Refusal {
+  return { error: `ERR wrong number of arguments for '${command.toLowerCase()}' command` }
+}
 
 /** Whether the reply refuses a write to a list or stream in a cluster. */
 export function isMergeRefusal(reply: Reply): boolean {

@@ -18,7 +18,7 @@ export interface KeyEvent {
 }
 
 /** What is known about a write that has not failed. */
-interface Outcome {
+export interface Outcome {
   readonly args: Args
   readonly reply: Reply
   /** The `keys` of the rule, and the first of them. */
@@ -58,10 +58,6 @@ export const renamesKey: EventRule = { keys: firstTwo, events: rename }
 export const copiesKey: EventRule = { sources: firstKey, events: copy }
 export const movesKey: EventRule = { events: move }
 export const restoresKey: EventRule = { events: restore }
-export const setsString: EventRule = {
-  sources: (args) => (hasOption(args, 3, /^get$/i) ? firstKey(args) : []),
-  events: set,
-}
 export const setsWithTtl: EventRule = { events: (outcome) => setAndExpire(outcome, true) }
 export const setsVersion: EventRule = { events: (outcome) => setAndExpire(outcome, outcome.args.length > 4) }
 export const setsStrings: EventRule = { keys: allKeys, events: setMany }
@@ -152,12 +148,22 @@ export function setsScores(step: number, name: 'zadd' | 'zincr'): EventRule {
   }
 }
 
-function added({ existed, key: own }: Outcome, letter: EventClass, name: string, key = own): KeyEvent[] {
+export function added(
+  { existed, key: own }: Outcome,
+  letter: EventClass,
+  name: string,
+  key: string = own,
+): KeyEvent[] {
   const event = { class: letter, name, key }
   return existed(key) ? [event] : [created(key), event]
 }
 
-function removed({ exists, key: own }: Outcome, letter: EventClass, name: string, key = own): KeyEvent[] {
+export function removed(
+  { exists, key: own }: Outcome,
+  letter: EventClass,
+  name: string,
+  key: string = own,
+): KeyEvent[] {
   const event = { class: letter, name, key }
   return exists(key) ? [event] : [event, generic('del', key)]
 }
@@ -166,7 +172,7 @@ function created(key: string): KeyEvent {
   return { class: 'n', name: 'new', key }
 }
 
-function generic(name: string, key: string): KeyEvent {
+export function generic(name: string, key: string): KeyEvent {
   return { class: 'g', name, key }
 }
 
@@ -209,26 +215,18 @@ function restore(outcome: Outcome): Iterable<KeyEvent> {
   return exists(key) ? [created(key), generic('restore', key)] : deletions(outcome)
 }
 
-function set(outcome: Outcome): KeyEvent[] {
-  const { args, reply } = outcome
-  // With GET, the reply is the old value whether or not the condition held.
-  const isRefused = hasOption(args, 3, /^get$/i)
-    ? hasOption(args, 3, reply === null ? /^xx$/i : /^nx$/i)
-    : reply === null
-  return isRefused ? [] : setAndExpire(outcome, hasOption(args, 3, /^[ep]x(at)?$/i))
-}
-
-function setAndExpire(outcome: Outcome, hasExpiry: boolean): KeyEvent[] {
+export function setAndExpire(outcome: Outcome, hasExpiry: boolean): KeyEvent[] {
   const events = added(outcome, '$', 'set')
   return hasExpiry ? [...events, generic('expire', outcome.key)] : events
 }
 
-function* setMany({ keys, reply, existed }: Outcome): Iterable<KeyEvent> {
+export function* setMany({ keys, reply, existed }: Outcome, hasExpiry = false): Iterable<KeyEvent> {
   if (reply === 0) return
   const seen = new StringSet()
   for (const key of keys) {
     if (!existed(key) && !seen.has(key)) yield created(key)
     seen.add(key)
+    if (hasExpiry) yield generic('expire', key)
     yield { class: '$', name: 'set', key }
   }
 }
@@ -297,7 +295,7 @@ export function targetOf(args: Args, from: number, option: RegExp): Args {
   return found
 }
 
-function itemsOf(reply: Reply | undefined): readonly Reply[] {
+export function itemsOf(reply: Reply | undefined): readonly Reply[] {
   if (typeof reply !== 'object' || reply === null) return []
   if (Array.isArray(reply)) return reply
   return 'set' in reply ? reply.set : 'pairs' in reply ? reply.pairs : []

@@ -1,8 +1,9 @@
 import { finish, isSteps, present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, errors } from './command.ts'
+import { type Command, errors, wrongCount } from './command.ts'
 import { factOf, keysIn } from './facts.ts'
 import { fitsName, type KeyCounts, type Keyspace } from './keyspace.ts'
+import { whyLeftOut } from './left-out.ts'
 import { findCommand } from './records.ts'
 
 const uncounted: KeyCounts = { hits: 0, misses: 0, expired: 0 }
@@ -94,12 +95,11 @@ function isWrongCount(args: readonly string[], arity: number): boolean {
   return arity < 0 ? args.length < -arity : args.length !== arity
 }
 
-function wrongCount(name: string): Reply {
-  return { error: `ERR wrong number of arguments for '${name.toLowerCase()}' command` }
-}
-
 /** As in Redis, the error shows the first arguments, because a wrong client is the likely cause. */
 function unknownCommand(name: string, args: readonly string[]): Reply {
+  const reason = whyLeftOut(name)
+  // Libraries recognize a missing feature by the first words.
+  if (reason !== undefined) return { error: `ERR unknown command '${name.slice(0, 128)}': ${reason}` }
   let shown = ''
   for (const arg of args) {
     if (shown.length >= 128) break

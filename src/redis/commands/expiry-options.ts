@@ -1,6 +1,5 @@
-import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
-import { errors } from './command.ts'
+import { errors, type Refusal } from './command.ts'
 
 /** The expiry options: a TTL or a Unix time, in seconds or milliseconds. */
 const units: Readonly<Record<string, { readonly scale: bigint; readonly isRelative: boolean }>> = {
@@ -15,7 +14,7 @@ export function isTimeOption(arg: string): boolean {
 }
 
 /** The expiry in Unix milliseconds, or the error. `command` is the lowercase name for the error. */
-export function readExpiry(unit: string, text: string, nowMs: number, command: string): number | Reply {
+export function readExpiry(unit: string, text: string, nowMs: number, command: string): number | Refusal {
   const { scale, isRelative } = units[unit] as (typeof units)[string]
   const amount = parseInteger(text)
   if (amount === undefined) return errors.notInteger
@@ -33,7 +32,7 @@ export function readPositiveExpiry(
   text: string,
   nowMs: number,
   command: string,
-): number | Reply {
+): number | Refusal {
   const amount = parseInteger(text)
   if (amount !== undefined && amount <= 0n)
     return { error: `ERR invalid expire time in '${command}' command` }

@@ -105,7 +105,7 @@ export type KeyFlags = readonly [first: string, others?: string]
 /**
  * How a write behaves in the always-writable database when clients use several nodes. docs/use/redis-always-writable.md lists
  * the commands of the first three classes.
- * - decided: it writes strings only if their keys are missing, or only if they exist. A majority decides that.
+ * - decided: it writes or deletes strings only if their keys are missing, exist, or pass a comparison. A majority decides that.
  * - tried: a trial shows whether it needs a majority.
  * - merged: its effect is that of one Redis. A count in its reply is that of its node.
  * - inexact: clients of different nodes can get the same result or undo each other. The operator is warned.

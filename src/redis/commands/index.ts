@@ -15,6 +15,7 @@
  * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
  * `reply-list`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with `geohash`.
  * Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs: `server-commands` with
+ * `blocking-pops`. `left-out` has the reasons for missing commands.
  *
  * Source: the command reference of Redis.
  */
@@ -39,6 +40,7 @@ export type {
   Side,
   Versions,
 } from './keyspace.ts'
+export { whyLeftOut } from './left-out.ts'
 export { copyKey } from './move-commands.ts'
 export { parseIndex } from './numbers.ts'
 export { copyValue } from './rdb-values.ts'

@@ -34,7 +34,8 @@ test('commands with many arguments or much data work in short steps', () => {
     const { total, longestStep } = measure(member, [...line.split(' '), ...more])
     assert.ok(total >= count && longestStep < count / 4, `${line}: ${longestStep} of ${total}`)
   }
-  for (const name of ['MSET', 'HSET h', 'ZADD z']) run(name, twice)
+  for (const name of ['MSET', `MSETEX ${count}`, 'HSET h', 'HSET g', 'ZADD z']) run(name, twice)
+  run(`HGETDEL g FIELDS ${count}`, names)
   for (const name of ['MGET', 'EXISTS', 'HMGET h', 'SADD s', 'RPUSH l']) run(name, names)
   for (const name of names) member.run('XADD', 'x', `1-${name}`, 'f', 'v')
   member.run('XGROUP', 'CREATE', 'x', 'g', '0')

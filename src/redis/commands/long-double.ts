@@ -6,7 +6,7 @@
  */
 
 /** `digits * 2^exponent` */
-interface Binary {
+export interface Binary {
   readonly digits: bigint
   readonly exponent: number
 }
@@ -21,6 +21,7 @@ const inputSizeMax = 5_119
 const decimalExponentMax = 11_000
 const decimalPlaceCount = 17
 const zero: Binary = { digits: 0n, exponent: 0 }
+export const largest: Binary = { digits: 2n ** BigInt(digitCount) - 1n, exponent: magnitudeMax - digitCount }
 
 /** Undefined if the string is no number, or one out of range. */
 export function parseLongDouble(text: string): LongDouble | undefined {
@@ -41,14 +42,34 @@ export function parseLongDouble(text: string): LongDouble | undefined {
 /** The sum as Redis stores it, or undefined if it is not finite. */
 export function formatSum(one: LongDouble, other: LongDouble): string | undefined {
   if (one === 'infinite' || other === 'infinite') return undefined
+  const sum = add(one, other)
+  return sum === 'infinite' ? undefined : formatLongDouble(sum)
+}
+
+export function add(one: Binary, other: Binary): LongDouble {
+  const { digits, exponent } = exactSum(one, other)
+  return nearest(digits, 1n, exponent)
+}
+
+export function negated({ digits, exponent }: Binary): Binary {
+  return { digits: -digits, exponent }
+}
+
+export function isLess(one: Binary, other: Binary): boolean {
+  return exactSum(one, negated(other)).digits < 0n
+}
+
+function exactSum(one: Binary, other: Binary): Binary {
   const exponent = Math.min(one.exponent, other.exponent)
   const scaled = (number: Binary): bigint => number.digits << BigInt(number.exponent - exponent)
-  const sum = nearest(scaled(one) + scaled(other), 1n, exponent)
-  if (sum === 'infinite') return undefined
-  const units = divide(absolute(sum.digits) * 10n ** BigInt(decimalPlaceCount), 1n, sum.exponent)
+  return { digits: scaled(one) + scaled(other), exponent }
+}
+
+export function formatLongDouble({ digits, exponent }: Binary): string {
+  const units = divide(absolute(digits) * 10n ** BigInt(decimalPlaceCount), 1n, exponent)
   const text = `${units}`.padStart(decimalPlaceCount + 1, '0')
   const fraction = `.${text.slice(-decimalPlaceCount)}`.replace(/\.?0*$/, '')
-  return `${sum.digits < 0n && units > 0n ? '-' : ''}${text.slice(0, -decimalPlaceCount)}${fraction}`
+  return `${digits < 0n && units > 0n ? '-' : ''}${text.slice(0, -decimalPlaceCount)}${fraction}`
 }
 
 /** Rounds `dividend / divisor * 2^exponent`. */

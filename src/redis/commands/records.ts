@@ -2,8 +2,10 @@
 import { bitCommands } from './bit-commands.ts'
 import { bitFieldCommands } from './bit-field-commands.ts'
 import type { Command } from './command.ts'
+import { comparisonCommands } from './comparison-commands.ts'
 import { dumpCommands } from './dump-commands.ts'
 import { type Args, type Facts, factOf, keysIn } from './facts.ts'
+import { fieldAccessCommands } from './field-access-commands.ts'
 import { fieldExpiryCommands } from './field-expiry-commands.ts'
 import { geoCommands } from './geo-commands.ts'
 import { hashCommands } from './hash-commands.ts'
@@ -22,6 +24,7 @@ import { sortedSetCommands } from './sorted-set-commands.ts'
 import { sortedSetRanges } from './sorted-set-ranges.ts'
 import { streamClaims } from './stream-claims.ts'
 import { streamCommands } from './stream-commands.ts'
+import { streamDeletions } from './stream-deletions.ts'
 import { streamGroupCommands } from './stream-group-commands.ts'
 import { streamInformation } from './stream-information.ts'
 import { streamReads } from './stream-reads.ts'
@@ -33,11 +36,13 @@ import { versionCommands } from './version-commands.ts'
 const commands: ReadonlyMap<string, Command> = new Map(
   Object.entries({
     ...stringCommands,
+    ...comparisonCommands,
     ...subsequenceCommands,
     ...keyCommands,
     ...moveCommands,
     ...hashCommands,
     ...fieldExpiryCommands,
+    ...fieldAccessCommands,
     ...setCommands,
     ...sortedSetCommands,
     ...sortedSetRanges,
@@ -45,6 +50,7 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...geoCommands,
     ...listCommands,
     ...streamCommands,
+    ...streamDeletions,
     ...streamReads,
     ...streamGroupCommands,
     ...streamClaims,

@@ -33,6 +33,12 @@ const publish = {
   needs: (args: Args): Permission => ({ kind: 'write', of: 'channels', names: args.slice(1, 2) }),
 } as const
 const script = { kind: 'script', group: 'scripting', ...countedKeys(2) } as const
+const wait = {
+  kind: 'wait',
+  group: 'connection',
+  flags: ['anyUser'],
+  withTimeout: (args: Args, timeoutMs: number) => args.with(-1, `${timeoutMs}`),
+} as const
 const pop = {
   kind: 'blocking',
   shownKeys: [1, -2, 1],
@@ -271,13 +277,8 @@ const records: Readonly<Record<string, ServerCommand>> = {
     needs: (args) => ({ kind: 'read', of: 'keys', names: args.slice(1) }),
   },
   UNWATCH: { ...transaction, arity: 1, flags: ['fast', 'anyUser'] },
-  WAIT: {
-    ...connection,
-    arity: 3,
-    flags: ['anyUser'],
-    kind: 'wait',
-    withTimeout: (args, timeoutMs) => args.with(2, `${timeoutMs}`),
-  },
+  WAIT: { ...wait, arity: 3 },
+  WAITAOF: { ...wait, arity: 4 },
   SUBSCRIBE: { ...subscribe, arity: -2, needs: readsChannels },
   PSUBSCRIBE: { ...subscribe, arity: -2, needs: (args) => ({ ...readsChannels(args), arePatterns: true }) },
   SSUBSCRIBE: { ...subscribe, arity: -2, slotKeys: [1, -1, 1], shownKeys: [1, -1, 1], needs: readsChannels },

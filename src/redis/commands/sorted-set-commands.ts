@@ -1,7 +1,7 @@
 import { countInSteps, eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
-import { type Command, errors } from './command.ts'
+import { type Command, errors, wrongCount } from './command.ts'
 import { popsFirst, removes, setsScores } from './event-rules.ts'
 import type { Args, MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -70,8 +70,8 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
     arity: -3,
     run: (keyspace, [key = '', ...members]) => listOf(members, (member) => scoreReply(keyspace, key, member)),
   },
-  ZRANK: { ...fastRead, arity: 3, run: (keyspace, args) => rank(keyspace, args, false) },
-  ZREVRANK: { ...fastRead, arity: 3, run: (keyspace, args) => rank(keyspace, args, true) },
+  ZRANK: { ...fastRead, arity: -3, run: (keyspace, args) => rank(keyspace, args, false) },
+  ZREVRANK: { ...fastRead, arity: -3, run: (keyspace, args) => rank(keyspace, args, true) },
   ZPOPMIN: {
     ...popping,
     arity: -2,
@@ -118,12 +118,17 @@ function scoreReply(keyspace: Keyspace, key: string, member: string): Reply {
   return score === undefined ? null : { double: score }
 }
 
-function rank(keyspace: Keyspace, [key = '', member = '']: readonly string[], isReverse: boolean): Reply {
+function rank(keyspace: Keyspace, args: readonly string[], isReverse: boolean): Reply {
+  if (args.length > 3) return wrongCount(isReverse ? 'zrevrank' : 'zrank')
+  const [key = '', member = '', option] = args
+  const withScore = option !== undefined
+  if (withScore && !/^withscore$/i.test(option)) return errors.syntax
   const score = keyspace.score(key, member)
-  if (score === undefined) return null
+  if (score === undefined) return withScore ? { noList: true } : null
   const order = keyspace.order(key)
-  const position = order.rankOf({ member, score })
-  return isReverse ? order.count - 1 - position : position
+  const fromStart = order.rankOf({ member, score })
+  const position = isReverse ? order.count - 1 - fromStart : fromStart
+  return withScore ? [position, { double: score }] : position
 }
 
 function* pop(

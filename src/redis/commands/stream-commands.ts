@@ -1,4 +1,4 @@
-import { filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
 import { adds, addsEntry, hasResult } from './event-rules.ts'
@@ -6,7 +6,7 @@ import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
-import { entriesIn, pack, removeEntries, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
+import { entriesIn, pack, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
 import { firstId, idOf, nextId, noId, partsOf, readBound, readId, readNumber, showId } from './stream-ids.ts'
 import { readTrimOptions, trim } from './stream-trim.ts'
 
@@ -31,14 +31,6 @@ export const streamCommands: Readonly<Record<string, Command>> = {
     arity: -4,
     run: (keyspace, [key = '', last = '', first = '', ...options]) =>
       range(keyspace, key, { first, last, options, isReverse: true }),
-  },
-  XDEL: {
-    ...removal,
-    arity: -3,
-    flags: ['fast'],
-    merge: 'none',
-    events: adds('t', 'xdel', hasResult),
-    run: remove,
   },
   XTRIM: {
     ...removal,
@@ -123,20 +115,6 @@ function range(
   if (keyspace.typeOf(key) === undefined) return []
   if (countMax <= 0) return { noList: true }
   return listOf(entriesIn(keyspace, key, { ...found, countMax }), showEntry)
-}
-
-function* remove(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
-  if (keyspace.typeOf(key) === undefined) return 0
-  const ids = yield* mapInSteps(args, (arg) => readId(arg))
-  if (!ids.every((id) => id !== undefined)) return noId
-  const removed = yield* filterInSteps(new Set(ids), (id) => keyspace.has(key, 'stream', id))
-  if (removed.length === 0) return 0
-  const state = stateOf(keyspace, key)
-  let { deletedId } = state
-  for (const id of removed) if (id > deletedId) deletedId = id
-  saveState(keyspace, key, { ...state, deletedId })
-  yield* removeEntries(keyspace, key, removed)
-  return removed.length
 }
 
 function setLastId(keyspace: Keyspace, [key = '', last = '', ...options]: readonly string[]): Reply {

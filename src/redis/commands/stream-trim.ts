@@ -1,9 +1,17 @@
 import type { Steps } from '../../base/util/index.ts'
 import { errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
+import { noDeduplication } from './left-out.ts'
 import { parseIndex } from './numbers.ts'
 import { removeEntries } from './stream.ts'
 import { noId, readId } from './stream-ids.ts'
+import {
+  isPending,
+  isReferencePolicy,
+  type ReferencePolicy,
+  readByAllThrough,
+  removeReferences,
+} from './stream-references.ts'
 
 /** The leading options of XADD and XTRIM. */
 export interface TrimOptions {
@@ -12,6 +20,7 @@ export interface TrimOptions {
   /** With `~`, entries are removed only in whole batches, and at most `limit` of them. */
   readonly isApproximate: boolean
   readonly limit: number
+  readonly policy: ReferencePolicy
   /** NOMKSTREAM. */
   readonly needsStream: boolean
   /** The arguments after these options. */
@@ -30,6 +39,7 @@ const limitExact = 'ERR syntax error, LIMIT cannot be used without the special ~
 export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRIM'): TrimOptions | Refusal {
   let [keep, limit]: [TrimOptions['keep'], number | undefined] = [undefined, undefined]
   let [isApproximate, needsStream] = [false, false]
+  let policy: ReferencePolicy | undefined
   let at = 0
   for (; at < args.length; at++) {
     const option = (args[at] as string).toUpperCase()
@@ -45,13 +55,24 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
       const found = readCount(args[++at], option)
       if (typeof found === 'object') return found
       limit = found
+    } else if (isReferencePolicy(option) && policy === undefined) {
+      policy = option
+    } else if ((option === 'IDMP' || option === 'IDMPAUTO') && command === 'XADD') {
+      return { error: `ERR ${option} is refused: ${noDeduplication}` }
     } else if (option === 'NOMKSTREAM' && command === 'XADD') needsStream = true
     else if (command === 'XADD') break
     else return errors.syntax
   }
   if (limit && keep === undefined) return { error: limitAlone }
   if (limit !== undefined && !isApproximate) return { error: limitExact }
-  return { keep, isApproximate, limit: limit || limitDefault, needsStream, rest: args.slice(at) }
+  return {
+    keep,
+    isApproximate,
+    limit: limit || limitDefault,
+    policy: policy ?? 'KEEPREF',
+    needsStream,
+    rest: args.slice(at),
+  }
 }
 
 function readCount(arg = '', option: string): number | Refusal {
@@ -64,7 +85,7 @@ function readCount(arg = '', option: string): number | Refusal {
 export function* trim(
   keyspace: Keyspace,
   key: string,
-  { keep, isApproximate, limit }: TrimOptions,
+  { keep, isApproximate, limit, policy }: TrimOptions,
 ): Steps<number> {
   if (keep === undefined) return 0
   const entries = keyspace.entries(key)
@@ -72,12 +93,38 @@ export function* trim(
     typeof keep === 'number' ? Math.max(0, entries.count - keep) : entries.countBefore(({ id }) => id < keep)
   const most = isApproximate ? Math.min(surplus, limit) : surplus
   const count = isApproximate && most < entries.count ? Math.floor(most / batchSize) * batchSize : most
-  if (count > 0) {
-    yield* removeEntries(
-      keyspace,
-      key,
-      entries.slice(0, count).map(({ id }) => id),
-    )
+  if (count === 0) return 0
+  // An exact MAXLEN takes later entries in place of those that must stay.
+  const end = typeof keep === 'number' && !isApproximate ? entries.count : surplus
+  const ids =
+    policy === 'ACKED'
+      ? yield* acknowledgedIds(keyspace, key, { count, end })
+      : entries.slice(0, count).map(({ id }) => id)
+  if (policy === 'DELREF') yield* removeReferencesTo(keyspace, key, ids)
+  yield* removeEntries(keyspace, key, ids)
+  return ids.length
+}
+
+/** Up to `count` entries that no group needs, among the first `end`. */
+function* acknowledgedIds(
+  keyspace: Keyspace,
+  key: string,
+  { count, end }: { readonly count: number; readonly end: number },
+): Steps<readonly string[]> {
+  const readThrough = yield* readByAllThrough(keyspace, key)
+  const ids: string[] = []
+  for (let at = 0; at < end && ids.length < count; at++) {
+    const id = keyspace.entries(key).at(at)?.id
+    if (id === undefined || id > readThrough) break
+    if (!(yield* isPending(keyspace, key, id))) ids.push(id)
+    yield
   }
-  return count
+  return ids
+}
+
+function* removeReferencesTo(keyspace: Keyspace, key: string, ids: readonly string[]): Steps<void> {
+  for (const id of ids) {
+    yield* removeReferences(keyspace, key, id)
+    yield
+  }
 }

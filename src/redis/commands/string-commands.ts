@@ -8,17 +8,18 @@ import {
   firstKey,
   getsAndExpires,
   hasResult,
-  setsString,
   setsStrings,
   setsWithTtl,
 } from './event-rules.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
-import { type Args, hasOption, type MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
+import { incrementCommand } from './string-increment.ts'
+import { setCommand } from './string-set.ts'
+import { setManyCommand } from './string-set-many.ts'
 
 const tooLong = { error: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)' }
 
@@ -50,22 +51,12 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     lockStep: 'get',
     run: (keyspace, [key = '']) => keyspace.string(key) ?? null,
   },
-  SET: {
-    ...overwrite,
-    arity: -3,
-    flags: ['quick'],
-    keyFlags: (args) => (hasOption(args, 3, /^get$/i) ? ['RW access update'] : ['OW update']),
-    merge: mergeOfSet,
-    isBlind: isPlainSet,
-    lockStep: (args) => (hasOption(args, 3, /^nx$/i) ? 'setIfMissing' : 'set'),
-    events: setsString,
-    run: set,
-  },
+  SET: setCommand,
   SETNX: {
     ...ifMissing,
     arity: 3,
     flags: ['fast'],
-    lockStep: 'setIfMissing',
+    lockStep: 'conditional',
     events: adds('$', 'set', hasResult),
     run: (keyspace, [key = '', value = '']) => {
       if (keyspace.isTaken(key)) return 0
@@ -138,6 +129,7 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     events: setsStrings,
     run: (keyspace, args) => setMany(keyspace, args, 'msetnx'),
   },
+  MSETEX: setManyCommand,
   STRLEN: {
     ...fastRead,
     arity: 2,
@@ -186,6 +178,7 @@ export const stringCommands: Readonly<Record<string, Command>> = {
       return add(keyspace, key, -number)
     },
   },
+  INCREX: incrementCommand,
   INCRBYFLOAT: {
     ...change,
     arity: 3,
@@ -194,47 +187,6 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     events: adds('$', 'incrbyfloat'),
     run: addFloat,
   },
-}
-
-function set(keyspace: Keyspace, [key = '', value = '', ...options]: readonly string[]): Reply {
-  if (options.length === 0) {
-    keyspace.setString(key, value)
-    return ok
-  }
-  const type = keyspace.typeOf(key)
-  let unit: string | undefined
-  let time = ''
-  let condition: string | undefined
-  let returnsOld = false
-  for (let i = 0; i < options.length; i++) {
-    const option = (options[i] as string).toUpperCase()
-    if (option === 'NX' || option === 'XX') {
-      if (condition !== undefined && condition !== option) return errors.syntax
-      condition = option
-    } else if (option === 'GET') {
-      returnsOld = true
-    } else if (option === 'KEEPTTL' || (isTimeOption(option) && i + 1 < options.length)) {
-      // As in Redis, the same option may come again, and the last one counts.
-      if (unit !== undefined && unit !== option) return errors.syntax
-      unit = option
-      if (option !== 'KEEPTTL') time = options[++i] as string
-    } else {
-      return errors.syntax
-    }
-  }
-  let expiry: number | 'keep' | undefined
-  if (unit === 'KEEPTTL') expiry = 'keep'
-  else if (unit !== undefined) {
-    const read = readPositiveExpiry(unit, time, keyspace.nowMs, 'set')
-    if (typeof read !== 'number') return read
-    expiry = read
-  }
-  if (returnsOld && type !== undefined && type !== 'string') return errors.wrongType
-  const before = returnsOld ? (keyspace.string(key) ?? null) : undefined
-  if (condition === 'NX' && keyspace.isTaken(key)) return returnsOld ? keyspace.takenString(key) : null
-  if (condition === 'XX' && type === undefined) return null
-  keyspace.setString(key, value, expiry)
-  return before === undefined ? ok : before
 }
 
 function setFor(
@@ -311,14 +263,4 @@ function addFloat(keyspace: Keyspace, [key = '', amount = '']: readonly string[]
   if (value === undefined) return { error: 'ERR increment would produce NaN or Infinity' }
   keyspace.setString(key, value, 'keep')
   return value
-}
-
-/** No option tests or returns the old value. */
-function isPlainSet(args: Args): boolean {
-  return args.length <= 3 || !hasOption(args, 3, /^(nx|xx|get)$/i)
-}
-
-function mergeOfSet(args: Args): MergeClass {
-  if (isPlainSet(args)) return 'merged'
-  return hasOption(args, 3, /^(nx|xx)$/i) ? 'decided' : 'inexact'
 }

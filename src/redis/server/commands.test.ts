@@ -52,7 +52,7 @@ const cases: readonly (readonly [request: string, answer: string | RegExp])[] = 
     'COMMAND INFO mset none',
     '*2 *10 $4 mset :-3 *2 +write +denyoom :1 :-1 :2 *3 +@write +@string +@slow *0 *0 *0 $-1',
   ],
-  ['COMMAND LIST FILTERBY PATTERN ms*x', '*1 $6 msetnx'],
+  ['COMMAND LIST FILTERBY PATTERN ms*x', '*2 $6 msetnx $6 msetex'],
   ['WAIT 0 10', ':0'],
   ['LASTSAVE', /^:\d{10}$/],
   ['FLUSHDB', '+OK'],

@@ -21,6 +21,7 @@ const commandTests = [
   'src/redis/server/administration.test.ts',
   'src/redis/server/blocking.test.ts',
   'src/redis/server/commands.test.ts',
+  'src/redis/server/current-commands.test.ts',
   'src/redis/server/login.test.ts',
   'src/redis/server/pushes.test.ts',
   'src/redis/server/server.test.ts',
@@ -32,6 +33,8 @@ const commandTests = [
   'test/clients/redis/draw-other-request.ts',
   'test/clients/redis/draw-request.ts',
   'test/clients/redis/draw-stream-request.ts',
+  'test/clients/redis/testdata/redis-8.8.txt',
+  'test/clients/redis/testdata/valkey-9.1.txt',
 ]
 
 test('the page lists all commands, and a test runs each', () => {

@@ -101,7 +101,7 @@ export class Request {
     return 'error' in read ? undefined : read.blockMs
   }
 
-  /** It writes strings only if their keys are missing, or only if they exist. */
+  /** It writes or deletes strings only if their keys are missing, exist, or pass a comparison. */
   get isConditional(): boolean {
     return factOf(this.command.data?.merge, this.args) === 'decided'
   }

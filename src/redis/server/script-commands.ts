@@ -1,5 +1,6 @@
 import { afterSteps, assert, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { whyLeftOut } from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
 import type { Call } from './client.ts'
@@ -83,7 +84,7 @@ function runCommand(call: Call, request: Request, start: Start): Reply | Steps<R
     rejected(call.client, request, refusal, 'lua')
     return refusal
   }
-  if (command.kind === 'unknown') return { error: 'ERR Unknown Redis command called from script' }
+  if (command.kind === 'unknown') return unknownCommand(command.name)
   if (command.name === 'MIGRATE') return migrateIsNotAtomic
   if (command.data === undefined && !command.flags.has('inScripts'))
     return { error: 'ERR This Redis command is not allowed from script' }
@@ -94,6 +95,12 @@ function runCommand(call: Call, request: Request, start: Start): Reply | Steps<R
       error: `ERR ${command.name.toLowerCase()} command is not allowed with BLOCK option from scripts`,
     }
   return afterSteps(start(call, request, 'lua'), replyIn)
+}
+
+function unknownCommand(name: string): Reply {
+  const reason = whyLeftOut(name)
+  const error = 'ERR Unknown Redis command called from script'
+  return { error: reason === undefined ? error : `${error}: ${reason}` }
 }
 
 function replyIn(replies: Replies): Reply {

@@ -1,4 +1,4 @@
-import { helpOf, type Subcommand } from '../commands/index.ts'
+import { helpOf, type Subcommand, whyLeftOut } from '../commands/index.ts'
 import type { Client } from './client.ts'
 import { notAllowed } from './errors.ts'
 import type { Request } from './request.ts'
@@ -15,8 +15,11 @@ export function runSubcommand(handlers: Subcommands, client: Client, request: Re
   const { args, command, subcommand } = request
   const action = (args[1] ?? '').slice(0, shownSizeMax)
   const word = action.toUpperCase()
-  if (subcommand === undefined || (handlers[word] === undefined && word !== 'HELP'))
-    return [{ error: `ERR unknown subcommand '${action}'. Try ${command.name} HELP.` }]
+  if (subcommand === undefined || (handlers[word] === undefined && word !== 'HELP')) {
+    const reason = whyLeftOut(`${command.name}|${word}`)
+    const advice = reason === undefined ? `. Try ${command.name} HELP.` : `: ${reason}`
+    return [{ error: `ERR unknown subcommand '${action}'${advice}` }]
+  }
   const { name, arity } = subcommand
   if (arity < 0 ? args.length < -arity : args.length !== arity)
     return [{ error: `ERR wrong number of arguments for '${name}' command` }]

@@ -1,0 +1,141 @@
+// The commands that read or write hash fields, and change their TTLs or delete them in the same step.
+import { eachInSteps, type Steps, StringSet, someInSteps } from '../../base/util/index.ts'
+import type { Reply } from '../codec/index.ts'
+import type { Command } from './command.ts'
+import { added, itemsOf, type KeyEvent, type Outcome, removed, removes } from './event-rules.ts'
+import type { Args } from './facts.ts'
+import { withExpiries } from './field-expiry-commands.ts'
+import { type FieldsRequest, readFields, readFieldsRequest } from './field-requests.ts'
+import type { FieldExpiries, Keyspace } from './keyspace.ts'
+import { presets } from './presets.ts'
+import { listOf } from './reply-list.ts'
+
+const never = Number.POSITIVE_INFINITY
+
+const { update, change, extraction } = presets({ group: 'hash', type: 'hash' })
+
+export const fieldAccessCommands: Readonly<Record<string, Command>> = {
+  HSETEX: {
+    ...update,
+    arity: -6,
+    flags: ['fast'],
+    merge: 'none',
+    events: { probes: probeFirstField, events: eventsOfSet },
+    run: withExpiries(setAndExpire),
+  },
+  HGETEX: {
+    ...change,
+    arity: -5,
+    flags: ['fast'],
+    mayGrow: false,
+    merge: 'none',
+    events: { probes: probeExpiries, events: eventsOfGet },
+    run: withExpiries(getAndExpire),
+  },
+  HGETDEL: {
+    ...extraction,
+    arity: -5,
+    flags: ['fast'],
+    merge: 'inexact',
+    events: removes('h', 'hdel', hasValue),
+    run: (keyspace, [key = '', ...args]) => {
+      const fields = readFields(args)
+      return 'error' in fields ? fields : take(keyspace, key, fields)
+    },
+  },
+}
+
+function* setAndExpire(
+  keyspace: Keyspace,
+  expiries: FieldExpiries,
+  [key = '', ...args]: readonly string[],
+): Steps<Reply> {
+  const request = readFieldsRequest('hsetex', args, keyspace.nowMs)
+  if ('error' in request) return request
+  const { items, expiry, needsFields, needsKey } = request
+  const exists = keyspace.typeOf(key) !== undefined
+  if (needsKey !== undefined && needsKey !== exists) return 0
+  const fields = items.filter((_, at) => at % 2 === 0)
+  const fails = (field: string): boolean => keyspace.has(key, 'hash', field) !== needsFields
+  if (needsFields !== undefined && (yield* someInSteps(fields, fails))) return 0
+  for (const [index, field] of fields.entries()) {
+    keyspace.setField(key, field, items[2 * index + 1] as string, expiry === undefined ? undefined : 'keep')
+    yield
+  }
+  if (typeof expiry !== 'number') return 1
+  yield* eachInSteps(fields, (field) =>
+    expiry <= keyspace.nowMs ? keyspace.removeField(key, 'hash', field) : expiries.set(key, field, expiry),
+  )
+  return 1
+}
+
+function* getAndExpire(
+  keyspace: Keyspace,
+  expiries: FieldExpiries,
+  [key = '', ...args]: readonly string[],
+): Steps<Reply> {
+  const request = readFieldsRequest('hgetex', args, keyspace.nowMs)
+  if ('error' in request) return request
+  const { items: fields, expiry } = request
+  if (typeof expiry === 'number' && expiry <= keyspace.nowMs) return yield* take(keyspace, key, fields)
+  const values = yield* listOf(fields, (field) => keyspace.field(key, field) ?? null)
+  if ('error' in values || typeof expiry !== 'number') return values
+  yield* eachInSteps(fields, (field) => {
+    if (!keyspace.has(key, 'hash', field)) return
+    if (expiry !== never || expiries.get(key, field) !== never) expiries.set(key, field, expiry)
+  })
+  return values
+}
+
+/** Returns the values and deletes the fields. The reply comes first: if it is too large, nothing may be lost. */
+function* take(keyspace: Keyspace, key: string, fields: readonly string[]): Steps<Reply> {
+  const taken = new StringSet()
+  const values = yield* listOf(fields, (field) => {
+    if (taken.has(field)) return null
+    taken.add(field)
+    return keyspace.field(key, field) ?? null
+  })
+  if ('error' in values) return values
+  yield* eachInSteps(taken, (field) => keyspace.removeField(key, 'hash', field))
+  return values
+}
+
+/** For events, which need only the kind of the expiry. Undefined if the request sets or removes none. */
+function expiringRequest(command: 'hsetex' | 'hgetex', args: Args): FieldsRequest | undefined {
+  const request = readFieldsRequest(command, args.slice(2), 0)
+  return 'error' in request || typeof request.expiry !== 'number' ? undefined : request
+}
+
+function probeFirstField(args: Args): readonly Args[] {
+  const field = expiringRequest('hsetex', args)?.items[0]
+  return field === undefined ? [] : [['HEXISTS', args[1] ?? '', field]]
+}
+
+function eventsOfSet(outcome: Outcome): readonly KeyEvent[] {
+  const { reply, key, after } = outcome
+  if (reply === 0) return []
+  const events = added(outcome, 'h', 'hset')
+  if (after.length === 0) return events
+  return events.concat(after[0] === 0 ? removed(outcome, 'h', 'hdel') : { class: 'h', name: 'hexpire', key })
+}
+
+function probeExpiries(args: Args): readonly Args[] {
+  const fields = expiringRequest('hgetex', args)?.items
+  return fields === undefined
+    ? []
+    : [['HPEXPIRETIME', args[1] ?? '', 'FIELDS', `${fields.length}`, ...fields]]
+}
+
+/** The probe has a time for a field with a TTL, -1 for one without, and -2 for a missing one. */
+function eventsOfGet(outcome: Outcome): readonly KeyEvent[] {
+  if (outcome.after.length === 0 || !hasValue(outcome)) return []
+  const isTime = (code: Reply): boolean => Number(code) > 0
+  const after = itemsOf(outcome.after[0])
+  if (after.some(isTime)) return added(outcome, 'h', 'hexpire')
+  if (!after.includes(-1)) return removed(outcome, 'h', 'hdel')
+  return itemsOf(outcome.before[0]).some(isTime) ? added(outcome, 'h', 'hpersist') : []
+}
+
+function hasValue({ reply }: Outcome): boolean {
+  return itemsOf(reply).some((value) => value !== null)
+}

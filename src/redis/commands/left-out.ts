@@ -1,0 +1,45 @@
+// The commands of current Redis and Valkey that Quorate lacks. They have no records: a library that looks for a feature in
+// COMMAND must not find it there.
+
+export const noDeduplication =
+  'Quorate does not deduplicate stream entries. Give XADD an explicit id, which it accepts only once'
+
+/** Names with their reason. Those of subcommands are written as in COMMAND LIST. */
+const rows: readonly (readonly [names: string, reason: string])[] = [
+  [
+    'VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM',
+    'Quorate leaves out vector sets',
+  ],
+  [
+    'ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET ARMSET ARNEXT AROP ' +
+      'ARRING ARSCAN ARSEEK ARSET',
+    'Quorate leaves out arrays',
+  ],
+  [
+    'XNACK',
+    'in Quorate, each pending entry has a consumer. XCLAIM with TIME 0 and JUSTID lets others claim it at once',
+  ],
+  ['XCFGSET XIDMPRECORD', noDeduplication],
+  ['HOTKEYS', 'Quorate does not measure the load of single keys. OBJECT FREQ shows how often one is used'],
+  ['COMMANDLOG', 'Quorate records only slow commands. Use SLOWLOG'],
+  ['CLUSTERSCAN', 'a cursor belongs to one node. Use SCAN at each primary'],
+  ['TRIMSLOTS', 'Quorate moves slots itself'],
+  ['CLIENT|CAPA', 'every node accepts writes, so none redirects a client to a primary'],
+  ['CLIENT|IMPORT-SOURCE', 'Quorate has no import mode. Use "quorate import"'],
+  ['SCRIPT|SHOW', 'all users share the script cache, and a script may hold secrets'],
+]
+
+const reasons: ReadonlyMap<string, string> = new Map(
+  rows.flatMap(([names, reason]) => names.split(' ').map((name) => [name, reason])),
+)
+const modulePrefix = /^(JSON|_?FT|BF|CF|CMS|TOPK|TDIGEST|TS)\./
+const noModules =
+  'Quorate leaves out the modules of Redis, such as JSON, search, time series and Bloom filters'
+/** No name is longer. */
+const nameSizeMax = 32
+
+/** `name` is in any letter case. Undefined if Quorate knows no reason. */
+export function whyLeftOut(name: string): string | undefined {
+  const upper = name.slice(0, nameSizeMax).toUpperCase()
+  return modulePrefix.test(upper) ? noModules : reasons.get(upper)
+}

@@ -1,0 +1,51 @@
+// The options of SET and MSETEX.
+import { errors, type Refusal } from './command.ts'
+import { type Comparison, readComparison } from './comparisons.ts'
+import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
+
+export interface SetOptions {
+  /** NX, XX, or the name of the comparison. */
+  readonly condition: string | undefined
+  readonly comparison: Comparison | undefined
+  /** GET. */
+  readonly returnsOld: boolean
+  /** KEEPTTL, or the option that `time` follows. */
+  readonly unit: string | undefined
+  readonly time: string | undefined
+}
+
+/** As in Redis, the same option may come again, and the last one counts. */
+export function readSetOptions(args: readonly string[]): SetOptions | Refusal {
+  let condition: string | undefined
+  let comparison: Comparison | undefined
+  let returnsOld = false
+  let unit: string | undefined
+  let time: string | undefined
+  for (let at = 0; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase()
+    if (option === 'GET') {
+      returnsOld = true
+    } else if (option === 'KEEPTTL' || (isTimeOption(option) && at + 1 < args.length)) {
+      if (unit !== undefined && unit !== option) return errors.syntax
+      unit = option
+      if (option !== 'KEEPTTL') time = args[++at]
+    } else {
+      if (condition !== undefined && condition !== option) return errors.syntax
+      condition = option
+      if (option === 'NX' || option === 'XX') continue
+      comparison = readComparison(option, args[++at])
+      if (comparison === undefined) return errors.syntax
+    }
+  }
+  return { condition, comparison, returnsOld, unit, time }
+}
+
+/** The expiry as `setString` takes it. `command` is the lowercase name for the error. */
+export function expiryIn(
+  { unit, time }: SetOptions,
+  nowMs: number,
+  command: string,
+): number | 'keep' | Refusal {
+  if (unit === undefined) return Number.POSITIVE_INFINITY
+  return time === undefined ? 'keep' : readPositiveExpiry(unit, time, nowMs, command)
+}
