@@ -72,6 +72,10 @@ export function translate(command: Command, ttls: HeldTtls, nowMs: number): read
     case 'XADD':
     case 'XTRIM':
       return [withoutReplicaOptions(command)]
+    // The deduplication state of streams is not copied.
+    case 'XCFGSET':
+    case 'XIDMPRECORD':
+      return []
     default:
       return [command]
   }
@@ -101,6 +105,7 @@ function withoutReplicaOptions(command: Command): Command {
       if (/^[=~]$/.test(command[at + 1] ?? '')) at++
       kept.push(option, command[++at] ?? '')
     } else if (option === 'IDMP' || option === 'IDMPAUTO') at += option === 'IDMP' ? 2 : 1
+    else if (option === 'DELREF' || option === 'ACKED') kept.push(option)
     else if (option !== 'KEEPREF' && option !== 'NOMKSTREAM') return [...kept, ...command.slice(at)]
   }
   return kept
