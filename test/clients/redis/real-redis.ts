@@ -13,11 +13,11 @@ export class RealRedis {
   readonly #process: ChildProcess
   readonly #socket: Socket
 
-  static async start(): Promise<RealRedis> {
+  static async start(program = 'redis-server'): Promise<RealRedis> {
     const directory = mkdtempSync(join(tmpdir(), 'redis-'))
     const path = join(directory, 'socket')
     const options = ['--port', '0', '--unixsocket', path, '--save', '', '--dir', directory]
-    const server = spawn('redis-server', options)
+    const server = spawn(program, options)
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.once('exit', (code) => reject(new Error(`redis-server ended with code ${code}`)))
@@ -40,6 +40,23 @@ export class RealRedis {
     this.#socket.destroy()
     this.#process.kill()
     rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  /** Like `ask`. `messages` has the bytes that a subscriber of all channels gets meanwhile. */
+  async askAndListen(
+    requests: readonly (readonly string[])[],
+  ): Promise<{ readonly replies: readonly string[]; readonly messages: string }> {
+    const subscriber = connect(join(this.#directory, 'socket')).setEncoding('latin1')
+    let messages = ''
+    subscriber.on('data', (text) => {
+      messages += text
+    })
+    subscriber.write('PSUBSCRIBE *\r\n')
+    await once(subscriber, 'data')
+    const replies = await this.ask(requests)
+    subscriber.write('QUIT\r\n')
+    await once(subscriber, 'close')
+    return { replies, messages }
   }
 
   /** The answers in the order of the requests. */

@@ -1,0 +1,141 @@
+// Compares what came after Redis 7.0 with Redis 8.8 and Valkey 9.1: replies, keyspace events and COMMAND INFO. The variables
+// REDIS_SERVER and VALKEY_SERVER name their programs. REWRITE=1 records the replies in testdata anew.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { type TestContext, test } from 'node:test'
+import { present, SeededRandom } from '../../../src/base/util/index.ts'
+import { commandFacts, whyLeftOut } from '../../../src/redis/commands/index.ts'
+import {
+  eventSetting,
+  lineOf,
+  type Observed,
+  observe,
+  type Product,
+  recordedLines,
+  recordingOf,
+  requestIn,
+} from '../../support/redis-current.ts'
+import { Member } from '../../support/redis-member.ts'
+import { Replica } from '../../support/redis-replica.ts'
+import { drawCurrentRequest, type Subject } from './draw-current-request.ts'
+import { startOwn } from './own-server.ts'
+import { RealRedis } from './real-redis.ts'
+
+type Args = readonly string[]
+
+interface Comparison {
+  readonly product: Product
+  readonly variable: string
+  readonly subjects: readonly Subject[]
+  readonly commands: string
+}
+
+const comparisons: readonly Comparison[] = [
+  {
+    product: 'redis-8.8',
+    variable: 'REDIS_SERVER',
+    subjects: ['strings', 'counters', 'hashes', 'sortedSets', 'streams'],
+    commands: 'DELEX DIGEST HGETDEL HGETEX HSETEX INCREX MSETEX XACKDEL XDELEX ZRANK ZREVRANK',
+  },
+  { product: 'valkey-9.1', variable: 'VALKEY_SERVER', subjects: ['valkey'], commands: 'DELIFEQ' },
+]
+
+for (const { product, variable, subjects, commands } of comparisons) {
+  const start = async (t: TestContext): Promise<RealRedis> => {
+    const real = await RealRedis.start(present(process.env[variable], `${variable} is set`))
+    t.after(() => real.stop())
+    return real
+  }
+
+  test(`each command of ${product} exists, or is left out for a reason`, async (t) => {
+    const [list = ''] = await (await start(t)).ask([['COMMAND', 'LIST']])
+    const names = list
+      .toUpperCase()
+      .split('\r\n')
+      .filter((line) => /^[A-Z][^|]*$/.test(line))
+    assert.ok(names.length > 250)
+    assert.deepEqual(
+      names.filter((name) => commandFacts.has(name) === (whyLeftOut(name) !== undefined)),
+      [],
+    )
+  })
+
+  test(`COMMAND has the arities, flags, keys and categories of ${product}`, async (t) => {
+    const [real, own] = [await start(t), await startOwn()]
+    t.after(() => own.stop())
+    const requests = commands.split(' ').flatMap((name) => {
+      const example = recordedLines(product)
+        .map(requestIn)
+        .find((args) => args[0] === name)
+      return [
+        ['COMMAND', 'INFO', name],
+        ['COMMAND', 'GETKEYSANDFLAGS', ...present(example, 'an example')],
+      ]
+    })
+    // Quorate has no tips and key specifications, which follow the categories.
+    const head = (reply: string): string => reply.replace(/(@[a-z]+\r\n)\*.*/s, '$1')
+    assert.deepEqual((await own.ask(requests)).map(head), (await real.ask(requests)).map(head))
+  })
+
+  test(`the recorded replies are those of ${product}`, async (t) => {
+    const requests = recordedLines(product).map(requestIn)
+    const observed = await observeReal(await start(t), requests)
+    const lines = observed.map((one, at) => lineOf(requests[at] as Args, one))
+    if (process.env.REWRITE === '1') writeFileSync(recordingOf(product), `${lines.join('\n')}\n`, 'latin1')
+    assert.deepEqual(lines, recordedLines(product))
+  })
+
+  for (const subject of subjects) {
+    test(`random commands have the replies and events of ${product}: ${subject}`, async (t) => {
+      const real = await start(t)
+      for (let seed = Number(process.env.FIRST ?? 1); seed <= Number(process.env.SEEDS ?? 100); seed++) {
+        await compare(real, subject, seed)
+      }
+    })
+  }
+}
+
+async function compare(real: RealRedis, subject: Subject, seed: number): Promise<void> {
+  const random = new SeededRandom(seed)
+  const requests = Array.from({ length: 200 }, () => drawCurrentRequest(random, subject))
+  const observed = await observeReal(real, requests)
+  const consistent = new Replica().dataset.keyspace(0)
+  const hasFieldTtls = requests.some(([name]) => name === 'HSETEX')
+  for (const keyspace of hasFieldTtls ? [consistent] : [consistent, new Member().keyspace]) {
+    for (const [at, args] of requests.entries()) {
+      const [ours, theirs] = [observe(keyspace, args), observed[at] as Observed]
+      // Of two faults in one request, each side may name another one.
+      if (ours.reply.startsWith('-WRONGTYPE') && theirs.reply.startsWith('-')) continue
+      const [own, expected] = [comparable(args, ours), comparable(args, theirs)]
+      assert.equal(own, expected, `seed ${seed}, request ${at}:\n  own:  ${own}\n  real: ${expected}`)
+    }
+  }
+}
+
+/** Begins with empty data. A message after each request separates its events from those of the next. */
+async function observeReal(real: RealRedis, requests: readonly Args[]): Promise<readonly Observed[]> {
+  await real.ask([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', eventSetting]])
+  const { replies, messages } = await real.askAndListen(
+    requests.flatMap((args) => [args, ['PUBLISH', 'next', '']]),
+  )
+  return messages
+    .split('\r\nnext\r\n')
+    .slice(0, -1)
+    .map((text, at) => ({
+      reply: replies[2 * at] as string,
+      events: Array.from(text.matchAll(/__:(.+)\r\n.+\r\n(.+)/g), ([, name, key]) => `${name} ${key}`),
+    }))
+}
+
+function comparable(args: Args, { reply, events }: Observed): string {
+  if (args.includes('BYFLOAT')) {
+    // Quorate replies with doubles. GET compares all digits.
+    return lineOf(args, { reply: reply.replace(/^-?[0-9.]+$/gm, (digits) => `${Number(digits)}`), events })
+  }
+  if (args[0] !== 'XREADGROUP') return lineOf(args, { reply, events })
+  // Idle times differ, and with them the order of claimed entries.
+  const entries = reply.replace(/:[0-9]+(\r\n:[0-9]+)/g, ':any$1').split('*4\r\n')
+  // As in Redis 7.0, a read that finds nothing creates no consumer.
+  const others = events.filter((event) => !event.startsWith('xgroup-createconsumer'))
+  return lineOf(args, { reply: entries.sort().join(''), events: others })
+}
