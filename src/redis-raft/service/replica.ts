@@ -1,5 +1,5 @@
 import type { NodeBudget } from '../../base/io/index.ts'
-import { finish } from '../../base/util/index.ts'
+import { finish, isSteps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { type KeyCounts, start, stringSizeMax } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/index.ts'
@@ -73,7 +73,8 @@ export class Replica {
             refusalOf?.(request) ??
             start(dataset.keyspace(number), request.args, request.command.data, counts)
           // The few steps of a short HSET or ZADD would put the rest of its pipeline into a generator.
-          return request.isQuick ? finish(work) : work
+          // A comparison may hash a long string.
+          return isSteps(work) && request.isQuick && !request.isConditional ? finish(work) : work
         },
         atOnce: (run) => dataset.transact(run),
       }
