@@ -4,6 +4,7 @@ import { type Steps, stepsOf } from '../../base/util/index.ts'
 import type { CommandStatistics } from '../admin/index.ts'
 import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { redisVersion } from '../commands/index.ts'
 import { type SentinelView, sentinelFields } from '../sentinel/index.ts'
 import type { Client, ServerState } from './client.ts'
 import { withAllStatistics } from './command-statistics.ts'
@@ -12,9 +13,6 @@ import { inList, ok, type Work } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
 
 type Fields = Readonly<Record<string, string | number | undefined>>
-
-/** Clients detect features by the version of Redis. */
-export const redisVersion = '7.0.0'
 
 /** The average TTL is that of so many keys. */
 const ttlSampleCount = 16

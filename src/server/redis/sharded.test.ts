@@ -126,7 +126,7 @@ test('each data command names its keys, or is known to span slots', () => {
   const unnamed = commandTable.filter(({ data, flags }) => data && !data.keys && !flags.has('allKeys'))
   // `requestKeys` finds those of streams and of commands with `numkeys`. SWAPDB is refused.
   for (const { name } of unnamed)
-    assert.match(name, /^(XREAD.*|[LZ]MPOP|[SZ]INTERCARD|Z(DIFF|INTER|UNION)(STORE)?|SWAPDB)$/)
+    assert.match(name, /^(MSETEX|XREAD.*|[LZ]MPOP|[SZ]INTERCARD|Z(DIFF|INTER|UNION)(STORE)?|SWAPDB)$/)
 })
 
 test('nodes send clients to the leaders, and a loop over the primaries sees each key once', async (t) => {
