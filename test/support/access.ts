@@ -27,6 +27,7 @@ export function testAccess(control: AccessControl): NodeAccess {
       return user
     },
     tokenLifeMs: () => 300_000,
+    hashForRedis: notForTests,
     verifyScram: notForTests,
     scramVerifier: notForTests,
   }

@@ -37,7 +37,7 @@ interface Import {
   readonly stop: AbortSignal
 }
 
-const defaultTarget = 'redis://127.0.0.1:6379'
+export const defaultTarget: string = 'redis://127.0.0.1:6379'
 
 /** Whether the arguments of `quorate import` are about Redis data. */
 export function isRedisImport(args: ClientArguments): boolean {

@@ -7,12 +7,14 @@ Usage:
   quorate import --from PATH [--endpoints URL]     from a snapshot, or from the data directory of an etcd that is stopped
   quorate import --from redis://HOST:PORT          from a running Redis or Valkey, as its replica; rediss:// is for TLS
   quorate import --from FILE.rdb                   from an RDB file
+  quorate import --from FILE.acl                   users, from the ACL file of Redis or the output of ACL LIST
   quorate import --schemas --from URL              from a schema registry with Confluent's API
 
 From a schema registry, all versions are copied with their ids and GUIDs, and the settings. The target takes no new schemas until
 all is verified. After a failure it stays so, and the import can be run again.
 
 From Redis, all databases and functions are copied to the Redis port, and no users. The data passes through a temporary file.
+The users of an ACL file replace those of the same names. Access control must be on.
 
 From etcd, keys, leases, users and roles are copied. The keys get new revisions. Leases keep their ids, and are
 renewed while the import runs and they live in the source.

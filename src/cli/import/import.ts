@@ -1,7 +1,9 @@
 /** `quorate import`: copies keys, leases, users and roles, or other data, into a running cluster of Quorate. */
+
 import { existsSync } from 'node:fs'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
+import { isAclFile, runAclImport } from '../import-redis/acl-import.ts'
 import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
 import { ClientArguments, connectionFlags, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, findEndpoint } from '../shared/member-flags.ts'
@@ -35,6 +37,7 @@ export async function runImport(values: readonly string[]): Promise<void> {
   if (args.has('schemas')) return runSchemaImport(args)
   if (args.text('schema-registry') !== undefined)
     throw new QuorateError('flag-invalid', '--schema-registry is only for --schemas')
+  if (await isAclFile(args.text('from') ?? '')) return runAclImport(args)
   if (isRedisImport(args)) return runRedisImport(args)
   if (args.has('merge')) throw new QuorateError('flag-invalid', '--merge is only for Redis data')
   const from = args.text('from')

@@ -1,8 +1,7 @@
 import { QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogChange, CatalogReads } from '../catalog/index.ts'
 import { type Acl, type AclEntry, type AclPattern, AclRules } from './acls.ts'
-import type { Credentials } from './credentials.ts'
-import { encodeUser, userPrefix } from './entries.ts'
+import { encodeUser, type UserEntry, userPrefix } from './entries.ts'
 
 const prefix = 'kafka-acl/'
 
@@ -68,8 +67,8 @@ export class AclDirectory {
 export function credentialsChange(
   catalog: Pick<CatalogReads, 'get'>,
   user: string,
-  { roles, credentials }: { readonly roles: readonly string[]; readonly credentials: Credentials },
+  entry: UserEntry,
 ): CatalogChange {
   const name = userPrefix + user
-  return { name, value: encodeUser({ roles, credentials }, catalog.get(name)?.value), expected: undefined }
+  return { name, value: encodeUser(entry, catalog.get(name)?.value), expected: undefined }
 }

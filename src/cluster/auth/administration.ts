@@ -14,6 +14,7 @@ import {
   rolePrefix,
   type UserEntry,
   userPrefix,
+  withOnlyPassword,
 } from './entries.ts'
 import type { KeyInterval } from './key-operation.ts'
 
@@ -160,7 +161,7 @@ class Directory {
   /** As in etcd, a user who was created without a password stays without. */
   changePassword(user: string, credentials: Credentials): AccessPlan {
     const before = this.#user(user)
-    return this.#plan([this.#putUser(user, { ...before, credentials: before.credentials && credentials })])
+    return this.#plan([this.#putUser(user, withOnlyPassword(before, before.credentials && credentials))])
   }
 
   deleteUser(user: string): AccessPlan {

@@ -37,6 +37,8 @@ export interface Authenticator {
    * time does not reveal whether a user exists. With only a bcrypt hash it takes longer. Error: `overloaded`.
    */
   verifyPassword(credentials: Credentials | undefined, login: PasswordLogin): Promise<boolean>
+  /** The SHA-256 of a password in hex, as Redis stores it. */
+  hashForRedis(password: Uint8Array): string
   /** Returns the signature of the server if the proof of a SCRAM client is right (RFC 5802, section 3), else undefined. */
   verifyScram(mechanism: ScramMechanism, verifier: ScramVerifier, sent: ScramProof): Uint8Array | undefined
   /** Returns the verifier for a password that a client has salted and hashed. */

@@ -7,6 +7,7 @@ import {
 } from '../../base/util/index.ts'
 import { type Credentials, credentialsFromJson, credentialsToJson } from './credentials.ts'
 import type { KeyInterval } from './key-operation.ts'
+import { type RedisRules, redisRulesFromJson } from './redis-rules.ts'
 
 /** Names of the entries in the catalog. docs/internals/formats/catalog.md describes their values, which are JSON. */
 export const accessName = 'access'
@@ -27,6 +28,8 @@ export interface UserEntry {
   readonly roles: readonly string[]
   /** Undefined for a user without a password, who has a certificate. */
   readonly credentials: Credentials | undefined
+  /** Missing for a user whose roles say it all. A user that has rules keeps them. */
+  readonly redis?: RedisRules
 }
 
 export interface RoleEntry {
@@ -58,10 +61,34 @@ export function encodeAccess(
 }
 
 export function decodeUser(value: Uint8Array): UserEntry | undefined {
-  const json = parse(value)
-  const roles = json?.roles
+  const json = parse(value) ?? {}
+  // Beside `roles`, rules are left over: an older build has taken the user for missing, and has created another.
+  if (json.roles !== undefined) return userOf(json.roles, json.credentials)
+  const [user, redis] = [userOf(json.grantedRoles, json.credentials), redisRulesFromJson(json.redis)]
+  return user && redis && { ...user, redis }
+}
+
+/** A user with rules has no field `roles`. So a build that would ignore the rules cannot read the user, and grants it nothing. */
+export function encodeUser(user: UserEntry, before: Uint8Array | undefined): Uint8Array {
+  const { roles, credentials, redis = before && decodeUser(before)?.redis } = user
+  return print(before, {
+    roles: redis === undefined ? roles : undefined,
+    grantedRoles: redis === undefined ? undefined : roles,
+    credentials: credentials && credentialsToJson(credentials),
+    redis,
+  })
+}
+
+/** The user with a password that replaces all that it had. */
+export function withOnlyPassword(
+  { roles, redis }: UserEntry,
+  credentials: Credentials | undefined,
+): UserEntry {
+  return { roles, credentials, ...(redis && { redis: { ...redis, isNopass: false, hashes: [] } }) }
+}
+
+function userOf(roles: unknown, credentials: unknown): UserEntry | undefined {
   if (!Array.isArray(roles) || !roles.every((role) => typeof role === 'string')) return undefined
-  const credentials = json?.credentials
   if (credentials === undefined) return { roles, credentials }
   if (typeof credentials !== 'object' || credentials === null) return undefined
   try {
@@ -69,10 +96,6 @@ export function decodeUser(value: Uint8Array): UserEntry | undefined {
   } catch {
     return undefined
   }
-}
-
-export function encodeUser({ roles, credentials }: UserEntry, before: Uint8Array | undefined): Uint8Array {
-  return print(before, { roles, credentials: credentials && credentialsToJson(credentials) })
 }
 
 export function decodeRole(value: Uint8Array): RoleEntry | undefined {

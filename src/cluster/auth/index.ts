@@ -16,8 +16,9 @@
  *    check still holds, and of two changes at once only one succeeds.
  * 4. While access control is on, the user root keeps the role root.
  *
- * Files in reading order: entries (the values in the catalog), key-ranges (unions of permissions), access-control (the checks),
- * administration (changes), credentials, acls and acls-catalog (Kafka's ACLs), authorizer (the one place that applies them).
+ * Files in reading order: entries and redis-rules (the values in the catalog), key-ranges (unions of permissions),
+ * access-control (the checks), administration (changes), credentials, acls and acls-catalog (Kafka's ACLs), authorizer (the
+ * one place that applies them).
  *
  * Not included: hashing and tokens (`authenticator`), and the choice of checks for a request (`etcd/server`, `kafka/server`).
  *
@@ -63,5 +64,7 @@ export {
   rolePrefix,
   type UserEntry,
   userPrefix,
+  withOnlyPassword,
 } from './entries.ts'
 export type { KeyInterval } from './key-operation.ts'
+export type { RedisKeyRule, RedisRules, RedisSelector } from './redis-rules.ts'

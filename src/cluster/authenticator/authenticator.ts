@@ -1,4 +1,4 @@
-import { createHmac } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 import type { Time } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
@@ -106,6 +106,10 @@ class NodeAuthenticator implements Authenticator {
         if (!isQuorateError(error)) throw error
       })
       .finally(() => this.#converted.delete(bcrypt))
+  }
+
+  hashForRedis(password: Uint8Array): string {
+    return createHash('sha256').update(password).digest('hex')
   }
 
   verifyScram(mechanism: ScramMechanism, verifier: ScramVerifier, sent: ScramProof): Uint8Array | undefined {

@@ -4,8 +4,8 @@ import {
   type AclRules,
   type Authenticator,
   authorize,
-  type Credentials,
   memberUser,
+  type UserEntry,
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 import { ipOf } from './client-address.ts'
@@ -34,12 +34,6 @@ export interface KafkaAccess {
   ): Promise<void>
 }
 
-interface KafkaUser {
-  readonly roles: readonly string[]
-  /** Undefined: the user has no password. */
-  readonly credentials: Credentials | undefined
-}
-
 /** The part of `AccessControl` that is used here. */
 export interface KafkaUsers {
   /** Clients need permissions. */
@@ -48,7 +42,7 @@ export interface KafkaUsers {
   readonly version: number
   /** A secret of the members. Undefined before there are users. */
   readonly tokenKey: Uint8Array | undefined
-  user(name: string): KafkaUser | undefined
+  user(name: string): UserEntry | undefined
   userNames(): readonly string[]
   /** The user may do everything. */
   isRoot(name: string): boolean

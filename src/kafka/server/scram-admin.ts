@@ -1,4 +1,9 @@
-import { type Credentials, credentialsChange, type ScramMechanism } from '../../cluster/auth/index.ts'
+import {
+  type Credentials,
+  credentialsChange,
+  type ScramMechanism,
+  withOnlyPassword,
+} from '../../cluster/auth/index.ts'
 import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import {
   type AlterUserScramCredentialsRequest,
@@ -146,11 +151,11 @@ function changeOf(
   if (user === '' || user.startsWith('\0'))
     return refusal('unacceptableCredential', 'no user can have this name')
   const before = access.users.user(user)
-  // A user with roles has permissions beyond topics, and anyone who knows the new password would get them.
-  if (permissions !== everything && (before?.roles.length ?? 0) > 0)
+  // A user with roles or Redis rules has permissions beyond topics, and anyone who knows the new password would get them.
+  if (permissions !== everything && ((before?.roles.length ?? 0) > 0 || before?.redis !== undefined))
     return refusal(
       'clusterAuthorizationFailed',
-      'only the role root may change the password of a user with roles',
+      'only the role root may change the password of a user with roles or Redis rules',
     )
   if (upserted.length > 0 && before !== undefined && before.credentials === undefined)
     return refusal('unacceptableCredential', 'the user was created without a password')
@@ -172,7 +177,12 @@ function changeOf(
     if (problem !== undefined) return problem
     credentials[mechanism.field] = access.authenticator.scramVerifier(mechanism.name, upsertion)
   }
-  return credentialsChange(access.catalog, user, { roles: before?.roles ?? [], credentials })
+  const after = { roles: [], ...before, credentials }
+  return credentialsChange(
+    access.catalog,
+    user,
+    upserted.length > 0 ? withOnlyPassword(after, credentials) : after,
+  )
 }
 
 const unknownMechanism = refusal('unsupportedSaslMechanism', 'there are SCRAM-SHA-256 and SCRAM-SHA-512')

@@ -4,6 +4,7 @@ import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
 import { time } from '../../../test/support/local-store.ts'
 import { keyCountAt, lineOf, startSharded } from '../../../test/support/sharded-cluster.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
+import { planSetUser, readSetUser } from '../../redis/acl/index.ts'
 
 const keys = Array.from({ length: 60 }, (_, index) => `key:${index}`)
 
@@ -178,7 +179,10 @@ test('a replica checks what a script does with the permissions of the client of 
   await access.addUser('root', 'secret', ['root'])
   access.request({ kind: 'enable' })
   const { cluster, clientAt, placeOf } = await startSharded(4)
-  cluster.access = { control: access.users, authenticator: { verifyPassword: async () => true } }
+  cluster.access = {
+    control: access.users,
+    authenticator: { verifyPassword: async () => true, hashForRedis: String },
+  }
   for (const member of cluster.members) cluster.crash(member)
   await cluster.startAll()
   const far = await clientAt(placeOf('a').others[0])
@@ -186,6 +190,16 @@ test('a replica checks what a script does with the permissions of the client of 
   assert.equal(await far('AUTH ann pencil'), '+OK')
   assert.equal(await far(['EVAL', "return redis.call('incr', KEYS[1])", '1', '{a}own']), ':1')
   assert.match(await far(['EVAL', "return redis.pcall('get', '{a}secret')", '1', '{a}own']), /^-NOPERM/)
+
+  // The replica gets an EVAL, and a transaction for each poll.
+  const read = readSetUser('ann -@all +script|load +evalsha +get +bzpopmin ~{a}*'.split(' '))
+  assert('rules' in read)
+  await access.change((catalog) => planSetUser(catalog, 'ann', read.rules, new Map()).changes)
+  const sha = await far(['SCRIPT', 'LOAD', 'return redis.pcall(ARGV[1], KEYS[1])'])
+  assert.equal(await far(`EVALSHA ${sha} 1 {a}own get`), '1')
+  assert.match(await far(`EVALSHA ${sha} 1 {a}own incr`), /^-NOPERM/)
+  assert.match(await far(['EVAL', 'return 1', '1', '{a}own']), /^-NOPERM/)
+  assert.equal(await far('BZPOPMIN {a}jobs 0.1'), '$-1')
 })
 
 test('the subscribers of all members are counted', async () => {

@@ -11,6 +11,7 @@ export const categories: readonly string[] = words(
 interface Classes {
   readonly group: Group
   readonly flags?: readonly string[]
+  readonly categories?: readonly string[]
   readonly hasMovableKeys?: boolean
 }
 
@@ -47,7 +48,8 @@ export function flagsOf(name: string): readonly string[] {
 export function categoriesOf(name: string, flags: readonly string[]): readonly string[] {
   const own = namesOfTrue({
     [subjectOf(name)]: true,
-    ...Object.fromEntries(flags.map((flag) => [flag === 'readonly' ? 'read' : flag, true])),
+    read: flags.includes('readonly') && subjectOf(name) !== 'scripting',
+    ...Object.fromEntries([...flags, ...(byName.get(name)?.categories ?? [])].map((flag) => [flag, true])),
     slow: !flags.includes('fast'),
     dangerous: flags.includes('admin') || hasFlag(name, 'dangerous'),
   })

@@ -1,18 +1,15 @@
 /**
- * admin: the rules of Redis' administration: settings, eviction, statistics, users, and what COMMAND tells about commands.
+ * admin: the rules of Redis' administration: settings, eviction, statistics, and what COMMAND tells about commands.
  *
  * Invariants
  * 1. A setting that would change a guarantee cannot change.
  * 2. A `volatile` policy never evicts a key without a TTL.
  * 3. Every log and table has a limit, and none shows a password.
- * 4. ACL rules that the cluster's users cannot express are refused, and change nothing.
  *
- * Files in reading order: `settings-table`, `settings`, `eviction`, `statistics`, `shown-requests`, `command-classes`,
- * `key-patterns`, `acl-rules`.
+ * Files in reading order: `settings-table`, `settings`, `eviction`, `statistics`, `shown-requests`, `command-classes`.
  *
  * Sources: `evict.c` and the replies of Redis 7.0.
  */
-export { planDeleteUsers, planSetUser, readUserRules, type UserPlan } from './acl-rules.ts'
 export { categories, categoriesOf, flagsOf, groupOf, isAdministrative } from './command-classes.ts'
 export {
   type Among,
@@ -22,7 +19,6 @@ export {
   Evictor,
   ShortageLimit,
 } from './eviction.ts'
-export { patternOf, prefixInterval } from './key-patterns.ts'
 export {
   decodeSettings,
   encodeSettings,

@@ -4,6 +4,7 @@ import { parseInteger } from '../structures/index.ts'
 import { wrongOffset } from './bit-commands.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { setsBitFields } from './event-rules.ts'
+import { hasOption } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
 
@@ -13,6 +14,7 @@ export const bitFieldCommands: Readonly<Record<string, Command>> = {
   BITFIELD: {
     ...change,
     arity: -2,
+    keyFlags: (args) => [hasOption(args, 2, /^(set|incrby)$/i) ? 'RW access update' : 'RO access'],
     merge: 'inexact',
     events: setsBitFields,
     run: (keyspace, args) => run(keyspace, args, true),

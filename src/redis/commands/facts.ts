@@ -16,6 +16,8 @@ export interface Facts {
   readonly arity: number
   readonly group: Group
   readonly flags?: readonly Flag[]
+  /** The ACL categories that follow from no other fact. */
+  readonly categories?: readonly (Group | 'admin' | 'blocking' | 'read' | 'write')[]
   readonly subcommands?: readonly SubcommandRow[]
   /** Routing and permissions follow from the keys. A data command without any needs the permission for all. */
   readonly keys?: KeyRange | undefined

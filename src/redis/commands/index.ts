@@ -25,7 +25,7 @@ export { type Command, databaseCount, isMergeRefusal, type LockStep } from './co
 export { CrdtKeyspace, type KeyspaceOwner } from './crdt-keyspace.ts'
 export type { EventClass, KeyEvent } from './event-rules.ts'
 export { execute, requestProblem, start } from './execute.ts'
-export { type Facts, type Flag, factOf, type Group, keysIn, type MergeClass } from './facts.ts'
+export { type Facts, type Flag, factOf, type Group, type KeyFlags, keysIn, type MergeClass } from './facts.ts'
 export { type Lfu, newKeyFrequency, raisedFrequency } from './frequency.ts'
 export { Glob } from './glob.ts'
 export { changeBytes, isTooMuchWritten, TooLargeError, tooMuchWritten } from './journal.ts'

@@ -111,6 +111,7 @@ function inOneShape(command: Command): Command {
     listKeys: undefined,
     keyFlags: undefined,
     needs: undefined,
+    categories: undefined,
     merge: undefined,
     isBlind: undefined,
     withTimeout: undefined,

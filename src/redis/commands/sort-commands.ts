@@ -19,6 +19,7 @@ const sorting = {
 
 export const sortCommands: Readonly<Record<string, Command>> = {
   SORT: {
+    categories: ['list', 'set', 'sortedset'],
     ...sorting,
     arity: -2,
     keyFlags: ['RO access', 'OW update'],
@@ -28,7 +29,12 @@ export const sortCommands: Readonly<Record<string, Command>> = {
     events: stores('l', 'sortstore', (args) => targetOf(args, 2, /^store$/i), firstKey),
     run: (keyspace, args) => sort(keyspace, args, true),
   },
-  SORT_RO: { ...sorting, arity: -2, run: (keyspace, args) => sort(keyspace, args, false) },
+  SORT_RO: {
+    categories: ['list', 'set', 'sortedset'],
+    ...sorting,
+    arity: -2,
+    run: (keyspace, args) => sort(keyspace, args, false),
+  },
 }
 
 interface SortOptions {

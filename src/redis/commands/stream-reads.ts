@@ -34,7 +34,8 @@ export const streamReads: Readonly<Record<string, Command>> = {
   XREADGROUP: {
     ...reading,
     arity: -7,
-    keyFlags: ['RW access update'],
+    // As in Redis, although it changes the group.
+    keyFlags: ['RO access'],
     isWrite: true,
     mayGrow: false,
     merge: 'none',

@@ -1,44 +1,11 @@
 import assert from 'node:assert/strict'
-import test, { type TestContext } from 'node:test'
-import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
-import { time } from '../../../test/support/local-store.ts'
-import { type LineClient, serveRedis } from '../../../test/support/redis-lines.ts'
+import test from 'node:test'
+import { serveWithUsers } from '../../../test/support/redis-users.ts'
 
 const ann = 'ACL SETUSER ann on >pencil ~app/* &app/* %R~config &config +@all'
 
-interface Served {
-  readonly access: MemoryAccess
-  readonly root: LineClient
-  logIn(nameAndPassword: string): Promise<LineClient>
-  /** The patterns of a user in ACL LIST. */
-  patterns(name: string): Promise<string | undefined>
-}
-
-async function serve(t: TestContext, beforeChange?: (access: MemoryAccess) => void): Promise<Served> {
-  const access = new MemoryAccess(time)
-  await access.addUser('root', 'secret', ['root'])
-  access.request({ kind: 'enable' })
-  const change: MemoryAccess['change'] = (plan) => {
-    beforeChange?.(access)
-    return access.change(plan)
-  }
-  const { users: control, authenticator } = access
-  const open = await serveRedis(t, {
-    access: { control, authenticator, writer: { authenticator, change } },
-  })
-  const logIn = async (nameAndPassword: string): Promise<LineClient> => {
-    const client = await open()
-    assert.equal(await client.run(`AUTH ${nameAndPassword}`), '+OK')
-    return client
-  }
-  const root = await logIn('root secret')
-  const patterns = async (name: string): Promise<string | undefined> =>
-    new RegExp(`user ${name} on (.*?) \\+@all`).exec(await root.run('ACL LIST'))?.[1]
-  return { access, root, logIn, patterns }
-}
-
 test('ACL SETUSER creates a user who reaches its patterns and is no administrator', async (t) => {
-  const { access, root, logIn } = await serve(t)
+  const { access, root, logIn } = await serveWithUsers(t)
   assert.match(await root.run(ann, 'ACL GETUSER ann'), /^\+OK .* ~app\/\* %R~config .* &app\/\* &config /)
   assert.deepEqual(access.users.user('ann')?.roles, ['redis-acl/ann'])
   const client = await logIn('ann pencil')
@@ -50,7 +17,7 @@ test('ACL SETUSER creates a user who reaches its patterns and is no administrato
 })
 
 test('rules add to a user in their order', async (t) => {
-  const { root, patterns } = await serve(t)
+  const { root, patterns } = await serveWithUsers(t)
   await root.run(ann)
   const cases: [rules: string, patterns: string][] = [
     ['', '~app/* %R~config &app/* &config'],
@@ -65,33 +32,35 @@ test('rules add to a user in their order', async (t) => {
   }
 })
 
-test('a request with a rule that cannot be expressed gets the reason and changes nothing', async (t) => {
-  const { access, root } = await serve(t)
+test('a request with a rule that cannot be enforced gets the reason and changes nothing', async (t) => {
+  const { access, root } = await serveWithUsers(t)
   await root.run(ann)
   const stored = (): unknown => ['user/', 'role/'].map((prefix) => access.catalog.entries(prefix))
   const before = stored()
   const cases: [request: string, reason: RegExp][] = [
-    ['bob', /add 'on >password \+@all'/],
-    ['bob on >pear ~a &a', /add '\+@all'/],
     ['"b b" on >pear +@all', /can't contain spaces/],
     ['"\\x00member" on >pear +@all', /null characters/],
     ['"\\xff" on >pear +@all', /must be UTF-8/],
-    ['ann reset', /add 'on >password \+@all'/],
-    ['ann resetpass', /add '>password'/],
-    ['ann >second', /one password/],
-    ['ann resetpass >a >b', /one password/],
-    ['ann <pencil', /'<\.\.\.': A user has one password/],
+    ['ann <pen', /'<\.\.\.': The password you are trying to remove/],
+    [`ann !${'0'.repeat(64)}`, /'!\.\.\.': The password you are trying to remove/],
+    ['ann #pencil', /'#\.\.\.': A password hash must be 64/],
     ['ann resetpass >', /not empty/],
-    ['ann ~b &b off', /'off': A user cannot be switched off/],
-    ['ann nopass', /every password/],
-    ['ann -flushall', /not commands/],
-    ['ann +@read', /not commands/],
-    ['ann "(~b +get)"', /no selectors/],
-    ['ann %W~b &b', /to read too/],
-    ['ann ~b*', /'~b\*' also grants '&b\*'/],
-    ['ann allchannels', /'&\*' also grants '~\*'/],
-    ['ann resetkeys', /'&app\/\*' also grants/],
-    ...['a*b', 'a?', '[ab]*', 'a\\', ''].map((text): [string, RegExp] => [`ann ~${text}`, /must be a name/]),
+    ['ann ~b -flushal', /'-flushal': Unknown command or category/],
+    ['ann -@writes', /Unknown command or category/],
+    ['ann -client|kil', /Unknown command or category/],
+    ['ann -select|1', /Unknown command or category/],
+    ['ann +acl|setuser', /Only the role root/],
+    ['ann +migrate', /Only the role root/],
+    ['ann (~b +get >pen', /'\(~b \+get >\.\.\.': Unmatched parenthesis/],
+    ['ann "(on +get)"', /Syntax error/],
+    ['ann db=1', /in every database/],
+    ['ann skip-sanitize-payload', /always checked/],
+    ...['off', 'nopass', 'resetpass', '<secret', '-acl', '>second'].map((rule): [string, RegExp] => [
+      `root ${rule}`,
+      /'root' user is always on/,
+    ]),
+    [`ann${' (+get)'.repeat(32)}`, /at most 32 selectors/],
+    [`ann ${Array.from({ length: 17 }, (_, at) => `>${at}`).join(' ')}`, /at most 16 passwords/],
     ['ann bogus', /'bogus': Syntax error/],
     [`ann${' on'.repeat(400)}`, /at most 400 arguments/],
     [`ann ~${'a'.repeat(1_024)}`, /of 1024 bytes/],
@@ -107,7 +76,7 @@ test('a request with a rule that cannot be expressed gets the reason and changes
 })
 
 test('the same password keeps the logins of a user, and another one ends them', async (t) => {
-  const { root, logIn } = await serve(t)
+  const { root, logIn } = await serveWithUsers(t)
   await root.run(ann)
   const client = await logIn('ann pencil')
   assert.equal(await root.run(ann, ann.replace(' on ', ' reset on ')), '+OK +OK')
@@ -119,7 +88,7 @@ test('the same password keeps the logins of a user, and another one ends them', 
 })
 
 test('other roles and other users stay as they are', async (t) => {
-  const { access, root, patterns } = await serve(t)
+  const { access, root, patterns } = await serveWithUsers(t)
   assert.match(await root.run('ACL SETUSER root reset on >secret +@all'), /other roles/)
   await access.addUser('admin', 'old', ['root'])
   assert.equal(await root.run('ACL SETUSER admin resetpass >new', ann), '+OK +OK')
@@ -136,7 +105,7 @@ test('other roles and other users stay as they are', async (t) => {
 })
 
 test('an administrator who loses the role root while the request waits changes nothing', async (t) => {
-  const { access, logIn } = await serve(t, (own) =>
+  const { access, logIn } = await serveWithUsers(t, (own) =>
     own.request({ kind: 'revokeRole', user: 'admin', role: 'root' }),
   )
   await access.addUser('admin', 'old', ['root'])
@@ -145,7 +114,7 @@ test('an administrator who loses the role root while the request waits changes n
 })
 
 test('MONITOR and the slow log show no password of ACL SETUSER', async (t) => {
-  const { root, logIn } = await serve(t)
+  const { root, logIn } = await serveWithUsers(t)
   const monitor = await logIn('root secret')
   monitor.send('MONITOR\r\n')
   await monitor.read('+OK\r\n')

@@ -1,27 +1,22 @@
 // The command ACL. It shows the users of the cluster in the terms of Redis.
-import { bytesFromLatin1, latin1FromBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import { categories, patternOf } from '../admin/index.ts'
+import { bytesFromLatin1, finish, latin1FromBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import type { RedisRules, RedisSelector } from '../../cluster/auth/index.ts'
+import { keyRuleText, patternOf } from '../acl/index.ts'
+import { categories } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
 import { deleteUsers, setUser } from './acl-changes.ts'
 import type { Client } from './client.ts'
-import { namesIn } from './command-command.ts'
-import { notAllowed, syntaxError } from './errors.ts'
-import { Login, type RedisAccess } from './login.ts'
+import { namesIn } from './command-entries.ts'
+import { syntaxError } from './errors.ts'
+import { type RedisAccess, refusalFor } from './login.ts'
+import { denialOf, mayAdminister } from './permissions.ts'
 import { Request } from './request.ts'
 import { ok, type Work } from './store.ts'
 import { needsRoot, runSubcommand, type Subcommands } from './subcommands.ts'
 
-interface Rules {
-  readonly flags: readonly string[]
-  readonly commands: string
-  readonly keys: string
-  readonly channels: string
-}
-
 const passwordBitsMax = 4_096
-const everything = { commands: '+@all', keys: '~*', channels: '&*' }
-const keyPrefixes = { read: '%R~', write: '%W~', readwrite: '~' }
+const allNames = { keys: [{ type: 'readwrite', pattern: '*' }], channels: ['*'] } as const
 
 const subcommands: Subcommands = {
   WHOAMI: ({ login }) => [login.shownUser],
@@ -38,7 +33,12 @@ const subcommands: Subcommands = {
 
 export function aclCommand(client: Client, request: Request): Work {
   if (!/^(load|save)$/i.test(request.args[1] ?? '')) return runSubcommand(subcommands, client, request)
-  return [{ error: 'ERR Users and permissions are those of the cluster: see docs/operate/security.md' }]
+  return [
+    {
+      error:
+        'ERR Users and permissions are those of the cluster, which stores them. "quorate import" loads an ACL file',
+    },
+  ]
 }
 
 /** While access control is off, every client is the user `default`. */
@@ -56,34 +56,64 @@ function listCategory([given, ...rest]: readonly string[]): Reply {
     : namesIn(category)
 }
 
-function rulesOf(access: RedisAccess | undefined, name: string): Rules | undefined {
-  if (!userNames(access).includes(name)) return undefined
-  const user = access?.control.user(name)
-  const flags = user === undefined ? ['on', 'nopass'] : ['on']
-  if (user === undefined || !access?.control.isEnabled || access.control.isRoot(name))
-    return { flags, ...everything }
-  const permissions = user.roles.flatMap((role) => access.control.role(role)?.permissions ?? [])
-  return {
-    flags,
-    commands: '+@all -@admin +config|get',
-    keys: permissions.map((permission) => keyPrefixes[permission.type] + patternOf(permission)).join(' '),
-    channels: permissions.map((permission) => `&${patternOf(permission)}`).join(' '),
+/** The stored rules of a user, with the permissions of its roles. */
+function rulesOf(access: RedisAccess | undefined, name: string): RedisRules | undefined {
+  if (access === undefined || !access.control.isEnabled) {
+    const isNopass = access?.control.user(name) === undefined
+    if (isNopass && name !== 'default') return undefined
+    return { isOn: true, isNopass, hashes: [], selectors: [{ commands: ['+@all'], ...allNames }] }
   }
+  const { control } = access
+  const user = control.user(name)
+  if (user === undefined) return undefined
+  const isRoot = control.isRoot(name)
+  const commands = isRoot ? ['+@all'] : ['+@all', '-@admin', '+config|get']
+  const rules: RedisRules = user.redis ?? {
+    isOn: true,
+    isNopass: false,
+    hashes: [],
+    selectors: [{ commands, keys: [], channels: [] }],
+  }
+  const [first, ...others] = rules.selectors
+  const granted = user.roles
+    .flatMap((role) => control.role(role)?.permissions ?? [])
+    .map((permission) => ({ type: permission.type, pattern: patternOf(permission) }))
+  const keys = [...granted, ...first.keys]
+  const channels = [...granted.map(({ pattern }) => pattern), ...first.channels]
+  return { ...rules, selectors: [{ ...first, ...(isRoot ? allNames : { keys, channels }) }, ...others] }
 }
 
 function lineOf(access: RedisAccess | undefined, name: string): string {
-  const { flags = [], keys, channels, commands } = rulesOf(access, name) ?? {}
-  return ['user', inLatin1(name), ...flags, keys, channels || 'resetchannels', commands]
-    .filter(Boolean)
-    .join(' ')
+  const rules = rulesOf(access, name)
+  if (rules === undefined) return `user ${inLatin1(name)} off resetchannels -@all`
+  const selectors = rules.selectors.map(textsOf).map(({ keys, channels, commands }, at) => {
+    const text = [keys, channels || 'resetchannels', commands].filter(Boolean).join(' ')
+    return at === 0 ? text : `(${text})`
+  })
+  const hashes = rules.hashes.map((hash) => `#${hash}`)
+  return ['user', inLatin1(name), ...flagsOf(rules), ...hashes, ...selectors].join(' ')
 }
 
-/** Passwords are stored as salted verifiers, not as the SHA-256 that Redis lists. */
-function describeUser(rules: Rules | undefined): Reply {
+/** The first password is missing: it is stored as a salted verifier, not as the SHA-256 that Redis lists. */
+function describeUser(rules: RedisRules | undefined): Reply {
   if (rules === undefined) return null
-  const { flags, commands, keys, channels } = rules
-  const patterns = ['keys', keys, 'channels', channels, 'selectors', []]
-  return { map: ['flags', { set: flags }, 'passwords', [], 'commands', commands, ...patterns] }
+  const [first = [], ...others] = rules.selectors.map((selector) => Object.entries(textsOf(selector)).flat())
+  const selectors = others.map((map) => ({ map }))
+  return {
+    map: ['flags', { set: flagsOf(rules) }, 'passwords', rules.hashes, ...first, 'selectors', selectors],
+  }
+}
+
+function flagsOf({ isOn, isNopass }: RedisRules): readonly string[] {
+  return [isOn ? 'on' : 'off', ...(isNopass ? ['nopass'] : [])]
+}
+
+function textsOf({ commands, keys, channels }: RedisSelector): Readonly<Record<keyof RedisSelector, string>> {
+  return {
+    commands: (commands[0] === '+@all' ? commands : ['-@all', ...commands]).join(' '),
+    keys: keys.map(keyRuleText).join(' '),
+    channels: channels.map((pattern) => `&${pattern}`).join(' '),
+  }
 }
 
 function createPassword({ server }: Client, [text = '256', ...rest]: readonly string[]): Reply {
@@ -103,9 +133,11 @@ function dryRun(access: RedisAccess | undefined, user: string, request: Request)
     return { error: `ERR User '${user.slice(0, 128)}' not found` }
   if (command.kind === 'unknown') return { error: `ERR Command '${args[0]?.slice(0, 128)}' not found` }
   if (problem !== undefined) return problem
-  const login = new Login(access, inUnicode(user))
-  const isForRoot = subcommand !== undefined && needsRoot(subcommand) && !login.isAdministrator
-  const refusal = isForRoot ? notAllowed(subcommand.name) : login.refusalOf(request)
+  if (access?.control.isEnabled !== true || command.flags.has('noLogin')) return ok
+  const [{ control }, name] = [access, inUnicode(user)]
+  const isForRoot =
+    subcommand !== undefined && needsRoot(subcommand) && !mayAdminister(control, name, subcommand.name)
+  const refusal = refusalFor(isForRoot ? subcommand.name : finish(denialOf(control, name, request)))
   return refusal === undefined ? ok : refusal.error.replace('NOPERM this', 'This')
 }
 

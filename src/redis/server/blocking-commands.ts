@@ -14,7 +14,9 @@ export function* runBlockingCommand(call: Call, request: Request): Steps<Replies
   const { args, command } = request
   const operation = command.server?.parsePop?.(args.slice(1)) ?? (yield* parseStreamRead(call.database, args))
   if (operation === undefined) return [yield* stepsOf(call.database.start(request))]
-  return 'error' in operation ? [operation] : yield* call.client.server.blocking.take(operation, call)
+  return 'error' in operation
+    ? [operation]
+    : yield* call.client.server.blocking.take(operation, call, request)
 }
 
 /** WAIT and WAITAOF. They differ only in their form, because a replica syncs each write before it acknowledges it. */

@@ -64,11 +64,11 @@ export class Blocking {
   }
 
   /** Takes an element if there is one, and blocks otherwise. */
-  *take(operation: BlockingOperation, call: BlockingCall): Steps<Replies> {
+  *take(operation: BlockingOperation, call: BlockingCall, sent: Request): Steps<Replies> {
     const { database } = call
     if (operation.probe !== undefined) {
       const found = yield* run(database, operation.probe)
-      return isNullArray(found) ? this.#blockIfAllowed(operation, call) : [found]
+      return isNullArray(found) ? this.#blockIfAllowed(operation, call, sent) : [found]
     }
     for (const key of operation.keys) {
       const type = typeOf(database, key)
@@ -78,7 +78,7 @@ export class Blocking {
     }
     // All keys are missing. The pop runs anyway: if the store refuses it, as a cluster does for lists, blocking would be in vain.
     const tried = yield* run(database, operation.take(operation.keys[0] ?? ''))
-    return isError(tried) ? [tried] : this.#blockIfAllowed(operation, call)
+    return isError(tried) ? [tried] : this.#blockIfAllowed(operation, call, sent)
   }
 
   /** The number of keys on which clients are blocked. A key counts once for each client. */
@@ -163,13 +163,21 @@ export class Blocking {
     }
   }
 
-  #blockIfAllowed(operation: BlockingOperation, { isInTransaction, client }: BlockingCall): Replies {
+  #blockIfAllowed(
+    operation: BlockingOperation,
+    { isInTransaction, client }: BlockingCall,
+    sent: Request,
+  ): Replies {
     if (isInTransaction || client.gone.aborted) return [operation.timeoutReply]
     if (this.keyCount + operation.keys.length > blockedKeyCountMax) return [tooMany]
-    return this.#block(operation, client)
+    return this.#block(operation, client, sent)
   }
 
-  #block(operation: BlockingOperation, caller: BlockingCall['client']): Promise<readonly Reply[]> {
+  #block(
+    operation: BlockingOperation,
+    caller: BlockingCall['client'],
+    sent: Request,
+  ): Promise<readonly Reply[]> {
     const { server, gone, login, databaseNumber, link } = caller
     const clients = this.#clients.get(databaseNumber) ?? new WaitingClients()
     this.#clients.set(databaseNumber, clients)
@@ -205,7 +213,7 @@ export class Blocking {
           return true
         }
         // The permission may have been revoked while the client was blocked.
-        const request = new Request(operation.take(key))
+        const request = Request.derived(operation.take(key), sent)
         const refusal = login.refusalOf(request) ?? (isFull(request) ? holdsTooMuch : undefined)
         const before = server.writtenBytes()
         isTaking = true

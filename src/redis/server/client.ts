@@ -228,7 +228,7 @@ export class Client implements Subscriber {
     const subscription = pattern === undefined ? ['SUBSCRIBE', channel] : ['PSUBSCRIBE', pattern]
     const type = isSharded ? 'smessage' : 'message'
     const push = pattern === undefined ? [type, channel, text] : ['pmessage', pattern, channel, text]
-    if (this.login.refusalOf(new Request(subscription)) === undefined) this.link.push({ push })
+    if (this.login.refusalOf(Request.derived(subscription)) === undefined) this.link.push({ push })
     else this.link.close()
   }
 }

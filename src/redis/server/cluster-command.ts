@@ -89,7 +89,7 @@ interface SlotRead {
 function onSlot(client: Client, read: SlotRead, answer: (keys: SlotKeys) => Reply | Steps<Reply>): Work {
   const { request, slot, needs, none } = read
   const { slotKeys, consistent } = client.server
-  const refusal = client.login.refusalOf(new Request(needs))
+  const refusal = client.login.refusalOf(Request.derived(needs))
   if (refusal !== undefined) return [refusal]
   if (slotKeys !== undefined) return inList(stepsOf(answer(slotKeys)))
   return describe(client, async ({ primaries, self }) => {

@@ -1,29 +1,15 @@
 // COMMAND: what clients, proxies and shells learn about the commands.
 import type { Steps } from '../../base/util/index.ts'
-import { categoriesOf, flagsOf, groupOf } from '../admin/index.ts'
+import { categoriesOf, groupOf } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { factOf, Glob, listOf, mayGrow, type Subcommand } from '../commands/index.ts'
-import { type CommandInfo, commandTable } from './command-table.ts'
+import { Glob, listOf } from '../commands/index.ts'
+import { allFlagsOf, childrenOf, commands, type Entry, entries, namesIn } from './command-entries.ts'
 import { syntaxError } from './errors.ts'
 import { readMigrateRequest } from './migrate-request.ts'
 import { Request } from './request.ts'
 import { inList } from './store.ts'
 import type { Subcommands } from './subcommands.ts'
 
-/** A command or a subcommand. */
-interface Entry {
-  readonly name: string
-  readonly command: CommandInfo
-  readonly subcommand?: Subcommand
-}
-
-const commands: readonly Entry[] = commandTable.map((command) => ({
-  name: command.name.toLowerCase(),
-  command,
-}))
-const entries: ReadonlyMap<string, Entry> = new Map(
-  commands.flatMap((entry) => [entry, ...childrenOf(entry)]).map((entry) => [entry.name, entry]),
-)
 /** No name is longer. */
 const nameSizeMax = 64
 
@@ -46,20 +32,9 @@ export function describeCommands(names: readonly string[]): Steps<Reply> {
   return listOf(names, (name) => find(name).map(describe)[0] ?? null)
 }
 
-/** The commands and subcommands of an ACL category. */
-export function namesIn(category: string): readonly string[] {
-  const isIn = (entry: Entry): boolean => categoriesOf(entry.name, allFlagsOf(entry)).includes(category)
-  return [...entries.values()].filter(isIn).map(({ name }) => name)
-}
-
 function find(name: string): readonly Entry[] {
   const entry = entries.get(name.slice(0, nameSizeMax).toLowerCase())
   return entry === undefined ? [] : [entry]
-}
-
-function childrenOf({ command, subcommand: own }: Entry): readonly Entry[] {
-  const subcommands = own === undefined ? [...(command.subcommands?.values() ?? [])] : []
-  return subcommands.map((subcommand) => ({ name: subcommand.name, command, subcommand }))
 }
 
 /** The lists of tips and key specifications are empty: clients that find none ask GETKEYS. */
@@ -75,22 +50,6 @@ function describe(entry: Entry): Reply {
     statuses(categories),
   ]
   return [...facts, [], [], childrenOf(entry).map(describe)]
-}
-
-function allFlagsOf({ name, command, subcommand }: Entry): readonly string[] {
-  const { kind, access, data, flags } = command
-  if (command.subcommands !== undefined && (subcommand === undefined || name.endsWith('|help'))) return []
-  const isPop = kind === 'blocking' && data === undefined
-  const own = {
-    write: access === 'write' || isPop || name === 'migrate',
-    readonly: access === 'read' && subcommand?.flags.includes('noKey') !== true,
-    // It is enough that some option, such as STORE, makes the command add data.
-    denyoom: subcommand === undefined ? Boolean(data?.mayGrow) : mayGrow(name.split('|')),
-    noscript: data === undefined && !flags.has('inScripts'),
-    blocking: kind === 'blocking',
-    no_auth: flags.has('noLogin'),
-  }
-  return [...Object.entries(own).flatMap(([flag, isSet]) => (isSet ? [flag] : [])), ...flagsOf(name)]
 }
 
 /** The first key, the last one, and the step between them. */
@@ -144,9 +103,8 @@ function keysOf(request: Request): readonly string[] {
 }
 
 /** The flags of the key at this position among the keys. */
-function usesOf({ command, args }: Request, at: number): readonly string[] {
-  const usual = command.access === 'read' ? 'RO access' : 'RW access update'
-  const [first, others = first] = factOf(command.facts.keyFlags, args) ?? [usual]
+function usesOf({ keyFlags }: Request, at: number): readonly string[] {
+  const [first, others = first] = keyFlags
   return (at === 0 ? first : others).split(' ')
 }
 

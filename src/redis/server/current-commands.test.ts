@@ -66,8 +66,8 @@ test('the keys of MSETEX decide its permissions and its shard', async () => {
   const needs = needsOf(new Request('MSETEX 2 a 1 b 2 EX 5'.split(' ')))
   assert(typeof needs === 'object')
   assert.deepEqual(
-    Array.from(needs, ({ kind, interval }) => `${kind} ${String.fromCharCode(...interval.key)}`),
-    ['read a', 'write a', 'read b', 'write b'],
+    Array.from(needs, ({ kinds, name }) => `${kinds} ${name}`),
+    ['read,write a', 'read,write b'],
   )
   const cluster = await ShardCluster.started(1)
   const at = async (line: string): Promise<string> => `${await cluster.at(cluster.node(0), line)}`

@@ -87,7 +87,7 @@ export const latencySubcommands: Subcommands = {
   HISTOGRAM: (client, names) => withAllStatistics(client, (commands) => histogramsOf(commands, names)),
 }
 
-/** MONITOR. It ends with the connection, with RESET, or when the user loses the role root. */
+/** MONITOR. It ends with the connection, with RESET, or when the user loses the permission. */
 export function monitor(client: Client): Replies {
   const { server, login, link, isConsistent, status } = client
   const { monitors } = server.admin
@@ -96,7 +96,7 @@ export function monitor(client: Client): Replies {
     const added: Monitor = {
       isClusterWide: isConsistent,
       show: (line) => {
-        if (!login.isAdministrator) link.close()
+        if (!login.mayAdminister('monitor')) link.close()
         else link.push({ status: line })
       },
     }

@@ -60,7 +60,8 @@ function atLeader(word: string, handler: Handler): Subcommands[string] {
   return (client, args) => {
     // The code of a library may hold secrets.
     const isForRoot = args.some((arg) => /^withcode$/i.test(arg))
-    if (isForRoot && !client.login.isAdministrator) return [notAllowed(`function|${word.toLowerCase()}`)]
+    const name = `function|${word.toLowerCase()}`
+    if (isForRoot && !client.login.mayAdminister(name)) return [notAllowed(name)]
     const system = systemKeysOf(client)
     if (system !== undefined) return inList(withSystemKeys(system, (keys) => handler(client, keys, args)))
     const batch = { requests: [new Request(['FUNCTION', word, ...args])], isTransaction: false }

@@ -311,7 +311,7 @@ function diagnosisOf({ admin, budget }: ServerState): string {
 }
 
 function isAllowed({ login }: Client, ...args: readonly string[]): boolean {
-  return login.refusalOf(new Request(args)) === undefined
+  return login.refusalOf(Request.derived(args)) === undefined
 }
 
 function withHuman(name: string, bytes: number): Fields {

@@ -1,8 +1,10 @@
 import {
+  afterSteps,
   bytesFromLatin1,
   finish,
   isQuorateError,
   latin1FromBytes,
+  present,
   type Steps,
   utf8Decode,
   utf8Encode,
@@ -10,16 +12,17 @@ import {
 import type { AccessLease } from '../../cluster/access-lease/index.ts'
 import {
   type AccessControl,
-  type AccessKind,
   type Authenticator,
   type Credentials,
   isSamePassword,
   memberUser,
+  type UserEntry,
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
+import { hasPassword } from '../acl/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { noLogin, notAllowed } from './errors.ts'
-import { type Need, needsOf } from './needs.ts'
+import { type Denial, denialOf, mayAdminister } from './permissions.ts'
 import type { Request } from './request.ts'
 
 /** The users of the cluster and their permissions. Clients of etcd and Kafka have the same ones. */
@@ -28,7 +31,9 @@ export interface RedisAccess {
     AccessControl,
     'isEnabled' | 'changeCount' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
   >
-  readonly authenticator: Pick<Authenticator, 'verifyPassword'>
+  readonly authenticator: Pick<Authenticator, 'verifyPassword' | 'hashForRedis'>
+  /** A login is enough for every request. */
+  readonly allowsAll?: boolean
   /** Default: this node is the only one. */
   readonly lease?: AccessLease | undefined
   /** The program that embeds this node. No change of users concerns it, so it needs no lease. */
@@ -48,8 +53,18 @@ interface AccessWriter {
 
 type Refusal = { readonly error: string }
 
+/** A login holds while its user is on, and still has what is named here. */
+interface Proof {
+  readonly name: string
+  readonly credentials?: Credentials | undefined
+  readonly hashes?: readonly string[] | undefined
+  readonly isNopass?: boolean | undefined
+}
+
 /** Clients that send only a password mean this user. */
 const defaultUser = 'default'
+/** So do those that send none, if it needs none. */
+const anonymous: Proof = { name: defaultUser, isNopass: true }
 const searchedNeedsMax = 512
 const wrongPassword: Reply = { error: 'WRONGPASS invalid username-password pair or user is disabled.' }
 const noPassword: Reply = {
@@ -63,7 +78,7 @@ const noPassword: Reply = {
 export class Login {
   readonly access: RedisAccess | undefined
   readonly #certificateName: string | undefined
-  #proved: { readonly name: string; readonly credentials: Credentials } | undefined
+  #proved: Proof | undefined
 
   /** Without `access`, all requests are allowed. */
   constructor(access: RedisAccess | undefined, certificateName: string | undefined) {
@@ -71,23 +86,32 @@ export class Login {
     this.#certificateName = certificateName
   }
 
-  /** The identity of a client whose own node has checked the login. It expires with the present password. */
+  /** The identity of a client whose own node has checked the login. It expires with any of the present passwords. */
   static forwarded(access: RedisAccess | undefined, name: string | undefined): Login {
     const login = new Login(access, name)
-    const credentials = name === undefined ? undefined : access?.control.user(name)?.credentials
-    if (name !== undefined && credentials !== undefined) login.#proved = { name, credentials }
+    if (name === undefined) return login
+    const { credentials, redis } = access?.control.user(name) ?? {}
+    const { hashes, isNopass } = redis ?? {}
+    login.#proved = {
+      name,
+      hashes,
+      isNopass,
+      credentials: hasPassword(credentials) ? credentials : undefined,
+    }
     return login
   }
 
-  /** Undefined without a login. A login expires when its user is deleted or gets another password. */
+  /** Undefined without a login. A login expires when its user is deleted, is switched off, or loses the password. */
   get user(): string | undefined {
     const control = this.access?.control
-    if (this.#proved === undefined) {
-      const name = this.#certificateName
-      return name === undefined || control?.user(name) === undefined ? undefined : name
-    }
-    const { name, credentials } = this.#proved
-    return isSamePassword(control?.user(name)?.credentials, credentials) ? name : undefined
+    const proof = this.#proved
+    if (proof !== undefined) return holds(proof, control?.user(proof.name)) ? proof.name : undefined
+    const name = this.#certificateName
+    const certified = name === undefined ? undefined : control?.user(name)
+    if (certified !== undefined) return certified.redis?.isOn === false ? undefined : name
+    return control?.isEnabled === true && holds(anonymous, control.user(defaultUser))
+      ? defaultUser
+      : undefined
   }
 
   /** See `AccessControl.changeCount`. */
@@ -124,7 +148,7 @@ export class Login {
     return this.access?.control.isEnabled === true && this.user === undefined
   }
 
-  /** The client had logged in, and its user was deleted or got another password. */
+  /** The client had logged in, and that login no longer holds. */
   get hasExpired(): boolean {
     return this.#proved !== undefined && this.isMissing
   }
@@ -135,11 +159,17 @@ export class Login {
     return control?.isEnabled !== true || (user !== undefined && control.isRoot(user))
   }
 
+  /** Whether the client may run a command or subcommand that needs the role root, unless a rule allows it. */
+  mayAdminister(name: string): boolean {
+    const { user } = this
+    const control = this.access?.control
+    return control?.isEnabled !== true || (user !== undefined && mayAdminister(control, user, name))
+  }
+
   /** Resolves with the error, or undefined on success. Passwords are verified one at a time, in some milliseconds each. */
   async prove(name: string | undefined, sentPassword: string): Promise<Reply | undefined> {
     const user = name === undefined ? defaultUser : utf8Decode(bytesFromLatin1(name))
-    const password = utf8Decode(bytesFromLatin1(sentPassword))
-    if (user === undefined || password === undefined) return wrongPassword
+    if (user === undefined) return wrongPassword
     // The user that nodes use among themselves has no password.
     const found = user === memberUser ? undefined : this.access?.control.user(user)
     if (found === undefined && this.access?.control.isEnabled !== true) {
@@ -148,10 +178,9 @@ export class Login {
       return user === defaultUser ? undefined : wrongPassword
     }
     try {
-      const credentials = found?.credentials
-      const isRight = await this.access?.authenticator.verifyPassword(credentials, { user, password })
-      if (isRight !== true || credentials === undefined) return wrongPassword
-      this.#proved = { name: user, credentials }
+      const proof = await this.#proofOf(user, found, bytesFromLatin1(sentPassword))
+      if (proof === undefined || !holds(proof, found)) return wrongPassword
+      this.#proved = proof
       return undefined
     } catch (error) {
       if (isQuorateError(error, 'overloaded')) return { error: `ERR ${error.message}` }
@@ -172,48 +201,54 @@ export class Login {
   check(request: Request): Refusal | undefined | Steps<Refusal | undefined> {
     const control = this.access?.control
     if (control?.isEnabled !== true) return undefined
-    const needs = needsOf(request)
-    if (needs === 'nothing') return undefined
+    const { flags, kind } = request.command
+    if (flags.has('noLogin')) return undefined
     const { user } = this
     if (user === undefined) return noLogin
-    if (control.isRoot(user)) return undefined
-    if (needs === 'root') return notAllowed((request.args[0] ?? '').toLowerCase())
-    return this.#checkAll(user, needs)
+    if (this.access?.allowsAll === true) return undefined
+    const hasRules = control.user(user)?.redis !== undefined
+    if (!hasRules && control.isRoot(user)) return undefined
+    // The server refuses it anyway. Libraries that try a new command expect that error.
+    if (kind === 'unknown') return hasRules ? undefined : notAllowed((request.args[0] ?? '').toLowerCase())
+    return afterSteps(denialOf(control, user, request), refusalFor)
   }
 
   /** The key or channel for which a request was refused, if it is among its first ones. */
   deniedNameIn(
     request: Request,
   ): { readonly reason: 'key' | 'channel'; readonly object: string } | undefined {
-    const [needs, user] = [needsOf(request), this.user]
-    if (typeof needs === 'string' || user === undefined) return undefined
-    let left = searchedNeedsMax
-    for (const need of needs) {
-      if (!this.#has(user, need))
-        return { reason: need.of === 'keys' ? 'key' : 'channel', object: latin1FromBytes(need.interval.key) }
-      if (--left === 0) break
-    }
-    return undefined
+    const { access, user } = this
+    if (access === undefined || user === undefined || request.command.kind === 'unknown') return undefined
+    const steps = denialOf(access.control, user, request)
+    let step = steps.next()
+    for (let count = 1; step.done !== true && count < searchedNeedsMax; count++) step = steps.next()
+    if (step.done !== true || typeof step.value !== 'object') return undefined
+    return { reason: step.value.of === 'keys' ? 'key' : 'channel', object: step.value.name }
   }
 
-  *#checkAll(user: string, needs: Iterable<Need>): Steps<Refusal | undefined> {
-    for (const need of needs) {
-      if (!this.#has(user, need))
-        return {
-          error: `NOPERM this user has no permissions to access one of the ${need.of} used as arguments`,
-        }
-      yield
-    }
-    return undefined
+  /** Undefined for a wrong password. Error: `overloaded`. */
+  async #proofOf(name: string, user: UserEntry | undefined, sent: Uint8Array): Promise<Proof | undefined> {
+    const { authenticator } = present(this.access, 'there are users')
+    const { credentials, redis } = user ?? {}
+    if (redis?.isNopass === true) return { name, isNopass: true }
+    const hash = redis && authenticator.hashForRedis(sent)
+    if (hash !== undefined && redis?.hashes.includes(hash)) return { name, hashes: [hash] }
+    const password = utf8Decode(sent)
+    const isRight =
+      password !== undefined && (await authenticator.verifyPassword(credentials, { user: name, password }))
+    return isRight && credentials !== undefined ? { name, credentials } : undefined
   }
+}
 
-  #has(user: string, { kind, interval }: { kind: AccessKind; interval: Need['interval'] }): boolean {
-    try {
-      this.access?.control.checkInterval(user, kind, interval)
-      return true
-    } catch (error) {
-      if (isQuorateError(error, 'permission-denied')) return false
-      throw error
-    }
-  }
+function holds({ credentials, hashes, isNopass }: Proof, user: UserEntry | undefined): boolean {
+  if (user === undefined || user.redis?.isOn === false) return false
+  if (credentials !== undefined && !isSamePassword(user.credentials, credentials)) return false
+  if (isNopass === true && user.redis?.isNopass !== true) return false
+  return hashes === undefined || hashes.every((hash) => user.redis?.hashes.includes(hash))
+}
+
+export function refusalFor(denial: Denial | undefined): Refusal | undefined {
+  if (denial === undefined) return undefined
+  if (typeof denial === 'string') return notAllowed(denial)
+  return { error: `NOPERM this user has no permissions to access one of the ${denial.of} used as arguments` }
 }

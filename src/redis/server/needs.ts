@@ -1,46 +1,54 @@
 import { bytesFromLatin1 } from '../../base/util/index.ts'
-import type { AccessKind } from '../../cluster/auth/index.ts'
-import { prefixInterval } from '../admin/index.ts'
+import type { AccessKind, KeyInterval } from '../../cluster/auth/index.ts'
+import { literalPrefixOf, type NameUse, prefixInterval } from '../acl/index.ts'
 import type { Request } from './request.ts'
 
-/** A permission that a request needs. Channels count as keys of the same name. */
-export interface Need {
-  readonly kind: AccessKind
-  readonly of: 'keys' | 'channels'
-  /** As in etcd: an empty end is for a single key, and a zero byte for all keys from there. */
-  readonly interval: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }
+/** A key or channel that a request needs. */
+export interface Need extends NameUse {
+  /** What a role must grant, for which channels count as keys. A write needs both, because most writes reveal the old value. */
+  readonly kinds: readonly AccessKind[]
 }
 
-/**
- * The permissions for a request. `nothing`: not even a login. `root`: the role root, which is the default for a command without
- * a rule. A write needs the permission to read too, because most writes reveal the old value.
- */
+/** `nothing`: not even a login. `root`: the role root, which is the default for a command without a rule. */
 export function needsOf(request: Request): Iterable<Need> | 'nothing' | 'root' {
   const { facts, flags, data, access } = request.command
   if (flags.has('noLogin')) return 'nothing'
   if (flags.has('anyUser')) return []
   if (facts.needs !== undefined) {
-    const { kind, of, names, arePatterns } = facts.needs(request.args)
-    return needsFor(names, (name) => [arePatterns ? needOfPattern(kind, of, name) : need(kind, of, name)])
+    const { kind, of, names, arePatterns: isPattern = false } = facts.needs(request.args)
+    return needsFor(names, (name) => [{ of, name, isPattern, type: isPattern ? kind : 'any', kinds: [kind] }])
   }
   const { pops, keys } = request
   if (pops !== undefined) return needsFor(pops, (pop) => needsOf(pop) as Iterable<Need>)
   if (data === undefined) return 'root'
   const kinds: readonly AccessKind[] = access === 'write' ? ['read', 'write'] : ['read']
-  if (keys === undefined) return kinds.map((kind) => ({ kind, of: 'keys', interval: prefixInterval('') }))
-  return needsFor(keys, (key) => kinds.map((kind) => need(kind, 'keys', key)))
+  if (keys === undefined)
+    return [
+      { of: 'keys', name: '*', isPattern: true, type: access === 'write' ? 'readwrite' : 'read', kinds },
+    ]
+  const [first, others = first] = request.keyFlags
+  return needsFor(keys, (name, at) => [
+    { of: 'keys', name, isPattern: false, type: typeOf(at === 0 ? first : others), kinds },
+  ])
+}
+
+/** For a role, a pattern needs all keys with its literal prefix. */
+export function intervalOfNeed({ name, isPattern }: Need): KeyInterval {
+  return isPattern
+    ? prefixInterval(literalPrefixOf(name))
+    : { key: bytesFromLatin1(name), rangeEnd: new Uint8Array(0) }
 }
 
 /** Lazy, because a request can name a million keys. */
-function* needsFor<Item>(items: readonly Item[], of: (item: Item) => Iterable<Need>): Iterable<Need> {
-  for (const item of items) yield* of(item)
+function* needsFor<Item>(
+  items: readonly Item[],
+  of: (item: Item, at: number) => Iterable<Need>,
+): Iterable<Need> {
+  for (let at = 0; at < items.length; at++) yield* of(items[at] as Item, at)
 }
 
-function need(kind: AccessKind, of: Need['of'], name: string): Need {
-  return { kind, of, interval: { key: bytesFromLatin1(name), rangeEnd: new Uint8Array(0) } }
-}
-
-/** A pattern needs its literal prefix: everything before the first special character. */
-function needOfPattern(kind: AccessKind, of: Need['of'], pattern: string): Need {
-  return { kind, of, interval: prefixInterval(/^[^*?[\\]*/.exec(pattern)?.[0] ?? '') }
+function typeOf(keyFlags: string): Need['type'] {
+  const reads = keyFlags.includes('access')
+  if (keyFlags.startsWith('RO')) return reads ? 'read' : 'any'
+  return reads ? 'readwrite' : 'write'
 }

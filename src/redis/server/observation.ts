@@ -78,7 +78,7 @@ function count(client: Client, request: Request, beganMs: number, reply: Reply |
     })
   if (durationMs >= spikeMs)
     admin.activity.addSpike(
-      flagsOf(nameOf(request)).includes('fast') ? 'fast-command' : 'command',
+      flagsOf(request.fullName).includes('fast') ? 'fast-command' : 'command',
       durationMs,
     )
 }
@@ -99,7 +99,7 @@ export function observed(client: Client, request: Request, run: () => Work): Wor
 export function rejected(client: Client, request: Request, refusal: Reply, context: Context): void {
   if (request.command.kind !== 'unknown') statisticsOf(client, request).rejected++
   if (!isError(refusal) || !refusal.error.startsWith('NOPERM')) return
-  const { reason = 'command', object = nameOf(request) } = client.login.deniedNameIn(request) ?? {}
+  const { reason = 'command', object = request.fullName } = client.login.deniedNameIn(request) ?? {}
   deny(client, { reason, context, object, username: client.login.shownUser })
 }
 
@@ -141,7 +141,7 @@ function deny(client: Client, denial: Omit<Denial, 'count' | 'lastMs' | 'clientI
 
 /** As in Redis, administrative commands are left out. A transaction shows MULTI and EXEC where it runs. */
 function isMonitored(request: Request): boolean {
-  const name = nameOf(request)
+  const name = request.fullName
   return request.problem === undefined && !isAdministrative(name) && !/^(multi|exec|discard)$/.test(name)
 }
 
@@ -151,9 +151,5 @@ function isRecorded({ databaseNumber }: Client, { command }: Request): boolean {
 }
 
 function statisticsOf({ server }: Client, request: Request): CommandStatistics {
-  return server.admin.activity.statisticsOf(nameOf(request))
-}
-
-function nameOf({ command, subcommand }: Request): string {
-  return subcommand?.name ?? command.lowerName
+  return server.admin.activity.statisticsOf(request.fullName)
 }

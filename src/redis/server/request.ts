@@ -2,6 +2,7 @@ import type { Reply } from '../codec/index.ts'
 import {
   type BlockingOperation,
   factOf,
+  type KeyFlags,
   keysIn,
   readStreamsRequest,
   requestKeys,
@@ -26,6 +27,8 @@ export class Request {
   isProbe = false
   /** See `withTimeLeft`. */
   waitsSinceMs: number | undefined
+  /** For a request that no client has sent: the one whose command the user must be allowed to run, if there is one. */
+  origin: Request | 'server' | undefined
   #keys: readonly string[] | undefined | null = null
   #slot: ReturnType<typeof commonSlot> | undefined
 
@@ -38,6 +41,17 @@ export class Request {
     const request = new Request(args)
     request.isProbe = true
     return request
+  }
+
+  static derived(args: readonly string[], origin: Request | 'server' = 'server'): Request {
+    const request = new Request(args)
+    request.origin = origin
+    return request
+  }
+
+  /** As in COMMAND LIST, such as `get` or `client|list`. */
+  get fullName(): string {
+    return this.subcommand?.name ?? this.command.lowerName
   }
 
   /** It is so cheap that several such requests share one reading of the clock. */
@@ -66,6 +80,11 @@ export class Request {
   get keys(): readonly string[] | undefined {
     if (this.#keys === null) this.#keys = requestKeys(this.args, this.command.facts)
     return this.#keys
+  }
+
+  get keyFlags(): KeyFlags {
+    const { facts, access } = this.command
+    return factOf(facts.keyFlags, this.args) ?? [access === 'read' ? 'RO access' : 'RW access update']
   }
 
   /** The operation of a well-formed blocking pop. */

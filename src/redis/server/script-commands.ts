@@ -4,6 +4,7 @@ import { whyLeftOut } from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
 import type { Call } from './client.ts'
+import type { Login } from './login.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
 import { rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
@@ -69,6 +70,13 @@ export function withScriptSource(scripts: Scripts, request: Request): Request {
   }
   const source = scripts.sourceOf(script)
   return source === undefined ? request : new Request([name.replace(/sha/i, ''), source, ...rest])
+}
+
+/** For the receiver of `withScriptSource`: an EVAL that the user may not run must have been an EVALSHA. */
+export function restoreScriptOrigin(login: Login, request: Request): void {
+  const { name } = request.command
+  if ((name === 'EVAL' || name === 'EVAL_RO') && login.refusalOf(request) !== undefined)
+    request.origin = new Request([name.replace('EVAL', 'EVALSHA')])
 }
 
 /** Whether a request can touch keys of other slots. */

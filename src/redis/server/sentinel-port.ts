@@ -40,10 +40,11 @@ export function runAtSentinel(sentinel: Sentinel, client: Client, request: Reque
   return view instanceof Promise ? view.then(replyTo) : replyTo(view)
 }
 
-/** Every user may read all channels here. No request needs the access lease, so a node without a majority can say so. */
+/** Every user may run all commands here. No request needs the access lease, so a node without a majority can say so. */
 export function accessAtSentinel({ control, authenticator }: RedisAccess, needsLogin: boolean): RedisAccess {
   return {
     authenticator,
+    allowsAll: true,
     control: {
       get isEnabled() {
         return needsLogin && control.isEnabled

@@ -28,6 +28,7 @@ import { Login, type RedisAccess } from './login.ts'
 import type { TargetRule } from './migrate-target.ts'
 import { Publisher, type SharedChannels } from './publisher.ts'
 import { Request } from './request.ts'
+import { restoreScriptOrigin } from './script-commands.ts'
 import { Session } from './session.ts'
 import {
   type Backend,
@@ -351,7 +352,10 @@ export class RedisServer {
     const client = new Client(server, link, this.loginOf(user))
     const store = storeFor(new Executor(client))
     const session = new Session(client, store)
-    const all = isTransaction ? [new Request(['MULTI']), ...requests, new Request(['EXEC'])] : requests
+    for (const request of requests) restoreScriptOrigin(client.login, request)
+    const all = isTransaction
+      ? [Request.derived(['MULTI']), ...requests, Request.derived(['EXEC'])]
+      : requests
     try {
       // EXEC may still wait after `isWatchBroken`, so the session needs a watch of its own.
       if (watchedKeys.length > 0) await this.#turns.run(() => store.watch(watchedKeys))

@@ -23,7 +23,7 @@ export function runSubcommand(handlers: Subcommands, client: Client, request: Re
   const { name, arity } = subcommand
   if (arity < 0 ? args.length < -arity : args.length !== arity)
     return [{ error: `ERR wrong number of arguments for '${name}' command` }]
-  if (needsRoot(subcommand) && !client.login.isAdministrator) return [notAllowed(name)]
+  if (needsRoot(subcommand) && !client.login.mayAdminister(name)) return [notAllowed(name)]
   return handlers[word]?.(client, args.slice(2)) ?? [helpOf(command.name, command.facts.subcommands)]
 }
 

@@ -1,3 +1,4 @@
+import { literalPrefixOf } from '../acl/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
 import type { Client } from './client.ts'
@@ -104,7 +105,7 @@ function refusalOf(
   if (prefixes.length > 0 && !hasAllKeys(client))
     return { error: 'ERR BCAST needs a member that has a replica of all keys of the database' }
   for (const prefix of prefixes) {
-    const refusal = login.refusalOf(new Request(['KEYS', prefix]))
+    const refusal = login.refusalOf(Request.derived(['KEYS', `${literalPrefixOf(prefix)}*`]))
     if (refusal !== undefined) return refusal
   }
   return undefined

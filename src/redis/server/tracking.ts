@@ -95,7 +95,7 @@ export class Tracker implements Reader {
     if (
       this.options.flags.has('bcast') &&
       keys !== null &&
-      login.refusalOf(new Request(['EXISTS'].concat(keys)))
+      login.refusalOf(Request.derived(['EXISTS'].concat(keys)))
     )
       link.close()
     else if (!server.clients.has(target) || (target.isEnding && target !== this.client)) {
@@ -167,7 +167,7 @@ export class Tracking {
 
   /** A script needs no permission to name a key. */
   #rememberIfAllowed(tracker: Tracker, key: string): void {
-    if (tracker.client.login.refusalOf(new Request(['EXISTS', key])) === undefined)
+    if (tracker.client.login.refusalOf(Request.derived(['EXISTS', key])) === undefined)
       this.#rememberKey(tracker, key)
   }
 

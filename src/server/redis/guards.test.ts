@@ -278,6 +278,17 @@ test('ACL SETUSER and DELUSER reach all nodes through a follower, but not throug
     const [, , allowed, refused] = await story.run(node, 'AUTH bob pear', 'SELECT 1', 'STRLEN b', 'STRLEN c')
     assert.deepEqual([allowed, errorIn(refused).slice(0, 6)], [0, 'NOPERM'], node.name)
   }
+  await asRoot(follower, 'ACL SETUSER bob -@all +select +eval +xread ~c*')
+  for (const node of [leader, follower, dataMember]) {
+    const requests = ['XREAD BLOCK 10 STREAMS c $', 'STRLEN b', "EVAL redis.call('del','b') 0"]
+    const [, , allowed, ...refused] = await story.run(node, 'AUTH bob pear', 'SELECT 1', ...requests)
+    assert.doesNotMatch(JSON.stringify(allowed), /error/)
+    assert.deepEqual(
+      refused.map((reply) => errorIn(reply).slice(0, 6)),
+      ['NOPERM', 'NOPERM'],
+      node.name,
+    )
+  }
   assert.equal(await asRoot(follower, 'ACL DELUSER bob'), 1)
   await story.scheduler.run(5_000)
   assert.match(errorIn((await story.run(dataMember, 'AUTH bob pear'))[0]), /^WRONGPASS/)

@@ -23,6 +23,7 @@ export function plainAuthenticator(users: Users): Authenticator {
       return { scramSha256: { salt: key, iterations: 1, storedKey: key, serverKey: key } }
     },
     verifyPassword: async (credentials, { password }) => passwordOf(credentials) === password,
+    hashForRedis: latin1FromBytes,
     verifyScram: noScram,
     scramVerifier: noScram,
     issueToken: (user, credentials) => `${user}:${passwordOf(credentials)}`,

@@ -29,3 +29,8 @@ export function patternOf({ key, rangeEnd }: KeyInterval): string {
   if (end === '\0') return first === '' || first === '\0' ? '*' : `${first}..`
   return end === latin1FromBytes(prefixInterval(first).rangeEnd) ? `${literal}*` : `${first}..${end}`
 }
+
+/** Everything before the first special character. */
+export function literalPrefixOf(pattern: string): string {
+  return /^[^*?[\\]*/.exec(pattern)?.[0] ?? ''
+}
