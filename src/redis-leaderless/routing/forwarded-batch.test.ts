@@ -44,6 +44,8 @@ const reply: Reply = [
 test('forwarded requests and every kind of reply arrive as they were sent', () => {
   const cases: readonly (readonly [Condition, ForwardedBatch])[] = [
     [{ slot: 16_383 }, run],
+    ['none', { kind: 'pipeline', user: undefined, requests: run.requests }],
+    [{ slot: 0 }, { kind: 'wait', keys: ['a', 'b'], waitMs: 1_000 }],
     ['none', { kind: 'digests', keys: ['', 'b'] }],
     [{ epoch: 2 ** 53 - 1 }, { kind: 'counts' }],
   ]

@@ -20,12 +20,16 @@ export type ForwardedBatch =
   | { readonly kind: 'counts' }
   /** Its reply comes when `receiver` has the writes of this node. It is 0 if that takes too long, and otherwise 1. */
   | { readonly kind: 'handoff'; readonly receiver: NodeId }
+  /** Each request has one slot. Its reply is a list with the replies to the first ones. The others have not run. */
+  | { readonly kind: 'pipeline'; readonly user: string | undefined; readonly requests: readonly Request[] }
+  /** Its reply is 1 as soon as one of the sorted sets has an element, or 0 after `waitMs`. */
+  | { readonly kind: 'wait'; readonly keys: readonly string[]; readonly waitMs: number }
 
 /** The precondition that the receiver checks: it serves the slot, or has the epoch of the sender. */
 export type Condition = { readonly slot: number } | { readonly epoch: number } | 'none'
 
 const version = 1
-const kinds = ['run', 'digests', 'counts', 'handoff'] as const
+const kinds = ['run', 'digests', 'counts', 'handoff', 'pipeline', 'wait'] as const
 
 /** A single request outside a transaction. */
 export function forwardedRequest(request: Request, user: string | undefined): ForwardedBatch {
@@ -39,6 +43,8 @@ export function forwardedRequest(request: Request, user: string | undefined): Fo
  * - user: a list of code units of UTF-16, each a varint; empty for none
  * - digests (2): `list of sized keys`
  * - handoff (4): `u64 receiver`
+ * - pipeline (5): `user | list of lists of sized arguments`
+ * - wait (6): `list of sized keys | varint waitMs`
  */
 export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBatch): Uint8Array {
   const writer = new ByteWriter(256)
@@ -49,17 +55,21 @@ export function writeForwardedBatch(condition: Condition, forwarded: ForwardedBa
   writer.u8(kinds.indexOf(forwarded.kind) + 1)
   const writeStrings = (strings: readonly string[]): void =>
     writeList(writer, strings, (text) => writer.sizedLatin1(text))
-  if (forwarded.kind === 'digests') writeStrings(forwarded.keys)
+  const writeUser = (user = ''): void =>
+    writeList(writer, user.split(''), (unit) => writer.varint(unit.charCodeAt(0)))
+  if ('keys' in forwarded) writeStrings(forwarded.keys)
+  if (forwarded.kind === 'wait') writer.varint(forwarded.waitMs)
   if (forwarded.kind === 'handoff') writer.u64(forwarded.receiver)
+  if (forwarded.kind === 'pipeline') writeUser(forwarded.user)
   if (forwarded.kind === 'run') {
     writer.u8(Number(forwarded.isTransaction))
-    writeList(writer, (forwarded.user ?? '').split(''), (unit) => writer.varint(unit.charCodeAt(0)))
+    writeUser(forwarded.user)
     writeList(writer, forwarded.watched, ({ key, digest }) => {
       writer.sizedLatin1(key)
       writer.u53(digest)
     })
-    writeList(writer, forwarded.requests, ({ args }) => writeStrings(args))
   }
+  if ('requests' in forwarded) writeList(writer, forwarded.requests, ({ args }) => writeStrings(args))
   return writer.view()
 }
 
@@ -75,15 +85,32 @@ export function readForwardedBatch(bytes: Uint8Array): {
   const kind = kinds[reader.u8() - 1]
   if (kind === undefined || type > 2)
     throw new QuorateError('format-unsupported', 'a later build knows this forwarded request')
+  return { condition, forwarded: readContent(reader, kind) }
+}
+
+function readContent(reader: ByteReader, kind: ForwardedBatch['kind']): ForwardedBatch {
   const readString = (): string => latin1FromBytes(reader.sized())
-  if (kind === 'counts') return { condition, forwarded: { kind } }
-  if (kind === 'handoff') return { condition, forwarded: { kind, receiver: reader.u64() } }
-  if (kind === 'digests') return { condition, forwarded: { kind, keys: readList(reader, readString) } }
-  const isTransaction = reader.u8() === 1
-  const user = readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined
-  const watched = readList(reader, () => ({ key: readString(), digest: reader.u53() }))
-  const requests = readList(reader, () => new Request(readList(reader, readString)))
-  return { condition, forwarded: { kind, isTransaction, user, watched, requests } }
+  const readUser = (): string | undefined =>
+    readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined
+  const readRequests = (): readonly Request[] =>
+    readList(reader, () => new Request(readList(reader, readString)))
+  switch (kind) {
+    case 'counts':
+      return { kind }
+    case 'handoff':
+      return { kind, receiver: reader.u64() }
+    case 'digests':
+      return { kind, keys: readList(reader, readString) }
+    case 'wait':
+      return { kind, keys: readList(reader, readString), waitMs: reader.varint() }
+    case 'pipeline':
+      return { kind, user: readUser(), requests: readRequests() }
+    case 'run': {
+      const [isTransaction, user] = [reader.u8() === 1, readUser()]
+      const watched = readList(reader, () => ({ key: readString(), digest: reader.u53() }))
+      return { kind, isTransaction, user, watched, requests: readRequests() }
+    }
+  }
 }
 
 /** Shape: nothing if the condition does not hold, otherwise a packed reply. */

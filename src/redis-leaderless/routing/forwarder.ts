@@ -1,9 +1,9 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
-import type { Reply } from '../../redis/codec/index.ts'
+import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
-import type { ForwardedRequests } from '../../redis/server/index.ts'
+import type { ForwardedRequests, Request } from '../../redis/server/index.ts'
 import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
 import type { Replicas } from '../ring/index.ts'
 import type { LocalStore } from '../store/index.ts'
@@ -16,13 +16,14 @@ import {
   writeResponse,
 } from './forwarded-batch.ts'
 import { ForwardedWrites } from './forwarded-writes.ts'
+import { KeyWaits, keyWaitMsMax } from './key-waits.ts'
 import { mayWrite, needsNoReplica } from './plan.ts'
 
 export interface ForwarderOptions {
   readonly members: Members
   readonly liveness: Pick<Liveness, 'isReachable' | 'whileReachable' | 'suspect'>
   readonly time: Time
-  readonly store: Pick<LocalStore, 'data' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
+  readonly store: Pick<LocalStore, 'data' | 'followers' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
   /** Resolves when a reply that is computed by now may leave this node. */
   readonly settled: () => Promise<void>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff' | 'deliverTo'>
@@ -50,6 +51,14 @@ const placementMsMax = 3_000
 const retryMs = 100
 /** A peer message above 64 MiB closes the connection, which Raft shares. */
 const messageBytesMax = 32 * 1024 * 1024
+/** A replica leaves the rest of a pipeline to the next message after this time, or with so many bytes of replies. */
+const pipelineMsMax = 100
+const pipelineBytesMax = 1024 * 1024
+/** Each wait at another node is a pending RPC, and Raft needs those too. Further clients poll, as do those with more keys. */
+const remoteWaitCountMax = 1_024
+const waitKeyCountMax = 64
+/** A node that knows neither pipelines nor waits gets none for so long. */
+const olderMs = 60_000
 
 export const problems = {
   replica: { error: 'NOREPLICAS No member that keeps these keys answers. Nothing was changed.' },
@@ -68,9 +77,14 @@ export const problems = {
 export class Forwarder {
   readonly #options: ForwarderOptions
   readonly #writes: ForwardedWrites
+  readonly #waits: KeyWaits
+  #remoteWaitCount = 0
+  /** When each node of an older build last refused a message. */
+  readonly #refusedMs = new Map<NodeId, number>()
 
   constructor(options: ForwarderOptions) {
     this.#options = options
+    this.#waits = new KeyWaits(options.store, options.time)
     this.#writes = new ForwardedWrites({
       time: options.time,
       failed: options.failed,
@@ -141,6 +155,51 @@ export class Forwarder {
     return isBlind ? this.#runHere(forwarded) : { reply: problems.replica, member: this.self }
   }
 
+  /** The other node that `toReplica` would ask at once, if it knows pipelines and waits. */
+  remoteReplicaOf(slot: number): NodeId | undefined {
+    const { liveness, time } = this.#options
+    if (this.#serves(slot)) return undefined
+    const replicas = this.#writes.ordered(this.replicas.of(slot).serving, slot)
+    const member = replicas.find((id) => liveness.isReachable(id) !== false)
+    if (member === undefined || this.#writes.isBehind(member, slot)) return undefined
+    const refusedMs = this.#refusedMs.get(member)
+    return refusedMs !== undefined && time.monotonicMs() - refusedMs < olderMs ? undefined : member
+  }
+
+  /** The replies to the first requests, perhaps none. `member` is the `remoteReplicaOf` each, and the others may run again. */
+  async sendPipeline(
+    member: NodeId,
+    requests: readonly Request[],
+    user: string | undefined,
+  ): Promise<readonly Reply[]> {
+    const result = await this.#send(member, 'none', { kind: 'pipeline', user, requests })
+    if (result === 'lost')
+      return requests.slice(0, requests.findLastIndex(mayWrite) + 1).map(() => problems.unknown)
+    // This node replies itself if it could not send the message.
+    if (typeof result === 'string' || result.member === this.self) return []
+    const { reply } = result
+    const replies: readonly Reply[] = Array.isArray(reply) ? reply : requests.map(() => problems.failure)
+    for (const request of requests.slice(0, replies.length))
+      if (mayWrite(request)) this.#writes.add(member, request.slot as number)
+    return replies
+  }
+
+  /** Whether one of the sorted sets has got an element within `leftMs`, or within a second. Undefined: the caller must poll. */
+  async awaitElement(slot: number, keys: readonly string[], leftMs: number): Promise<boolean | undefined> {
+    if (keys.length > waitKeyCountMax) return undefined
+    if (this.#serves(slot)) return await this.#waits.wait(keys, leftMs)
+    const member = this.remoteReplicaOf(slot)
+    if (member === undefined || this.#remoteWaitCount >= remoteWaitCountMax) return undefined
+    this.#remoteWaitCount++
+    try {
+      const waitMs = Math.ceil(Math.min(leftMs, keyWaitMsMax))
+      const result = await this.#send(member, { slot }, { kind: 'wait', keys, waitMs })
+      return typeof result === 'string' || typeof result.reply !== 'number' ? undefined : result.reply === 1
+    } finally {
+      this.#remoteWaitCount--
+    }
+  }
+
   #catchUp(replica: NodeId, slot: number): Promise<void> {
     this.#writes.keepOnly(this.#options.members.list().ids)
     return this.#writes.catchUp(replica, slot)
@@ -195,7 +254,7 @@ export class Forwarder {
       if (!isMet) return writeResponse(undefined)
     }
     const response = await this.#runHere(forwarded)
-      .then(({ reply }) => writeResponse(reply))
+      .then(({ reply }) => responseWith(reply, forwarded))
       .catch((error: unknown) => {
         // An exception closes only the connection of a local client, so it must not stop this node either.
         this.#options.logger.log('error', 'errand-failed', { cause: String(error) })
@@ -203,7 +262,7 @@ export class Forwarder {
       })
     // The reply may show changes of any client of this node.
     await this.#options.settled()
-    return response.length > messageBytesMax ? writeResponse(problems.reply) : response
+    return response
   }
 
   async #runHere(forwarded: ForwardedBatch): Promise<Delivered> {
@@ -216,6 +275,8 @@ export class Forwarder {
     if (forwarded.kind === 'handoff')
       return antiEntropy.deliverTo([forwarded.receiver], placementMsMax).then(Number)
     if (forwarded.kind === 'digests') return forwarded.keys.map((key) => data.digestOfKey(key))
+    if (forwarded.kind === 'wait') return this.#waits.wait(forwarded.keys, forwarded.waitMs).then(Number)
+    if (forwarded.kind === 'pipeline') return this.#runPipeline(forwarded.requests, forwarded.user)
     if (forwarded.kind === 'run') {
       const isWatchBroken = (): boolean =>
         forwarded.watched.some(({ key, digest }) => data.digestOfKey(key) !== digest)
@@ -225,18 +286,33 @@ export class Forwarder {
     return Array.from({ length: slotCount }, (_, slot) => data.liveCountOf(slot, nowMs))
   }
 
+  async #runPipeline(requests: readonly Request[], user: string | undefined): Promise<readonly Reply[]> {
+    const { time, run } = this.#options
+    const endMs = time.monotonicMs() + pipelineMsMax
+    const replies: Reply[] = []
+    let bytes = 0
+    for (const request of requests) {
+      if (typeof request.slot !== 'number' || !this.#serves(request.slot)) break
+      const reply = await run({ requests: [request], isTransaction: false, user })
+      replies.push(reply)
+      bytes += sizeOfReply(reply, pipelineBytesMax)
+      if (bytes >= pipelineBytesMax || time.monotonicMs() >= endMs) break
+    }
+    return replies
+  }
+
   async #send(
     member: NodeId,
     condition: Condition,
     forwarded: ForwardedBatch,
     extraMs = 0,
   ): Promise<Delivered | Failure> {
-    const { store, antiEntropy, members, liveness } = this.#options
+    const { store, antiEntropy, members, liveness, time } = this.#options
     const bytes = writeForwardedBatch(condition, forwarded)
     if (bytes.length > messageBytesMax) return { reply: problems.request, member: this.self }
     if (!(await liveness.isReachable(member))) return 'unsent'
     // Read-your-writes: hinted writes must reach the replica first.
-    const keys = forwarded.kind === 'run' ? forwarded.requests.flatMap((request) => request.routingKeys) : []
+    const keys = 'requests' in forwarded ? forwarded.requests.flatMap((request) => request.routingKeys) : []
     if (keys.some((key) => store.data.key(key) !== undefined))
       await antiEntropy.waitForHandoff(member, handoffMsMax)
     try {
@@ -248,11 +324,20 @@ export class Forwarder {
     } catch (error) {
       if (!isQuorateError(error)) throw error
       if (error.code === 'overloaded') return { reply: problems.overload, member: this.self }
-      if (error.code === 'disk-full') return 'unsent'
+      if (error.code === 'format-unsupported') this.#refusedMs.set(member, time.monotonicMs())
+      if (error.code === 'format-unsupported' || error.code === 'disk-full') return 'unsent'
       if (error.code !== 'no-leader' && error.code !== 'unimplemented') return 'lost'
       // There is no connection, or the node has only just started.
       liveness.suspect(member)
       return 'unsent'
     }
   }
+}
+
+/** In a pipeline, only the last reply can be too large. */
+function responseWith(reply: Reply, { kind }: ForwardedBatch): Uint8Array {
+  const response = writeResponse(reply)
+  if (kind !== 'pipeline') return response.length > messageBytesMax ? writeResponse(problems.reply) : response
+  if (response.length <= messageBytesMax + pipelineBytesMax) return response
+  return writeResponse((reply as readonly Reply[]).with(-1, problems.reply))
 }

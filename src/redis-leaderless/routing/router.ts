@@ -33,7 +33,7 @@ export interface RouterOptions {
 
 /** So many parts of one request are in flight at once. */
 const partsAtOnce = 64
-/** A blocked client polls the replica with exponential backoff. */
+/** A blocked client that cannot be woken polls the replica with exponential backoff. */
 const pollMsMin = 10
 const pollMsMax = 250
 /** The memory of a watched key, besides its name. */
@@ -65,6 +65,20 @@ export class Router implements Store {
     const routed = isTransaction ? this.#routeTransaction(requests) : this.#route(requests[0] as Request)
     if (routed === undefined) return this.#next.execute(batch)
     return routed instanceof Promise ? routed.then((reply) => [reply]) : [routed]
+  }
+
+  destinationOf(request: Request): NodeId | undefined {
+    const { forwarder } = this.#options
+    if (!forwarder.isSharded || request.command.kind !== 'data') return undefined
+    const plan = planRequest(request)
+    return plan.kind === 'slot' ? forwarder.remoteReplicaOf(plan.slot) : undefined
+  }
+
+  async forward(member: NodeId, requests: readonly Request[]): Promise<readonly Reply[]> {
+    const replies = await this.#options.forwarder.sendPipeline(member, requests, this.#user())
+    if (replies.some((reply, at) => reply !== problems.unknown && mayWrite(requests[at] as Request)))
+      this.#writers.add(member)
+    return replies
   }
 
   watch(keys: readonly string[]): Work {
@@ -101,8 +115,8 @@ export class Router implements Store {
         return this.#runParts(plan, mayWrite(request))
     }
     const { blockMs } = request
-    // A replica polls too, because the slot may move while the client is blocked.
-    if (blockMs !== undefined) return this.#poll(plan.slot, request, blockMs)
+    // Also at a replica, because the slot may move while the client is blocked.
+    if (blockMs !== undefined) return this.#block(plan.slot, request, blockMs)
     return forwarder.runsHere(plan.slot) ? undefined : this.#send(plan.slot, [request])
   }
 
@@ -183,9 +197,11 @@ export class Router implements Store {
     return ok
   }
 
-  /** Each poll is a transaction, in which the command does not block. A `waitMs` of 0 is for ever. */
-  async #poll(slot: number, request: Request, waitMs: number): Promise<Reply> {
-    const { time } = this.#options
+  /** Each attempt is a transaction, in which the command does not block. A `waitMs` of 0 is for ever. */
+  async #block(slot: number, request: Request, waitMs: number): Promise<Reply> {
+    const { forwarder, time } = this.#options
+    const keys = request.blockingPop?.keys
+    let wasWoken: boolean | undefined
     const endMs = time.monotonicMs() + (waitMs || Number.POSITIVE_INFINITY)
     for (let pollMs = pollMsMin; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
       const all = await this.#send(slot, [request], { watched: [] })
@@ -193,7 +209,10 @@ export class Router implements Store {
       const isEmpty = reply === null || (typeof reply === 'object' && 'noList' in reply)
       const leftMs = endMs - time.monotonicMs()
       if (!isEmpty || leftMs <= 0) return reply
-      await sleep(time, Math.min(pollMs, leftMs))
+      // The replica may keep showing an element that a majority knows to be taken.
+      wasWoken = keys === undefined || wasWoken ? undefined : await forwarder.awaitElement(slot, keys, leftMs)
+      if (wasWoken === undefined) await sleep(time, Math.min(pollMs, leftMs))
+      else pollMs = pollMsMin
       // After a stall, the timer fires before the node reads that the connection is closed.
       await readPendingInput(time)
       const { login, gone } = this.#executor.client

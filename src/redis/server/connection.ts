@@ -10,7 +10,15 @@ import { Executor, type StoreFactory } from './executor.ts'
 import { Login, type RedisAccess } from './login.ts'
 import { argumentBytes, Request } from './request.ts'
 import { Session } from './session.ts'
-import { type Done, isError, isReady, type Replies, replyBytesMax, type Storage } from './store.ts'
+import {
+  type Done,
+  errorReplies,
+  isError,
+  isReady,
+  type Replies,
+  replyBytesMax,
+  type Storage,
+} from './store.ts'
 import { quickPerClockRead, type Turns } from './turns.ts'
 
 export interface ClientConnectionOptions {
@@ -272,7 +280,7 @@ export class ClientConnection {
     }
   }
 
-  /** The next work: a request, or the pipeline that the session has gathered for the leader of the consistent databases. */
+  /** The next work: a request, or the pipeline that the session has gathered. */
   #gather(): Request | 'pipeline' | undefined {
     const session = this.#session
     // Held pushes wait for an empty pipeline, so it must not grow.
@@ -515,11 +523,6 @@ export class ClientConnection {
 
 function mayBlock(request: Request): boolean {
   return request.command.kind === 'wait' || request.blockMs !== undefined
-}
-
-function errorReplies(error: unknown): readonly Reply[] {
-  if (!isQuorateError(error)) throw error
-  return [{ error: `ERR ${error.message}` }]
 }
 
 /** A web page can make a browser send HTTP to any port. Redis closes such a connection too. */

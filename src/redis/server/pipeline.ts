@@ -9,9 +9,11 @@ import {
   type Batch,
   type ConsistentStore,
   type Done,
+  errorReplies,
   executeOn,
   isReady,
   type Replies,
+  type Store,
   type Work,
 } from './store.ts'
 
@@ -23,16 +25,18 @@ const heldBytesMax = 1024 * 1024
 /** The memory of a watched key at the leader, besides its name. */
 const watchedKeyBytes = 400
 
-/** The requests of one client that travel to the leader of the consistent databases together. */
+/** A client's requests that travel together: to the leader of the consistent databases, or to a replica of sharded data. */
 export class Pipeline {
   readonly #client: Client
+  readonly #alwaysWritable: Store
   #store: ConsistentStore | undefined
   #items: Item[] = []
   #batchCount = 0
   #itemBytes = 0
   #watchedBytes = 0
 
-  constructor(client: Client) {
+  constructor(client: Client, alwaysWritable: Store) {
+    this.#alwaysWritable = alwaysWritable
     this.#client = client
   }
 
@@ -73,7 +77,8 @@ export class Pipeline {
       if (hasReturned) later(taken)
       else atOnce = taken
     }
-    this.#open().execute(batches, done, this.#form())
+    if (this.#client.isConsistent) this.#open().execute(batches, done, this.#form())
+    else done(this.#forward(batches))
     hasReturned = true
     return atOnce
   }
@@ -92,6 +97,26 @@ export class Pipeline {
   unwatch(): void {
     this.#watchedBytes = 0
     this.#store?.unwatch()
+  }
+
+  /** Each batch is a single request. Their destinations may have changed since they were added. */
+  async #forward(batches: readonly Batch[]): Promise<readonly Reply[]> {
+    const [client, store] = [this.#client, this.#alwaysWritable]
+    const first = batches[0] as Batch
+    const destination = batches.length > 1 ? store.destinationOf?.(first.requests[0] as Request) : undefined
+    if (destination !== undefined) {
+      const requests = batches.map(({ requests }) => requests[0] as Request)
+      const end = requests.findIndex((request) => store.destinationOf?.(request) !== destination)
+      const replies = await store.forward?.(destination, end < 0 ? requests : requests.slice(0, end))
+      if (replies !== undefined && replies.length > 0) return replies
+    }
+    try {
+      return await client.server.turns.run<Replies>(() =>
+        client.isConsistent ? this.runAlone(first) : store.execute(first),
+      )
+    } catch (error) {
+      return errorReplies(error)
+    }
   }
 
   /** The commands of a transaction that use the connection run here, when the others have run at the leader. */

@@ -1,4 +1,4 @@
-import { assert, finish, type Steps } from '../../base/util/index.ts'
+import { assert, finish, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
@@ -39,12 +39,14 @@ const notInTransaction: Reply = { error: 'ERR Command not allowed inside a trans
 /** Admits the requests of one client, queues its transactions, and passes everything that needs data to the store. */
 export class Session {
   readonly client: Client
-  /** The requests on their way to the leader of the consistent databases. */
+  /** The requests on their way to a leader or replica. */
   readonly pipeline: Pipeline
   readonly #store: Store
   /** The last task in which this node held the access lease. The requests of a task arrived before it began. */
   #leasedTask = -1
   #isGathering = false
+  /** The replica that gets the pipeline, in the always-writable database. */
+  #destination: NodeId | undefined
   #hasEnded = false
   /** The modes of the databases in which keys are watched. */
   readonly #watches = { consistent: false, alwaysWritable: false }
@@ -56,7 +58,7 @@ export class Session {
   constructor(client: Client, store: Store) {
     this.client = client
     this.#store = store
-    this.pipeline = new Pipeline(client)
+    this.pipeline = new Pipeline(client, store)
   }
 
   /** An estimate of the memory that the client makes the session hold. */
@@ -148,7 +150,8 @@ export class Session {
 
   /** Adds the request to the pipeline if it can travel with others. Its reply is then among those of `Pipeline.flush`. */
   gather(request: Request): boolean {
-    if (!this.client.isConsistent || !this.#canTravel(request)) return false
+    if (!(this.client.isConsistent ? this.#canTravel(request) : this.#hasSameDestination(request)))
+      return false
     if (this.client.status.mutedCount > 0 || this.#isPaused(request)) return false
     if (this.#lacksLease(request) || this.client.login.refusalOf(request) !== undefined) return false
     this.#isGathering = true
@@ -157,6 +160,14 @@ export class Session {
     assert(isReady(replies), 'a gathered request waits only in the pipeline')
     if (replies !== noReplies) this.pipeline.add(replies)
     return true
+  }
+
+  #hasSameDestination(request: Request): boolean {
+    if (this.#transaction !== undefined || request.args.length > checkedAtOnceMax) return false
+    const destination = this.#store.destinationOf?.(request)
+    if (destination === undefined) return false
+    if (this.pipeline.isEmpty) this.#destination = destination
+    return destination === this.#destination
   }
 
   #canTravel({ args, command }: Request): boolean {
@@ -245,7 +256,8 @@ export class Session {
   }
 
   #send(batch: Batch): Replies {
-    if (!this.client.isConsistent) return executeWithLibraries(this.client, this.#store, batch)
+    if (!this.client.isConsistent && !this.#isGathering)
+      return executeWithLibraries(this.client, this.#store, batch)
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
     if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/util/index.ts'
+import { isQuorateError, type NodeId, type Steps } from '../../base/util/index.ts'
 import { ok, type Reply } from '../codec/index.ts'
 import type { Watch } from '../commands/index.ts'
 import type { Message } from './channels.ts'
@@ -24,6 +24,10 @@ export interface Batch {
 export interface Store {
   /** Call it in a task of `Turns`, and only after the previous batch has settled. It may reject with a QuorateError. */
   execute(batch: Batch): Replies
+  /** The other node that would run the request, if it can travel there with others. */
+  destinationOf?(request: Request): NodeId | undefined
+  /** Runs requests with this destination in their order. Resolves with the replies to the first ones, perhaps none. */
+  forward?(destination: NodeId, requests: readonly Request[]): Promise<readonly Reply[]>
   /** Makes the next transaction abort if one of these keys changes before it. */
   watch(keys: readonly string[]): Work
   unwatch(): void
@@ -142,6 +146,12 @@ export function executeOn(store: ConsistentStore, batches: readonly Batch[], for
       done = resolve
     })
   )
+}
+
+/** The reply to a request that has failed with a QuorateError. Throws any other. */
+export function errorReplies(error: unknown): readonly Reply[] {
+  if (!isQuorateError(error)) throw error
+  return [{ error: `ERR ${error.message}` }]
 }
 
 export function isReady(replies: Replies): replies is readonly Reply[] {

@@ -1,4 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
   alone,
@@ -44,6 +45,14 @@ export class FencedStore implements Store {
     const replies = this.#next.execute(mayBlock(batch) ? this.#withTimeLeft(batch) : batch)
     if (hasFlushAll(batch)) return thenFlush(batch, replies, this.#options.flushOthers)
     return isReady(replies) || !mayBlock(batch) ? replies : this.#whileBlocked(batch, replies)
+  }
+
+  destinationOf(request: Request): NodeId | undefined {
+    return this.#options.keeper.fence === 'none' ? this.#next.destinationOf?.(request) : undefined
+  }
+
+  async forward(destination: NodeId, requests: readonly Request[]): Promise<readonly Reply[]> {
+    return (await this.#next.forward?.(destination, requests)) ?? []
   }
 
   watch(keys: readonly string[]): Work {
@@ -107,7 +116,7 @@ export class FencedStore implements Store {
       if (!this.#options.keeper.isConsistent) return this.execute(batch)
       return batch.isTransaction && this.#isWatching
         ? [watchBroken]
-        : new Pipeline(this.#client).runAlone(batch)
+        : new Pipeline(this.#client, this).runAlone(batch)
     })
   }
 }

@@ -1,5 +1,6 @@
 import { isQuorateError, type SeededRandom } from '../../base/util/index.ts'
 import type { Violation } from './history.ts'
+import { errorOf } from './redis-client.ts'
 import type { RedisConnection } from './redis-connection.ts'
 
 export const ownWrites =
@@ -27,16 +28,20 @@ export class OwnWriter {
   /** Writes some keys, and reads all. Resolves with false after an error, which leaves the keys in an unknown state. */
   async step(): Promise<boolean> {
     const keys = Array.from({ length: keyCount }, (_, at) => `own:${this.#name}:${at}`)
-    const write = this.#drawWrite(this.#random.pick(keys), this.#random.pick(keys))
+    // Writes to one key travel to its replica together.
+    const key = this.#random.pick(keys)
+    const writes = Array.from({ length: this.#random.between(1, 4) }, () =>
+      this.#drawWrite(key, this.#random.pick(keys)),
+    )
     try {
-      const [written, read] = await Promise.all(
-        [write, ['MGET', ...keys]].map((request) => this.#connection.call(request, replyMsMax)),
+      const replies = await Promise.all(
+        [...writes, ['MGET', ...keys]].map((request) => this.#connection.call(request, replyMsMax)),
       )
-      if ((typeof written === 'object' && written !== null && 'error' in written) || !Array.isArray(read))
-        return false
+      const read = replies.pop()
+      if (replies.some((reply) => errorOf(reply) !== undefined) || !Array.isArray(read)) return false
       const expected = keys.map((key) => this.#values.get(key)?.toString() ?? null)
       if (JSON.stringify(read) === JSON.stringify(expected)) return true
-      const facts = `after ${write.join(' ')}, its keys are ${JSON.stringify(read)}, not ${JSON.stringify(expected)}`
+      const facts = `after ${writes.flat().join(' ')}, its keys are ${JSON.stringify(read)}, not ${JSON.stringify(expected)}`
       this.violations.push({ promise: ownWrites, facts })
     } catch (error) {
       if (!isQuorateError(error)) throw error
