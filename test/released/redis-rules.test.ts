@@ -7,7 +7,7 @@ import { eventually, planCluster, runToEnd, temporaryDirectory } from '../proces
 import { releasedBuild, releases, serveAllProtocols } from '../processes/released.ts'
 import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
-import type { Server } from './sample.ts'
+import { runCommand, type Server } from './sample.ts'
 
 const release = releases.find(({ commit }) => commit === '8022855a') ?? assert.fail()
 
@@ -76,4 +76,12 @@ test('a node that cannot enforce the rules of a user refuses that user until its
   await upgrade(last)
   await first.node.end('SIGKILL')
   for (const login of logins) await until(last, /^\+OK \+OK -NOPERM/, login, 'SET a 1', 'DEL a')
+
+  const snapshot = join(directory, 'keys.db')
+  await runCommand(last, 'snapshot', 'save', snapshot, '--user', 'root', '--password-file', password)
+  const target = await planCluster(t, 1)
+  await target.start()
+  const copy = { ...last, node: target.nodes[0] ?? assert.fail() }
+  assert.match(await runCommand(copy, 'import', '--from', snapshot), /Not copied, .* rules: ann, bob\n/)
+  assert.doesNotMatch(await runCommand(copy, 'user', 'list'), /ann|bob/)
 })

@@ -33,8 +33,11 @@ export async function copyAccess(source: ImportSource, target: MemberClient): Pr
 }
 
 async function copyUsersAndRoles(source: ImportSource, target: MemberClient): Promise<readonly string[]> {
-  const { users, roles } = await source.access()
-  if (users.length + roles.length === 0) return []
+  const { users: all, roles } = await source.access()
+  if (all.length + roles.length === 0) return []
+  // Without its rules, a user could do all that its roles allow.
+  const users = all.filter(({ hasRedisRules }) => hasRedisRules !== true)
+  const skipped = all.filter(({ hasRedisRules }) => hasRedisRules).map(({ name }) => name)
   const call = (name: string, request: Uint8Array): Promise<Uint8Array> =>
     target.call(`/etcdserverpb.Auth/${name}`, request)
   for (const { name, permissions } of roles) {
@@ -55,13 +58,19 @@ async function copyUsersAndRoles(source: ImportSource, target: MemberClient): Pr
   const { enabled } = decodeAuthStatusResponse(await call('AuthStatus', emptyBytes))
   return [
     `Users and roles are copied (${users.length} and ${roles.length})${lost.length === 0 ? '.' : lostText(lost)}`,
+    ...(skipped.length === 0
+      ? []
+      : [`Not copied, because only a restore keeps their Redis ACL rules: ${listed(skipped)}`]),
     ...(enabled ? [] : ['Everybody may do everything until you run "quorate auth enable".']),
   ]
 }
 
 function lostText(names: readonly string[]): string {
-  const text = names.slice(0, namesMax).join(', ') + (names.length > namesMax ? ', ...' : '')
-  return `, but not these passwords. Set them with "quorate user passwd NAME": ${text}`
+  return `, but not these passwords. Set them with "quorate user passwd NAME": ${listed(names)}`
+}
+
+function listed(names: readonly string[]): string {
+  return names.slice(0, namesMax).join(', ') + (names.length > namesMax ? ', ...' : '')
 }
 
 /** A user who is created without a password can never get one. So an unknown password is replaced by a random one. */

@@ -19,6 +19,8 @@ export interface BackupUser {
   readonly hasPassword: boolean
   /** etcd's hash of the password. Missing if the user has another one, which only a restore takes over. */
   readonly hash: string | undefined
+  /** The etcd API cannot set ACL rules for Redis. */
+  readonly hasRedisRules?: true
 }
 
 export interface BackupRole {
@@ -101,5 +103,5 @@ export function backupUsers({ database }: Backup): readonly BackupUser[] {
 function userOf(name: string, entry: UserEntry | undefined): BackupUser {
   const { roles, credentials } = entry ?? { roles: [], credentials: undefined }
   const hasPassword = credentials !== undefined
-  return { name, roles, hasPassword, hash: credentials?.bcrypt }
+  return { name, roles, hasPassword, hash: credentials?.bcrypt, ...(entry?.redis && { hasRedisRules: true }) }
 }
