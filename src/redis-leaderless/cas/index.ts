@@ -25,6 +25,7 @@
  * `rpc`, `bootstrap`, `copy-codec`, `disk-check`.
  */
 
+export type { Verdict } from './cas-requests.ts'
 export { CasRequests } from './cas-requests.ts'
 export type { CasRequest, Cluster, LocalReplica, WriterIdentity } from './contract.ts'
 export { exactnessOf, InexactUses } from './exactness.ts'

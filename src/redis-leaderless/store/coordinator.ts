@@ -5,13 +5,21 @@ import {
   type Batch,
   type Database,
   type Executor,
+  inAttempts,
   type Replies,
+  runsInAttempts,
   type Store,
   type Work,
   watchBroken,
 } from '../../redis/server/index.ts'
 import { type AntiEntropy, countOf, type Quorum } from '../anti-entropy/index.ts'
-import { type CasRequests, exactnessOf, type InexactUses, type PaxosNode } from '../cas/index.ts'
+import {
+  type CasRequests,
+  exactnessOf,
+  type InexactUses,
+  type PaxosNode,
+  type Verdict,
+} from '../cas/index.ts'
 import type { LocalStore } from './local-store.ts'
 
 export interface Quorums {
@@ -119,7 +127,12 @@ export class Coordinator implements Store {
     const { cas } = this.#options
     const executor = this.#executor
     if (batch.isTransaction && executor.isWatchBroken) return [watchBroken]
-    const verdict = cas.try(batch, executor, this.#options.database)
+    const trial = (): Verdict => cas.try(batch, executor, this.#options.database)
+    const only = batch.isTransaction ? undefined : batch.requests[0]
+    const verdict =
+      only?.command.kind === 'script' && runsInAttempts(executor.client)
+        ? yield* inAttempts<Verdict>(executor.client, only, trial, (reply) => ({ kind: 'refused', reply }))
+        : trial()
     switch (verdict.kind) {
       case 'refused':
         return [verdict.reply]

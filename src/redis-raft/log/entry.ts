@@ -9,8 +9,14 @@
  *
  * The log of a shard also has splits: `u8 128 | varint child | varint first slot`.
  */
-import { Slab } from '../../base/util/index.ts'
-import { ByteReader, ByteWriter, concatBytes, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  latin1FromBytes,
+  QuorateError,
+  Slab,
+} from '../../base/util/index.ts'
 import { readList, writeList } from '../../redis/codec/index.ts'
 import type { ShardStart } from '../../redis/slots/index.ts'
 

@@ -14,6 +14,7 @@ import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import {
   type Batch,
+  replyBeforeTurn,
   isReady,
   type RedisServer,
   type Replies,
@@ -164,10 +165,10 @@ export class Leadership implements Speculation {
       id !== undefined && !this.#writer.isBehind ? 4 * loggedRepliesBytesMax : earlyRepliesBytesMax
     const encoding = sizeOfReply(replies, sizeMax) > sizeMax ? undefined : encodeReplies(replies, call)
     return afterSteps<Uint8Array | undefined, Forwarded>(encoding, (bytes) => {
-    const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
-    if (id !== undefined) this.#writer.add({ result: { ...id, replies: logged } })
-    return logged === bytes ? bytes : replies
-})
+      const logged = bytes !== undefined && bytes.length <= loggedRepliesBytesMax ? bytes : emptyBytes
+      if (id !== undefined) this.#writer.add({ result: { ...id, replies: logged } })
+      return logged === bytes ? bytes : replies
+    })
   }
 
   /** Changes the data for this node itself. Resolves with true when that is committed. */
@@ -223,6 +224,11 @@ export class Leadership implements Speculation {
 
   #execute<Result>(execution: Execution<Result>, done: Attempted<Result>): void {
     const { call, rollCall } = execution
+    const early = call.isInternal ? undefined : replyBeforeTurn(execution.standIn.client, call.batches[0] as Batch)
+    if (early !== undefined) {
+      done(finish(execution.conclude([early], false)))
+      return
+    }
     // A count of subscribers would be too low while the other nodes are still registering theirs.
     const counted = this.server.publisher.shared?.whenCounted()
     if (counted !== undefined && mayCountSubscribers(call)) {

@@ -15,8 +15,7 @@
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
  * is a `list of varint sequence`: the blocked attempts whose clients are still connected.
  */
-import { Slab } from '../../base/util/index.ts'
-import { ByteReader, ByteWriter, type NodeId, QuorateError, type Steps } from '../../base/util/index.ts'
+import { ByteReader, ByteWriter, type NodeId, QuorateError, Slab, type Steps } from '../../base/util/index.ts'
 import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   isShortReply,
@@ -218,10 +217,7 @@ export function encodeReplies(replies: readonly Reply[], call: Call): Uint8Array
   return writer.view()
 }
 
-function* encodeInSteps(
-  replies: readonly Reply[],
-  { version, isStructured }: Call,
-): Steps<Uint8Array> {
+function* encodeInSteps(replies: readonly Reply[], { version, isStructured }: Call): Steps<Uint8Array> {
   const writer = new ByteWriter(64)
   writer.u8(0)
   writer.varint(replies.length)

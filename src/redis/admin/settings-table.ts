@@ -50,6 +50,7 @@ const effective: Readonly<Record<string, Setting>> = {
   'tracking-table-max-keys': integer(1_000_000),
   'slowlog-log-slower-than': integer(10_000, -1),
   'slowlog-max-len': integer(128, 0, logSizeMax),
+  'busy-reply-threshold': integer(5_000),
   'acllog-max-len': integer(128, 0, logSizeMax),
   'latency-monitor-threshold': integer(0),
   'latency-tracking': yesOrNo('yes'),
@@ -112,6 +113,7 @@ export const aliases: ReadonlyMap<string, string> = new Map([
   ['zset-max-ziplist-entries', 'zset-max-listpack-entries'],
   ['zset-max-ziplist-value', 'zset-max-listpack-value'],
   ['list-max-ziplist-size', 'list-max-listpack-size'],
+  ['lua-time-limit', 'busy-reply-threshold'],
   ['slaveof', 'replicaof'],
   ['min-slaves-to-write', 'min-replicas-to-write'],
 ])

@@ -25,6 +25,8 @@ export interface CurrentSettings {
   /** Infinity: the slow log is off. */
   readonly slowMs: number
   readonly slowLogSizeMax: number
+  /** A script that takes so long can be killed. */
+  readonly busyMs: number
   readonly aclLogSizeMax: number
   /** Infinity: the latency monitor is off. */
   readonly spikeMs: number
@@ -91,6 +93,7 @@ export class Settings {
       trackingKeysMax: number('tracking-table-max-keys'),
       slowMs: slowMicroseconds < 0 ? Number.POSITIVE_INFINITY : slowMicroseconds / 1_000,
       slowLogSizeMax: number('slowlog-max-len'),
+      busyMs: number('busy-reply-threshold'),
       aclLogSizeMax: number('acllog-max-len'),
       spikeMs: number('latency-monitor-threshold') || Number.POSITIVE_INFINITY,
       tracksLatency: this.text('latency-tracking') === 'yes',

@@ -316,7 +316,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
       [-3, 'EXISTS <sha1> [<sha1> ...]', 'Tells which scripts are cached.'],
       // All users share the cache.
       [-2, 'FLUSH [ASYNC|SYNC]', 'Empties the cache.', 'root', 'leased'],
-      [2, 'KILL', 'Finds no script: one that takes too long ends by itself.'],
+      [2, 'KILL', 'Ends and undoes a script that has passed busy-reply-threshold.'],
       [3, 'LOAD <script>', 'Caches a script and returns its SHA-1.'],
     ],
   },
@@ -331,7 +331,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
       [3, 'DELETE <library>', 'Deletes a library.', 'root', 'paused'],
       [2, 'DUMP', 'Returns all libraries as one payload.', 'root'],
       [-2, 'FLUSH [ASYNC|SYNC]', 'Deletes all libraries.', 'root', 'paused'],
-      [2, 'KILL', 'Finds no function: one that takes too long ends by itself.'],
+      [2, 'KILL', 'Ends and undoes a function that has passed busy-reply-threshold.'],
       [-2, 'LIST [LIBRARYNAME <pattern>] [WITHCODE]', 'Describes the libraries.'],
       [-3, 'LOAD [REPLACE] <code>', 'Adds a library.', 'root', 'paused'],
       [-3, 'RESTORE <payload> [FLUSH|APPEND|REPLACE]', 'Adds the libraries of a payload.', 'root', 'paused'],

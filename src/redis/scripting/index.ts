@@ -16,6 +16,7 @@
  *
  * Source: the pages "Scripting with Lua" and "Redis Lua API reference" of the documentation of Redis, and Redis 7.0 itself.
  */
+export { attemptTimes } from './script-limit.ts'
 export type { Caller } from './script-run.ts'
 export { Scripts, type ScriptsOptions } from './scripts.ts'
 export {

@@ -20,7 +20,7 @@ const electionShare = 0.75
 /**
  * The most time under any election timeout. Counting steps slows a script by up to 40 %, so this holds 1 s of work and its undo.
  */
-const limitMsMax = 2_000
+export const limitMsMax = 2_000
 /** A single node has no elections, but must keep its leases: the shortest lasts 2 s, and clients renew it after a third. */
 const aloneMs = 1_250
 /** A single node reserves at most this much for the undo, so a script always gets a full second. */
@@ -29,6 +29,15 @@ const aloneReservedMsMax = 250
 const undoFactor = 2
 /** The gauges cost more than a check, so they are read at this interval. Most scripts end before the first reading. */
 const readingIntervalMs = 1
+/** An attempt outlasts a time slice, so the node reads requests after it. */
+const attemptMsMin = 5
+const repeatedAttemptMsMax = 500
+
+/** The times after which a script is interrupted, undone and begun again. The attempt after these has the whole limit. */
+export function attemptTimes(thresholdMs: number): readonly number[] {
+  const firstMs = Math.max(thresholdMs, attemptMsMin)
+  return 2 * firstMs > repeatedAttemptMsMax ? [firstMs] : [firstMs, ...attemptTimes(2 * firstMs)]
+}
 
 /**
  * Decides when to abort a script. Nothing else runs on its node meanwhile, so it must end before heartbeats are missed.
@@ -38,6 +47,9 @@ const readingIntervalMs = 1
  * aborted once its CPU time exceeds the time limit.
  */
 export class ScriptLimit {
+  /** The script was aborted only because its attempt was over. */
+  isInterrupted = false
+  readonly #attemptMs: number
   readonly #gauges: Gauges
   readonly #isAlone: boolean
   readonly #startMs: number
@@ -48,7 +60,8 @@ export class ScriptLimit {
   #error: LimitError | undefined
 
   /** `isAlone`: the cluster has no other node. */
-  constructor(gauges: Gauges, isAlone: boolean) {
+  constructor(gauges: Gauges, isAlone: boolean, attemptMs: number = Number.POSITIVE_INFINITY) {
+    this.#attemptMs = attemptMs
     this.#gauges = gauges
     this.#isAlone = isAlone
     this.#startMs = gauges.monotonicMs()
@@ -87,6 +100,8 @@ export class ScriptLimit {
     // A simulated clock stands still while code runs, and so grants nothing.
     const isTimeOver = nowMs === this.#startMs || nowMs - this.#startMs + comingMs > msMax
     if (isTimeOver && !(steps <= stepsMax)) return aborted('it ran too long')
+    this.isInterrupted = nowMs - this.#startMs >= this.#attemptMs
+    if (this.isInterrupted) return aborted('its attempt was over')
     if (nowMs - this.#readMs < readingIntervalMs) return undefined
     this.#readMs = nowMs
     const free = freeBytes()

@@ -1,4 +1,4 @@
-import { present } from '../../base/util/index.ts'
+import { assert, present } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { TooLargeError } from '../commands/index.ts'
 import { compile, LimitError, LuaError, Machine, Table, type Value } from '../lua/index.ts'
@@ -8,7 +8,7 @@ import { type Library, loadLibrary } from './library.ts'
 import { errorMessage } from './redis-library.ts'
 import { replyFromValue } from './replies.ts'
 import { type Script, ScriptCache } from './script-cache.ts'
-import { aborted, type Gauges, ScriptLimit } from './script-limit.ts'
+import { aborted, type Gauges, limitMsMax, ScriptLimit } from './script-limit.ts'
 import { type Caller, ScriptRun } from './script-run.ts'
 import { declaredFlags, readShebang } from './shebang.ts'
 import { codeOf, LibraryCopy, type LoadPolicy, libraryOf, storeLibraries } from './stored-libraries.ts'
@@ -150,8 +150,23 @@ export class Scripts {
 
   /** All scripts of `run` share one limit, because nothing else runs between them. Once it is used up, the rest fail at once. */
   together<Result>(run: () => Result, isAlone = false): Result {
-    if (this.#limit !== undefined) return run()
-    this.#limit = new ScriptLimit(this.#gauges, isAlone)
+    return this.#limit === undefined ? this.#within(new ScriptLimit(this.#gauges, isAlone), run) : run()
+  }
+
+  canInterruptAfter(ms: number): boolean {
+    return ms < limitMsMax && this.#limit === undefined
+  }
+
+  /** Undefined if the only script of `run` has taken `ms`, and was undone. */
+  attempt<Result>(ms: number, isAlone: boolean, run: () => Result): { readonly result: Result } | undefined {
+    const limit = new ScriptLimit(this.#gauges, isAlone, ms)
+    const result = this.#within(limit, run)
+    return limit.isInterrupted ? undefined : { result }
+  }
+
+  #within<Result>(limit: ScriptLimit, run: () => Result): Result {
+    assert(this.#limit === undefined, 'limits do not nest')
+    this.#limit = limit
     try {
       return run()
     } finally {

@@ -1,3 +1,4 @@
+import type { BusyScript } from './busy-script.ts'
 import type { NodeBudget } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Administration, MemoryLimit } from '../administration/index.ts'
@@ -100,6 +101,8 @@ export interface Link {
   describe?(): LinkDescription
   /** Sends bytes as fast as the client reads them. If they fail, it closes. Only a connection has it. */
   stream?(chunks: AsyncIterable<string>): Promise<void>
+  /** Replies to the requests that wait for their turn, as far as the script lets it. Only a connection has it. */
+  replyDuring?(script: BusyScript): void
   /** The node of a stand-in's client. */
   readonly node?: NodeId
   /** That node is out of reach, so an element that it pops would be lost. */

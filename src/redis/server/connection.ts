@@ -3,6 +3,7 @@ import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/ind
 import { countError } from '../admin/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
 import { stringSizeMax } from '../commands/index.ts'
+import { type BusyScript, busyScriptOf } from './busy-script.ts'
 import { Client, type Link, type ServerState } from './client.ts'
 import type { LinkDescription } from './client-status.ts'
 import type { RedisCounts } from './counts.ts'
@@ -52,6 +53,8 @@ const unreportedBytesMax = 1_024
 const requestBytesMax = 96 * 1024 * 1024
 /** The messages that a subscriber has not read. */
 const unreadBytesMax = 32 * 1024 * 1024
+/** At once, outside the connection's turn. */
+const busyReplyCountMax = 16
 
 const outcomeUnknown: Reply = {
   error: 'MISCONF The disk is full. Requests that have no reply yet may or may not take effect.',
@@ -112,6 +115,7 @@ export class ClientConnection {
       push: (reply, isUrgent) => this.#push(reply, isUrgent),
       close: () => this.close(),
       stream: (chunks) => this.#stream(chunks),
+      replyDuring: (script) => this.#replyDuring(script),
       describe: () => this.#describe(options.local),
       measure: () => {
         this.#measureAll()
@@ -204,10 +208,27 @@ export class ClientConnection {
     if (!this.#isWaiting) this.#takeTurn()
     // The task has measured.
     if (this.#reader.heldBytes === 0) return
+    const script = busyScriptOf(this.client)
+    if (script !== undefined) this.#replyDuring(script)
     this.#reader.keep()
     if (this.#isWaiting && this.#reader.heldBytes > waitingBytesMax) this.#pauseReading()
     if (this.#reader.heldBytes > requestBytesMax) this.close()
     else this.measure()
+  }
+
+  #replyDuring(script: BusyScript): void {
+    const isNext = this.#turns.isWaiting(this.#task) && this.#session.pipeline.isEmpty
+    if (!isNext || this.#isClosed || this.client.login.isMissing) return
+    this.#reader.limits = limits
+    const replies: Reply[] = []
+    while (replies.length < busyReplyCountMax) {
+      this.#parsed ??= this.#nextRequest()
+      const reply = this.#parsed && this.#session.replyDuring(script, this.#parsed)
+      if (reply === undefined) break
+      this.#parsed = undefined
+      replies.push(reply)
+    }
+    if (replies.length > 0) this.#send(this.#textOf(replies))
   }
 
   #takeTurn(): void {

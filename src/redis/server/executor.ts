@@ -2,6 +2,7 @@ import { eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/ut
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge, type Watch } from '../commands/index.ts'
 import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
+import { inAttempts, runsInAttempts } from './busy-script.ts'
 import { publish, pubsubSubcommands } from './channel-commands.ts'
 import type { Call, Client } from './client.ts'
 import { holdsTooMuch } from './errors.ts'
@@ -162,7 +163,7 @@ function dispatch(call: Call, request: Request, context: Context): Work {
   if (problem !== undefined) return [problem]
   switch (command.kind) {
     case 'script':
-      return [evaluate(call, request)]
+      return runsInAttempts(call.client) ? evaluateInAttempts(call, request) : [evaluate(call, request)]
     case 'blocking':
       return runBlockingCommand(call, request)
     case 'wait':
@@ -183,6 +184,15 @@ function runsOnKeyspace(request: Request, context: Context): boolean {
   // Only MEMORY USAGE is about a key.
   if (command.name === 'MEMORY' && args.length > 1) return request.subcommand?.name === 'memory|usage'
   return command.kind === 'data' || command.kind === 'unknown'
+}
+
+function evaluateInAttempts(call: Call, request: Request): Work {
+  return inAttempts(
+    call.client,
+    request,
+    () => [evaluate(call, request)],
+    (error) => [error],
+  )
 }
 
 function evaluate(call: Call, request: Request): Reply {

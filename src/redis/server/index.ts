@@ -30,7 +30,7 @@
  * Sentinel: `sentinel-port`, `empty-backend`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
  * `channels`, `blocking-commands` with `blocking`, `waiting-clients`, `time-left` and `pending-input`.
- * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`.
+ * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`, `busy-script`.
  * MIGRATE: `migrate-request`, `migration`, `migrate-target`.
  * Pushes: `publisher`, `tracking` with `tracking-commands`.
  * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
@@ -39,6 +39,7 @@
  */
 export { waitMsMax } from './blocking-commands.ts'
 
+export { replyBeforeTurn, inAttempts, runsInAttempts } from './busy-script.ts'
 export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from './channels.ts'
 export type { Client, ConsistentDatabases, Frozen, ServerState } from './client.ts'
 export { KeyCount } from './counts.ts'

@@ -10,7 +10,7 @@ import type { Subcommands } from './subcommands.ts'
 /** As many as the cache of a node holds. */
 const unsharedCountMax = 10_000
 
-/** No other request runs while a script does. */
+/** No script runs in the turn of another request. `BusyScript` gets a KILL before its turn. */
 export const notBusy: Reply = { error: 'NOTBUSY No scripts in execution right now.' }
 
 export const scriptSubcommands: Subcommands = {

@@ -1,6 +1,7 @@
 import { assert, finish, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
+import type { BusyScript } from './busy-script.ts'
 import type { Client } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
@@ -80,6 +81,15 @@ export class Session {
     if (!ignoresPause && this.#isPaused(request))
       return waitForPause(client, this.#runWith(request), (mayRun) => this.run(request, mayRun))
     return this.#lacksLease(request) ? this.#runAfterLease(request) : this.#runLeased(request)
+  }
+
+  /** The reply to a request that need not wait for its turn behind a script. */
+  replyDuring(script: BusyScript, request: Request): Reply | undefined {
+    const { login, status } = this.client
+    if (this.#transaction !== undefined || status.mutedCount > 0 || request.args.length > checkedAtOnceMax)
+      return undefined
+    if (!login.hasLease() || login.refusalOf(request) !== undefined) return undefined
+    return script.replyTo(this.client, request)
   }
 
   #lacksLease(request: Request): boolean {

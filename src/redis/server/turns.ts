@@ -26,6 +26,8 @@ export class Turns {
   taskCount = 0
   /** When the last of them began, on the monotonic clock. */
   beganMs = 0
+  /** See `pauseFor`. */
+  pausedFor: object | undefined
   readonly #time: Time
   readonly #hold: () => () => void
   /** Tasks of requests that have begun come first, because these requests hold memory. */
@@ -50,6 +52,10 @@ export class Turns {
   /** Runs the task now, or after those that wait. A task that waits already keeps its place. */
   take(task: Task): void {
     this.#enter(task, this.#waiting)
+  }
+
+  isWaiting(task: Task): boolean {
+    return this.#waiting.has(task)
   }
 
   /** The running task must end, and take another turn for the rest. */
@@ -89,6 +95,13 @@ export class Turns {
         this.#isInSteps = false
       }
     })
+  }
+
+  /** A step with a reason that waiting clients can see. The reason also ends if the steps are abandoned. */
+  *pauseFor(reason: object): Steps<void> {
+    this.pausedFor = reason
+    yield
+    this.pausedFor = undefined
   }
 
   #enter(task: Task, queue: Set<Task>): void {
@@ -175,6 +188,7 @@ export class Turns {
       if (!isPaused) {
         this.#isInSteps = false
         this.#resume = undefined
+        this.pausedFor = undefined
         release()
       }
     }
