@@ -3,7 +3,8 @@ import type { Reply } from '../../redis/codec/index.ts'
 import { slotCount, slotOf } from '../../redis/crdt/index.ts'
 import { isError, ok, type Request } from '../../redis/server/index.ts'
 import { forwardedRequest } from './forwarded-batch.ts'
-import { type Forwarder, problems } from './forwarder.ts'
+import type { Forwarder } from './forwarder.ts'
+import { problems } from './problems.ts'
 
 /** The reply of one node, and the slots for which it counts. */
 interface Share {

@@ -1,36 +1,19 @@
-import { type Logger, sleep, type Time } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { sleep } from '../../base/io/index.ts'
+import { isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
-import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
-import { slotCount } from '../../redis/crdt/index.ts'
-import type { ForwardedRequests, Request } from '../../redis/server/index.ts'
-import type { AntiEntropy, Members } from '../anti-entropy/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { Request } from '../../redis/server/index.ts'
 import type { Replicas } from '../ring/index.ts'
-import type { LocalStore } from '../store/index.ts'
-import {
-  type Condition,
-  type ForwardedBatch,
-  readForwardedBatch,
-  readResponse,
-  writeForwardedBatch,
-  writeResponse,
-} from './forwarded-batch.ts'
+import { type Condition, type ForwardedBatch, readResponse, writeForwardedBatch } from './forwarded-batch.ts'
 import { ForwardedWrites } from './forwarded-writes.ts'
-import { KeyWaits, keyWaitMsMax } from './key-waits.ts'
+import { keyWaitMsMax } from './key-waits.ts'
 import { mayWrite, needsNoReplica } from './plan.ts'
+import { problems } from './problems.ts'
+import { messageBytesMax, placementMsMax, Responder, type ResponderOptions } from './responder.ts'
 
-export interface ForwarderOptions {
-  readonly members: Members
+export interface ForwarderOptions extends ResponderOptions {
   readonly liveness: Pick<Liveness, 'isReachable' | 'whileReachable' | 'suspect'>
-  readonly time: Time
-  readonly store: Pick<LocalStore, 'data' | 'followers' | 'durable' | 'isDiskBehind' | 'isDiskFull'>
-  /** Resolves when a reply that is computed by now may leave this node. */
-  readonly settled: () => Promise<void>
-  readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'epoch' | 'isSharded' | 'waitForHandoff' | 'deliverTo'>
-  readonly logger: Logger
   readonly failed: (error: unknown) => void
-  /** Runs a batch on the local replica. */
-  readonly run: (requests: ForwardedRequests) => Promise<Reply>
 }
 
 /** A reply, and the node that gave it. */
@@ -46,45 +29,25 @@ type Failure = 'unmet' | 'unsent' | 'lost'
 const responseMsMax = 12_000
 /** A request waits so long for the handoff of hinted writes to its replica. */
 const handoffMsMax = 1_500
-/** Nodes learn a new placement within about a second. */
-const placementMsMax = 3_000
 const retryMs = 100
-/** A peer message above 64 MiB closes the connection, which Raft shares. */
-const messageBytesMax = 32 * 1024 * 1024
-/** A replica leaves the rest of a pipeline to the next message after this time, or with so many bytes of replies. */
-const pipelineMsMax = 100
-const pipelineBytesMax = 1024 * 1024
 /** Each wait at another node is a pending RPC, and Raft needs those too. Further clients poll, as do those with more keys. */
 const remoteWaitCountMax = 1_024
 const waitKeyCountMax = 64
 /** A node that knows neither pipelines nor waits gets none for so long. */
 const olderMs = 60_000
 
-export const problems = {
-  replica: { error: 'NOREPLICAS No member that keeps these keys answers. Nothing was changed.' },
-  unknown: {
-    error: 'OUTCOMEUNKNOWN The request was done or not: the member that keeps its keys has not answered.',
-  },
-  failure: {
-    error: 'OUTCOMEUNKNOWN The request has failed at the member that keeps its keys. Its log has the cause.',
-  },
-  overload: { error: 'OVERLOADED Too many requests wait for other members. Nothing was changed.' },
-  request: { error: 'TOOLARGE The request is too large to be sent to another member. Nothing was changed.' },
-  reply: { error: 'TOOLARGE The request was done, but its reply is too large to be sent between members.' },
-} as const
-
-/** Sends batches to other nodes, and runs the batches that they send. */
+/** Sends batches to other nodes, or runs them on this one. */
 export class Forwarder {
   readonly #options: ForwarderOptions
   readonly #writes: ForwardedWrites
-  readonly #waits: KeyWaits
+  readonly #responder: Responder
   #remoteWaitCount = 0
   /** When each node of an older build last refused a message. */
   readonly #refusedMs = new Map<NodeId, number>()
 
   constructor(options: ForwarderOptions) {
     this.#options = options
-    this.#waits = new KeyWaits(options.store, options.time)
+    this.#responder = new Responder(options)
     this.#writes = new ForwardedWrites({
       time: options.time,
       failed: options.failed,
@@ -110,12 +73,7 @@ export class Forwarder {
 
   /** Whether a request of a local client can run on this node at once. */
   runsHere(slot: number): boolean {
-    return this.#serves(slot) && !this.#writes.isBehind(this.self, slot)
-  }
-
-  /** Whether this node is a replica of the slot that has its data. */
-  #serves(slot: number): boolean {
-    return this.replicas.serves(this.self, slot)
+    return this.#responder.serves(slot) && !this.#writes.isBehind(this.self, slot)
   }
 
   isMember(member: NodeId): boolean {
@@ -128,8 +86,8 @@ export class Forwarder {
     const endMs = time.monotonicMs() + placementMsMax
     const isWrite = forwarded.kind === 'run' && forwarded.requests.some(mayWrite)
     for (let isUnmet = true; isUnmet; ) {
-      if (this.#serves(slot) && !this.runsHere(slot)) await this.#catchUp(this.self, slot)
-      if (this.#serves(slot)) return this.#runHere(forwarded)
+      if (this.#responder.serves(slot) && !this.runsHere(slot)) await this.#catchUp(this.self, slot)
+      if (this.#responder.serves(slot)) return this.#runHere(forwarded)
       isUnmet = false
       for (const member of this.#writes.ordered(this.replicas.of(slot).serving, slot)) {
         if (this.#writes.isBehind(member, slot)) {
@@ -158,7 +116,7 @@ export class Forwarder {
   /** The other node that `toReplica` would ask at once, if it knows pipelines and waits. */
   remoteReplicaOf(slot: number): NodeId | undefined {
     const { liveness, time } = this.#options
-    if (this.#serves(slot)) return undefined
+    if (this.#responder.serves(slot)) return undefined
     const replicas = this.#writes.ordered(this.replicas.of(slot).serving, slot)
     const member = replicas.find((id) => liveness.isReachable(id) !== false)
     if (member === undefined || this.#writes.isBehind(member, slot)) return undefined
@@ -187,7 +145,7 @@ export class Forwarder {
   /** Whether one of the sorted sets has got an element within `leftMs`, or within a second. Undefined: the caller must poll. */
   async awaitElement(slot: number, keys: readonly string[], leftMs: number): Promise<boolean | undefined> {
     if (keys.length > waitKeyCountMax) return undefined
-    if (this.#serves(slot)) return await this.#waits.wait(keys, leftMs)
+    if (this.#responder.serves(slot)) return await this.#responder.waits.wait(keys, leftMs)
     const member = this.remoteReplicaOf(slot)
     if (member === undefined || this.#remoteWaitCount >= remoteWaitCountMax) return undefined
     this.#remoteWaitCount++
@@ -242,63 +200,13 @@ export class Forwarder {
     }
   }
 
-  /** Handles the RPC of another node. Errors: `disk-full`, `frame-malformed`, `format-unsupported`. */
-  async handle(bytes: Uint8Array): Promise<Uint8Array> {
-    const { store, antiEntropy } = this.#options
-    const { condition, forwarded } = readForwardedBatch(bytes)
-    // The response would wait for the disk, and the sender can try another replica.
-    if (store.isDiskFull) throw new QuorateError('disk-full', 'the disk of this member is full')
-    if (store.isDiskBehind) await store.durable()
-    if (condition !== 'none') {
-      const isMet = 'slot' in condition ? this.#serves(condition.slot) : antiEntropy.epoch === condition.epoch
-      if (!isMet) return writeResponse(undefined)
-    }
-    const response = await this.#runHere(forwarded)
-      .then(({ reply }) => responseWith(reply, forwarded))
-      .catch((error: unknown) => {
-        // An exception closes only the connection of a local client, so it must not stop this node either.
-        this.#options.logger.log('error', 'errand-failed', { cause: String(error) })
-        return writeResponse(problems.failure)
-      })
-    // The reply may show changes of any client of this node.
-    await this.#options.settled()
-    return response
+  /** See `Responder.handle`. */
+  handle(bytes: Uint8Array): Promise<Uint8Array> {
+    return this.#responder.handle(bytes)
   }
 
   async #runHere(forwarded: ForwardedBatch): Promise<Delivered> {
-    return { reply: await this.#replyTo(forwarded), member: this.self }
-  }
-
-  #replyTo(forwarded: ForwardedBatch): Reply | Promise<Reply> {
-    const { store, antiEntropy, time, run } = this.#options
-    const { data } = store
-    if (forwarded.kind === 'handoff')
-      return antiEntropy.deliverTo([forwarded.receiver], placementMsMax).then(Number)
-    if (forwarded.kind === 'digests') return forwarded.keys.map((key) => data.digestOfKey(key))
-    if (forwarded.kind === 'wait') return this.#waits.wait(forwarded.keys, forwarded.waitMs).then(Number)
-    if (forwarded.kind === 'pipeline') return this.#runPipeline(forwarded.requests, forwarded.user)
-    if (forwarded.kind === 'run') {
-      const isWatchBroken = (): boolean =>
-        forwarded.watched.some(({ key, digest }) => data.digestOfKey(key) !== digest)
-      return run({ ...forwarded, watchedKeys: forwarded.watched.map(({ key }) => key), isWatchBroken })
-    }
-    const nowMs = time.wallMs()
-    return Array.from({ length: slotCount }, (_, slot) => data.liveCountOf(slot, nowMs))
-  }
-
-  async #runPipeline(requests: readonly Request[], user: string | undefined): Promise<readonly Reply[]> {
-    const { time, run } = this.#options
-    const endMs = time.monotonicMs() + pipelineMsMax
-    const replies: Reply[] = []
-    let bytes = 0
-    for (const request of requests) {
-      if (typeof request.slot !== 'number' || !this.#serves(request.slot)) break
-      const reply = await run({ requests: [request], isTransaction: false, user })
-      replies.push(reply)
-      bytes += sizeOfReply(reply, pipelineBytesMax)
-      if (bytes >= pipelineBytesMax || time.monotonicMs() >= endMs) break
-    }
-    return replies
+    return { reply: await this.#responder.replyTo(forwarded), member: this.self }
   }
 
   async #send(
@@ -332,12 +240,4 @@ export class Forwarder {
       return 'unsent'
     }
   }
-}
-
-/** In a pipeline, only the last reply can be too large. */
-function responseWith(reply: Reply, { kind }: ForwardedBatch): Uint8Array {
-  const response = writeResponse(reply)
-  if (kind !== 'pipeline') return response.length > messageBytesMax ? writeResponse(problems.reply) : response
-  if (response.length <= messageBytesMax + pipelineBytesMax) return response
-  return writeResponse((reply as readonly Reply[]).with(-1, problems.reply))
 }

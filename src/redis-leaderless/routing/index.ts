@@ -13,8 +13,8 @@
  * 4. Read-your-writes: before a slot's requests change their replica, the last one hands its writes to the next, if it responds.
  * 5. The requests of a client run in their order. Only neighbours with the same replica travel together.
  *
- * Files in reading order: `router`, `plan`, `forwarder`, `forwarded-batch`, `forwarded-writes`, `key-waits`, `all-keys`,
- * `all-subscribers`.
+ * Files in reading order: `router`, `plan`, `forwarder`, `responder`, `forwarded-batch`, `forwarded-writes`, `key-waits`,
+ * `all-keys`, `all-subscribers`.
  */
 export { Forwarder, type ForwarderOptions } from './forwarder.ts'
 export { Router } from './router.ts'

@@ -19,8 +19,9 @@ import {
 import { listOf, runOnAllKeys } from './all-keys.ts'
 import { isAboutSubscribers, queryAllSubscribers } from './all-subscribers.ts'
 import { forwardedRequest, type WatchedKey } from './forwarded-batch.ts'
-import { type Forwarder, problems } from './forwarder.ts'
+import type { Forwarder } from './forwarder.ts'
 import { mayWrite, type Plan, planKeys, planRequest, planTransaction } from './plan.ts'
+import { problems } from './problems.ts'
 
 export interface RouterOptions {
   readonly forwarder: Forwarder
