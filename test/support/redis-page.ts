@@ -35,7 +35,7 @@ export const notInRedis: readonly string[] = [
   ...'HEXPIRE HEXPIREAT HEXPIRETIME HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HTTL'.split(' '),
   ...'DELEX DELIFEQ DIGEST INCREX MSETEX'.split(' '),
   ...'HGETDEL HGETEX HSETEX'.split(' '),
-  ...'WAITAOF XACKDEL XDELEX'.split(' '),
+  ...'WAITAOF XACKDEL XCFGSET XDELEX XNACK'.split(' '),
   'PEEK',
   'VDEL',
   'VGET',

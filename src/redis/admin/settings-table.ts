@@ -99,6 +99,8 @@ const fixed: Readonly<Record<string, string>> = {
   'maxmemory-clients': '0',
   maxclients: '4000',
   timeout: '0',
+  'stream-idmp-duration': '100',
+  'stream-idmp-maxsize': '100',
 }
 
 export const settingsTable: ReadonlyMap<string, Setting> = new Map([

@@ -33,6 +33,7 @@ import {
   type ScoreOrder,
   type StreamEntries,
   type StreamGroup,
+  type StreamProducers,
   slotCount,
   spread,
   type TypeName,
@@ -361,6 +362,10 @@ export class CrdtKeyspace implements Keyspace {
 
   groups(key: string): ReadonlyMap<string, StreamGroup> {
     return this.#live(key)?.groups ?? new Map()
+  }
+
+  producers(key: string): StreamProducers | undefined {
+    return this.#live(key)?.producers
   }
 
   streamValue(key: string, field: string): string | undefined {

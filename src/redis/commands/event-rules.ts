@@ -75,7 +75,7 @@ export const movesMember: EventRule = {
   probes: ([, , to = '']) => [['SCARD', to]],
   events: moveMember,
 }
-export const addsEntry: EventRule = { probes: ([, key = '']) => [['XLEN', key]], events: addEntry }
+export const addsEntry: EventRule = { probes: countsOfStream, events: addEntry }
 export const managesGroup: EventRule = { keys: allKeys, probes: consumersOfGroup, events: manageGroup }
 
 /** A command that may create its key. */
@@ -259,9 +259,23 @@ function moveMember(outcome: Outcome): KeyEvent[] {
   return [...removed(outcome, 's', 'srem'), ...(isAdded ? added(outcome, 's', 'sadd', to) : [])]
 }
 
+/** A duplicate leaves the length as it was, but so can a new entry with a trim. */
+function countsOfStream([, key = '', ...args]: Args): readonly Args[] {
+  const options = args.slice(0, args.indexOf('*') + 1)
+  const mayBeDuplicate = options.some((option) => /^idmp(auto)?$/i.test(option))
+  return [['XLEN', key], ...(mayBeDuplicate ? [['XINFO', 'STREAM', key]] : [])]
+}
+
+function addedCountIn(information: Reply | undefined): Reply | undefined {
+  if (typeof information !== 'object' || information === null || !('map' in information)) return undefined
+  const items = information.map as readonly Reply[]
+  return items[items.indexOf('entries-added') + 1]
+}
+
 function addEntry(outcome: Outcome): KeyEvent[] {
   const { reply, key, before, after } = outcome
-  if (reply === null) return []
+  const isDuplicate = after.length > 1 && addedCountIn(before[1]) === addedCountIn(after[1])
+  if (reply === null || isDuplicate) return []
   const events = added(outcome, 't', 'xadd')
   return Number(after[0]) > Number(before[0]) ? events : [...events, { class: 't', name: 'xtrim', key }]
 }

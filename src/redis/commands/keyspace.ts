@@ -1,6 +1,13 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Seen } from '../clocks/index.ts'
-import type { HashOrder, ScoreOrder, StreamEntries, StreamGroup, TypeName } from '../structures/index.ts'
+import type {
+  HashOrder,
+  ScoreOrder,
+  StreamEntries,
+  StreamGroup,
+  StreamProducers,
+  TypeName,
+} from '../structures/index.ts'
 
 /** The types with members, fields or elements. */
 export type FieldsName = Exclude<TypeName, 'string'>
@@ -174,7 +181,8 @@ export interface Keyspace {
   entries(key: string): StreamEntries
   /** A stream's consumer groups, by name. */
   groups(key: string): ReadonlyMap<string, StreamGroup>
-  /** A field of a stream is the id of an entry, '' for the stream itself, or one of `stream-groups`. */
+  producers(key: string): Omit<StreamProducers, 'set'> | undefined
+  /** A field of a stream is the id of an entry, '' for the stream itself, or one about its groups or producers. */
   streamValue(key: string, field: string): string | undefined
   setStreamValue(key: string, field: string, value: string): void
 }

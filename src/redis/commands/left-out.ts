@@ -1,9 +1,6 @@
 // The commands of current Redis and Valkey that Quorate lacks. They have no records: a library that looks for a feature in
 // COMMAND must not find it there.
 
-export const noDeduplication =
-  'Quorate does not deduplicate stream entries. Give XADD an explicit id, which it accepts only once'
-
 /** Names with their reason. Those of subcommands are written as in COMMAND LIST. */
 const rows: readonly (readonly [names: string, reason: string])[] = [
   [
@@ -15,11 +12,7 @@ const rows: readonly (readonly [names: string, reason: string])[] = [
       'ARRING ARSCAN ARSEEK ARSET',
     'Quorate leaves out arrays',
   ],
-  [
-    'XNACK',
-    'in Quorate, each pending entry has a consumer. XCLAIM with TIME 0 and JUSTID lets others claim it at once',
-  ],
-  ['XCFGSET XIDMPRECORD', noDeduplication],
+  ['XIDMPRECORD', 'it is internal to the append-only file of Redis. Use XADD with IDMP'],
   ['HOTKEYS', 'Quorate does not measure the load of single keys. OBJECT FREQ shows how often one is used'],
   ['COMMANDLOG', 'Quorate records only slow commands. Use SLOWLOG'],
   ['CLUSTERSCAN', 'a cursor belongs to one node. Use SCAN at each primary'],

@@ -1,7 +1,15 @@
 /** Converts between the keys of a keyspace and the values of `redis/rdb`. */
-import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+
+import { eachInSteps, filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Group, Part, StreamValue, Value } from '../rdb/index.ts'
-import { consumerField, deliveryField, encodeDelivery, type StreamEntry } from '../structures/index.ts'
+import { withReleased } from '../rdb/index.ts'
+import {
+  consumerField,
+  type Delivery,
+  deliveryField,
+  encodeDelivery,
+  type StreamEntry,
+} from '../structures/index.ts'
 import { inRedisEncoding } from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
 import { pack, saveState, stateOf, unpack } from './stream.ts'
@@ -48,21 +56,23 @@ function* copyStream(keyspace: Keyspace, key: string): Steps<StreamValue> {
   for (const [name, group] of keyspace.groups(key)) {
     const consumers: Group['consumers'][number][] = []
     for (const [consumer, { value, deliveries }] of group.consumers) {
-      const pending = yield* mapInSteps(deliveries, ({ id, atMs, count }) => ({
-        id: showId(id),
-        atMs,
-        count,
-      }))
+      const pending = yield* mapInSteps(deliveries, asPending)
       consumers.push({ name: consumer, seenMs: Number.parseInt(value ?? '0', 10), pending })
       yield
     }
     const { lastId, readCount } = groupState(group)
-    groups.push({ name, lastId: showId(lastId), readCount, consumers })
+    const released = yield* filterInSteps(group.deliveries, ({ release }) => release !== undefined)
+    const all = withReleased(consumers, yield* mapInSteps(released, asPending))
+    groups.push({ name, lastId: showId(lastId), readCount, consumers: all })
     yield
   }
   const { lastId, addedCount, deletedId } = stateOf(keyspace, key)
   const state = { lastId: showId(lastId), addedCount, deletedId: showId(deletedId) }
   return { type: 'stream', count: entries.length, items: unpacked(entries), groups, ...state }
+}
+
+function asPending({ id, atMs, count }: Delivery): Omit<Delivery, 'consumer'> {
+  return { id: showId(id), atMs, count }
 }
 
 function* unpacked(entries: readonly StreamEntry[]): StreamValue['items'] {

@@ -1,4 +1,5 @@
 // The records of all commands, by name.
+
 import { bitCommands } from './bit-commands.ts'
 import { bitFieldCommands } from './bit-field-commands.ts'
 import type { Command } from './command.ts'
@@ -26,8 +27,10 @@ import { streamClaims } from './stream-claims.ts'
 import { streamCommands } from './stream-commands.ts'
 import { streamDeletions } from './stream-deletions.ts'
 import { streamGroupCommands } from './stream-group-commands.ts'
+import { streamIdempotency } from './stream-idempotency.ts'
 import { streamInformation } from './stream-information.ts'
 import { streamReads } from './stream-reads.ts'
+import { streamReleases } from './stream-releases.ts'
 import { stringCommands } from './string-commands.ts'
 import { subsequenceCommands } from './subsequence-commands.ts'
 import { versionCommands } from './version-commands.ts'
@@ -51,6 +54,8 @@ const commands: ReadonlyMap<string, Command> = new Map(
     ...listCommands,
     ...streamCommands,
     ...streamDeletions,
+    ...streamIdempotency,
+    ...streamReleases,
     ...streamReads,
     ...streamGroupCommands,
     ...streamClaims,

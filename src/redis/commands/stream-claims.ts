@@ -14,7 +14,15 @@ import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
 import { findEntry, showEachOnce, showEntry } from './stream.ts'
-import { findGroup, type GroupName, groupState, saveGroup, touchConsumer } from './stream-groups.ts'
+import {
+  findGroup,
+  type GroupName,
+  groupState,
+  noGroup,
+  saveGroup,
+  showDeliveryCount,
+  touchConsumer,
+} from './stream-groups.ts'
 import { firstId, noId, readBound, readId, showId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 
@@ -64,12 +72,13 @@ function* listPending(keyspace: Keyspace, [key = '', group = '', ...args]: reado
   const { nowMs } = keyspace
   // Blocked consumers that claim ask this often, and their group has the index.
   const oldest = found.byTime?.at(0)
-  if (oldest !== undefined && nowMs - oldest.atMs < idleMs) return []
+  if (oldest !== undefined && !isIdle(oldest, nowMs, idleMs)) return []
   for (const one of deliveriesFrom(deliveries, start)) {
     if (shown.length >= count || one.id > end) break
     yield
-    if (nowMs - one.atMs < idleMs) continue
-    shown.push([showId(one.id), one.consumer, Math.max(0, nowMs - one.atMs), one.count])
+    if (!isIdle(one, nowMs, idleMs)) continue
+    const ageMs = one.release === undefined ? Math.max(0, nowMs - one.atMs) : -1
+    shown.push([showId(one.id), one.consumer, ageMs, showDeliveryCount(one.count)])
   }
   return shown
 }
@@ -142,7 +151,7 @@ function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
       if (before !== undefined) keyspace.removeField(key, 'stream', deliveryField(group, id))
       continue
     }
-    if (before === undefined ? !options.isForced : keyspace.nowMs - before.atMs < idleMs) continue
+    if (before === undefined ? !options.isForced : !isIdle(before, keyspace.nowMs, idleMs)) continue
     const count = options.count ?? (before?.count ?? 1) + Number(!options.isOnlyIds)
     deliver(keyspace, name, { id, consumer, atMs: options.atMs, count })
     claimed.push(options.isOnlyIds ? showId(id) : show(entry))
@@ -201,7 +210,8 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   let next = '0-0'
   let attemptsLeft = countMax * attemptsPerClaim
   const at = found.deliveries.countBefore(({ id }) => id < first)
-  for (const { id, atMs, count } of found.deliveries.slice(at, at + attemptsLeft + 1)) {
+  for (const delivery of found.deliveries.slice(at, at + attemptsLeft + 1)) {
+    const { id, count } = delivery
     if (attemptsLeft-- === 0 || claimed.length + deleted.length === countMax) {
       next = showId(id)
       break
@@ -211,7 +221,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     if (entry === undefined) {
       keyspace.removeField(key, 'stream', deliveryField(group, id))
       deleted.push(showId(id))
-    } else if (keyspace.nowMs - atMs >= idleMs) {
+    } else if (isIdle(delivery, keyspace.nowMs, idleMs)) {
       deliver(keyspace, name, { id, consumer, atMs: keyspace.nowMs, count: count + Number(!isOnlyIds) })
       claimed.push(isOnlyIds ? showId(id) : showEntry(entry))
     }
@@ -254,6 +264,6 @@ export function deliver(keyspace: Keyspace, name: GroupName, delivery: Delivery)
   keyspace.setStreamValue(name.key, deliveryField(name.group, delivery.id), encodeDelivery(delivery))
 }
 
-function noGroup({ key, group }: GroupName): Refusal {
-  return { error: `NOGROUP No such key '${key}' or consumer group '${group}'` }
+function isIdle({ atMs, release }: Delivery, nowMs: number, idleMs: number): boolean {
+  return release !== undefined || nowMs - atMs >= idleMs
 }

@@ -7,8 +7,9 @@ import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
 import { entriesIn, pack, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
+import { appendOnce } from './stream-idempotency.ts'
 import { firstId, idOf, nextId, noId, partsOf, readBound, readId, readNumber, showId } from './stream-ids.ts'
-import { readTrimOptions, trim } from './stream-trim.ts'
+import { readTrimOptions, type TrimOptions, trim } from './stream-trim.ts'
 
 const { read, fastRead, update, removal } = presets({ group: 'stream', type: 'stream' })
 
@@ -57,19 +58,30 @@ function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps
   if ('error' in options) return options
   const [id = '', ...fields] = options.rest
   if (id !== '*' && readId(id.replace(/-\*$/, '')) === undefined) return noId
+  const { idempotency } = options
+  if (idempotency !== undefined && id !== '*')
+    return { error: 'ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs' }
   if (fields.length === 0 || fields.length % 2 !== 0) {
     return { error: "ERR wrong number of arguments for 'xadd' command" }
   }
   if (readId(id) === firstId) return { error: 'ERR The ID specified in XADD must be greater than 0-0' }
   if (options.needsStream && keyspace.typeOf(key) === undefined) return null
+  const added = yield* idempotency === undefined
+    ? append(keyspace, key, options)
+    : appendOnce(keyspace, key, { ...idempotency, fields }, () => append(keyspace, key, options))
+  return typeof added === 'object' ? added : showId(added)
+}
+
+/** Returns the id of the new entry. */
+function* append(keyspace: Keyspace, key: string, options: TrimOptions): Steps<string | Refusal> {
   const state = stateOf(keyspace, key)
-  const next = idAfter(state.lastId, id, keyspace.nowMs)
+  const next = idAfter(state.lastId, options.rest[0] ?? '', keyspace.nowMs)
   if (typeof next === 'object') return next
-  const value = pack([`${state.addedCount + 1}`, ...fields])
+  const value = pack(options.rest.with(0, `${state.addedCount + 1}`))
   if (value.length > keyspace.stringSizeMax) return { error: 'ERR Elements are too large to be stored' }
   keyspace.setStreamValue(key, next, value)
   yield* trim(keyspace, key, options)
-  return showId(next)
+  return next
 }
 
 /** The id for a new entry. `arg`: an id, `*`, or milliseconds with `-*`. */

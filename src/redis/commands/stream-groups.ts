@@ -1,5 +1,12 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
-import { consumerField, deliveryField, groupField, type StreamGroup } from '../structures/index.ts'
+import {
+  consumerField,
+  deliveryCountMax,
+  deliveryField,
+  groupField,
+  type StreamGroup,
+} from '../structures/index.ts'
+import type { Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { pack, type StreamState, stateOf, unpack } from './stream.ts'
 import { firstId } from './stream-ids.ts'
@@ -61,7 +68,19 @@ export function* removeGroup(keyspace: Keyspace, name: GroupName): Steps<boolean
     yield* removeConsumer(keyspace, name, consumer)
     yield
   }
+  const released = found.deliveries.slice(0, found.deliveries.count)
+  yield* eachInSteps(released, ({ id }) =>
+    keyspace.removeField(name.key, 'stream', deliveryField(name.group, id)),
+  )
   return keyspace.removeField(name.key, 'stream', groupField(name.group))
+}
+
+export function showDeliveryCount(count: number): number | bigint {
+  return count < deliveryCountMax ? count : 2n ** 63n - 1n
+}
+
+export function noGroup({ key, group }: GroupName): Refusal {
+  return { error: `NOGROUP No such key '${key}' or consumer group '${group}'` }
 }
 
 /** A stream's state with its length and first id. */

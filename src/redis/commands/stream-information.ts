@@ -6,7 +6,8 @@ import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { entriesIn, showEntry } from './stream.ts'
 import { noGroupFor } from './stream-group-commands.ts'
-import { countsOf, findGroup, groupState, lagOf } from './stream-groups.ts'
+import { countsOf, findGroup, groupState, lagOf, showDeliveryCount } from './stream-groups.ts'
+import { describeIdempotency } from './stream-idempotency.ts'
 import { firstId, lastId, showId } from './stream-ids.ts'
 import { type SubcommandRow, withHelp } from './subcommands.ts'
 
@@ -80,6 +81,7 @@ function headOf(keyspace: Keyspace, key: string): readonly Reply[] {
     ...['max-deleted-entry-id', showId(stream.deletedId)],
     ...['entries-added', stream.addedCount],
     ...['recorded-first-entry-id', showId(stream.firstEntry)],
+    ...describeIdempotency(keyspace, key),
   ]
 }
 
@@ -122,7 +124,7 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
     const state = groupState(group)
     const pending = yield* mapInSteps(
       group.deliveries.slice(0, countMax),
-      ({ id, consumer, atMs, count }) => [showId(id), consumer, atMs, count],
+      ({ id, consumer, atMs, count }) => [showId(id), consumer, atMs, showDeliveryCount(count)],
     )
     const consumers = yield* mapInSteps(yield* consumersOf(group), ([consumer, { value, deliveries }]) => ({
       map: [
@@ -130,7 +132,12 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
         ...['seen-time', Number(value)],
         ...['active-time', Number(value)],
         ...['pel-count', deliveries.count],
-        ...['pending', deliveries.slice(0, countMax).map(({ id, atMs, count }) => [showId(id), atMs, count])],
+        ...[
+          'pending',
+          deliveries
+            .slice(0, countMax)
+            .map(({ id, atMs, count }) => [showId(id), atMs, showDeliveryCount(count)]),
+        ],
       ],
     }))
     groups.push({

@@ -14,6 +14,7 @@ import {
   type GroupName,
   groupState,
   saveGroup,
+  showDeliveryCount,
   touchConsumer,
 } from './stream-groups.ts'
 import { firstId, lastId, nextId, noId, readId, showId } from './stream-ids.ts'
@@ -144,7 +145,7 @@ function* readForGroup(
   const claims = yield* claimIdle(keyspace, name, { consumer, idleMs, countMax })
   const claimed = yield* mapInSteps(
     claims,
-    (claim): Reply => [...show(claim.entry), claim.idleMs, claim.count],
+    (claim): Reply => [...show(claim.entry), claim.idleMs, showDeliveryCount(claim.count)],
   )
   if (claimed.length === countMax) return claimed
   const rest = { ...request, countMax: countMax - claimed.length }

@@ -1,9 +1,9 @@
 import type { Steps } from '../../base/util/index.ts'
 import { errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
-import { noDeduplication } from './left-out.ts'
 import { parseIndex } from './numbers.ts'
 import { removeEntries } from './stream.ts'
+import { type Idempotency, readIdempotency } from './stream-idempotency.ts'
 import { noId, readId } from './stream-ids.ts'
 import {
   isPending,
@@ -21,6 +21,7 @@ export interface TrimOptions {
   readonly isApproximate: boolean
   readonly limit: number
   readonly policy: ReferencePolicy
+  readonly idempotency: Idempotency | undefined
   /** NOMKSTREAM. */
   readonly needsStream: boolean
   /** The arguments after these options. */
@@ -40,6 +41,7 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
   let [keep, limit]: [TrimOptions['keep'], number | undefined] = [undefined, undefined]
   let [isApproximate, needsStream] = [false, false]
   let policy: ReferencePolicy | undefined
+  let idempotency: Idempotency | undefined
   let at = 0
   for (; at < args.length; at++) {
     const option = (args[at] as string).toUpperCase()
@@ -58,7 +60,12 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
     } else if (isReferencePolicy(option) && policy === undefined) {
       policy = option
     } else if ((option === 'IDMP' || option === 'IDMPAUTO') && command === 'XADD') {
-      return { error: `ERR ${option} is refused: ${noDeduplication}` }
+      if (idempotency !== undefined)
+        return { error: 'ERR syntax error, IDMP/IDMPAUTO specified multiple times' }
+      const found = readIdempotency(option, args[at + 1], args[at + 2])
+      if ('error' in found) return found
+      idempotency = found
+      at += option === 'IDMP' ? 2 : 1
     } else if (option === 'NOMKSTREAM' && command === 'XADD') needsStream = true
     else if (command === 'XADD') break
     else return errors.syntax
@@ -70,6 +77,7 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
     isApproximate,
     limit: limit || limitDefault,
     policy: policy ?? 'KEEPREF',
+    idempotency,
     needsStream,
     rest: args.slice(at),
   }

@@ -9,6 +9,7 @@ import {
   type ScoreOrder,
   type StreamEntries,
   type StreamGroup,
+  type StreamProducers,
   type TypeName,
 } from '../structures/index.ts'
 import { HashRegisters } from './hash-registers.ts'
@@ -226,6 +227,11 @@ export class CrdtKey {
   get entries(): StreamEntries {
     const registers = this.#parts?.get('stream')?.registers
     return registers instanceof StreamRegisters ? registers.entries : orderEntries()
+  }
+
+  get producers(): StreamProducers | undefined {
+    const registers = this.#parts?.get('stream')?.registers
+    return registers instanceof StreamRegisters ? registers.producers : undefined
   }
 
   /** A live view of the stream's consumer groups. */

@@ -1,11 +1,13 @@
 import { StringMap } from '../../base/util/index.ts'
 import {
   isEntryField,
+  isProductionField,
   type Order,
   orderEntries,
   type StreamEntry,
   type StreamGroup,
   StreamGroups,
+  StreamProducers,
 } from '../structures/index.ts'
 import { emptyRegister, hasValue } from './register.ts'
 import { type StringRegister, stringOf } from './string.ts'
@@ -27,6 +29,8 @@ class Entry implements StreamEntry {
 /** The registers of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
 export class StreamRegisters implements Iterable<[string, StringRegister]> {
   readonly entries: Order<Entry> = orderEntries()
+  /** Undefined until the first idempotent XADD. */
+  producers: StreamProducers | undefined
   readonly #groups = new StreamGroups()
   /** All but the entries that exist. */
   readonly #others = new StringMap<StringRegister>()
@@ -48,6 +52,8 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
     if (isEntryField(field) && hasValue(register)) this.entries.add(new Entry(field, register))
     else {
       this.#others.set(field, register)
+      if (isProductionField(field)) this.producers ??= new StreamProducers()
+      this.producers?.set(field, stringOf(register))
       this.#groups.set(field, stringOf(register))
     }
   }

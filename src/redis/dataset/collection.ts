@@ -4,6 +4,7 @@ import {
   type HashOrder,
   hashed,
   isEntryField,
+  isProductionField,
   type Order,
   orderByHash,
   orderByScore,
@@ -12,6 +13,7 @@ import {
   type ScoreOrder,
   type StreamEntry,
   StreamGroups,
+  StreamProducers,
 } from '../structures/index.ts'
 import type { Scalar } from './effects.ts'
 import { List } from './list.ts'
@@ -181,7 +183,9 @@ class Scores implements Items {
 export class Stream implements Items {
   readonly entries: Order<StreamEntry> = orderEntries()
   readonly groups: StreamGroups = new StreamGroups()
-  /** The fields of the stream itself and of its groups. */
+  /** Undefined until the first idempotent XADD. */
+  producers: StreamProducers | undefined
+  /** The fields of the stream itself, its groups and its producers. */
   readonly #others = new Fields()
 
   get count(): number {
@@ -194,6 +198,8 @@ export class Stream implements Items {
 
   put(field: string, value: string | undefined): string | undefined {
     if (!isEntryField(field)) {
+      if (isProductionField(field)) this.producers ??= new StreamProducers()
+      this.producers?.set(field, value)
       this.groups.set(field, value)
       return this.#others.put(field, value)
     }

@@ -25,6 +25,7 @@ import {
   type ScoreOrder,
   type StreamEntries,
   type StreamGroup,
+  type StreamProducers,
   spread,
   type TypeName,
 } from '../structures/index.ts'
@@ -439,6 +440,10 @@ export class DatasetKeyspace implements Keyspace {
 
   groups(key: string): ReadonlyMap<string, StreamGroup> {
     return this.#stream(key)?.groups.byName ?? new Map()
+  }
+
+  producers(key: string): StreamProducers | undefined {
+    return this.#stream(key)?.producers
   }
 
   streamValue(key: string, field: string): string | undefined {

@@ -128,3 +128,16 @@ export function damaged(problem: string): QuorateError {
 export function unsupported(problem: string): QuorateError {
   return new QuorateError('format-unsupported', problem)
 }
+
+/** In the format of Redis 7, each pending entry has a consumer. Those that XNACK has released go to the one without a name. */
+export function withReleased(
+  consumers: readonly Consumer[],
+  released: readonly Pending[],
+): readonly Consumer[] {
+  if (released.length === 0) return consumers
+  const nameless = consumers.find(({ name }) => name === '') ?? { name: '', seenMs: 0, pending: [] }
+  return [
+    ...consumers.filter((one) => one !== nameless),
+    { ...nameless, pending: nameless.pending.concat(released) },
+  ]
+}

@@ -17,6 +17,7 @@
  * Sources: rdb.h, rdb.c and cluster.c of Redis 7.4; files of Redis 6.2 to 8.8 and Valkey 9.1.
  */
 export type { Group, Part, StreamValue, Value } from './format.ts'
+export { withReleased } from './format.ts'
 export { Input } from './input.ts'
 export { dumpLibraries, dumpValue, openPayload, type Payload, readLibraries, readPayload } from './payload.ts'
 export { type FileItem, isRdbFile, readFile } from './read-file.ts'

@@ -9,7 +9,7 @@
  * Brackets have the first version with these items.
  */
 import { type Steps, StringSet } from '../../base/util/index.ts'
-import { type Consumer, damaged, type Emit, type Entry, type Pending, unsupported } from './format.ts'
+import { type Consumer, damaged, type Emit, type Entry, type Pending, withReleased } from './format.ts'
 import { type Input, viewOf } from './input.ts'
 import { type Items, listpackItems, nextInteger, nextOf } from './packed.ts'
 
@@ -103,13 +103,13 @@ function* entriesOf(
   expect(liveCount === 0)
 }
 
-/** Each pending entry of the group must belong to exactly one consumer. */
+/** Each pending entry of the group must belong to exactly one consumer, or be released. */
 function* readConsumers(input: Input, version: number): Steps<readonly Consumer[]> {
   const unowned = new Map<string, Pending>()
   for (let left = yield* input.length(); left > 0; left--) {
     const id = showId(idIn(yield* input.raw(16)))
     expect(!unowned.has(id))
-    unowned.set(id, { id, atMs: clamp(yield* input.time()), count: clamp(yield* input.length()) })
+    unowned.set(id, { id, atMs: clamp(yield* input.time()), count: Math.min(yield* input.length(), 2 ** 63) })
     yield
   }
   const consumers: Consumer[] = []
@@ -117,24 +117,27 @@ function* readConsumers(input: Input, version: number): Steps<readonly Consumer[
   for (let left = yield* input.length(); left > 0; left--) {
     const [name, seenMs] = [yield* readNewName(input, names), clamp(yield* input.time())]
     if (version >= 3) yield* input.time()
-    const pending: Pending[] = []
-    for (let idsLeft = yield* input.length(); idsLeft > 0; idsLeft--) {
-      const found = unowned.get(showId(idIn(yield* input.raw(16))))
-      expect(found !== undefined)
-      unowned.delete(found.id)
-      pending.push(found)
-      yield
-    }
-    consumers.push({ name, seenMs, pending })
+    consumers.push({ name, seenMs, pending: yield* takePending(input, unowned) })
     yield
   }
-  if (version >= 5 && (yield* input.length()) > 0)
-    throw unsupported('its stream has entries that XNACK has released; claim or acknowledge them first')
+  const released = version >= 5 ? yield* takePending(input, unowned) : []
   expect(unowned.size === 0)
-  return consumers
+  return withReleased(consumers, released)
 }
 
-/** The state of XADD IDMP, an option that Quorate lacks: two settings, the producers with their ids, and two counters. */
+function* takePending(input: Input, unowned: Map<string, Pending>): Steps<readonly Pending[]> {
+  const pending: Pending[] = []
+  for (let idsLeft = yield* input.length(); idsLeft > 0; idsLeft--) {
+    const found = unowned.get(showId(idIn(yield* input.raw(16))))
+    expect(found !== undefined)
+    unowned.delete(found.id)
+    pending.push(found)
+    yield
+  }
+  return pending
+}
+
+/** The state of XADD IDMP, which is not copied: two settings, the producers with their ids, and two counters. */
 function* skipProducers(input: Input): Steps<void> {
   yield* readId(input)
   for (let left = yield* input.length(); left > 0; left--) {

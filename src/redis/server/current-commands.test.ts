@@ -81,12 +81,10 @@ test('what is left out gets an error with the reason, and COMMAND does not have 
     'json.set a $ 1': /^-ERR unknown command 'json.set': .* modules/,
     'VADD a VALUES 1 1 b': /vector sets/,
     'ARSET a 0 b': /arrays/,
-    'XNACK a g FAIL IDS 1 1': /XCLAIM/,
-    'XADD a IDMP p 1 * f v': /^-ERR IDMP is refused: .* explicit id/,
     'COMMANDLOG LEN slow': /SLOWLOG/,
     'CLIENT CAPA redirect': /^-ERR unknown subcommand 'CAPA': every node/,
     'EVAL "return redis.call(unpack(ARGV))" 0 BF.ADD a 1': /from script: .* modules/,
   }
   for (const [line, error] of Object.entries(errors)) assert.match(await client.run(line), error)
-  assert.equal(await client.run('COMMAND INFO xnack', 'DBSIZE'), '*1 $-1 :0')
+  assert.equal(await client.run('COMMAND INFO vadd', 'DBSIZE'), '*1 $-1 :0')
 })

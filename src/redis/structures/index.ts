@@ -1,8 +1,8 @@
 /**
  * structures: the data structures that the always-writable and the consistent databases share. Pure.
  *
- * Files in reading order: `values`, `hash`, `slot`, `order` with its uses `score-order`, `hash-order`, `stream-entries` and
- * `stream-groups`, then `list-positions`.
+ * Files in reading order: `values`, `hash`, `slot`, `order` with its uses `score-order`, `hash-order`, `stream-entries`,
+ * `stream-groups` and `stream-producers`, then `list-positions`.
  */
 
 export { finish, hashOfString, mixNumber, mixString, seededHashOf } from './hash.ts'
@@ -16,6 +16,7 @@ export {
   consumerField,
   type Delivery,
   deliveriesByTime,
+  deliveryCountMax,
   deliveryField,
   encodeDelivery,
   groupField,
@@ -23,4 +24,11 @@ export {
   type StreamGroup,
   StreamGroups,
 } from './stream-groups.ts'
+export {
+  encodeProduction,
+  isProductionField,
+  type Production,
+  productionField,
+  StreamProducers,
+} from './stream-producers.ts'
 export { parseDigits, parseInteger, parseSmallInteger, type TypeName } from './values.ts'

@@ -9,7 +9,12 @@ export interface Delivery {
   /** The last delivery, in Unix milliseconds. */
   readonly atMs: number
   readonly count: number
+  /** Set after XNACK, and rises with each release of the group. The entry then has no consumer, and the time 0. */
+  readonly release?: number | undefined
 }
+
+/** The greatest number of 16 digits that a double holds. It stands for the greatest count of Redis. */
+export const deliveryCountMax = 9_999_999_999_999_998
 
 /** By their ids. */
 export type Deliveries = Order<Delivery>
@@ -22,6 +27,8 @@ export interface StreamConsumer {
 
 export interface StreamGroup extends StreamConsumer {
   readonly consumers: ReadonlyMap<string, StreamConsumer>
+  /** No entry has a greater `release`. */
+  readonly lastRelease: number
   /** See `deliveriesByTime`. */
   byTime?: Order<Delivery>
 }
@@ -33,6 +40,7 @@ interface OwnConsumer {
 
 interface OwnGroup extends OwnConsumer {
   readonly consumers: Map<string, OwnConsumer>
+  lastRelease: number
   byTime?: Order<Delivery>
 }
 
@@ -52,14 +60,23 @@ export function deliveryField(group: string, id: string): string {
   return `D${id}${group}`
 }
 
-export function encodeDelivery({ atMs, count, consumer }: Omit<Delivery, 'id'>): string {
-  return `${atMs} ${count} ${consumer}`
+export function encodeDelivery({ atMs, count, consumer, release }: Omit<Delivery, 'id'>): string {
+  // An older build takes a release for a time long ago, so its consumers can claim the entry too.
+  return `${release === undefined ? atMs : `0${release}`} ${Math.min(count, deliveryCountMax)} ${consumer}`
+}
+
+function decodeDelivery(id: string, value = ''): Delivery | undefined {
+  const [start, time = '', count] = deliveryValueStart.exec(value) ?? []
+  if (start === undefined) return undefined
+  const release = time.length > 1 && time.startsWith('0') ? Number(time) : undefined
+  const atMs = release === undefined ? Number(time) : 0
+  return { id, consumer: value.slice(start.length), atMs, count: Number(count), release }
 }
 
 /** The oldest first. Few groups need this index, so it is built on its first use. */
 export function* deliveriesByTime(group: StreamGroup): Steps<Iterable<Delivery>> {
   if (group.byTime !== undefined) return group.byTime
-  const order = new Order<Delivery>((one, other) => one.atMs - other.atMs || compareIds(one, other), [])
+  const order = new Order<Delivery>(compareTimes, [])
   yield* eachInSteps(group.deliveries, (delivery) => order.add(delivery))
   group.byTime = order
   return order
@@ -92,7 +109,7 @@ export class StreamGroups {
   }
 
   #change(name: string, change: (group: OwnGroup) => void): void {
-    const group = this.#groups.get(name) ?? { ...newConsumer(), consumers: new Map() }
+    const group = this.#groups.get(name) ?? { ...newConsumer(), consumers: new Map(), lastRelease: 0 }
     this.#groups.set(name, group)
     change(group)
     if (group.consumers.size === 0) pruneIfEmpty(this.#groups, name, group)
@@ -108,16 +125,18 @@ function setDelivery(group: OwnGroup, id: string, value: string | undefined): vo
   if (before !== undefined) {
     group.deliveries.remove(before)
     group.byTime?.remove(before)
+  }
+  if (before !== undefined && before.release === undefined) {
     const consumer = consumerOf(group, before.consumer)
     consumer.deliveries.remove(before)
     pruneIfEmpty(group.consumers, before.consumer, consumer)
   }
-  const [start, atMs, count] = deliveryValueStart.exec(value ?? '') ?? []
-  if (value === undefined || start === undefined) return
-  const delivery = { id, consumer: value.slice(start.length), atMs: Number(atMs), count: Number(count) }
+  const delivery = decodeDelivery(id, value)
+  if (delivery === undefined) return
   group.deliveries.add(delivery)
   group.byTime?.add(delivery)
-  consumerOf(group, delivery.consumer).deliveries.add(delivery)
+  if (delivery.release === undefined) consumerOf(group, delivery.consumer).deliveries.add(delivery)
+  else group.lastRelease = Math.max(group.lastRelease, delivery.release)
 }
 
 function consumerOf({ consumers }: OwnGroup, name: string): OwnConsumer {
@@ -128,6 +147,11 @@ function consumerOf({ consumers }: OwnGroup, name: string): OwnConsumer {
 
 function newConsumer(): OwnConsumer {
   return { value: undefined, deliveries: new Order<Delivery>(compareIds, []) }
+}
+
+function compareTimes(one: Delivery, other: Delivery): number {
+  const last = Number.MAX_SAFE_INTEGER
+  return (one.release ?? last) - (other.release ?? last) || one.atMs - other.atMs || compareIds(one, other)
 }
 
 function compareIds(one: Delivery, other: Delivery): number {

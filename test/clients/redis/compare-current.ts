@@ -35,7 +35,7 @@ const comparisons: readonly Comparison[] = [
     product: 'redis-8.8',
     variable: 'REDIS_SERVER',
     subjects: ['strings', 'counters', 'hashes', 'sortedSets', 'streams'],
-    commands: 'DELEX DIGEST HGETDEL HGETEX HSETEX INCREX MSETEX XACKDEL XDELEX ZRANK ZREVRANK',
+    commands: 'DELEX DIGEST HGETDEL HGETEX HSETEX INCREX MSETEX XACKDEL XCFGSET XDELEX XNACK ZRANK ZREVRANK',
   },
   { product: 'valkey-9.1', variable: 'VALKEY_SERVER', subjects: ['valkey'], commands: 'DELIFEQ' },
 ]
