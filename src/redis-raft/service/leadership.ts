@@ -14,10 +14,10 @@ import { type Reply, sizeOfReply } from '../../redis/codec/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import {
   type Batch,
-  replyBeforeTurn,
   isReady,
   type RedisServer,
   type Replies,
+  replyBeforeTurn,
   type ServerState,
   type StandIn,
   type Work,
@@ -224,7 +224,9 @@ export class Leadership implements Speculation {
 
   #execute<Result>(execution: Execution<Result>, done: Attempted<Result>): void {
     const { call, rollCall } = execution
-    const early = call.isInternal ? undefined : replyBeforeTurn(execution.standIn.client, call.batches[0] as Batch)
+    const early = call.isInternal
+      ? undefined
+      : replyBeforeTurn(execution.standIn.client, call.batches[0] as Batch)
     if (early !== undefined) {
       done(finish(execution.conclude([early], false)))
       return

@@ -2,7 +2,7 @@
 //
 // A script cannot pause, but it can be undone. So it runs in attempts of growing length, and the node reads requests between
 // them. Scripts that can pause would have to be generators, which are much slower.
-import { notBusy } from './script-cache-commands.ts'
+
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { attemptTimes } from '../scripting/index.ts'
@@ -10,6 +10,7 @@ import type { Client } from './client.ts'
 import { notAllowed } from './errors.ts'
 import { observed, rejected } from './observation.ts'
 import type { Request } from './request.ts'
+import { notBusy } from './script-cache-commands.ts'
 import { type Batch, ok } from './store.ts'
 
 /** A script or function between two attempts. */

@@ -39,7 +39,7 @@
  */
 export { waitMsMax } from './blocking-commands.ts'
 
-export { replyBeforeTurn, inAttempts, runsInAttempts } from './busy-script.ts'
+export { inAttempts, replyBeforeTurn, runsInAttempts } from './busy-script.ts'
 export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from './channels.ts'
 export type { Client, ConsistentDatabases, Frozen, ServerState } from './client.ts'
 export { KeyCount } from './counts.ts'
