@@ -6,7 +6,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { attemptTimes } from '../scripting/index.ts'
-import type { Client } from './client.ts'
+import type { Client, EarlyReplier } from './client.ts'
 import { notAllowed } from './errors.ts'
 import { observed, rejected } from './observation.ts'
 import type { Request } from './request.ts'
@@ -14,7 +14,7 @@ import { notBusy } from './script-cache-commands.ts'
 import { type Batch, ok } from './store.ts'
 
 /** A script or function between two attempts. */
-export class BusyScript {
+class BusyScript implements EarlyReplier {
   /** The reply of the script, once it is killed. */
   killed: Reply | undefined
   readonly #user: string | undefined
@@ -77,7 +77,7 @@ function refuse(client: Client, request: Request, refusal: Reply): Reply {
 }
 
 /** The script that has paused the Redis clients of this node. */
-export function busyScriptOf({ server: { turns } }: Client): BusyScript | undefined {
+export function busyScriptOf({ server: { turns } }: Client): EarlyReplier | undefined {
   return turns.pausedFor instanceof BusyScript ? turns.pausedFor : undefined
 }
 

@@ -6,9 +6,9 @@ import { mayGrow, type Watch } from '../commands/index.ts'
 import type { FrozenDataset } from '../dataset/index.ts'
 import { systemDatabase } from '../dataset/index.ts'
 import type { Scripts } from '../scripting/index.ts'
+import type { SentinelView } from '../sentinel/index.ts'
 import type { Endpoint } from '../slots/index.ts'
 import type { Blocking } from './blocking.ts'
-import type { BusyScript } from './busy-script.ts'
 import { type Channels, type Message, type Subscriber, Subscriptions } from './channels.ts'
 import { ClientStatus, type LinkDescription } from './client-status.ts'
 import type { CommandInfo } from './command-table.ts'
@@ -17,7 +17,6 @@ import type { Login } from './login.ts'
 import type { TargetOptions } from './migrate-target.ts'
 import type { Publisher } from './publisher.ts'
 import { Request } from './request.ts'
-import type { Sentinel } from './sentinel-port.ts'
 import type { Sharding } from './sharding.ts'
 import type { ConsistentBackend, ConsistentStore, Database, Peers, SideSession, SlotKeys } from './store.ts'
 import type { Tracking } from './tracking.ts'
@@ -44,6 +43,13 @@ export interface ConsistentDatabases {
     requests: readonly (readonly string[])[],
     isTransaction?: boolean,
   ): Promise<readonly Reply[]>
+}
+
+/** This node's knowledge of the master. */
+export interface Sentinel {
+  readonly view: SentinelView
+  /** The view of this moment. During an election, it is the one after it. */
+  settled(): SentinelView | Promise<SentinelView>
 }
 
 /** The state that all clients of a node share. Connections have one on database 0, stand-ins one on the consistent databases. */
@@ -88,6 +94,11 @@ export interface ServerState {
   memory(): { readonly usedBytes: number; readonly residentBytes: number }
 }
 
+/** What answers requests before their turn. Undefined: the request must wait. */
+export interface EarlyReplier {
+  replyTo(client: Client, request: Request): Reply | undefined
+}
+
 /** The connection of a client, as commands see it. */
 export interface Link {
   readonly id: number
@@ -102,7 +113,7 @@ export interface Link {
   /** Sends bytes as fast as the client reads them. If they fail, it closes. Only a connection has it. */
   stream?(chunks: AsyncIterable<string>): Promise<void>
   /** Replies to the requests that wait for their turn, as far as the script lets it. Only a connection has it. */
-  replyDuring?(script: BusyScript): void
+  replyDuring?(script: EarlyReplier): void
   /** The node of a stand-in's client. */
   readonly node?: NodeId
   /** That node is out of reach, so an element that it pops would be lost. */

@@ -3,8 +3,8 @@ import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/ind
 import { countError } from '../admin/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
 import { stringSizeMax } from '../commands/index.ts'
-import { type BusyScript, busyScriptOf } from './busy-script.ts'
-import { Client, type Link, type ServerState } from './client.ts'
+import { busyScriptOf } from './busy-script.ts'
+import { Client, type EarlyReplier, type Link, type ServerState } from './client.ts'
 import type { LinkDescription } from './client-status.ts'
 import type { RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
@@ -216,7 +216,7 @@ export class ClientConnection {
     else this.measure()
   }
 
-  #replyDuring(script: BusyScript): void {
+  #replyDuring(script: EarlyReplier): void {
     const isNext = this.#turns.isWaiting(this.#task) && this.#session.pipeline.isEmpty
     if (!isNext || this.#isClosed || this.client.login.isMissing) return
     this.#reader.limits = limits

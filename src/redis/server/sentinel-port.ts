@@ -1,18 +1,11 @@
 // The commands at the Sentinel port. Its server has no data, and channels of its own.
 import type { Reply } from '../codec/index.ts'
 import { type SentinelView, sentinelReply } from '../sentinel/index.ts'
-import type { Client } from './client.ts'
+import type { Client, Sentinel } from './client.ts'
 import { noLogin } from './errors.ts'
 import type { RedisAccess } from './login.ts'
 import type { Request } from './request.ts'
 import type { Replies } from './store.ts'
-
-/** This node's knowledge of the master. */
-export interface Sentinel {
-  readonly view: SentinelView
-  /** The view of this moment. During an election, it is the one after it. */
-  settled(): SentinelView | Promise<SentinelView>
-}
 
 /** They work as at the other ports. */
 const ordinary: ReadonlySet<string> = new Set([

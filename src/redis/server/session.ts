@@ -1,8 +1,7 @@
 import { assert, finish, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { BusyScript } from './busy-script.ts'
-import type { Client } from './client.ts'
+import type { Client, EarlyReplier } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
 import { needsLease } from './lease-checks.ts'
@@ -84,7 +83,7 @@ export class Session {
   }
 
   /** The reply to a request that need not wait for its turn behind a script. */
-  replyDuring(script: BusyScript, request: Request): Reply | undefined {
+  replyDuring(script: EarlyReplier, request: Request): Reply | undefined {
     const { login, status } = this.client
     if (this.#transaction !== undefined || status.mutedCount > 0 || request.args.length > checkedAtOnceMax)
       return undefined
