@@ -10,7 +10,13 @@ const keys = Array.from({ length: 40 }, (_, at) => `key${at}`)
 
 /** No node hears an entry of another. */
 function silenceGossip(t: TestContext): void {
-  t.mock.method(GossipMember.prototype, 'tell', () => undefined)
+  const own = new Map<GossipMember, Record<string, string>>()
+  t.mock.method(GossipMember.prototype, 'tell', function (this: GossipMember, name: string, value: string) {
+    own.set(this, { ...own.get(this), [name]: value })
+  })
+  t.mock.method(GossipMember.prototype, 'told', function (this: GossipMember, name: string) {
+    return own.get(this)?.[name]
+  })
 }
 
 /** It does not wait until the nodes agree. */
