@@ -50,21 +50,26 @@ export function finish<Result>(work: Result | Steps<Result>): Result {
   }
 }
 
+function endsStep(count: number, item: unknown): boolean {
+  return count % itemsPerStep === 0 || (typeof item === 'string' && item.length > shortStringSizeMax)
+}
+
 /** Visits the items until `visit` returns true. Returns whether it did. */
 export function* someInSteps<Item>(items: Iterable<Item>, visit: (item: Item) => boolean): Steps<boolean> {
   let count = 0
   for (const item of items) {
     if (visit(item)) return true
-    if (++count % itemsPerStep === 0 || (typeof item === 'string' && item.length > shortStringSizeMax)) yield
+    if (endsStep(++count, item)) yield
   }
   return false
 }
 
 export function* eachInSteps<Item>(items: Iterable<Item>, visit: (item: Item) => unknown): Steps<void> {
-  yield* someInSteps(items, (item) => {
+  let count = 0
+  for (const item of items) {
     visit(item)
-    return false
-  })
+    if (endsStep(++count, item)) yield
+  }
 }
 
 export function* mapInSteps<Item, Result>(

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/util/index.ts'
+import { afterSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
 import { adds, addsEntry, hasResult } from './event-rules.ts'
@@ -53,10 +53,11 @@ export const streamCommands: Readonly<Record<string, Command>> = {
   },
 }
 
-function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps<Reply> {
-  const options = readTrimOptions(args, 'XADD')
+function add(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+  const key = args[0] ?? ''
+  const options = readTrimOptions(args.slice(1), 'XADD')
   if ('error' in options) return options
-  const [id = '', ...fields] = options.rest
+  const [id = '', fields] = [options.rest[0], options.rest.slice(1)]
   if (id !== '*' && readId(id.replace(/-\*$/, '')) === undefined) return noId
   const { idempotency } = options
   if (idempotency !== undefined && id !== '*')
@@ -64,24 +65,27 @@ function* add(keyspace: Keyspace, [key = '', ...args]: readonly string[]): Steps
   if (fields.length === 0 || fields.length % 2 !== 0) {
     return { error: "ERR wrong number of arguments for 'xadd' command" }
   }
-  if (readId(id) === firstId) return { error: 'ERR The ID specified in XADD must be greater than 0-0' }
+  if (id !== '*' && readId(id) === firstId)
+    return { error: 'ERR The ID specified in XADD must be greater than 0-0' }
   if (options.needsStream && keyspace.typeOf(key) === undefined) return null
-  const added = yield* idempotency === undefined
-    ? append(keyspace, key, options)
-    : appendOnce(keyspace, key, { ...idempotency, fields }, () => append(keyspace, key, options))
-  return typeof added === 'object' ? added : showId(added)
+  const added =
+    idempotency === undefined
+      ? append(keyspace, key, options)
+      : appendOnce(keyspace, key, { ...idempotency, fields }, () => append(keyspace, key, options))
+  return afterSteps<string | Refusal, Reply>(added, (result) =>
+    typeof result === 'object' ? result : showId(result),
+  )
 }
 
 /** Returns the id of the new entry. */
-function* append(keyspace: Keyspace, key: string, options: TrimOptions): Steps<string | Refusal> {
+function append(keyspace: Keyspace, key: string, options: TrimOptions): string | Refusal | Steps<string> {
   const state = stateOf(keyspace, key)
   const next = idAfter(state.lastId, options.rest[0] ?? '', keyspace.nowMs)
   if (typeof next === 'object') return next
   const value = pack(options.rest.with(0, `${state.addedCount + 1}`))
   if (value.length > keyspace.stringSizeMax) return { error: 'ERR Elements are too large to be stored' }
   keyspace.setStreamValue(key, next, value)
-  yield* trim(keyspace, key, options)
-  return next
+  return afterSteps(trim(keyspace, key, options), () => next)
 }
 
 /** The id for a new entry. `arg`: an id, `*`, or milliseconds with `-*`. */

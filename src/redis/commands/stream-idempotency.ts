@@ -1,5 +1,5 @@
 // XADD with IDMP or IDMPAUTO: a stream remembers the last ids of each producer, and a retry gets the entry of the first try.
-import { eachInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/util/index.ts'
+import { eachInSteps, mapInSteps, type Steps, sortInSteps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { encodeProduction, type Production, productionField } from '../structures/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
@@ -61,7 +61,7 @@ export function* appendOnce(
   keyspace: Keyspace,
   key: string,
   { producer, idempotentId, fields }: Idempotency & { readonly fields: readonly string[] },
-  append: () => Steps<string | Refusal>,
+  append: () => string | Refusal | Steps<string>,
 ): Steps<string | Refusal> {
   const field = productionField(producer, idempotentId ?? (yield* digestOf(fields)))
   const state = stateOf(keyspace, key)
@@ -71,7 +71,7 @@ export function* appendOnce(
     saveState(keyspace, key, { ...state, duplicateCount: state.duplicateCount + 1 })
     return known.id
   }
-  const id = yield* append()
+  const id = yield* stepsOf<string | Refusal>(append())
   if (typeof id === 'object') return id
   const sequence = state.addedCount + 1
   saveState(keyspace, key, { ...state, addedCount: sequence })

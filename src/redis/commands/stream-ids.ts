@@ -28,7 +28,8 @@ export function partsOf(id: string): Parts {
 
 /** The form that clients use. */
 export function showId(id: string): string {
-  return partsOf(id).join('-')
+  const [ms, number] = partsOf(id)
+  return `${ms}-${number}`
 }
 
 /** `missing`: the second number of an id that has only the first. Undefined if the string is no id. */
@@ -52,7 +53,8 @@ export function readNumber(text = 'x'): string | undefined {
 /** The next id, or undefined after the last one. */
 export function nextId(id: string): string | undefined {
   const [ms, number] = partsOf(id)
-  if (number !== largest) return idOf([ms, `${BigInt(number) + 1n}`])
+  if (number !== largest)
+    return idOf([ms, `${number.length < 16 ? Number(number) + 1 : BigInt(number) + 1n}`])
   return ms === largest ? undefined : idOf([`${BigInt(ms) + 1n}`, '0'])
 }
 

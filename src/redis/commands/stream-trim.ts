@@ -43,13 +43,13 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
   let policy: ReferencePolicy | undefined
   let idempotency: Idempotency | undefined
   let at = 0
-  for (; at < args.length; at++) {
+  for (; at < args.length && (args[at] !== '*' || command !== 'XADD'); at++) {
     const option = (args[at] as string).toUpperCase()
     const hasValue = at + 1 < args.length
     if ((option === 'MAXLEN' || option === 'MINID') && hasValue) {
       if (keep !== undefined) return { error: both }
       isApproximate = args[at + 1] === '~'
-      if (/^[~=]$/.test(args[at + 1] as string) && at + 2 < args.length) at++
+      if ((isApproximate || args[at + 1] === '=') && at + 2 < args.length) at++
       const found = option === 'MAXLEN' ? readCount(args[++at], option) : (readId(args[++at] ?? '') ?? noId)
       if (typeof found === 'object') return found
       keep = found
@@ -90,11 +90,11 @@ function readCount(arg = '', option: string): number | Refusal {
 }
 
 /** Removes the oldest entries, and returns how many. */
-export function* trim(
+export function trim(
   keyspace: Keyspace,
   key: string,
   { keep, isApproximate, limit, policy }: TrimOptions,
-): Steps<number> {
+): number | Steps<number> {
   if (keep === undefined) return 0
   const entries = keyspace.entries(key)
   const surplus =
@@ -104,6 +104,16 @@ export function* trim(
   if (count === 0) return 0
   // An exact MAXLEN takes later entries in place of those that must stay.
   const end = typeof keep === 'number' && !isApproximate ? entries.count : surplus
+  return removeOldest(keyspace, key, policy, { count, end })
+}
+
+function* removeOldest(
+  keyspace: Keyspace,
+  key: string,
+  policy: ReferencePolicy,
+  { count, end }: { readonly count: number; readonly end: number },
+): Steps<number> {
+  const entries = keyspace.entries(key)
   const ids =
     policy === 'ACKED'
       ? yield* acknowledgedIds(keyspace, key, { count, end })

@@ -135,7 +135,7 @@ class Reader {
     if (type < 0x90) return this.#map(type & 0xf, level)
     if (type < 0xa0) return this.#list(type & 0xf, level)
     if (type < 0xc0) return this.#take(type & 0x1f)
-    const size = 2 ** (type & 3)
+    const size = 1 << (type & 3)
     if (type === 0xc0) return undefined
     if (type === 0xc2 || type === 0xc3) return type === 0xc3
     if (type >= 0xc4 && type <= 0xc6) return this.#take(this.#unsigned(2 ** (type - 0xc4)))
@@ -158,7 +158,8 @@ class Reader {
 
   #unsigned(size: number): number {
     let number = 0
-    for (const character of this.#take(size)) number = number * 256 + character.charCodeAt(0)
+    const bytes = this.#take(size)
+    for (let at = 0; at < size; at++) number = number * 256 + bytes.charCodeAt(at)
     return number
   }
 

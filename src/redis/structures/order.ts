@@ -86,7 +86,8 @@ export class Order<T> implements Iterable<T> {
 
   /** The item at a position, or undefined. */
   at(position: number): T | undefined {
-    return position === 0 ? this.#root.items[0] : this.slice(position, position + 1)[0]
+    if (position === 0) return this.#root.items[0]
+    return position === this.count - 1 ? lastOf(this.#root) : this.slice(position, position + 1)[0]
   }
 
   /** The items at the positions [first, end). */
@@ -131,6 +132,11 @@ export class Order<T> implements Iterable<T> {
   #countUpTo({ items, weights }: Node<T>, one: T, weight: number): number {
     let low = 0
     let high = weights.length
+    // Orders without weights are mostly those of streams, which grow at one end and shrink at the other.
+    if (this.#weightOf === noWeight && high > 2) {
+      if (this.#compare(items[high - 1] as T, one) <= 0) return high
+      if (this.#compare(items[1] as T, one) > 0) high = 1
+    }
     while (low < high) {
       const middle = (low + high) >>> 1
       const other = weights[middle] as number
@@ -143,6 +149,10 @@ export class Order<T> implements Iterable<T> {
   #isAt({ items }: Node<T>, at: number, one: T): boolean {
     return items[at] === one || this.#compare(items[at] as T, one) === 0
   }
+}
+
+function lastOf<T>({ items, children }: Node<T>): T | undefined {
+  return children === undefined ? items.at(-1) : lastOf(children.at(-1) as Node<T>)
 }
 
 function nodeOf<T>(items: T[], weights: number[], children: Node<T>[] | undefined): Node<T> {
