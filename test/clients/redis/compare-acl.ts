@@ -81,7 +81,14 @@ async function validOf(real: RealRedis, requests: readonly Request[]): Promise<r
     ({ routingKeys, blockMs }) => routingKeys.length > 0 && blockMs === undefined,
   )
   const replies = await real.ask([...withKeys.map(({ args }) => args), ['FLUSHALL']])
-  return withKeys.filter((_, at) => !replies[at]?.startsWith('-ERR'))
+  // WRONGTYPE can hide a syntax error, so such a request runs again without data.
+  const valid: Request[] = []
+  for (const [at, request] of withKeys.entries()) {
+    const isHidden = replies[at]?.startsWith('-WRONGTYPE') === true
+    const [reply] = isHidden ? await real.ask([request.args, ['FLUSHALL']]) : [replies[at]]
+    if (!reply?.startsWith('-ERR')) valid.push(request)
+  }
+  return valid
 }
 
 function drawSelector(random: SeededRandom, requests: readonly Request[]): Args {
