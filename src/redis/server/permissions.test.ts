@@ -120,7 +120,7 @@ test('a waiting request needs its own command when it goes on, and no other', as
     worker.send('BZPOPMIN queue 0\r\n')
     while (!(await root.run('INFO clients')).includes('blocked_clients:1'));
     await root.run(`ACL SETUSER ann ${rule}`, 'ZADD queue 1 job')
-    await worker.read(reply)
+    assert.match(await worker.run('ECHO next'), new RegExp(reply))
   }
   assert.equal(await root.run('ZCARD queue'), ':1')
 
