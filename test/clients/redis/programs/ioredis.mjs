@@ -7,7 +7,8 @@ import { newName, openLine, publishUntil, url } from './connection.mjs'
 const redis = new Redis(url)
 // It connects again by itself.
 redis.on('error', () => undefined)
-after(() => redis.quit())
+// The node has ended by then, so nobody would reply to QUIT.
+after(() => redis.disconnect())
 
 test('ioredis: a pipeline has the answer or the error of each command', async () => {
   const key = newName('visits')

@@ -11,7 +11,8 @@ import Redlock from 'redlock'
 import { newName, url } from './connection.mjs'
 
 const redis = new Redis(url)
-after(() => redis.quit())
+// The node has ended by then, so nobody would reply to QUIT.
+after(() => redis.disconnect())
 
 test('redlock: one holder at a time, who can extend and return the lock', async () => {
   const key = newName('lock')
