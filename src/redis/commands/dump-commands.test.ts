@@ -98,3 +98,21 @@ test('in a consistent database, a payload keeps the TTLs of fields, and only the
   assert.equal(replica.run('HMGET copy a b c'), '*3 $-1 $1 2 $1 3')
   assert.deepEqual([expiries?.get('copy', 'b'), expiries?.get('copy', 'c')], [replica.nowMs + 5, Infinity])
 })
+
+test('RESTORE keeps the entries pending that XNACK has released in Redis 8.8', () => {
+  // Its DUMP of three entries that the consumer c has read. XNACK has released the first two, and the third has an idempotent id.
+  const base64 = [
+    'GwEQAAAAAAAAAAEAAAAAAAAAAMMzOxE7AAAAFAADAQABAQGBYQIAAQIgCgUAAYFiAgQgCgAB4AEKCfRHqe3JogEAAAmAHQEB',
+    '/wOBAAABosntqUgAAQAAAAMBAWeBAAABosntqUgAAwMAAAAAAAAAAQAAAAAAAAAAAAAAAAAAAAABAAAAAAAAAAIAAAAAAAAA',
+    'AAAAAAAAAAAAgX//////////AAABosntqUgAAAAAAAAAAEip7cmiAQAAAQEBY0ip7cmiAQAASKntyaIBAAABAAABosntqUgA',
+    'AAAAAAAAAAIAAAAAAAAAAQAAAAAAAAAAAAAAAAAAAAIAAAAAAAAAAEBkQGQBAXABAWmBAAABosntqUgAAQAOAIrV6kO8QY1K',
+  ]
+  const member = new Member()
+  assert.ok(member.nowMs < 1798684125512, 'the clock of that Redis is ahead')
+  assert.equal(member.run('RESTORE', 's', '0', atob(base64.join(''))), '+OK')
+  const pending = member.reply('XPENDING', 's', 'g', '-', '+', '9') as string[][]
+  assert.deepEqual(
+    pending.map(([id, consumer]) => `${id} ${consumer}`),
+    ['1-0 ', '2-0 ', '1798684125512-0 c'],
+  )
+})

@@ -265,5 +265,6 @@ export function deliver(keyspace: Keyspace, name: GroupName, delivery: Delivery)
 }
 
 function isIdle({ atMs, release }: Delivery, nowMs: number, idleMs: number): boolean {
-  return release !== undefined || nowMs - atMs >= idleMs
+  // The time of a delivery can come from a clock that is ahead of this one.
+  return release !== undefined || Math.max(0, nowMs - atMs) >= idleMs
 }
