@@ -1,9 +1,11 @@
-// SCRIPT KILL and FUNCTION KILL on three nodes, of which one is down. One of the others is a follower.
+// SCRIPT KILL and FUNCTION KILL on three nodes, of which one is down. One of the others is a follower. A data node joins.
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import test from 'node:test'
+import { freePorts } from '../support/ports.ts'
 import { errorOf, RedisClient } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { planCluster } from './harness.ts'
+import { eventually, ProcessNode, planCluster, runToEnd } from './harness.ts'
 import { serveAllProtocols } from './released.ts'
 
 const endless = "redis.call('set', 'key', 1) while true do end"
@@ -26,6 +28,18 @@ test('a script is killed through any node, or at its own node in the always-writ
   const cluster = await planCluster(t, 3, ['--redis-mode', 'always-writable'])
   const servers = await Promise.all(cluster.nodes.map((node) => serveAllProtocols(node)))
   await cluster.start()
+  const { peerUrl, endpoint } = cluster.node(0)
+  const dataNode = new ProcessNode('d1', join(cluster.directory, 'd1'), await freePorts(3), [
+    '--join',
+    peerUrl,
+    '--roles',
+    'kafka,redis',
+  ])
+  cluster.nodes.push(dataNode)
+  servers.push(await serveAllProtocols(dataNode))
+  const allow = ['members', 'add', dataNode.peerUrl, '--endpoints', endpoint]
+  await eventually('an allowed URL', async () => (await runToEnd(allow)).code === 0 || undefined)
+  await dataNode.startReady()
   await cluster.nodes[2]?.end('SIGTERM')
   const connect = async (node: number, database: number): Promise<RedisClient> => {
     const client = await RedisClient.connect(servers[node] ?? assert.fail())
@@ -45,4 +59,6 @@ test('a script is killed through any node, or at its own node in the always-writ
     await assertKills(await connect(node, 1), await connect(node, 1))
     await assertKills(await connect(node, 0), await connect(node, 0))
   }
+  await assertKills(await connect(3, 1), await connect(0, 1))
+  await assertKills(await connect(0, 1), await connect(3, 1))
 })
