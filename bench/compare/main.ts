@@ -126,7 +126,8 @@ async function findPeers(
   plan: Plan,
   options: Arguments,
 ): Promise<Record<string, string>> {
-  const needs = (peer: string): boolean => ids.some((id) => id.startsWith(peer) || id === 'mixed')
+  const needs = (peer: string): boolean =>
+    ids.some((id) => [peer, 'mixed', 'beside'].some((word) => id.startsWith(word)))
   const versionAt = (program: string): string => {
     try {
       return run(program, ['--version'])

@@ -12,6 +12,7 @@ import { requireOnlySuccess } from '../many-clients.ts'
 import { fill } from '../parts.ts'
 import { redisBenchmarkOptions, runRedisBenchmark } from '../redis-parts.ts'
 import type { Sample } from '../rounds.ts'
+import { isolationWorks } from './isolation.ts'
 import {
   infoAt,
   orStop,
@@ -61,6 +62,7 @@ export function mixedSuite(plan: Plan): Suite<Running> {
         },
         measure: (running) => measureMixed(running, keys, plan.load(10_000)),
       },
+      ...isolationWorks(plan),
     ],
   }
 }
