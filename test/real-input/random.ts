@@ -317,7 +317,19 @@ class Sequence {
     const revision = this.#random.chance(0.2)
       ? this.#someRevision()
       : this.#random.between(this.#compacted, this.#revision + 1)
-    await this.#ask('compact', { revision })
+    if (!this.#recreatesKey(revision)) await this.#ask('compact', { revision })
+  }
+
+  /**
+   * If a transaction deletes a key and puts it again, etcd 3.6 loses the put in a compaction at that revision. The next read of
+   * the key ends the server ("range failed to find revision pair").
+   */
+  #recreatesKey(revision: number): boolean {
+    const events = this.#history?.events.a.filter((event) => event.revision === revision) ?? []
+    return events.some(
+      (event, at) =>
+        isDelete(event) && events.slice(at + 1).some(({ key }) => Buffer.compare(key, event.key) === 0),
+    )
   }
 
   /**
