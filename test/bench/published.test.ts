@@ -24,7 +24,7 @@ function describeRun({ commit, date, machine, versions, settings }: Result): str
   const redis = /v=(\S+)/.exec(versions.redis ?? '')?.[1]
   return [
     `Commit ${commit} on Node ${node.slice(1)}, beside etcd ${versions.etcd}, Kafka ${versions.kafka} and Redis ${redis}.`,
-    `Measured on ${date} with \`--scale ${settings.scale}\`, on ${cores} ${processor} cores.`,
+    `Measured on ${date} with \`--scale ${settings.scale}\`, on ${cores} cores (${processor}).`,
     `A disk sync took ${syncMicroseconds.p50} µs, and ${syncMicroseconds.p99} µs at p99.`,
   ].join('\n')
 }
