@@ -7,7 +7,13 @@ import {
 } from '../../etcd/codec/index.ts'
 import type { Flags } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
-import { atFirstMember, callMember, findEndpoint, memberList } from '../shared/member-flags.ts'
+import {
+  atFirstMember,
+  callMember,
+  findEndpoint,
+  findEndpointBeside,
+  memberList,
+} from '../shared/member-flags.ts'
 import { byName, printJson, printTable } from '../shared/output.ts'
 import { printMessage } from '../shared/terminal.ts'
 import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
@@ -75,7 +81,7 @@ async function runRemove(args: KeyArguments): Promise<void> {
   const isId = /^[0-9a-f]{1,16}$/i.test(name) && all.every((member) => member.name !== name)
   const id = drained !== undefined || isId ? BigInt(`0x${drained ?? name}`) : memberNamed(all, name).id
   // Send the change to one member, and never retry it: its outcome can be unknown.
-  const endpoint = await findEndpoint(args)
+  const endpoint = await findEndpointBeside(args, id)
   await callMember(args, endpoint, '/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id }))
 }
 

@@ -64,6 +64,22 @@ export async function findEndpoint(args: ClientArguments): Promise<string> {
   return first !== undefined && other === undefined ? first : (await findVoter(args)).address
 }
 
+/** Like `findEndpoint`, but it takes this member only if no other one responds. A removed member may stop before it replies. */
+export async function findEndpointBeside(args: ClientArguments, id: bigint): Promise<string> {
+  if (endpointsOf(args).length === 1) return findEndpoint(args)
+  let own: string | undefined
+  try {
+    return await atFirstMember(args, async (member, address) => {
+      if ((await listMembers(member, true)).header?.memberId !== id) return address
+      own = address
+      throw new QuorateError('connection-lost', `${address} is the member itself`)
+    })
+  } catch (error) {
+    if (own === undefined) throw error
+    return own
+  }
+}
+
 /** Runs `work` once, at a voter that has a majority. */
 export async function withMember<Result>(
   args: ClientArguments,
@@ -82,8 +98,15 @@ function findVoter(args: ClientArguments): Promise<{ address: string; members: r
 }
 
 export async function memberList(member: MemberClient, linearizable: boolean): Promise<readonly Member[]> {
+  return (await listMembers(member, linearizable)).members
+}
+
+async function listMembers(
+  member: MemberClient,
+  linearizable: boolean,
+): Promise<ReturnType<typeof decodeMembersResponse>> {
   const request = encodeMemberListRequest({ linearizable })
-  return decodeMembersResponse(await member.call('/etcdserverpb.Cluster/MemberList', request)).members
+  return decodeMembersResponse(await member.call('/etcdserverpb.Cluster/MemberList', request))
 }
 
 /** A member may have URLs with and without TLS, and the login should travel as it does to the endpoints. */
