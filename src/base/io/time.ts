@@ -13,6 +13,8 @@ export interface Time {
    * the order of their calls.
    */
   yieldBulkTurn(): Promise<void>
+  /** For a clock that stands still during work: what the scheduler counts for each piece of it. */
+  readonly workMsMin?: number
 }
 
 export interface Timer {

@@ -45,7 +45,9 @@ function flushAfterTurn(): void {
   flushAll()
 }
 
-function flushAll(): void {
+/** Writes what is held now. */
+export function flushAll(): void {
+  if (waiting.length === 0) return
   const outputs = waiting
   waiting = []
   for (const output of outputs) output.flush()

@@ -1,42 +1,27 @@
-import type { Time, Timer } from '../io/index.ts'
+import { schedulerOf, type Time, type Timer } from '../io/index.ts'
 import { assert } from '../util/index.ts'
+import { flushAll } from './flush-queue.ts'
 
 /** The longest delay of setTimeout. With a longer one it fires immediately. */
 const delayMsMax = 2 ** 31 - 1
 
-/** Runs at most one piece of bulk work in each turn of the event loop. */
-class BulkTurns {
-  readonly #waiting: (() => void)[] = []
-  #isScheduled = false
-
-  next(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.push(resolve)
-      this.#schedule()
-    })
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled || this.#waiting.length === 0) return
-    this.#isScheduled = true
-    setImmediate(() => {
-      this.#isScheduled = false
-      this.#waiting.shift()?.()
-      this.#schedule()
-    })
-  }
-}
-
-/** The real clocks. A running timer keeps the process alive. */
-export function createNodeTime(): Time {
-  const bulkTurns = new BulkTurns()
-  return {
+/** The real clocks. A running timer keeps the process alive, unless `replaced` has other timers. */
+export function createNodeTime(replaced: Partial<Time> = {}): Time {
+  const time: Time = {
     monotonicMs: () => performance.now(),
     wallMs: () => Date.now(),
     startTimer: (delayMs, callback) => new NodeTimer(delayMs, callback),
-    yieldTurn: () => new Promise((resolve) => setImmediate(resolve)),
-    yieldBulkTurn: () => bulkTurns.next(),
+    yieldTurn: () => new Promise((resolve) => setImmediate(beginTurn, resolve)),
+    yieldBulkTurn: () => schedulerOf(time).bulkTurn(),
+    ...replaced,
   }
+  return time
+}
+
+/** All ready sockets were read. Their replies leave before the next slice, so that their clients work meanwhile. */
+function beginTurn(resolve: () => void): void {
+  flushAll()
+  resolve()
 }
 
 /**

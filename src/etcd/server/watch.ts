@@ -1,4 +1,4 @@
-import { randomU32, type Timer } from '../../base/io/index.ts'
+import { randomU32, schedulerOf, type Timer } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { GrpcMethod, GrpcStream, GrpcStreamHandlers } from '../../net/grpc/index.ts'
 import {
@@ -19,8 +19,6 @@ import { WatchAccess } from './watch-access.ts'
 
 /** Responses that one stream sends before it yields to other streams. */
 const responsesPerTurnMax = 64
-/** It yields earlier after this time: a response can be large, or need a search. */
-const turnMsMax = 2
 /** Limit for the keys and range ends of all watchers. One of them can be as large as a request. */
 const watchedKeyBytesMax = 256 * 1024 * 1024
 /** Unread responses that reject a watcher over the limit. Beyond this the stream ends. */
@@ -175,7 +173,8 @@ class WatchConnection implements GrpcStreamHandlers {
 
   #sendResponses(): void {
     const { time } = this.#node
-    const endMs = time.monotonicMs() + turnMsMax
+    // A response can be large, or need a search.
+    const endMs = time.monotonicMs() + schedulerOf(time).etcd.sliceMs
     for (let count = 0; count < responsesPerTurnMax && (count < 2 || time.monotonicMs() < endMs); count++) {
       if (this.#isBlocked || this.#isClosed) return
       const response = this.#nextResponse()

@@ -1,4 +1,4 @@
-import type { Connection, Time, Timer } from '../../base/io/index.ts'
+import { type Connection, type Share, schedulerOf, type Time, type Timer } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError, RingQueue } from '../../base/util/index.ts'
 import { apiKeys } from '../codec/index.ts'
 import type { ClientSession } from './client-session.ts'
@@ -81,8 +81,6 @@ interface Claim {
   grantedMs: number | undefined
 }
 
-/** Other work of the event loop runs when a connection has started requests for this long. */
-const sliceMs = 2
 /** While others wait for memory, a client has this long to send a request, or to read a response that holds up its requests. */
 const holdMsMax = 10_000
 
@@ -101,6 +99,7 @@ const lateMs = 1_000
 export class ClientConnection {
   readonly remote: string
   readonly #options: ClientConnectionOptions
+  readonly #share: Share
   readonly #reader: RequestReader
   /** All requests without a sent response, oldest first. */
   readonly #requests: RingQueue<Request>
@@ -142,6 +141,7 @@ export class ClientConnection {
   constructor(options: ClientConnectionOptions) {
     const { connection, limits, time } = options
     this.#options = options
+    this.#share = schedulerOf(time).kafka
     this.remote = connection.remote
     this.#reader = new RequestReader(limits.requestBytesMax, options.requestBuffers)
     this.#requests = new RingQueue(limits.requestCountMax)
@@ -378,6 +378,7 @@ export class ClientConnection {
 
   #add(bytes: Uint8Array, claim: Claim): void {
     const nowMs = this.#options.time.monotonicMs()
+    this.#share.noteRequest(nowMs)
     const isLate = nowMs - this.#paused.untilMs < lateMs
     const request: Request = {
       bytes,
@@ -437,45 +438,56 @@ export class ClientConnection {
     return this.#pause === undefined && !isBehind
   }
 
-  #start(): void {
+  /** `hasWaited`: the share has chosen this connection, so its next request is not held back. */
+  #start(hasWaited = false): void {
     // A request may pass on while it is started here.
     if (this.#isStarting) return
     this.#isStarting = true
-    const { serve, requestBuffers } = this.#options
-    while (this.#current === undefined && this.#mayStart()) {
-      if (this.#waiting.size === 0 || this.#yieldsTurn()) break
-      const request = this.#waiting.shift()
-      if (request === undefined) break
-      this.#current = request
-      serve(request.bytes, request).then(
-        (response) => {
-          this.#release(request)
-          if (isProduce(request.bytes)) requestBuffers.give(request.bytes)
-          this.#responded(request, response)
-        },
-        (error: unknown) => {
-          this.#release(request)
-          if (!isQuorateError(error)) throw error
-          this.refuse(error.message)
-          this.#dropWaiting(false)
-        },
-      )
+    const { time } = this.#options
+    for (let isDue = hasWaited; this.#current === undefined && this.#mayStart(); isDue = false) {
+      const request = this.#waiting.peek()
+      if (request === undefined || this.#isYielding) break
+      const nowMs = time.monotonicMs()
+      if (!isDue && this.#mustYield(nowMs)) this.#yield()
+      else {
+        this.#waiting.shift()
+        this.#serve(request)
+        if (this.#share.isContended) this.#share.spend(time.monotonicMs() - nowMs)
+      }
     }
     this.#isStarting = false
   }
 
+  #serve(request: Request): void {
+    const { serve, requestBuffers } = this.#options
+    this.#current = request
+    serve(request.bytes, request).then(
+      (response) => {
+        this.#release(request)
+        if (isProduce(request.bytes)) requestBuffers.give(request.bytes)
+        this.#responded(request, response)
+      },
+      (error: unknown) => {
+        this.#release(request)
+        if (!isQuorateError(error)) throw error
+        this.refuse(error.message)
+        this.#dropWaiting(false)
+      },
+    )
+  }
+
   /** Requests that need no waiting follow each other as promise jobs, so a pipeline would never let the event loop turn. */
-  #yieldsTurn(): boolean {
-    const { time } = this.#options
-    if (this.#isYielding) return true
-    if (time.monotonicMs() - this.#sliceStartMs < sliceMs) return false
+  #mustYield(nowMs: number): boolean {
+    return this.#share.isHoldingBack || nowMs - this.#sliceStartMs >= this.#share.sliceMs
+  }
+
+  #yield(): void {
     this.#isYielding = true
-    void time.yieldTurn().then(() => {
+    this.#share.wait(() => {
       this.#isYielding = false
-      this.#sliceStartMs = time.monotonicMs()
-      this.#start()
+      this.#sliceStartMs = this.#options.time.monotonicMs()
+      this.#start(true)
     })
-    return true
   }
 
   // ---- responses --------------------------------------------------------------------------------------------

@@ -1,9 +1,8 @@
 /** A request can have 200,000 items, and can name the same one many times. Neither may cost other clients their turn. */
-import type { Time } from '../../base/io/index.ts'
+import { schedulerOf, type Time } from '../../base/io/index.ts'
 
-/** A turn ends after this many items or this time, whichever comes first. */
+/** A turn ends after this many items or a slice of the scheduler, whichever comes first. */
 export const itemsPerTurn = 256
-const turnMs = 2
 /** Items of a request that wait for the log at the same time. */
 export const parallelItemsMax = 128
 
@@ -15,7 +14,7 @@ export class Turn {
 
   constructor(time: Time) {
     this.#time = time
-    this.#untilMs = time.monotonicMs() + turnMs
+    this.#untilMs = time.monotonicMs() + schedulerOf(time).kafka.sliceMs
   }
 
   /** Counts an item. True: await `next` before it is handled. */
@@ -26,7 +25,7 @@ export class Turn {
   /** Resolves when other work has run. */
   async next(): Promise<void> {
     await this.#time.yieldTurn()
-    this.#untilMs = this.#time.monotonicMs() + turnMs
+    this.#untilMs = this.#time.monotonicMs() + schedulerOf(this.#time).kafka.sliceMs
     this.#itemsLeft = itemsPerTurn - 1
   }
 }

@@ -49,6 +49,7 @@ const partitionsPerSweep = 1_000
  * changes of partition files.
  */
 export class EventLog {
+  readonly protocol = 'kafka'
   readonly commandVersion: number = commandVersion
   readonly leaderTasks: ClockTasks = new ClockTasks(() => this.#commands)
   readonly #options: EventLogOptions

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { Logger, Time } from '../../base/io/index.ts'
+import { type Logger, type Share, schedulerOf, type Time } from '../../base/io/index.ts'
 import { clientNameOf, flushSoon, holdingWrites } from '../../base/platform/index.ts'
 import { stackOf } from '../../base/util/index.ts'
 import type { CallContext, Calls } from '../grpc/index.ts'
@@ -9,6 +9,7 @@ import {
   type Http2ErrorCode,
   type Http2Limits,
   http2Error,
+  opensStream,
   ServerConnection,
   type ServerStream,
 } from '../http2/index.ts'
@@ -20,6 +21,10 @@ import type { TurnQueue } from './turn-queue.ts'
 const outputBytesMax = 64 * 1024
 /** Bytes of one socket read. While reads are this large, libuv repeats them up to 32 times: 2 MiB of one client per turn. */
 const wholeReadBytes = 64 * 1024
+/** A read up to this size that opens no call is never held back. It has room for a few lease renewals and pings. */
+const renewalBytesMax = 128
+/** A call counts with this multiple of its start. Nothing measures its proposal, its response and the store, which cost more. */
+const callCostFactor = 8
 /** Frames of one connection that are handled before others have their turn. Most slices take an eighth of a millisecond. */
 const framesPerSlice = 32
 /** After writing this much, a connection has to queue before it writes more. */
@@ -35,10 +40,6 @@ export interface OwnSessionContext {
   readonly unreadResponseBytesMax: number
   /** Sessions that have received more than one turn may handle. */
   readonly readQueue: TurnQueue<OwnSession>
-  /** While `isShared`, reads below `wholeReadBytes` wait here. */
-  readonly sharedReadQueue: TurnQueue<OwnSession>
-  /** Whether clients of other protocols need the event loop too. */
-  isShared(nowMs: number): boolean
   /** Sessions with more to write, whose clients read megabytes as fast as they are sent. */
   readonly writeQueue: TurnQueue<OwnSession>
   /** Sessions with a closed socket. Each may have a thousand calls to cancel. */
@@ -50,7 +51,7 @@ export interface OwnSessionContext {
 
 /**
  * `direct`: received bytes are handled as they arrive.
- * `queued`: more was received than one turn may handle. The rest waits for a turn in a read queue.
+ * `queued`: more was received than one turn may handle. The rest waits for a turn in the read queue or in etcd's share.
  * `suspended`: the rest has left that queue, because the client is behind. It queues again when the client has read something.
  * `over`: the client broke the protocol.
  */
@@ -64,6 +65,7 @@ type Reading = 'direct' | 'queued' | 'suspended' | 'over'
 export class OwnSession implements Session, ConnectionListener {
   readonly #socket: Socket
   readonly #context: OwnSessionContext
+  readonly #share: Share
   readonly #onBuffered: () => void
   readonly #http2: ServerConnection
   /** Created with the first call. */
@@ -81,6 +83,7 @@ export class OwnSession implements Session, ConnectionListener {
   constructor(socket: Socket, received: Uint8Array, onBuffered: () => void, context: OwnSessionContext) {
     this.#socket = socket
     this.#context = context
+    this.#share = schedulerOf(context.time).etcd
     this.#onBuffered = onBuffered
     const burstShare = context.penalties.burstShare(socket)
     this.#http2 = new ServerConnection(context.limits, this, burstShare)
@@ -259,9 +262,8 @@ export class OwnSession implements Session, ConnectionListener {
 
   #receive(bytes: Uint8Array): void {
     if (this.#reading === 'over') return
-    const { time, isShared, sharedReadQueue } = this.#context
-    const nowMs = time.monotonicMs()
-    const mustWait = isShared(nowMs) && bytes.length < wholeReadBytes
+    const nowMs = this.#context.time.monotonicMs()
+    const mustWait = this.#share.isHoldingBack && bytes.length < wholeReadBytes && !mayBeRenewal(bytes)
     let mayBeMore = false
     try {
       mayBeMore = this.#http2.receive(bytes, nowMs, mustWait ? 0 : framesPerSlice)
@@ -269,7 +271,8 @@ export class OwnSession implements Session, ConnectionListener {
       this.#onInternalError(error)
       return
     }
-    if (mustWait) this.#queueRead(sharedReadQueue)
+    this.#spendSince(nowMs)
+    if (mustWait) this.#awaitShare()
     else if (mayBeMore || bytes.length >= wholeReadBytes) this.#queueRead()
     else if (this.#isClientBehind) this.#socket.pause()
     this.#onBuffered()
@@ -291,13 +294,32 @@ export class OwnSession implements Session, ConnectionListener {
     return outputBytes > outputBytesMax || this.bufferedBytes > this.#context.unreadResponseBytesMax
   }
 
-  #queueRead(queue: TurnQueue<OwnSession> = this.#context.readQueue): void {
+  #queueRead(): void {
     this.#reading = 'queued'
     this.#socket.pause()
-    queue.add(this)
+    this.#context.readQueue.add(this)
+  }
+
+  #awaitShare(): void {
+    this.#reading = 'queued'
+    this.#socket.pause()
+    this.#share.wait(() => {
+      const nowMs = this.#context.time.monotonicMs()
+      if (!this.continueReading()) this.#awaitShare()
+      this.#spendSince(nowMs)
+    })
+  }
+
+  #spendSince(startMs: number): void {
+    if (this.#share.isContended)
+      this.#share.spend(callCostFactor * (this.#context.time.monotonicMs() - startMs))
   }
 
   #resume(): void {
     if (this.#reading === 'direct' && !this.#isClientBehind) this.#socket.resume()
   }
+}
+
+function mayBeRenewal(bytes: Uint8Array): boolean {
+  return bytes.length <= renewalBytesMax && !opensStream(bytes)
 }

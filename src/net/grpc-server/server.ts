@@ -44,8 +44,6 @@ export interface GrpcServerOptions {
   readonly limits?: Partial<GrpcLimits>
   /** Lowers `totalBufferedBytesMax` while the node has little memory. */
   readonly budget?: NodeBudget | undefined
-  /** The requests so far of the other protocols in this process. While it rises, calls leave them their share of the time. */
-  readonly otherRequestCount?: () => number
   /** Binds the ports. Default: `listenAt` of base/platform. */
   readonly listenAt?: ListenAt | undefined
   /** Handles HTTP/1 requests on the same port. Without it, such connections are closed. */

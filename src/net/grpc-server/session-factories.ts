@@ -7,21 +7,10 @@ import type { ConnectionContext } from './client-connection.ts'
 import type { GrpcLimits } from './limits.ts'
 import { NodeSession } from './node-session.ts'
 import { OwnSession } from './own-session.ts'
-import { type Pace, TurnQueue } from './turn-queue.ts'
+import { TurnQueue } from './turn-queue.ts'
 
 /** Sessions that handle their next 64 KiB read in one event-loop turn. */
 const readsPerTurn = 2
-/**
- * The time for new calls while clients of other protocols are active. Otherwise each turn would begin all calls that have
- * arrived, and a write of those clients needs about four turns. The rest of a put takes four times as long as its start, so puts
- * get about a third of a busy thread.
- */
-const sharedPace: Pace = {
-  nextTurn: (time) => time.yieldTurn(),
-  turnMs: (waitedMs) => Math.max(0.05, waitedMs / 16),
-}
-/** The requests of other clients are counted at most this often. They are active if the count has risen. */
-const countEveryMs = 20
 /** Sessions that write more in one turn, a quarter of a mebibyte each. */
 const writesPerTurn = 1
 /** Disconnected sessions that cancel their calls in one turn. */
@@ -35,13 +24,11 @@ interface SessionFactoryContext {
   readonly time: Time
   readonly logger: Logger
   readonly penalties: AddressPenalties
-  /** See `GrpcServerOptions`. */
-  readonly otherRequestCount?: (() => number) | undefined
 }
 
 /** Sessions with the project's own HTTP/2. */
 export function ownSessionFactory(
-  { calls, time, logger, penalties, otherRequestCount = () => 0 }: SessionFactoryContext,
+  { calls, time, logger, penalties }: SessionFactoryContext,
   limits: GrpcLimits,
 ): StartSession {
   const context = {
@@ -49,13 +36,6 @@ export function ownSessionFactory(
     limits: http2LimitsOf(limits),
     unreadResponseBytesMax: limits.unreadResponseBytesMax,
     readQueue: new TurnQueue<OwnSession>(time, readsPerTurn, (session) => session.continueReading()),
-    sharedReadQueue: new TurnQueue<OwnSession>(
-      time,
-      Number.POSITIVE_INFINITY,
-      (session) => session.continueReading(),
-      sharedPace,
-    ),
-    isShared: hasRisenLately(otherRequestCount),
     writeQueue: new TurnQueue<OwnSession>(time, writesPerTurn, (session) => {
       session.continueWriting()
       return true
@@ -69,18 +49,6 @@ export function ownSessionFactory(
     logger,
   }
   return (socket, received, onBuffered) => new OwnSession(socket, received, onBuffered, context)
-}
-
-function hasRisenLately(count: () => number): (nowMs: number) => boolean {
-  let [lastCount, lastMs, hasRisen] = [0, Number.NEGATIVE_INFINITY, false]
-  return (nowMs) => {
-    if (nowMs - lastMs < countEveryMs) return hasRisen
-    const newCount = count()
-    hasRisen = newCount > lastCount
-    lastCount = newCount
-    lastMs = nowMs
-    return hasRisen
-  }
 }
 
 /** Sessions with Node's HTTP/2 library (`--http2-library node`). */

@@ -1,10 +1,12 @@
 // While clients of other protocols are active, new calls get only a share of each turn.
+
 import assert from 'node:assert/strict'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import test, { type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { recordingLogger } from '../../../test/support/grpc-server.ts'
+import { schedulerOf } from '../../base/io/index.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
 import { CallCounts, Calls, frameMessage, type GrpcServices } from '../grpc/index.ts'
 import { clientPreface, FrameWriter, HpackEncoder, headerList } from '../http2/index.ts'
@@ -13,7 +15,8 @@ import { gunzip } from './gunzip.ts'
 import { defaultLimits } from './limits.ts'
 import { ownSessionFactory } from './session-factories.ts'
 
-const callMs = 0.25
+/** It uses up a contended slice. */
+const callMs = 0.125
 
 function opening(): Uint8Array {
   const frames = new FrameWriter()
@@ -21,7 +24,8 @@ function opening(): Uint8Array {
   return Buffer.concat([clientPreface, ...frames.take()])
 }
 
-function request(): Uint8Array {
+/** The frame that opens a call, and the one with its message. */
+function request(): [Uint8Array, Uint8Array] {
   const fields = [':method', 'POST', ':scheme', 'http', ':path', '/test.Work/Do']
   const frames = new FrameWriter()
   frames.headers(
@@ -29,8 +33,9 @@ function request(): Uint8Array {
     new HpackEncoder().encode(headerList([...fields, 'content-type', 'application/grpc'])),
     false,
   )
+  const headers = Buffer.concat(frames.take())
   frames.data(1, frameMessage(new Uint8Array(1)), true)
-  return Buffer.concat(frames.take())
+  return [headers, Buffer.concat(frames.take())]
 }
 
 interface Server {
@@ -39,8 +44,8 @@ interface Server {
   nowMs: number
 }
 
-/** Eight connections that have each just received a call. Only calls and the test move the clock. */
-async function serverWithCalls(t: TestContext, others: 'active' | 'idle'): Promise<Server> {
+/** Eight connections. Only calls and the test move the clock. */
+async function startServer(t: TestContext, others: 'active' | 'idle'): Promise<Server> {
   const sockets = Array.from(
     { length: 8 },
     () => new Duplex({ read: () => undefined, write: (_bytes, _encoding, taken) => taken() }),
@@ -64,9 +69,8 @@ async function serverWithCalls(t: TestContext, others: 'active' | 'idle'): Promi
     defer: setImmediate,
     gunzip,
   })
-  let otherCount = 0
   const start = ownSessionFactory(
-    { ...context, calls, penalties: new AddressPenalties(context.time), otherRequestCount: () => otherCount },
+    { ...context, calls, penalties: new AddressPenalties(context.time) },
     defaultLimits,
   )
   for (const socket of sockets) {
@@ -75,16 +79,21 @@ async function serverWithCalls(t: TestContext, others: 'active' | 'idle'): Promi
   }
   await nextTurn()
   server.nowMs += 1_000
-  if (others === 'active') otherCount++
-  for (const socket of sockets) socket.push(request())
+  if (others === 'active') schedulerOf(context.time).redis.noteRequest(server.nowMs)
   return server
 }
 
-/** The calls that have begun after each of four turns, before each of which other work takes `otherMs`. */
-async function progressOf(server: Server, otherMs: number): Promise<number[]> {
+/** Each connection has just received a call. */
+async function serverWithCalls(t: TestContext, others: 'active' | 'idle'): Promise<Server> {
+  const server = await startServer(t, others)
+  for (const socket of server.sockets) socket.push(Buffer.concat(request()))
+  return server
+}
+
+/** The calls that have begun after each of four turns. */
+async function progressOf(server: Server): Promise<number[]> {
   const counts: number[] = []
   while (counts.length < 4) {
-    server.nowMs += otherMs
     await nextTurn()
     counts.push(server.begunCount)
   }
@@ -96,11 +105,7 @@ test('without other clients, calls begin when they arrive', async (t) => {
 })
 
 test('beside other clients, a short turn begins the calls of one connection', async (t) => {
-  assert.deepEqual(await progressOf(await serverWithCalls(t, 'active'), 0), [1, 2, 3, 4])
-})
-
-test('the longer other work takes, the more calls begin after it', async (t) => {
-  assert.deepEqual(await progressOf(await serverWithCalls(t, 'active'), 8), [2, 4, 6, 8])
+  assert.deepEqual(await progressOf(await serverWithCalls(t, 'active')), [2, 3, 4, 5])
 })
 
 test('a call that waits is not lost when its client ends the connection', async (t) => {
@@ -111,5 +116,16 @@ test('a call that waits is not lost when its client ends the connection', async 
     socket.push(null)
     socket.read(0)
   }
-  assert.equal((await progressOf(server, 0)).at(-1), 8)
+  assert.equal((await progressOf(server)).at(-1), 8)
+})
+
+test('a small message on an open call, such as a lease renewal, passes the calls that wait', async (t) => {
+  const server = await startServer(t, 'active')
+  const [renewing, ...others] = server.sockets
+  const [headers, message] = request()
+  renewing?.push(headers)
+  for (const socket of others) socket.push(Buffer.concat(request()))
+  assert.equal(server.begunCount, 1)
+  renewing?.push(message)
+  assert.equal(server.begunCount, 2)
 })

@@ -3,7 +3,7 @@
  * stream-call.ts reads those of streaming methods.
  */
 
-import type { Logger, Time, Timer } from '../../base/io/index.ts'
+import { type Logger, schedulerOf, type Time, type Timer } from '../../base/io/index.ts'
 import { assert, stackOf } from '../../base/util/index.ts'
 import {
   type HeaderList,
@@ -204,6 +204,7 @@ export class Call implements GrpcUnaryCall, StreamListener {
     this.#plan = plan
     this.#context = context
     this.#startedMs = context.time.monotonicMs()
+    schedulerOf(context.time).etcd.noteRequest(this.#startedMs)
     const { timeoutMs } = plan
     if (timeoutMs !== undefined && timeoutMs > 0 && timeoutMs <= timerMsMax && plan.refusal === undefined) {
       this.#timer = context.time.startTimer(coarseDelay(timeoutMs), () => this.#expire())

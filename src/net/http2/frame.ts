@@ -52,6 +52,17 @@ export function errorCodeOf(code: number): Http2ErrorCode {
   return errorCodes.has(code) ? (code as Http2ErrorCode) : http2Error.internalError
 }
 
+/** Whether a HEADERS frame is among these. It is only a guess if the bytes begin inside a frame. */
+export function opensStream(frames: Uint8Array): boolean {
+  for (
+    let at = 0;
+    at + frameHeaderBytes <= frames.length;
+    at += frameHeaderBytes + (readU32(frames, at) >>> 8)
+  )
+    if (frames[at + 3] === frameType.headers) return true
+  return false
+}
+
 /** Thrown by a frame handler when the client broke the protocol. The connection ends (RFC 9113, section 5.4.1). */
 export class ConnectionError extends ErrorWithoutStack {
   override readonly name = 'ConnectionError'

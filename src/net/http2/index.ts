@@ -38,6 +38,7 @@ export {
   type Http2ErrorCode,
   http2Error,
   initialWindowBytes,
+  opensStream,
   readU16,
   readU31,
   readU32,

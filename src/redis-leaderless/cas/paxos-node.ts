@@ -26,7 +26,7 @@ import {
   type Rpc,
   type RpcResponse,
 } from './rpc-codec.ts'
-import { SpeculationTurns } from './speculation-turns.ts'
+import { runInTurns } from './speculation-turns.ts'
 import { areEqual, joinUpdates, type SpeculativeRun, sizeOf, speculate } from './speculative-run.ts'
 
 export interface PaxosNodeOptions {
@@ -107,7 +107,6 @@ interface Sent {
 /** The proposer of this node, and the RPC handler of its acceptors. */
 export class PaxosNode {
   readonly #options: PaxosNodeOptions
-  readonly #turns: SpeculationTurns
   readonly #proposer: number
   readonly #bootstrap: Bootstrap
   readonly #diskCheck: DiskCheck
@@ -129,7 +128,6 @@ export class PaxosNode {
 
   constructor(options: PaxosNodeOptions) {
     this.#options = options
-    this.#turns = new SpeculationTurns(options.time)
     this.#proposer = 1 + Math.floor(options.random() * (Number.MAX_SAFE_INTEGER - 1))
     this.#bootstrap = new Bootstrap({ ...options, failed: (error) => this.#logFailure(error) })
     void this.#bootstrap.run()
@@ -497,7 +495,7 @@ export class PaxosNode {
       stringSizeMax: local.stringSizeMax,
       random,
     })
-    return this.#turns.run(steps)
+    return runInTurns(this.#options.time, steps)
   }
 
   /** Whether a majority agrees on all that was found, so that a read needs no proposal. */

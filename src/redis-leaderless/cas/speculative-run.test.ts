@@ -5,7 +5,7 @@ import { finish } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { execute } from '../../redis/commands/index.ts'
 import type { Updates } from '../paxos/index.ts'
-import { SpeculationTurns } from './speculation-turns.ts'
+import { runInTurns } from './speculation-turns.ts'
 import { speculate } from './speculative-run.ts'
 
 function run(line: string, nowMs: number, found: Updates): { replies: readonly Reply[]; updates: Updates } {
@@ -34,7 +34,7 @@ test('the node gets a rest after each slow request of any speculative run', asyn
       events += `rest ${delayMs} `
       callback()
     })
-  const turns = new SpeculationTurns({ ...time, monotonicMs: () => nowMs, startTimer })
+  const clock = createNodeTime({ monotonicMs: () => nowMs, startTimer })
   const slow = (): Reply => {
     nowMs += 700
     events += 'script '
@@ -42,6 +42,6 @@ test('the node gets a rest after each slow request of any speculative run', asyn
   }
   const request = { keys: ['a'], isRead: false, size: 10, run: slow }
   const options = { time: { earliestMs: 0, latestMs: 0 }, stringSizeMax: 100, random: () => 0 }
-  await Promise.all([1, 2].map(() => turns.run(speculate([request, request], [], options))))
+  await Promise.all([1, 2].map(() => runInTurns(clock, speculate([request, request], [], options))))
   assert.equal(events, 'script rest 350 '.repeat(4))
 })

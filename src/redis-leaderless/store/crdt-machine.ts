@@ -52,6 +52,7 @@ interface CrdtMachineParts {
  * A snapshot begins with a chunk `u8 version | u53 index | u53 term | u53 mark`. The other chunks are updates.
  */
 export class CrdtMachine implements StateMachine<void> {
+  readonly protocol = 'redis'
   readonly commandVersion = 1
   readonly pending: StateMachine<void>['pending'] = { operations: 0, bytes: 0 }
   readonly leaderTasks = undefined

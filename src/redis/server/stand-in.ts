@@ -85,6 +85,7 @@ export class StandIn {
    */
   run(call: PipelineCall, goesOn: () => boolean): Work {
     const { client } = this
+    client.server.turns.noteRequest()
     client.databaseNumber = call.databaseNumber
     client.version = call.version
     client.name = call.name

@@ -1,22 +1,11 @@
-import { sleep, type Time } from '../../base/io/index.ts'
+import { type Share, schedulerOf, type Task, type Time } from '../../base/io/index.ts'
 import { isSteps, type Steps } from '../../base/util/index.ts'
 
-/** The time slice of all Redis clients together. After it, the rest of the node gets a turn of the event loop. */
-const sliceMs = 2
-/**
- * Work that could not pause for so long, such as a script, is followed by a pause of half its time. One turn would not do: a
- * heartbeat or a lease needs several, and the replies of other members.
- */
-const overrunMs = 25
-const restMsMax = 400
 /** Reading the clock costs a tenth of a GET, so quick requests share one reading. */
 export const quickPerClockRead = 16
 
-/** It must not throw. */
-type Task = () => void
-
 /**
- * Shares the event loop between Redis clients and the rest of the node, and the data between Redis clients.
+ * Divides the data, and Redis's share of the event loop, between clients.
  *
  * Tasks run in the order of their arrival. Work in steps pauses when the slice is over, and no other task runs until it has
  * ended: it is as atomic for Redis clients as a command of Redis is.
@@ -29,6 +18,7 @@ export class Turns {
   /** See `pauseFor`. */
   pausedFor: object | undefined
   readonly #time: Time
+  readonly #share: Share
   readonly #hold: () => () => void
   /** Tasks of requests that have begun come first, because these requests hold memory. */
   readonly #begun = new Set<Task>()
@@ -39,19 +29,25 @@ export class Turns {
   #isInSteps = false
   /** A slice was used up, and tasks wait for `#drain`. */
   #isDraining = false
-  #spentMs = 0
   /** When the slice of the running task ends. */
   #endMs = 0
 
   /** `hold` opens the transaction in which steps run, and returns the function that commits it. */
   constructor(time: Time, hold: () => () => void) {
     this.#time = time
+    this.#share = schedulerOf(time).redis
     this.#hold = hold
   }
 
   /** Runs the task now, or after those that wait. A task that waits already keeps its place. */
   take(task: Task): void {
     this.#enter(task, this.#waiting)
+    this.noteRequest()
+  }
+
+  /** Clients are active, so the other protocols get short slices. */
+  noteRequest(): void {
+    this.#share.noteRequest(this.beganMs)
   }
 
   isWaiting(task: Task): boolean {
@@ -114,21 +110,21 @@ export class Turns {
     try {
       return this.#measure(task)
     } finally {
-      if (this.#spentMs >= sliceMs || this.#hasWork()) void this.#drain()
+      this.#waitIfNeeded()
     }
   }
 
   #measure<Result>(task: () => Result): Result {
     const beganMs = this.#time.monotonicMs()
     this.beganMs = beganMs
-    this.#endMs = beganMs + sliceMs - this.#spentMs
+    this.#endMs = beganMs + this.#share.leftMs
     this.#isInTask = true
     this.taskCount++
     try {
       return task()
     } finally {
       this.#isInTask = false
-      this.#spentMs += this.#time.monotonicMs() - beganMs
+      this.#share.spendOrRest(this.#time.monotonicMs() - beganMs)
     }
   }
 
@@ -136,17 +132,16 @@ export class Turns {
     return this.#isInSteps || this.#begun.size > 0 || this.#waiting.size > 0
   }
 
-  async #drain(): Promise<void> {
-    this.#isDraining = true
-    do {
-      if (this.#spentMs > overrunMs) await sleep(this.#time, Math.min(this.#spentMs / 2, restMsMax))
-      else await this.#time.yieldTurn()
-      this.#spentMs = 0
-      // Nothing follows in this turn: the caller of the work gets its result first, and the disk its changes.
-      if (this.#resume !== undefined) this.#measure(this.#resume)
-      else while (this.#spentMs < sliceMs && !this.#isInSteps && this.#runNext());
-    } while (this.#spentMs >= sliceMs || this.#hasWork())
-    this.#isDraining = false
+  #waitIfNeeded(): void {
+    this.#isDraining = this.#share.leftMs <= 0 || this.#hasWork()
+    if (this.#isDraining) this.#share.wait(this.#drain)
+  }
+
+  readonly #drain = (): void => {
+    // Nothing follows in this turn: the caller of the work gets its result first, and the disk its changes.
+    if (this.#resume !== undefined) this.#measure(this.#resume)
+    else while (this.#share.leftMs > 0 && !this.#isInSteps && this.#runNext());
+    this.#waitIfNeeded()
   }
 
   /** Returns false if no task waits. */

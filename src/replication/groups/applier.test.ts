@@ -44,7 +44,7 @@ class Fixture {
           this.calls.push(`raft ${index}`)
         },
       },
-      time: { monotonicMs: () => this.#look() } as unknown as Time,
+      time: { monotonicMs: () => this.#look(), yieldTurn: () => Promise.resolve() } as unknown as Time,
       limits: { pendingOperationsMax: 3, pendingBytesMax: 100 },
       machine: {
         get appliedIndex() {

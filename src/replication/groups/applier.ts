@@ -1,6 +1,6 @@
 /** `Applier` applies committed entries, and `StoreFlusher` makes the result durable. */
 
-import { type Maybe, sleep, type Time } from '../../base/io/index.ts'
+import { type Maybe, type Share, schedulerOf, sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, isSteps, present, RingQueue, type Steps } from '../../base/util/index.ts'
 import { type Entry, type EntryId, entryKind, type RaftNode } from '../raft/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
@@ -19,7 +19,7 @@ export interface ApplierOptions<Result> {
   readonly maybe?: Maybe | undefined
   readonly machine: Pick<
     StateMachine<Result>,
-    'appliedIndex' | 'pending' | 'apply' | 'applyInSteps' | 'applyNothing' | 'takeSplit'
+    'protocol' | 'appliedIndex' | 'pending' | 'apply' | 'applyInSteps' | 'applyNothing' | 'takeSplit'
   >
   readonly members: Pick<AppliedMembers, 'apply'>
   readonly proposals: Pick<Proposals<Result>, 'applied'>
@@ -31,14 +31,6 @@ export interface ApplierOptions<Result> {
   /** The entry has split the group. */
   readonly split?: ((split: Split, entry: EntryId) => void) | undefined
 }
-
-/** A slice ends after this time, if it has enough entries to keep up with a busy event loop. */
-const sliceMs = 1
-const sliceEntriesMin = 32
-/** After this time it ends with any number of entries, so that the times of heavy ones do not add up. */
-const sliceMsMax = 10
-/** A command is paused after this time. */
-const commandSliceMs = 5
 
 /** A command that has begun and has steps left. */
 interface Running<Result> {
@@ -60,6 +52,7 @@ interface Running<Result> {
  */
 export class Applier<Result> {
   readonly #options: ApplierOptions<Result>
+  readonly #share: Share
   /** Needs no limit of its own: raft delivers at most two batches ahead. */
   readonly #committed = new RingQueue<Entry>(Number.MAX_SAFE_INTEGER)
   #appliedEnd: EntryId
@@ -70,6 +63,7 @@ export class Applier<Result> {
 
   constructor(options: ApplierOptions<Result>) {
     this.#options = options
+    this.#share = schedulerOf(options.time)[options.machine.protocol ?? 'etcd']
     this.#appliedEnd = options.appliedEnd
   }
 
@@ -98,7 +92,7 @@ export class Applier<Result> {
     this.#committed.push(entry)
   }
 
-  /** Applies some committed entries. Returns true if it applied any. */
+  /** Applies committed entries while the share has time, and at least begins one. Returns true if it applied any. */
   applySlice(): boolean {
     if (this.#committed.size === 0) return false
     this.#checkIndexes()
@@ -106,12 +100,12 @@ export class Applier<Result> {
     const startMs = time.monotonicMs()
     const { sinceMs = startMs } = this.#running ?? {}
     const wasPaused = this.#running !== undefined
+    const { applyLeftMs } = this.#share
     let endMs = startMs
     let done = 0
     for (let entry = this.#committed.peek(); entry !== undefined; entry = this.#committed.peek()) {
       if (this.#isHeld) break
-      if (done > 0 && maybe?.('apply-slice-short')) break
-      if (endMs - startMs > (done < sliceEntriesMin ? sliceMsMax : sliceMs)) break
+      if (done > 0 && (maybe?.('apply-slice-short') || endMs - startMs >= applyLeftMs)) break
       const isApplied = this.#apply(entry, endMs)
       endMs = time.monotonicMs()
       if (!isApplied) break
@@ -120,6 +114,7 @@ export class Applier<Result> {
       // The store and snapshots have waited for this moment between two commands.
       if (wasPaused) break
     }
+    this.#share.spendOnApplying(endMs - startMs)
     host.pauses.applied(sinceMs, endMs)
     if (done > 0) raft.applied(machine.appliedIndex)
     return done > 0
@@ -204,7 +199,7 @@ export class Applier<Result> {
         proposals.applied(envelope, step.value, entry)
         return true
       }
-      if (time.monotonicMs() - nowMs > commandSliceMs || maybe?.('apply-slice-short')) return false
+      if (time.monotonicMs() - nowMs > this.#share.sliceMs || maybe?.('apply-slice-short')) return false
     }
   }
 

@@ -1,4 +1,4 @@
-import type { Logger, Maybe, Time, Timer } from '../../base/io/index.ts'
+import { type Logger, type Maybe, type Time, type Timer, wholeSliceMs } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import { ApplyPauses } from './apply-pauses.ts'
 import { MovePace } from './move-pace.ts'
@@ -28,13 +28,11 @@ export interface HostedGroup {
   stop(): Promise<void>
 }
 
-/** Turns run for at most this long before other callbacks of the event loop get their chance, unless only one group waits. */
-const runMsMax = 2
 /** Less growth of the log is not worth further snapshots. */
 const shortenedBytesMin = 1024 * 1024
 
 /**
- * The scheduler of a node. It gives ticks, turns, messages and lost peers to all groups.
+ * Gives ticks, turns, messages and lost peers to all groups of a node.
  *
  * The groups share one timer and one run queue, so that many idle groups cost the event loop little more than one.
  */
@@ -57,7 +55,9 @@ export class GroupHost {
   readonly #maybe: Maybe | undefined
   readonly #tickMs: number
   readonly #groups = new Map<number, HostedGroup>()
-  /** Groups that have requested a turn, in that order. Each is in the queue once. */
+  /** Group 0 has the leases and the members, so it never waits for the others. */
+  #dueCore: HostedGroup | undefined
+  /** The others that have requested a turn, in that order. Each is in the queue once. */
   readonly #due: HostedGroup[] = []
   #isRunDue = false
   #ticker: Timer | undefined
@@ -104,7 +104,8 @@ export class GroupHost {
 
   /** Queues a turn of the group. The group must not call this again until that turn begins. */
   schedule(group: HostedGroup): void {
-    this.#due.push(group)
+    if (group.number === 0) this.#dueCore = group
+    else this.#due.push(group)
     this.#scheduleRun()
   }
 
@@ -153,13 +154,13 @@ export class GroupHost {
   #run(): void {
     this.#isRunDue = false
     // A group that requests another turn during its own gets it in the next run.
-    let left = this.#due.length
-    const untilMs = left > 1 ? this.#time.monotonicMs() + runMsMax : Number.POSITIVE_INFINITY
-    for (let group = this.#due.shift(); group !== undefined; group = this.#due.shift()) {
-      group.runTurn()
-      left--
-      if (left === 0 || (untilMs !== Number.POSITIVE_INFINITY && this.#time.monotonicMs() > untilMs)) break
-    }
+    const left = this.#due.length
+    const core = this.#dueCore
+    this.#dueCore = undefined
+    core?.runTurn()
+    const untilMs = left > 1 ? this.#time.monotonicMs() + wholeSliceMs : 0
+    for (let i = 0; i < left && (i === 0 || this.#time.monotonicMs() <= untilMs); i++)
+      this.#due.shift()?.runTurn()
     if (this.#due.length > 0) this.#scheduleRun()
   }
 }

@@ -1,3 +1,4 @@
+import type { Protocol } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 import type { StoredPart } from '../wal/index.ts'
 
@@ -18,6 +19,8 @@ export interface CommittedCommand {
  * `Changes` is what its backend commits. Only the caller who creates both needs to know that type.
  */
 export interface StateMachine<Result, Changes = unknown> {
+  /** Whose share of the event loop its commands use. Default: that of etcd, whose keys are in group 0. */
+  readonly protocol?: Protocol
   /** The newest version of commands that it understands. At least 1. */
   readonly commandVersion: number
   /**
@@ -76,6 +79,11 @@ export interface Split {
    * after a full disk.
    */
   chunks(position: { readonly index: number; readonly term: number }): Iterable<Uint8Array>
+  /**
+   * Instead of `chunks`: gives the part to the empty machine of the child, which then starts before it has a snapshot. It is
+   * called again if that start fails. Only for a group without files, whose definition has `createReplayMachine`.
+   */
+  handOver?(child: StateMachine<unknown>, position: { readonly index: number; readonly term: number }): void
   /** Called at once instead of `chunks` if this replica does not seed the child. The files of the part are then deleted. */
   discard?(): void
 }

@@ -1,4 +1,4 @@
-import type { DiskFile, Time } from '../../base/io/index.ts'
+import { type DiskFile, schedulerOf, type Time } from '../../base/io/index.ts'
 import { ByteReader, ByteWriter, equalBytes } from '../../base/util/index.ts'
 import {
   chunkPrefixSize,
@@ -19,14 +19,11 @@ import {
   trailerSize,
 } from './snapshot-format.ts'
 
-/** Longest work in one turn of the event loop. With one chunk a turn, a busy leader would write only 6 MB/s. */
-const turnMsMax = 1
-
-/** Returns a function to await between chunks. It ends the turn of the event loop once that has taken long enough. */
+/** Returns a function to await between chunks. It yields after a slice: one chunk a turn gives a busy leader only 6 MB/s. */
 export function takingTurns(time: Time): () => Promise<void> {
   let turnMs = time.monotonicMs()
   return async () => {
-    if (time.monotonicMs() - turnMs < turnMsMax) return
+    if (time.monotonicMs() - turnMs < schedulerOf(time).bulkSliceMs) return
     await time.yieldBulkTurn()
     turnMs = time.monotonicMs()
   }

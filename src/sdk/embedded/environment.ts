@@ -47,7 +47,7 @@ function memoryStorage(): Storage {
 
 /** Timers that do not keep the program alive. Only pending calls do (`calls.ts`). */
 export function createQuietTime(): Time {
-  return { ...createNodeTime(), startTimer: (delayMs, callback) => new QuietTimer(delayMs, callback) }
+  return createNodeTime({ startTimer: (delayMs, callback) => new QuietTimer(delayMs, callback) })
 }
 
 /** The longest delay of `setTimeout`. With a longer one it fires immediately. */

@@ -1,4 +1,4 @@
-import type { Time } from '../../base/io/index.ts'
+import { schedulerOf, type Time } from '../../base/io/index.ts'
 import { assert, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import {
   type Applied,
@@ -55,6 +55,7 @@ export class Requests {
     kind: Kind,
   ): Promise<{ revision: number; result: Extract<Outcome, { kind: Kind }> }> {
     return this.#calls.run(signal, async () => {
+      this.#noteRequest()
       if (isOperation(write)) this.check(write)
       for (let attempt = 1; ; attempt++) {
         const { result: applied } = await this.#propose(write, timeoutMs)
@@ -66,6 +67,10 @@ export class Requests {
         return { revision, result }
       }
     })
+  }
+
+  #noteRequest(): void {
+    schedulerOf(this.#time).etcd.noteRequest(this.#time.monotonicMs())
   }
 
   #propose(write: WriteCommand, timeoutMs: number): Promise<{ readonly result: Applied }> {
@@ -111,6 +116,7 @@ export class Requests {
   ): Promise<{ revision: number; result: Result }> {
     return this.#calls.run(signal, async () => {
       const { core, node } = this.#server
+      this.#noteRequest()
       if (!isLocal) await node.group.readBarrier({ timeoutMs })
       const { revision } = core
       const slices = open()

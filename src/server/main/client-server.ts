@@ -25,7 +25,6 @@ import {
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
 import {
   HistoryReports,
-  kafkaAndRedisRequestCount,
   keepOpen,
   MemberReports,
   serveCheckups,
@@ -99,7 +98,6 @@ export function createClientServer(
     logger: environment.logger,
     listenAt: environment.listenAt,
     budget: environment.budget,
-    otherRequestCount: () => kafkaAndRedisRequestCount(wired),
     limits: {
       messageBytesMax,
       streamCountMax: config.streamCountMax,

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Disk, Time } from '../../base/io/index.ts'
+import { type Disk, schedulerOf, type Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { type ClusterFacts, EtcdWriter } from '../../etcd/backup/index.ts'
 import type { SnapshotDownload } from '../../etcd/server/index.ts'
@@ -8,8 +8,6 @@ import type { SnapshotSource } from '../../replication/groups/index.ts'
 const namePrefix = 'download-'
 /** Bytes in one write to the file. */
 const partBytes = 1024 * 1024
-/** Other callbacks of the event loop run after each slice of this length. */
-const sliceMs = 1
 
 /**
  * Prepares a snapshot for a client (`etcdctl snapshot save`), as a database that etcd's tools restore. It is written to a
@@ -47,7 +45,7 @@ export async function openDownload(options: {
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) {
       if (writer.waitingBytes >= partBytes) await write()
-      if (time.monotonicMs() - sliceStartMs < sliceMs) continue
+      if (time.monotonicMs() - sliceStartMs < schedulerOf(time).bulkSliceMs) continue
       await time.yieldBulkTurn()
       if (!isWanted())
         throw new QuorateError('cancelled', 'the client does not wait for its snapshot any more')

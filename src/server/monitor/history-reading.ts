@@ -6,15 +6,6 @@ import type { Reading } from './history.ts'
 /** Probes and the console itself call the other services. */
 const etcdMethods = /^\/(etcdserverpb\.(KV|Lease|Watch)|v3lockpb\.\w+|v3electionpb\.\w+)\//
 
-/** The requests so far of Kafka and Redis clients. */
-export function kafkaAndRedisRequestCount({ served }: WiredNode): number {
-  let count = 0
-  for (const server of Object.values<RedisServer>(served?.redis.servers ?? {}))
-    count += server.counts.commands
-  for (const requests of served?.kafka.counts?.requests.values() ?? []) count += requests
-  return count
-}
-
 /** The present counters of a node. */
 export function readingOf(wired: WiredNode, calls: CallCounts): Reading {
   const { role, commitIndex } = wired.node.group.status()

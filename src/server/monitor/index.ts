@@ -12,7 +12,6 @@
  * - `checkups`, `node-facts`: the facts of all nodes, for `quorate doctor`.
  */
 export { serveCheckups } from './checkups.ts'
-export { kafkaAndRedisRequestCount } from './history-reading.ts'
 export { HistoryReports } from './history-reports.ts'
 export { type HttpHandler, keepOpen, listenHttp } from './http-listener.ts'
 export { Instruments, instrumented } from './instruments.ts'

@@ -119,11 +119,10 @@ const afterlifeMs = 3_600_000
 
 /** The time of one node. `skewMs` returns how far its wall clock is ahead. */
 export function createMemberTime(clock: ClusterClock, life: Life, skewMs: () => number): Time {
-  const time = createNodeTime()
-  const whenRunning = (): Promise<void> => new Promise((resolve) => life.deliver(resolve))
-  return {
+  const { wallMs } = createNodeTime()
+  return createNodeTime({
     monotonicMs: () => clock.nowMs() + (life.isOver ? afterlifeMs : 0),
-    wallMs: () => time.wallMs() + skewMs(),
+    wallMs: () => wallMs() + skewMs(),
     startTimer(delayMs, callback) {
       // Something that runs between the end of the timer and its callback can still cancel it.
       let isCancelled = false
@@ -139,6 +138,5 @@ export function createMemberTime(clock: ClusterClock, life: Life, skewMs: () => 
       }
     },
     yieldTurn: () => new Promise((resolve) => setImmediate(() => life.deliver(resolve))),
-    yieldBulkTurn: () => time.yieldBulkTurn().then(whenRunning),
-  }
+  })
 }

@@ -1,10 +1,12 @@
-import type { Time, Timer } from '../../base/io/index.ts'
+import { schedulerOf, type Time, type Timer } from '../../base/io/index.ts'
 import type { SeededRandom } from '../../base/util/index.ts'
 import type { SimulatedProcess } from './process.ts'
 import type { Scheduler } from './scheduler.ts'
 
 /** Timers of a real event loop fire up to this much late. */
 const timerLatenessMsMax = 0.5
+/** Work takes no virtual time. With this cost, ten requests use up a contended slice. */
+const workMsMin = 0.1
 
 /** The clocks of one machine. They keep running across restarts, at a rate that differs between machines. */
 export class MachineClock {
@@ -82,11 +84,13 @@ export function createSimulatedTime(options: {
     new Promise((resolve) => {
       process.after(0, resolve)
     })
-  return {
+  const time: Time = {
     monotonicMs: () => clock.monotonicMs,
     wallMs: () => clock.wallMs,
     startTimer,
     yieldTurn,
-    yieldBulkTurn: yieldTurn,
+    yieldBulkTurn: () => schedulerOf(time).bulkTurn(),
+    workMsMin,
   }
+  return time
 }
