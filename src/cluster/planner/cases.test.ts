@@ -46,10 +46,10 @@ function createHandler(): CaseHandler {
         names.clear()
         return ''
       case 'nodes':
-        for (const letter of first) names.set(cluster.addNode(letter, nodeFields(fields)), letter)
+        for (const letter of first) names.set(cluster.addNode(letter, nodeFields(fields, idOf)), letter)
         return ''
       case 'set':
-        for (const letter of first) cluster.changeNode(idOf(letter), nodeFields(fields))
+        for (const letter of first) cluster.changeNode(idOf(letter), nodeFields(fields, idOf))
         return ''
       case 'remove':
         cluster.nodes = cluster.nodes.filter(({ id }) => id !== idOf(first))
@@ -101,10 +101,11 @@ function read<Value>(
   return Object.assign({}, ...[...fields].map(([name, text]) => readers[name]?.(text)))
 }
 
-function nodeFields(fields: Fields): Partial<PlannedNode> {
+function nodeFields(fields: Fields, idOf: (letter: string) => NodeId): Partial<PlannedNode> {
   return read<PlannedNode>(fields, {
     zone: (zone) => ({ zone }),
     host: (host) => ({ host }),
+    'part-of': (letter) => ({ partOf: idOf(letter) }),
     roles: (text) => ({ roles: text.split(',').filter((role) => role !== 'etcd') as GroupRole[] }),
     silent: (text) => ({ silentMs: 1_000 * Number(text) }),
     disk: (text) => ({ diskBytes: mebibyte * Number(text) }),
@@ -123,6 +124,7 @@ function groupFields(fields: Fields): Partial<PlannedGroup> {
     duty: (text) => ({ dutyPercent: Number(text) }),
     units: (text) => ({ units: Number(text) }),
     copies: (text) => ({ copies: Number(text), copiesMax: Number(text) }),
+    'copies-max': (text) => ({ copiesMax: Number(text) }),
     pinned: () => ({ isPinned: true }),
     held: (text) => ({ isHeld: text === 'yes' }),
   })

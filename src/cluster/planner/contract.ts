@@ -11,6 +11,8 @@ export interface PlannedNode {
   /** Empty: the node shares it with no other. */
   readonly zone: string
   readonly host: string
+  /** The member of which it is a further process. Default: it is a member of its own. */
+  readonly partOf?: NodeId | undefined
   readonly isDraining: boolean
   /** It is being removed, so it loses its replicas even if no other node can take them. */
   readonly isLeaving: boolean

@@ -10,14 +10,15 @@
  *    replace.
  * 2. No move begins in a group without a live majority, and a pinned group moves only for a repair, a drain or its
  *    number of copies.
- * 3. Zones and hosts are separated as far as there are enough, and no move for space or balance worsens that.
+ * 3. Zones and hosts are separated as far as there are enough, and no move for space or balance worsens that. No move
+ *    gives a member two replicas of a group, in whichever of its processes.
  * 4. A node begins to balance only outside a band around the mean, and then only takes or only gives. So a new node gets its
  *    share while nothing else moves.
  * 5. A node at rest is compared with the band again only when it has changed by more than noise does, so a cluster that rests at
  *    the edge of the band moves nothing.
  *
  * Files in reading order: `contract`, `plan`, `layout`, `needed-moves`, `scale`, `balance`, `splits`, `leaders`, `invariants`,
- * `new-groups`, `refusals`, `spread`.
+ * `new-groups`, `refusals`, `spread`, `siblings`.
  */
 export type {
   Balancing,

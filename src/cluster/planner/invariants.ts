@@ -1,7 +1,9 @@
 // Invariants 1 to 3 of `index.ts`, checked on each plan before anything of it is written to the catalog.
+
 import { assert } from '../../base/util/index.ts'
 import type { Plan } from './contract.ts'
 import { type HeldGroup, hasMajority, type Layout, mayKeep, replaced } from './layout.ts'
+import { isAmong } from './siblings.ts'
 import { crowding } from './spread.ts'
 
 export function checkPlan(layout: Layout, { moves, splits, leaders }: Plan): void {
@@ -30,10 +32,11 @@ function checkMove(layout: Layout, group: HeldGroup, move: Plan['moves'][number]
     to !== undefined || voters.length > group.copies || from?.isLeaving === true,
     'a group loses a copy only if it has too many, or if a node leaves',
   )
+  const others = replaced(voters, from, undefined)
+  assert(to === undefined || !isAmong(to, others), 'no replica goes to a sibling of another one')
   assert(hasMajority(voters), 'no move begins in a group without a live majority')
   if (move.reason === 'repair' || move.reason === 'drain' || move.reason === 'copies') return
   assert(!group.isPinned, 'a pinned group moves only for a repair, a drain or its number of copies')
-  const others = replaced(voters, from, undefined)
   assert(
     from !== undefined && to !== undefined && crowding(to, others) <= crowding(from, others),
     'a move for space or balance keeps the copies, and separates zones and hosts as well as before',

@@ -1,5 +1,6 @@
 import { compareIds, formatId, type NodeId } from '../../base/util/index.ts'
 import type { GroupRole, MoveReason, PlannedGroup, PlannedNode, PlannerInput } from './contract.ts'
+import { isAmong } from './siblings.ts'
 import { crowding } from './spread.ts'
 
 /** A node reports every second. After this time it gets no new replicas, and counts for no majority. */
@@ -126,9 +127,14 @@ export function hasRoom(node: Holder, role: GroupRole, bytes: number, share: num
   )
 }
 
+/** Whether a replica on `to`, in place of that on `from`, would count beside the others. */
+export function isNewCopy(group: HeldGroup, from: Holder | undefined, to: Holder): boolean {
+  return !to.groups.has(group) && !isAmong(to, replaced(group.holders, from, undefined))
+}
+
 /** Whether the replica on `from` may go to `to` without need: there is ample room, and zones and hosts are as well separated. */
 export function mayShift(group: HeldGroup, from: Holder, to: Holder): boolean {
-  if (to.groups.has(group) || !hasRoom(to, group.role, group.bytes, spaceLevels.roomy)) return false
+  if (!isNewCopy(group, from, to) || !hasRoom(to, group.role, group.bytes, spaceLevels.roomy)) return false
   const others = replaced(group.holders, from, undefined)
   return crowding(to, others) <= crowding(from, others)
 }

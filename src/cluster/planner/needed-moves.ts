@@ -1,10 +1,12 @@
 // The moves that a rule demands, in the order of their priority. Each adds its steps to the layout.
+
 import type { GroupRole, MoveReason, PlannerSettings } from './contract.ts'
 import {
   type HeldGroup,
   type Holder,
   hasMajority,
   hasRoom,
+  isNewCopy,
   type Layout,
   mayKeep,
   mayShift,
@@ -12,6 +14,7 @@ import {
   spaceLevels,
 } from './layout.ts'
 import { amountOf, Scale } from './scale.ts'
+import { isAmong, memberCount } from './siblings.ts'
 import { crowding, lowest } from './spread.ts'
 
 const noMajority = 'the group has no majority, and only its missing nodes can bring it back'
@@ -36,13 +39,14 @@ export class NeededMoves {
     // Large groups go first, so that the small ones can even out the targets.
     const bySize = groups.toSorted((left, right) => right.bytes - left.bytes)
     const hurt = bySize.filter((group) => liveIn(group) < group.holders.length)
-    const silent = nodes.filter(({ state }) => state !== 'live').length
-    const pause = `repair pauses while over a third of the nodes are silent: ${silent} of ${nodes.length}`
+    const [silent, all] = [memberCount(nodes.filter(({ state }) => state !== 'live')), memberCount(nodes)]
+    const pause = `repair pauses while over a third of the nodes are silent: ${silent} of ${all}`
     for (const group of hurt.sort((left, right) => liveIn(left) - liveIn(right)))
-      this.#repair(group, 3 * silent > nodes.length ? pause : undefined)
+      this.#repair(group, 3 * silent > all ? pause : undefined)
     for (const group of bySize)
       for (const from of group.holders)
         if (from.state === 'live' && group.broken?.includes(from.id)) this.#replace(group, from, 'repair')
+    for (const group of bySize) this.#separateSiblings(group)
     for (const group of bySize) this.#keepCopies(group)
     for (const group of bySize) this.#spread(group)
     for (const group of bySize) this.#drain(group)
@@ -60,6 +64,15 @@ export class NeededMoves {
       if (obstacle === undefined || !this.#hasMajority(group)) this.#replace(group, from, 'repair')
       else this.#layout.take({ group, from, to: undefined, reason: 'repair', obstacle })
     }
+  }
+
+  /** The planner of an older release takes siblings for separate nodes. */
+  #separateSiblings(group: HeldGroup): void {
+    const { holders, copies } = group
+    const from = holders.findLast((holder) => isAmong(holder, replaced(holders, holder, undefined)))
+    if (from === undefined || holders.some(({ state }) => state !== 'live')) return
+    if (holders.length <= copies || !this.#hasMajority(group)) this.#replace(group, from, 'copies')
+    else this.#layout.take({ group, from, to: undefined, reason: 'copies' })
   }
 
   #keepCopies(group: HeldGroup): void {
@@ -132,7 +145,9 @@ export class NeededMoves {
   #obstacle(group: HeldGroup, from: Holder | undefined, to: Holder | undefined): string | undefined {
     if (!this.#hasMajority(group)) return noMajority
     if (to !== undefined) return undefined
-    const others = this.#layout.nodes.filter((node) => mayKeep(node, group.role) && !node.groups.has(group))
+    const others = this.#layout.nodes.filter(
+      (node) => mayKeep(node, group.role) && isNewCopy(group, from, node),
+    )
     // A node that only lacks room or is silent may yet take the replica, so a live source keeps it until then.
     const isLost =
       from?.state === 'removed' ||
@@ -157,9 +172,11 @@ export class NeededMoves {
   ): Holder | undefined {
     const [others, amount] = [replaced(group.holders, from, undefined), amountOf(group)]
     return lowest(
-      this.#takers[group.role].filter((node) => !node.groups.has(group) && isAllowed(node)),
+      this.#takers[group.role].filter((node) => isNewCopy(group, from, node) && isAllowed(node)),
       (node) => [
         crowding(node, others),
+        // A move between siblings leaves the members as even as they were.
+        Number(from?.state !== 'live' || !isAmong(node, [from])),
         Number(!hasRoom(node, group.role, group.bytes, spaceLevels.roomy)),
         this.#scales[group.role].excessFor(node, amount),
       ],

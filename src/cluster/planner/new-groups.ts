@@ -2,6 +2,7 @@ import { type NodeId, SeededRandom } from '../../base/util/index.ts'
 import type { GroupRole, PlannedGroup, PlannedNode } from './contract.ts'
 import { quietMsMax, reachable } from './layout.ts'
 import { placeLeaders } from './leaders.ts'
+import { isAmong, memberCount } from './siblings.ts'
 import { crowding, lowest } from './spread.ts'
 
 export interface NewGroup {
@@ -39,17 +40,19 @@ export function placeNewGroups(
   { role, count, copies, including = [] }: WantedGroups,
 ): readonly NewGroup[] | string {
   const able = nodes.filter((node) => node.roles.includes(role) && !node.isDraining && !node.isLeaving)
-  if (able.length < copies) return tooFewNodes(copies, able.length, role)
+  if (memberCount(able) < copies) return tooFewNodes(copies, memberCount(able), role)
+  const included = able.filter(({ id }) => including.includes(id))
+  if (memberCount(included) < included.length) return 'two processes of one node cannot hold the same group'
   const held = new Map<NodeId, number>()
   const hold = (id: NodeId): void => void held.set(id, (held.get(id) ?? 0) + 1)
   for (const group of groups) group.voters.forEach(hold)
   // Lots break ties, so that a node shares its groups with many others, which can all help to rebuild it.
   const random = new SeededRandom(groups.length)
   const added = Array.from({ length: count }, (_, number) => {
-    const chosen = able.filter(({ id }) => including.includes(id))
+    const chosen = [...included]
     while (chosen.length < copies) {
       const next = lowest(
-        able.filter((node) => !chosen.includes(node)),
+        able.filter((node) => !isAmong(node, chosen)),
         (node) => [
           Number(node.silentMs > quietMsMax),
           crowding(node, chosen),

@@ -137,6 +137,31 @@ test('whatever happens to the nodes, no node has more than two moves, and the en
   }
 })
 
+test('members change their numbers of processes one by one, and each keeps one copy of every group', () => {
+  for (let seed = 0; seed < seeds; seed++) {
+    const random = new SeededRandom(seed)
+    const cluster = clusterOf(random, { nodes: 3, groups: 12, spread: 10 })
+    const members = cluster.nodes.map(({ id }) => id)
+    for (let round = 0; round < 6; round++) {
+      const [partOf, count] = [random.pick(members), random.between(0, 4)]
+      const retired = cluster.nodes.filter((node) => node.partOf === partOf)
+      for (const { id } of retired) cluster.changeNode(id, { isDraining: true })
+      for (let at = 0; at < count; at++) cluster.addNode(`p${round}-${at}`, { partOf })
+      cluster.changeNode(partOf, { roles: count === 0 ? ['kafka'] : [] })
+      cluster.addGroup()
+      assert.deepEqual(cluster.settle().waiting, [], `seed ${seed}`)
+      assert.deepEqual(
+        retired.flatMap(({ id }) => cluster.heldBy(id)),
+        [],
+        `seed ${seed}`,
+      )
+      const memberOf = (id: NodeId): NodeId => cluster.nodes.find((node) => node.id === id)?.partOf ?? id
+      for (const { voters } of cluster.groups)
+        assert.deepEqual(voters.map(memberOf).sort(), members, `seed ${seed}`)
+    }
+  }
+})
+
 test('every plan keeps the invariants that it asserts, however odd the cluster is', () => {
   for (let seed = 0; seed < 50 * seeds; seed++) {
     const random = new SeededRandom(seed)
@@ -146,6 +171,7 @@ test('every plan keeps the invariants that it asserts, however odd the cluster i
       cluster.addNode(`n${at}`, {
         zone: random.pick(['', 'a', 'b']),
         host: random.pick(['', '', 'x']),
+        partOf: random.pick([undefined, undefined, 1n]),
         roles: rarely() ? ['kafka'] : ['kafka', 'redis'],
         isDraining: rarely(),
         isLeaving: rarely(),

@@ -1,8 +1,10 @@
 // What an operator must not ask for. Each function returns the reason, or undefined if the request is safe.
+
 import type { NodeId } from '../../base/util/index.ts'
 import type { PlannerInput } from './contract.ts'
 import { hasMajority, Layout, mayKeep, replaced } from './layout.ts'
 import { tooFewNodes } from './new-groups.ts'
+import { isAmong, memberCount } from './siblings.ts'
 
 type Cluster = Pick<PlannerInput, 'nodes' | 'groups' | 'settings'>
 
@@ -10,7 +12,7 @@ type Cluster = Pick<PlannerInput, 'nodes' | 'groups' | 'settings'>
 export function refusalOfCopies({ nodes, groups }: Cluster, copies: number): string | undefined {
   const roles = new Set(groups.map(({ role }) => role))
   for (const role of roles.size > 0 ? roles : new Set(nodes.flatMap((node) => node.roles))) {
-    const able = nodes.filter((node) => mayKeep(node, role)).length
+    const able = memberCount(nodes.filter((node) => mayKeep(node, role)))
     if (able < copies) return tooFewNodes(copies, able, role)
   }
   return undefined
@@ -35,9 +37,9 @@ export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean)
     if (rest.length === 0 && (node.state !== 'live' || able.length === 0))
       return `${node.name} has the last copy of group ${number}`
     if (!hasMajority(holders)) return noMajority(number)
-    if (able.length < copies && !(isRemoval && node.state !== 'live'))
-      return `without ${node.name}, group ${number} has too few nodes: ${tooFewNodes(copies, able.length, role)}`
-    const hasTarget = able.some((other) => other.state === 'live' && !holders.includes(other))
+    if (memberCount(able) < copies && !(isRemoval && node.state !== 'live'))
+      return `without ${node.name}, group ${number} has too few nodes: ${tooFewNodes(copies, memberCount(able), role)}`
+    const hasTarget = able.some((other) => other.state === 'live' && !isAmong(other, rest))
     if (!hasTarget && !hasMajority(rest))
       return `without ${node.name}, group ${number} would lose its majority`
   }
