@@ -171,6 +171,8 @@ export class TestGroup implements Group<Applied> {
     if (!this.isSettledLeader) throw new QuorateError('not-leader', '')
   }
 
+  async storeApplied(): Promise<void> {}
+
   async waitApplied(isReached: () => boolean): Promise<void> {
     this.record('waitApplied')
     if (isReached()) return

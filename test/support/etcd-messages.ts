@@ -150,6 +150,7 @@ export type MethodName =
   | 'hashKv'
   | 'snapshot'
   | 'placementView'
+  | 'configurePlacement'
 
 export const methods: Readonly<Record<MethodName, Method>> = {
   range: method('KV/Range', rangeRequest, rangeResponse),
@@ -289,6 +290,11 @@ export const methods: Readonly<Record<MethodName, Method>> = {
       blob: [3, 'bytes'],
     }),
   ),
+  configurePlacement: {
+    path: '/quorate.Placement/Configure',
+    request: schema('ConfigurePlacementRequest', { paused: [6, 'bool'] }),
+    response: schema('PlacementResponse', { header: [1, responseHeader] }),
+  },
   placementView: {
     path: '/quorate.Placement/View',
     request: empty,

@@ -132,7 +132,8 @@ export class ReplicaHost {
       ...[...this.#withFiles.values()].flatMap((set) => [...set]),
     ]) {
       const placement = placements.get(number)
-      if (placement === undefined || this.#retries.has(number) || node.seeds.isSeeding(number)) continue
+      const isInSplit = node.seeds.isSeeding(number) || node.seeds.isBase(number)
+      if (placement === undefined || this.#retries.has(number) || isInSplit) continue
       const kind = this.#named.get(number)?.kind ?? this.#kinds.find(({ role }) => role === placement.role)
       if (kind !== undefined && (this.#dropping.has(number) || !this.holds(number)))
         return () => this.#drop(kind, placement)

@@ -43,11 +43,13 @@ export class GroupSplits {
 
   constructor(options: GroupSplitsOptions) {
     this.#options = options
-    const { placements, directory } = options
+    const { placements, directory, replicas } = options
     this.#pending = placements.pendingSplits()
     this.#stopListening = [
       placements.onChange(() => {
         this.#pending = placements.pendingSplits()
+        // A child waits for its files, so all replicas write most of that before the split entry.
+        for (const { parent } of this.#pending) void replicas.get(parent)?.group.storeApplied()
         this.changed()
       }),
       directory.onChange(() => this.#pending.length > 0 && this.changed()),
@@ -124,6 +126,7 @@ export class GroupSplits {
           !isSettled || epoch <= split.epoch,
           'a group does not move between the reservation and its split entry',
         )
+        await parent.group.storeApplied()
         await splitter.propose(split)
       }
       const child = replicas.get(split.child)

@@ -8,7 +8,7 @@ const groupsPerNodeMin = 2
 const dutyNodesMax = 5
 /** Groups never merge, and each replica costs memory and heartbeats. */
 const replicasPerNodeMax = 100
-/** A Redis shard pauses while its keys are copied to the child, for about a second per 100 MiB. */
+/** A Redis shard is saved, loaded and moved as a whole, and one thread serves it. */
 const redisBytesMax = 256 * 1024 * 1024
 
 /** The groups of one role that should split, the most urgent first. `coarse` are those that keep the nodes uneven. */

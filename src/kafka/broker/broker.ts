@@ -457,6 +457,10 @@ export class TopicBroker implements Broker {
     return results
   }
 
+  splitOf(appends: readonly Append[]): Promise<unknown> | undefined {
+    return this.#partitionGroups.splitter.splitOf(appends)
+  }
+
   checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
     return this.#inspector.check(batch, rules)
   }

@@ -177,6 +177,11 @@ export interface Broker {
    * have the order of `appends`. Batches of successive calls keep their order within a partition.
    */
   append(appends: readonly Append[], timeoutMs: number): Promise<readonly AppendResult[]>
+  /**
+   * Undefined unless a split is giving one of these partitions to a child. Resolves when that has a leader, which is usually this
+   * node, or after a second. The topics must then be looked up again.
+   */
+  splitOf(appends: readonly Append[]): Promise<unknown> | undefined
   /** Reads all records of a batch that `checkProducedBatch` has accepted. */
   checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords>
   /**

@@ -1,8 +1,9 @@
+import { sleep, type Time } from '../../base/io/index.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
 import type { CatalogChange } from '../../cluster/catalog/index.ts'
 import type { PendingSplit, PlacementServices, Splitter } from '../../cluster/placement/index.ts'
 import type { GivenPartitions } from '../state/index.ts'
-import { partitionName } from './contract.ts'
+import { type Append, partitionName } from './contract.ts'
 import type { Coordinators } from './coordinators.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import {
@@ -15,16 +16,27 @@ import {
 import { formerChange, groupChange, type TopicTable, topicChange } from './topic-table.ts'
 
 export interface PartitionSplitterOptions extends Pick<PlacementServices, 'splits'> {
+  readonly time: Time
   readonly table: TopicTable
   readonly coordinators: Pick<Coordinators, 'slotsToGive' | 'changesFor' | 'showSplits'>
   readonly groups: { get(number: number): PartitionGroup | undefined; readonly all: Iterable<PartitionGroup> }
 }
 
 const timeoutMs = 5_000
+/** Batches wait so long for the leader of a child. Then their clients are told to look for it. */
+const holdMsMax = 1_000
+const pollMs = 2
+
+/** The partitions of a split that this node has proposed, until the child has a leader. */
+interface Hold {
+  readonly partitions: ReadonlySet<string>
+  readonly ended: Promise<void>
+}
 
 /** The steps of a split that belong to partition groups. `cluster/placement` runs them. */
 export class PartitionSplitter implements Splitter {
   readonly #options: PartitionSplitterOptions
+  readonly #holds = new Set<Hold>()
 
   constructor(options: PartitionSplitterOptions) {
     this.#options = options
@@ -54,7 +66,19 @@ export class PartitionSplitter implements Splitter {
     const partitions = topics.flatMap((topic) =>
       topic.partitions.map((number) => partitionName(topic, number)),
     )
-    await this.#led(parent).propose({ kind: 'split', child, partitions, slots }, 'done', timeoutMs)
+    const group = this.#led(parent)
+    const hold = { partitions: new Set(partitions), ended: this.#untilLed(child) }
+    this.#holds.add(hold)
+    void hold.ended.then(() => this.#holds.delete(hold))
+    await group.propose({ kind: 'split', child, partitions, slots }, 'done', timeoutMs)
+  }
+
+  /** See `Broker.splitOf`. */
+  splitOf(appends: readonly Append[]): Promise<unknown> | undefined {
+    if (this.#holds.size === 0) return undefined
+    const names = appends.map(({ topic, partition }) => partitionName(topic, partition))
+    const holds = [...this.#holds].filter(({ partitions }) => names.some((name) => partitions.has(name)))
+    return holds.length === 0 ? undefined : Promise.all(holds.map(({ ended }) => ended))
   }
 
   changesFor(split: PendingSplit): readonly CatalogChange[] {
@@ -86,6 +110,18 @@ export class PartitionSplitter implements Splitter {
     }
     table.showSplits([...unrecorded.values()])
     coordinators.showSplits([...unrecorded.values()])
+  }
+
+  async #untilLed(child: number): Promise<void> {
+    const { time, groups } = this.#options
+    for (
+      const endMs = time.monotonicMs() + holdMsMax;
+      time.monotonicMs() < endMs;
+      await sleep(time, pollMs)
+    ) {
+      const group = groups.get(child)
+      if (group?.isReady || group?.isFollowing) return
+    }
   }
 
   #givenPart(given: GivenPartitions, child: number): SplitPart {

@@ -143,3 +143,26 @@ test('a transaction has all its records and offsets or none while a leader dies 
   const [position] = await cluster.complete(committedOffsets(client, 'readers', [{ topic, partition: 0 }]))
   assert.equal(`${position?.offset}`, committed.at(-1))
 })
+
+test('batches wait for the child of a split, so that the producer sends none of them again', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await SpreadCluster.start()
+  const client = cluster.newClient()
+  const publisher = new Publisher({ time: client.time, client: () => client })
+  const { broker } = cluster.wired('d4')
+  const checks = t.mock.method(broker, 'splitOf')
+  const partition = cluster.farPartition
+  let [count, isOver] = [0, false]
+  const write = async (): Promise<void> => {
+    for (; !isOver; count++) assert.equal(await publish(publisher, partition, 'x'), count)
+  }
+  const writing = write()
+  await cluster.split(2, partition)
+  isOver = true
+  await cluster.complete(writing)
+  assert.ok(
+    checks.mock.calls.some(({ result }) => result !== undefined),
+    'a batch has met the split',
+  )
+  assert.equal(checks.mock.callCount(), count)
+})

@@ -54,6 +54,8 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
         batches = await withinBacklog(call, request, batches, outcomes)
       if (batches.some(({ producer }) => producer !== undefined))
         batches = await joinTransactions(call, request, batches, outcomes)
+      const split = call.broker.splitOf(batches)
+      if (split !== undefined) batches = await afterSplit(call, split, batches)
       noteRefusals(call, request, outcomes)
       await appendAll(call, request, batches, outcomes)
     } else
@@ -219,6 +221,19 @@ async function join(
   } catch (error) {
     return failureOf(error, true)
   }
+}
+
+/** A refusal would cost the client its retry backoff, which is longer than a split. Later requests wait behind this one. */
+async function afterSplit(
+  { broker }: Call,
+  split: Promise<unknown>,
+  batches: readonly CheckedBatch[],
+): Promise<readonly CheckedBatch[]> {
+  await split
+  return batches.map((batch) => {
+    const topic = broker.topic(batch.topic.name)
+    return topic?.id === batch.topic.id ? { ...batch, topic } : batch
+  })
 }
 
 /**

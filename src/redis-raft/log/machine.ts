@@ -66,7 +66,11 @@ interface SnapshotHead {
 }
 
 const snapshotVersion = 1
+/** Small keys fill it in half a millisecond. A write waits for a chunk in each of its turns. */
+const snapshotChunkSize = 16 * 1024
 const chunkKinds = { head: 1, effects: 2, part: 3, end: 4, slots: 5 } as const
+const ignore = (): void => undefined
+const noListener = { termBegan: ignore, skipped: ignore, notice: ignore, result: ignore, applied: ignore }
 const allSlots: ShardSlots = { end: slotCount, children: [] }
 const newHead = { sequence: 0, unitCount: 0, timeMs: 0, digest: 0, slots: allSlots }
 
@@ -81,6 +85,7 @@ const newHead = { sequence: 0, unitCount: 0, timeMs: 0, digest: 0, slots: allSlo
  * incomplete commit unit follow. The end is `u53 exactFrom`.
  */
 export class RedisMachine implements StateMachine<void> {
+  readonly protocol = 'redis'
   readonly commandVersion = 1
   readonly pending: StateMachine<void>['pending'] = { operations: 0, bytes: 0 }
   readonly leaderTasks = undefined
@@ -109,7 +114,7 @@ export class RedisMachine implements StateMachine<void> {
   #rollBackCount = 0
   #split: Split | undefined
 
-  constructor(dataset: Dataset, listener: LogListener) {
+  constructor(dataset: Dataset, listener: LogListener = noListener) {
     this.#dataset = dataset
     this.#listener = listener
   }
@@ -225,7 +230,14 @@ export class RedisMachine implements StateMachine<void> {
       const head = { ...newHead, timeMs: this.timeMs, digest: this.digest, slots: { end, children: [] } }
       this.#split = {
         child: child.group,
-        chunks: (position) => snapshotChunks({ ...head, ...position }, [], data(), () => 0),
+        chunks: (position) => snapshotChunks({ ...head, ...position }, [], data.chunks(), () => 0),
+        handOver: (machine, position) => {
+          assert(machine instanceof RedisMachine, 'the child of a shard is a shard')
+          const sink = machine.beginRestore()
+          for (const chunk of snapshotChunks({ ...head, ...position }, [], [], () => 0)) sink.write(chunk)
+          data.moveTo(machine.#dataset)
+          sink.finish()
+        },
       }
       this.#listener.hasSplit?.()
     }
@@ -244,7 +256,9 @@ export class RedisMachine implements StateMachine<void> {
 
   flushed(): void {}
 
+  /** It asks for no further turn: the snapshots after a split visit all keys, and so do most of the division. */
   maintain(): boolean {
+    this.#dataset.divideSome()
     return false
   }
 
@@ -261,7 +275,7 @@ export class RedisMachine implements StateMachine<void> {
       digest,
       slots,
     }
-    const chunks = snapshotChunks(head, [...this.#parts], this.#dataset.snapshot(), () => {
+    const chunks = snapshotChunks(head, [...this.#parts], this.#dataset.snapshot(snapshotChunkSize), () => {
       const uncommitted = this.speculation?.unitCount ?? Number(this.#isApplying)
       exactFrom = Math.max(this.#exactFrom, this.#unitCount + uncommitted)
       return exactFrom

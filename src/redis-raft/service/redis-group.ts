@@ -268,6 +268,10 @@ export class RedisGroup implements Routes {
           machine = new RedisMachine(replica.dataset, listener)
           return machine
         },
+        createReplayMachine: () => {
+          replica.dataset.clear()
+          return new RedisMachine(replica.dataset)
+        },
         // A new group needs no election timeout. Later, the leader stays where it is unless the planner moves it.
         preferredLeader: () =>
           shape.preferredLeader() ?? (this.group?.term === 0 ? shape.voters[0] : undefined),

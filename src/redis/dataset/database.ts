@@ -1,25 +1,11 @@
-import { StringMap } from '../../base/util/index.ts'
-import { hashOfString, orderByScore, type Scored, type ScoreOrder } from '../structures/index.ts'
-import { type Collection, isCollection } from './collection.ts'
-import { KeyTable, type Linked } from './key-table.ts'
+import { assert, present } from '../../base/util/index.ts'
+import { hashOfString } from '../structures/index.ts'
+import { isCollection } from './collection.ts'
+import { Division } from './division.ts'
+import { type Entry, KeyIndex } from './key-index.ts'
 import type { SlotSizes } from './slot-sizes.ts'
-import { type PagedString, Siblings } from './strings.ts'
+import { Siblings } from './strings.ts'
 import { mix, sumOfScalar, sumOfText } from './sums.ts'
-
-export type Value = string | PagedString | Siblings | Collection
-
-/** What a database has for a key. */
-export interface Entry extends Linked<Entry> {
-  value: Value
-  /** Its item in `Database.expiring`. */
-  expiry: Scored | undefined
-  /** Its share of the database's totals. */
-  sum: number
-  bytes: number
-  /** For eviction, and not replicated: see `usage`. */
-  usedAt: number
-  frequency: number
-}
 
 /** The memory of a key and of its TTL, besides their strings. */
 const [keyBytes, expiryBytes] = [140, 70]
@@ -30,12 +16,12 @@ export class Database {
   count = 0
   sum = 0
   bytes = 0
-  /** The keys that have a TTL, with their expiries as scores. */
-  readonly expiring: ScoreOrder = orderByScore([])
-  /** The hashes that have fields with a TTL, by the first expiry. */
-  readonly expiringHashes: ScoreOrder = orderByScore([])
-  readonly #hashExpiries = new StringMap<Scored>()
-  readonly table: KeyTable<Entry> = new KeyTable()
+  /** The keys that have a TTL. */
+  expiringCount = 0
+  /** During a division, that of the parent has too many keys, and that of the child too few. The totals are always exact. */
+  readonly index: KeyIndex = new KeyIndex()
+  /** Set after a split, until each key is in the right index. */
+  division: Division | undefined
   /** Only in a shard. */
   readonly slots: SlotSizes | undefined
   /** Caches the last lookup, even a miss: a command looks up the same key several times. */
@@ -58,9 +44,30 @@ export class Database {
       this.#lastKey = key
       const isExpected = this.#nextAt < this.#next.length && key === this.#next[this.#nextAt]
       this.#lastHash = isExpected ? (this.#nextHashes[this.#nextAt++] as number) : hashOfString(key)
-      this.#lastEntry = this.table.get(key, this.#lastHash)
+      this.division?.moveKey(key, this.#lastHash)
+      this.#lastEntry = this.index.table.get(key, this.#lastHash)
     }
     return this.#lastEntry
+  }
+
+  /** Those in a slot of the table. A copy, so the database may change while the caller goes through it. */
+  entriesIn(slot: number): Entry[] {
+    this.division?.moveSlot(slot)
+    return this.index.table.slot(slot)
+  }
+
+  /** A random entry. Undefined only if there is none. */
+  sample(among: 'all' | 'expiring', random: () => number): Entry | undefined {
+    const { table, expiring } = this.index
+    if ((among === 'all' ? this.count : this.expiringCount) === 0) return undefined
+    for (; ; this.divideSome()) {
+      const key =
+        among === 'all'
+          ? table.random(random)?.key
+          : expiring.at(Math.floor(random() * expiring.count))?.member
+      const entry = key === undefined ? undefined : this.entry(key)
+      if (entry !== undefined || this.division === undefined) return entry
+    }
   }
 
   /** The CPU overlaps reads that are close together and independent, so each loop takes one step for all keys. */
@@ -74,7 +81,7 @@ export class Database {
       next.push(key)
       hashes.push(hashOfString(key))
     }
-    const entries = hashes.map((hash) => this.table.headOf(hash))
+    const entries = hashes.map((hash) => this.index.table.headOf(hash))
     let sum = 0
     for (const entry of entries) if (entry !== undefined) sum ^= entry.hash ^ entry.frequency
     for (let at = 0; at < entries.length; at++) {
@@ -98,40 +105,34 @@ export class Database {
 
   /** The key must not exist. */
   add(entry: Entry): void {
-    this.table.add(entry)
+    this.index.add(entry)
     this.#lastKey = entry.key
     this.#lastHash = entry.hash
     this.#lastEntry = entry
-    this.count++
-    this.slots?.add(entry.key, 1, 0)
-    if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
+    this.#countKeys(entry.key, 1, Number(entry.expiry !== undefined))
     entry.sum = 0
     entry.bytes = 0
     this.recount(entry)
-    this.listHash(entry.key, entry.value)
   }
 
   /** Returns the entry, which `add` can put back. */
   delete(key: string): Entry | undefined {
     const entry = this.entry(key)
     if (entry === undefined) return undefined
-    this.table.delete(entry)
+    this.index.delete(entry)
     this.#lastEntry = undefined
-    this.count--
-    if (entry.expiry !== undefined) this.expiring.remove(entry.expiry)
-    this.sum = (this.sum - entry.sum) | 0
-    this.bytes -= entry.bytes
-    this.slots?.add(key, -1, -entry.bytes)
-    this.listHash(key, '')
+    this.#countKeys(key, -1, entry.expiry === undefined ? 0 : -1)
+    this.#countContent(key, -entry.bytes, -entry.sum | 0)
     return entry
   }
 
   /** Returns the old expiry. Undefined for none. */
   setExpiry(entry: Entry, expiresAt: number | undefined): number | undefined {
     const before = entry.expiry
-    if (before !== undefined) this.expiring.remove(before)
+    if (before !== undefined) this.index.expiring.remove(before)
     entry.expiry = expiresAt === undefined ? undefined : { member: entry.key, score: expiresAt }
-    if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
+    if (entry.expiry !== undefined) this.index.expiring.add(entry.expiry)
+    this.#countKeys(entry.key, 0, Number(expiresAt !== undefined) - Number(before !== undefined))
     return before?.score
   }
 
@@ -153,24 +154,39 @@ export class Database {
       bytes += expiryBytes
     }
     sum = mix(entry.hash, sum)
-    this.sum = (this.sum + sum - entry.sum) | 0
-    this.bytes += bytes - entry.bytes
-    this.slots?.add(key, 0, bytes - entry.bytes)
+    this.#countContent(key, bytes - entry.bytes, (sum - entry.sum) | 0)
     entry.sum = sum
     entry.bytes = bytes
   }
 
-  /** Updates `expiringHashes` for the key's present value. */
-  listHash(key: string, value: Value): void {
-    const score = isCollection(value) ? value.expiries?.order.at(0)?.score : undefined
-    const before = this.expiringHashes.count === 0 ? undefined : this.#hashExpiries.get(key)
-    if (before?.score === score) return
-    if (before !== undefined) this.expiringHashes.remove(before)
-    if (score === undefined) this.#hashExpiries.delete(key)
-    else {
-      const listed = { member: key, score }
-      this.#hashExpiries.set(key, listed)
-      this.expiringHashes.add(listed)
-    }
+  /** Gives the keys from this slot of Redis Cluster on to a new database. Its time does not depend on their number. */
+  split(firstSlot: number): Database {
+    assert(this.division === undefined, 'a database is in one division at a time')
+    const slots = present(this.slots, 'only a shard splits')
+    const child = new Database(slots.split(firstSlot))
+    for (const half of [this, child]) Object.assign(half, half.slots?.totals())
+    this.division = new Division(this.index, child.index, firstSlot, child.count)
+    child.division = this.division
+    this.#lastKey = undefined
+    return child
+  }
+
+  /** Does a step of the division. Returns false if none is left. */
+  divideSome(): boolean {
+    this.division?.step()
+    if (this.division?.isDone === true) this.division = undefined
+    return this.division !== undefined
+  }
+
+  #countKeys(key: string, count: number, expiringCount: number): void {
+    this.count += count
+    this.expiringCount += expiringCount
+    this.slots?.addKeys(key, count, expiringCount)
+  }
+
+  #countContent(key: string, bytes: number, sum: number): void {
+    this.bytes += bytes
+    this.sum = (this.sum + sum) | 0
+    this.slots?.addContent(key, bytes, sum)
   }
 }

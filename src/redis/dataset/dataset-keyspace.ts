@@ -31,8 +31,8 @@ import {
 } from '../structures/index.ts'
 import type { ChangeLog } from './change-log.ts'
 import { type Collection, isCollection, type Stream } from './collection.ts'
-import type { Entry } from './database.ts'
 import type { EffectKind, Scalar } from './effects.ts'
+import type { Entry } from './key-index.ts'
 import { List } from './list.ts'
 import type { State } from './state.ts'
 import { markOf, type PagedString, packVersions, Siblings, type Version } from './strings.ts'
@@ -171,17 +171,17 @@ export class DatasetKeyspace implements Keyspace {
   *removeReplaced(): Steps<void> {}
 
   keysOf(slot: number): Iterable<readonly string[]> {
-    const entries = this.#state.database(this.#number)?.table.slot(slot) ?? []
+    const entries = this.#state.database(this.#number)?.entriesIn(slot) ?? []
     if (entries.length === 0) return []
     const keys = entries.filter((entry) => !this.#isExpired(entry)).map(({ key }) => key)
     if (keys.length < entries.length) this.#noteHidden()
     return [keys]
   }
 
-  // biome-ignore lint/correctness/useYield: the database counts its keys
   *keyCount(): Steps<number> {
     const database = this.#state.database(this.#number)
-    return database === undefined ? 0 : database.count - this.#hiddenCount(database.expiring)
+    if (database?.division !== undefined) yield* database.division.moveExpired(this.nowMs)
+    return database === undefined ? 0 : database.count - this.#hiddenCount(database.index.expiring)
   }
 
   *flush(): Steps<void> {
@@ -196,7 +196,7 @@ export class DatasetKeyspace implements Keyspace {
     const database = this.#state.database(this.#number)
     if (database === undefined) return 0
     let count = 0
-    for (const order of [database.expiring, database.expiringHashes]) {
+    for (const order of [database.index.expiring, database.index.expiringHashes]) {
       while (count < countMax && order.count > 0) {
         const first = order.at(0)
         if (first === undefined || first.score > this.nowMs) break

@@ -1,11 +1,12 @@
-import { assert, eachInSteps, SeededRandom, type Steps, someInSteps } from '../../base/util/index.ts'
+import { assert, SeededRandom, type Steps, someInSteps } from '../../base/util/index.ts'
 import { type KeySample, type Keyspace, type Lfu, type Watch, Watches } from '../commands/index.ts'
-import { slotOf } from '../structures/index.ts'
+import { slotCount, slotOf } from '../structures/index.ts'
 import { ChangeLog } from './change-log.ts'
-import type { Entry } from './database.ts'
+import type { Database } from './database.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { type Effect, EffectDecoder, encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
+import type { Entry } from './key-index.ts'
 import { SlotSizes } from './slot-sizes.ts'
 import { checkEffect, effectsOfEach, State, systemDatabase } from './state.ts'
 import { mix } from './sums.ts'
@@ -25,6 +26,14 @@ export interface DatabaseCounts {
   /** The keys with a TTL. */
   readonly expiring: number
   readonly bytes: number
+}
+
+/** What a split has taken out of a shard: keys, and a copy of the system database. Use one of the two methods. */
+export interface Detached {
+  /** For `Dataset.apply`. */
+  chunks(): Iterable<Uint8Array>
+  /** Gives the keys to an empty dataset, without copying them. */
+  moveTo(child: Dataset): void
 }
 
 /** What a frozen dataset may copy before its reader has taken it. */
@@ -124,10 +133,10 @@ export class Dataset {
    * replay of all effects from a seal before the first chunk was read, up to one after the last. So these effects must commit.
    * After an undo before the end, the chunks begin again.
    */
-  *snapshot(): Iterable<Uint8Array> {
+  *snapshot(chunkSize?: number): Iterable<Uint8Array> {
     for (let rollbackCount = -1; rollbackCount !== this.#rollbackCount; ) {
       rollbackCount = this.#rollbackCount
-      for (const chunk of encodeEffects(this.#shared.state.effects())) {
+      for (const chunk of encodeEffects(this.#shared.state.effects(), chunkSize)) {
         yield chunk
         if (rollbackCount !== this.#rollbackCount) break
       }
@@ -200,7 +209,7 @@ export class Dataset {
 
   counts(database: number): DatabaseCounts {
     const found = this.#shared.state.database(database)
-    return { keys: found?.count ?? 0, expiring: found?.expiring.count ?? 0, bytes: found?.bytes ?? 0 }
+    return { keys: found?.count ?? 0, expiring: found?.expiringCount ?? 0, bytes: found?.bytes ?? 0 }
   }
 
   /** Only for a shard. */
@@ -222,39 +231,42 @@ export class Dataset {
   }
 
   /**
-   * Takes the keys from this slot on out of a shard, without effects. The result makes chunks for `apply` with these keys and a
-   * copy of the system database. Nothing else may change the data during the steps.
+   * Takes the keys from this slot on out of a shard, without effects and without visiting them: `divideSome` does that later.
+   * Nothing else may change the data during the steps.
    */
-  *detach(firstSlot: number): Steps<() => Iterable<Uint8Array>> {
-    const { state } = this.#shared
+  *detach(firstSlot: number): Steps<Detached> {
+    const { state, usage } = this.#shared
+    while (this.divideSome()) yield
     const system: Uint8Array[] = []
     for (const chunk of encodeEffects(effectsOfEach(systemDatabase, state.entriesOf(systemDatabase)))) {
       system.push(chunk)
       yield
     }
-    const entries: Entry[] = []
-    yield* eachInSteps(state.entriesOf(0), (entry) => {
-      if (slotOf(entry.key) < firstSlot) return
-      state.database(0)?.delete(entry.key)
-      entries.push(entry)
-    })
+    const keys = state.database(0)?.split(firstSlot)
     this.#noteRollback()
     this.applied(0, undefined)
-    return function* () {
-      yield* system
-      yield* encodeEffects(effectsOfEach(0, entries))
+    return {
+      *chunks() {
+        yield* system
+        if (keys !== undefined) yield* encodeEffects(effectsOfEach(0, entriesOf(keys)))
+      },
+      moveTo(child) {
+        child.#shared.usage.continueFrom(usage)
+        for (const chunk of system) child.apply(chunk)
+        child.#shared.state.adopt(keys)
+      },
     }
+  }
+
+  /** Background work after a split. Returns false if none is left. */
+  divideSome(): boolean {
+    return this.#shared.state.database(0)?.divideSome() ?? false
   }
 
   /** A random key, which may have expired. This is no access. */
   sample(database: number, among: 'all' | 'expiring'): KeySample | undefined {
-    const found = this.#shared.state.database(database)
-    if (found === undefined || found.count === 0) return undefined
-    const key =
-      among === 'all'
-        ? found.table.random(this.#random)?.key
-        : found.expiring.at(Math.floor(this.#random() * found.expiring.count))?.member
-    return key === undefined ? undefined : this.describe(database, key)
+    const entry = this.#shared.state.database(database)?.sample(among, this.#random)
+    return entry && this.#shared.usage.describe(entry.key, entry)
   }
 
   /** Also of a key that has expired. This is no access. */
@@ -300,4 +312,8 @@ export class Dataset {
     this.#rollbackCount++
     this.#shared.watches.touchAll()
   }
+}
+
+function* entriesOf(database: Database): Iterable<Entry> {
+  for (let slot = 0; slot < slotCount; slot++) yield* database.entriesIn(slot)
 }

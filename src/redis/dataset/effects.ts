@@ -79,7 +79,10 @@ function sizeOf(scalar: Scalar): number {
 }
 
 /** Reads `effects` only as far as the next chunk needs. */
-export function* encodeEffects(effects: Iterable<Effect>): Iterable<Uint8Array> {
+export function* encodeEffects(
+  effects: Iterable<Effect>,
+  chunkSize: number = fullChunkSize,
+): Iterable<Uint8Array> {
   let last: Effect | undefined
   let code = 0
   writer.reset()
@@ -91,7 +94,7 @@ export function* encodeEffects(effects: Iterable<Effect>): Iterable<Uint8Array> 
     if (effect.kind !== last?.kind) code = codes.get(effect.kind) as number
     writeEffect(effect, code, isSameKey)
     last = effect
-    if (writer.size < fullChunkSize) continue
+    if (writer.size < chunkSize) continue
     last = undefined
     yield takeChunk()
   }

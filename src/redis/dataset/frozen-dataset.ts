@@ -61,7 +61,7 @@ export class FrozenDataset {
       if (database !== undefined)
         this.#sources.set(database, { number, database, keyspace: keyspaceOf(number) })
     }
-    this.hasFieldTtls = [...this.#sources.keys()].some(({ expiringHashes }) => expiringHashes.count > 0)
+    this.hasFieldTtls = [...this.#sources.keys()].some(({ index }) => index.expiringHashes.count > 0)
     this.#live.beforeChange.add(this.#beforeChange)
   }
 
@@ -75,7 +75,7 @@ export class FrozenDataset {
       if (copied !== undefined) return copied
       const source = this.#currentSource()
       if (source === undefined) return undefined
-      this.#keys ??= source.database.table.slot(this.#position % slotCount).map(({ key }) => key)
+      this.#keys ??= source.database.entriesIn(this.#position % slotCount).map(({ key }) => key)
       const key = this.#keys.pop()
       if (key === undefined) this.#leaveSlot()
       else if (this.#mark(source, key)) {

@@ -14,10 +14,11 @@
  * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each place
  *    wins, and a place without a write has not changed.
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
- * 4. Deleting a key, flushing a database, and their undo take constant time.
+ * 4. Deleting a key, flushing a database, and their undo take constant time. So does the split of a shard.
  *
  * Files in reading order: `effects`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`. The data:
- * `database`, `key-table`, `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`, `slot-sizes`.
+ * `database`, `key-index`, `key-table`, `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`,
+ * `division`.
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'

@@ -1,8 +1,9 @@
 import type { FieldsName } from '../commands/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { Collection, isCollection, isFieldsName } from './collection.ts'
-import { Database, type Entry, type Value } from './database.ts'
+import { Database } from './database.ts'
 import { type Effect, type EffectKind, malformed, type Scalar } from './effects.ts'
+import type { Entry, Value } from './key-index.ts'
 import { SlotSizes } from './slot-sizes.ts'
 import { PagedString, Siblings } from './strings.ts'
 import type { Usage } from './usage.ts'
@@ -67,6 +68,11 @@ export class State {
     let bytes = 0
     for (const database of this.#databases) if (database !== undefined) bytes += database.bytes
     return bytes
+  }
+
+  /** The keys of a shard that has none yet. */
+  adopt(keys: Database | undefined): void {
+    this.#databases[0] = keys
   }
 
   /** Undefined if it was never written, or flushed. */
@@ -148,7 +154,7 @@ export class State {
   /** Those of a physical database, which may change meanwhile. */
   *entriesOf(database: number): Iterable<Entry> {
     for (let slot = 0; slot < slotCount && this.#databases[database] !== undefined; slot++)
-      yield* this.#databases[database]?.table.slot(slot) ?? []
+      yield* this.#databases[database]?.entriesIn(slot) ?? []
   }
 
   #announce({ database: number, key }: Effect): void {
@@ -168,7 +174,7 @@ export class State {
     const before = entry.value
     entry.value = value
     database.recount(entry)
-    database.listHash(key, value)
+    database.index.listHash(key, value)
     return before
   }
 }
@@ -180,7 +186,7 @@ function changePart(database: Database, entry: Entry, { kind, key, field, value 
     if (kind === old.type) return old.put(field, value)
     if (kind !== 'fieldExpiry' || old.type !== 'hash') return undefined
     const before = old.putExpiry(field, value)
-    database.listHash(key, old)
+    database.index.listHash(key, old)
     return before
   }
   if (kind !== 'range' || old instanceof Siblings) return undefined

@@ -1,5 +1,5 @@
 import { type KeySample, type Lfu, newKeyFrequency, raisedFrequency } from '../commands/index.ts'
-import type { Entry, Value } from './database.ts'
+import type { Entry, Value } from './key-index.ts'
 
 /** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
 const tickMs = 100
@@ -12,10 +12,17 @@ export class Usage {
   readonly #random: () => number
   /** The clock is at 0 while a node restores its data. Such keys count as used when it first shows a time. */
   #firstTick = 0
+  #tickAtStart = 0
 
   constructor(clock: { readonly nowMs: number }, random: () => number) {
     this.#clock = clock
     this.#random = random
+  }
+
+  /** Keys of `other` have come here, and keep their idle times. */
+  continueFrom(other: Usage): void {
+    this.#tickAtStart = other.#tick()
+    this.#firstTick = other.#firstTick
   }
 
   newEntry(key: string, hash: number, value: Value): Entry {
@@ -69,6 +76,7 @@ export class Usage {
 
   #tick(): number {
     const tick = Math.floor(this.#clock.nowMs / tickMs)
+    if (tick === 0) return this.#tickAtStart
     this.#firstTick ||= tick
     return (tick - this.#firstTick) | 0
   }

@@ -132,6 +132,8 @@ export interface Group<Result> {
   confirmLeadership(options: CallOptions): Promise<void>
   /** Resolves when `isReached` returns true. It is called after each slice of applied entries. Error: `revision-wait-timeout`. */
   waitApplied(isReached: () => boolean, options: CallOptions): Promise<void>
+  /** Makes all that is applied durable in the store or the files now. Also resolves if the group stops first. */
+  storeApplied(): Promise<void>
   /** An RPC to the leader that needs no log entry, such as a lease renewal. Errors: `leader-changed`, those of `PeerRpc.call`. */
   askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array>
   /** An RPC to another replica of this group, leader or not. Errors: those of `PeerRpc.call`. */

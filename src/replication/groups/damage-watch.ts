@@ -9,7 +9,7 @@ import {
   type StoredPart,
   type WriteAheadLog,
 } from '../wal/index.ts'
-import { type Identity, readIdentity, writeIdentity } from './identity.ts'
+import { type Identity, readIdentity } from './identity.ts'
 import { localGroupFirst, type NodeDamage } from './node-contract.ts'
 import { logDirectory } from './open-log.ts'
 import type { GroupFiles } from './state-machine.ts'
@@ -28,6 +28,7 @@ export interface DamageWatchOptions {
   readonly dataDirectory: string
   readonly log: WriteAheadLog
   readonly identity: Identity
+  saveIdentity(): Promise<void>
   readonly store: StoredPart
   hasPeers(): boolean
   isRunning(group: WatchedReplica['group']): boolean
@@ -122,7 +123,7 @@ export class DamageWatch implements NodeDamage {
 
   /** No start can do without this file, but a running node knows its content. */
   #identityPart(): StoredPart {
-    const { disk, dataDirectory, logger, identity } = this.#options
+    const { disk, dataDirectory, logger, saveIdentity } = this.#options
     const path = `${dataDirectory}/identity`
     return {
       name: path,
@@ -132,7 +133,7 @@ export class DamageWatch implements NodeDamage {
         })
         if (found !== undefined) return 'intact'
         logger.log('error', 'identity-damaged', { path })
-        await writeIdentity(disk, dataDirectory, { ...identity, isReady: true })
+        await saveIdentity()
         logger.log('info', 'identity-repaired', { path })
         return 'repaired'
       },

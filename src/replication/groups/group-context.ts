@@ -13,7 +13,7 @@ import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
 import type { Incarnation } from './proposals.ts'
 import type { RpcEndpoint } from './rpc-endpoint.ts'
-import type { Seeds } from './seeding.ts'
+import type { Seeds } from './seeds.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { GroupFiles, StateBackend, StateMachine } from './state-machine.ts'
 

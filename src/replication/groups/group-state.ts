@@ -37,7 +37,7 @@ type StateMessage = Extract<
  *
  * - `applier` applies committed entries, `flusher` writes the result to the store, and `writer` saves snapshots.
  * - A replica that is too far behind gets a snapshot: `offers` announces it, `#transfer` moves the file, `#install` loads it.
- * - `#seeding` writes the first snapshot of a child.
+ * - `#seeding` gives a child its first state.
  * - `comparison` compares digests with the other replicas. A wrong state is discarded and replaced by a snapshot.
  *
  * Everything here runs in the group's turn, except for `install` and `stop`.
@@ -147,6 +147,8 @@ export class GroupState<Result> {
   }
 
   tick(): void {
+    const { group, seeds, snapshots } = this.#options
+    if (snapshots.list().length > 0) seeds?.release(group)
     this.#transfer.tick()
     this.comparison.tick()
     if (this.condition.phase === 'serving') this.writer.poll()
@@ -154,7 +156,7 @@ export class GroupState<Result> {
   }
 
   async install(operation: InstallOperation): Promise<void> {
-    // An install discards the changes of the files that a child still waits for.
+    // An install discards the log and the changes of the files, which a child without a snapshot needs.
     while (this.#seeding?.writing !== undefined && this.condition.phase === 'serving')
       await this.#seeding.writing
     await this.#install.install(operation)
@@ -178,6 +180,7 @@ export class GroupState<Result> {
   /** Resolves when nothing uses the store or writes to the disk any more, and the state is durable if possible. */
   async stop(): Promise<void> {
     this.applier.stop()
+    this.#seeding?.stop()
     this.flusher.rejectWaiting()
     // A mark that a full disk refuses is no longer retried, so an installation that waits for it ends, too.
     const isMarked = this.condition.stop()

@@ -182,7 +182,8 @@ export class GroupTurn<Result> {
       if (proposals.appliedUpTo(applier.appliedEnd.term)) this.#context.schedule()
     }
     if (machine.maintain()) this.#context.schedule()
-    if (applier.appliedEnd.index - writer.lastIndex >= limits.snapshotCount) writer.poll()
+    if (applier.appliedEnd.index - writer.lastIndex >= limits.snapshotCount && !writer.hasFailed)
+      writer.poll()
   }
 
   tick(): void {

@@ -296,10 +296,9 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     return this.#appliedWaiters.wait(isReached, options)
   }
 
-  /** Begins to make all that is applied durable. The store does that by itself only when a row has changed. */
-  storeApplied(): void {
+  async storeApplied(): Promise<void> {
     // It fails only when the group has stopped.
-    this.#state.flusher.reach(this.#context.machine.appliedIndex).catch(() => undefined)
+    await this.#state.flusher.reach(this.#context.machine.appliedIndex).catch(() => undefined)
   }
 
   askLeader(request: Uint8Array, options: CallOptions): Promise<Uint8Array> {

@@ -27,19 +27,21 @@ export interface Identity {
   readonly isJoined: boolean
   /** The node belongs to the cluster without a vote, and its group 0 is local. `members` has the core as of its join. */
   readonly isDataMember?: boolean
+  /** A group may have its base in the log of its parent (`reseed`). An older build would lose it, so the file has version 2. */
+  readonly hasUnsavedChild?: boolean
   /** The encoded member list at the first start. */
   readonly members: Uint8Array
 }
 
 const magic = new Uint8Array([0x51, 0x52, 0x54, 0x49, 0x44, 0x45, 0x4e, 0x54])
-const identityVersion = 1
+const versions = { usual: 1, unsavedChild: 2 } as const
 const fileName = 'identity'
 const sizeMax = 1024 * 1024
 
 export function encodeIdentity(identity: Identity): Uint8Array {
   const writer = new ByteWriter()
   writer.raw(magic)
-  writer.u8(identityVersion)
+  writer.u8(identity.hasUnsavedChild === true ? versions.unsavedChild : versions.usual)
   writer.u8(
     (identity.isReady ? 1 : 0) | (identity.isJoined ? 2 : 0) | (identity.isDataMember === true ? 4 : 0),
   )
@@ -56,9 +58,12 @@ export async function writeIdentity(disk: Disk, directory: string, identity: Ide
   const temporary = `${directory}/${fileName}.new`
   await disk.remove(temporary)
   const file = await disk.open(temporary, { create: true })
-  await file.write(0, [encodeIdentity(identity)])
-  await file.sync()
-  await file.close()
+  try {
+    await file.write(0, [encodeIdentity(identity)])
+    await file.sync()
+  } finally {
+    await file.close()
+  }
   await disk.rename(temporary, `${directory}/${fileName}`)
   await disk.syncDirectory(directory)
 }
@@ -90,10 +95,10 @@ function decodeIdentity(bytes: Uint8Array, path: string): Identity {
     throw damaged('the identity file does not match its checksum')
   const reader = new ByteReader(bytes, magic.length, checksumAt)
   const version = reader.u8()
-  if (version !== identityVersion) {
+  if (version !== versions.usual && version !== versions.unsavedChild) {
     throw new QuorateError(
       'format-unsupported',
-      `${path} has version ${version}, but this build knows only version ${identityVersion}`,
+      `${path} has version ${version}, but this build knows only versions up to ${versions.unsavedChild}`,
     )
   }
   const flags = reader.u8()
@@ -107,5 +112,5 @@ function decodeIdentity(bytes: Uint8Array, path: string): Identity {
     members: reader.sized().slice(),
   }
   reader.finish('the identity file')
-  return identity
+  return version === versions.usual ? identity : { ...identity, hasUnsavedChild: true }
 }

@@ -39,7 +39,7 @@
  *   for the applied state), `refusals` (errors), `group-status`, `group-rpc`.
  * - Disk: `storage-queue` (log), `log-reader`, `logged-entry` (for people), `disk-watch`.
  * - State: `group-state` connects `applier` (also `StoreFlusher`), `snapshot-writer`, `snapshot-offers`, `snapshot-transfer`,
- *   `snapshot-install` with `load-snapshot`, `replica-comparison`, `seeding`, and `state-condition`.
+ *   `snapshot-install` with `load-snapshot`, `replica-comparison`, `seeding` with `seeds` and `reseed`, and `state-condition`.
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
  *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`, `invariants`.

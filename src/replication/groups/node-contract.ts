@@ -8,7 +8,7 @@ import type { Transfers } from './move-pace.ts'
 import type { GroupLimits } from './options.ts'
 import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
-import type { Seeds } from './seeding.ts'
+import type { Seeds } from './seeds.ts'
 import type { GroupFiles, SnapshotSource, StateMachine } from './state-machine.ts'
 
 /** From this number on, each member has groups of its own. They take no part in changes of the members. */
@@ -43,7 +43,7 @@ export interface QuorateNode<Result> {
   readonly damage: NodeDamage
   readonly name: string
   /** The child of a split must not start while it is being seeded. */
-  readonly seeds: Pick<Seeds, 'hasRun' | 'isSeeding'>
+  readonly seeds: Pick<Seeds, 'hasRun' | 'isSeeding' | 'isBase'>
   /**
    * Starts another group on this node. Its log is in the same files, and its state is in memory. Unless it is local or
    * placed, every member must start it with the same definition. It stops with the node. Errors: the data codes, `stopped`.
@@ -115,6 +115,8 @@ export interface GroupDefinition<Result, Changes = never> {
   placement?(): WantedVoters | undefined
   /** Returns an empty state. */
   createMachine(): StateMachine<Result, Changes>
+  /** For `Split.handOver`: an empty state that nobody listens to. It is not used after the next `createMachine`. */
+  readonly createReplayMachine?: () => StateMachine<unknown>
   /**
    * The voter that should lead the group, so that the leaders of many groups are spread over the nodes. The leadership moves
    * there when that voter is ready. Without it, the elected leader stays.

@@ -53,7 +53,8 @@ import { epochOf } from './placed.ts'
 import { publishMember } from './publish-member.ts'
 import { recoverGroup } from './recovery.ts'
 import { stoppedError } from './refusals.ts'
-import { Seeds } from './seeding.ts'
+import { findUnsavedChildren, reseed } from './reseed.ts'
+import { type Seed, Seeds } from './seeds.ts'
 import type { SnapshotSource, StoredStateMachine } from './state-machine.ts'
 import { storePart } from './store-part.ts'
 
@@ -79,10 +80,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
   readonly #random: SeededRandom
   readonly #host: GroupHost
   readonly peers: Peers
-  readonly seeds = new Seeds(
-    (number) => this.log.recovered.some(({ group }) => group === number),
-    (number) => this.#openSnapshots(number),
-  )
+  readonly seeds: Seeds = new Seeds({
+    recovered: (number) => this.log.recovered.find(({ group }) => group === number),
+    openSnapshots: (number) => this.#openSnapshots(number),
+    // After an error, the next start writes it.
+    allSaved: () => void this.#saveIdentity().catch(() => undefined),
+  })
   cataloged: CatalogedGroups | undefined
   isStateRebuilt = false
   #clientUrls: readonly string[]
@@ -95,6 +98,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
   #group: ReplicatedGroup<Result> | undefined
   readonly #others = new OtherGroups(this.seeds)
   #memberIds: (MemberIds & { readonly list: MemberList; readonly newest: Configuration }) | undefined
+  /** Resolves when no identity file is being written. */
+  #identitySaved: Promise<void> = Promise.resolve()
   #isOpen = false
   #isStopped = false
   #hasFailed = false
@@ -199,7 +204,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       options,
     )
     // After a restart without a leader, only its store can tell a member that has joined that it had caught up.
-    if (this.hasJoined) group.storeApplied()
+    if (this.hasJoined) void group.storeApplied()
   }
 
   advertise(clientUrls: readonly string[]): void {
@@ -238,12 +243,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
 
   async #open(): Promise<void> {
     const { disk, logger, dataDirectory, limits, name } = this.#options
-    const { clusterId, nodeId, isReady, isJoined } = this.#identity
+    const { clusterId, nodeId, isReady, isJoined, hasUnsavedChild = false } = this.#identity
     const log = await openNodeLog(this.#options, this.#identity, (group) => this.#openSnapshots(group))
     this.#log = log
     await this.#watchOldCopy(log)
     this.#others.found(await storedGroups(this.#stored(groupZero)))
-    if (!isReady) await writeIdentity(disk, dataDirectory, { ...this.#identity, isReady: true })
+    if (hasUnsavedChild) await findUnsavedChildren(log, this.seeds)
+    if (!isReady) await this.#saveIdentity()
+    else if (hasUnsavedChild && !this.seeds.hasUnsaved) await this.#saveIdentity().catch(() => undefined)
     const isMarked = await hasMark(disk, dataDirectory, 'state-lost')
     const snapshots = await this.#openSnapshots(groupZero)
     const first = firstMembers(this.#identity)
@@ -311,6 +318,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       ...this.#options,
       log,
       identity: this.#identity,
+      saveIdentity: () => this.#saveIdentity(),
       store: storePart({ logger, dataDirectory, machine, group }),
       hasPeers: () => isDataMember || hasOtherVoters(group.raftView.configuration, nodeId),
       isRunning: (other) => other === group || this.#others.get(other.number) === other,
@@ -358,12 +366,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const tombstone = log.recovered.find(({ group }) => group === number)?.tombstone
     // The first batch of the empty state deletes the files.
     if (tombstone?.isDropping === true) await dropReplica(this.#stored(number), () => Promise.resolve())
+    const seed = await this.#seedFor(definition)
     const snapshots = await this.#openSnapshots(number)
     const { machine, applied, restore, isStateLost } = await recoverGroup({
       group: number,
       log,
       snapshots,
       backend,
+      seed,
       isStored: false,
       machine: createMachine(),
       discarded: undefined,
@@ -439,6 +449,31 @@ class RunningNode<Result> implements QuorateNode<Result> {
       if (isQuorateError(error, 'disk-failed')) this.#fail(error)
       throw error
     })
+  }
+
+  /** Completes the splits of this group that a restart has interrupted. Returns its first state if it is a new child. */
+  async #seedFor({
+    group,
+    createReplayMachine,
+  }: Pick<GroupDefinition<unknown>, 'group' | 'createReplayMachine'>): Promise<Seed | undefined> {
+    const { log, seeds } = this
+    const { disk, dataDirectory } = this.#options
+    const isStateLost = (number: number): Promise<boolean> =>
+      hasMark(disk, dataDirectory, `state-lost-${number}`)
+    await reseed(group, { ...this.#options, log, seeds, createReplayMachine, isStateLost })
+    if (seeds.isUnsaved(group)) await this.#saveIdentity()
+    return seeds.seedOf(group)
+  }
+
+  #saveIdentity(): Promise<void> {
+    const { disk, dataDirectory } = this.#options
+    const saved = this.#identitySaved.then(() => {
+      if (this.#isStopped) throw stoppedError()
+      const hasUnsavedChild = this.seeds.hasUnsaved
+      return writeIdentity(disk, dataDirectory, { ...this.#identity, isReady: true, hasUnsavedChild })
+    })
+    this.#identitySaved = saved.catch(() => undefined)
+    return saved
   }
 
   #watchOldCopy({ gauges }: WriteAheadLog): Promise<void> {
@@ -533,6 +568,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       await this.peers.close()
       await this.#oldCopy?.stop(!this.#hasFailed)
       await this.#damage?.stop(!this.#hasFailed)
+      await this.#identitySaved
       await this.#log?.close()
       state = machine?.storedState
       await this.#others.closeFiles()

@@ -1,8 +1,9 @@
+import { assert } from '../../base/util/index.ts'
 import { dropReplica, type StoredReplica, storedEpoch } from './drop-replica.ts'
 import type { ReplicatedGroup } from './group.ts'
 import type { CatalogedGroups, GroupVotes } from './member-removal.ts'
 import { localGroupFirst, type ReplicaOwner } from './node-contract.ts'
-import type { Seeds } from './seeding.ts'
+import type { Seeds } from './seeds.ts'
 import type { GroupFiles } from './state-machine.ts'
 
 interface Started {
@@ -82,6 +83,7 @@ export class OtherGroups {
     { stopped, deleteFiles }: ReplicaOwner,
   ): Promise<boolean> {
     const number = replica.group
+    assert(!this.#seeds.isBase(number), 'a parent stays until its children have snapshots')
     const started = this.#started.get(number)
     // No `await` between this check and the end of a group that runs: it may be acknowledging a later epoch.
     if ((started?.group.replicas.epoch ?? (await storedEpoch(replica))) > epoch) return false
@@ -94,6 +96,7 @@ export class OtherGroups {
     await stopping
     await started?.files?.close()
     await dropReplica(replica, deleteFiles)
+    this.#seeds.release(number)
     this.#awaited.delete(number)
     return true
   }

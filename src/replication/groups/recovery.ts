@@ -4,6 +4,7 @@ import type { Configuration, Entry, EntryId, RaftRestore, SnapshotMetadata } fro
 import type { RecoveredGroup, SnapshotStore, WriteAheadLog } from '../wal/index.ts'
 import { loadSnapshot } from './load-snapshot.ts'
 import type { FlushLimits } from './options.ts'
+import type { Seed } from './seeds.ts'
 import type { StateBackend, StateMachine } from './state-machine.ts'
 
 export interface RecoveryOptions<Machine extends StateMachine<unknown>> {
@@ -30,6 +31,8 @@ export interface RecoveryOptions<Machine extends StateMachine<unknown>> {
   readonly discarded: AppliedPosition | undefined
   /** The configuration before the first entry of the log. */
   readonly bootstrap: Configuration
+  /** The state of a new child. It takes the place of a snapshot, if there is none. */
+  readonly seed?: Seed | undefined
   /** An empty state. */
   createMachine(): Machine
 }
@@ -70,6 +73,7 @@ export async function recoverGroup<Machine extends StateMachine<unknown>>(
   const { log, group, stateDamaged } = options
   // A copy, because loading a damaged snapshot removes it from the list. Its header may still have the configuration.
   const marks = options.snapshots.list().map(({ mark }) => mark)
+  if (options.seed !== undefined) marks.push(options.seed.mark)
   let { isStateLost } = options
   let onDisk = log.recovered.find((candidate) => candidate.group === group) ?? emptyGroup(group)
   let machine = options.machine ?? (await newMachine(options))
@@ -137,6 +141,7 @@ async function appliedAtStart<Machine extends StateMachine<unknown>>(
   machine: Machine,
 ): Promise<EntryId | undefined> {
   if (options.isStateLost) return onDisk.base
+  if (options.seed !== undefined) return undefined
   if (!options.isStored && options.snapshots.list().length > 0) return undefined
   return await appliedEnd(options, onDisk, machine)
 }
@@ -209,7 +214,7 @@ async function rebuild<Machine extends StateMachine<unknown>>(
   options: RecoveryOptions<Machine>,
   onDisk: RecoveredGroup,
 ): Promise<Pick<Recovered<Machine>, 'machine' | 'applied'>> {
-  const { snapshots, logger } = options
+  const { snapshots, logger, seed } = options
   // A copy, because loading a damaged snapshot removes it from the list.
   for (const file of [...snapshots.list()]) {
     if (file.mark.end.index < onDisk.base.index) break
@@ -222,6 +227,11 @@ async function rebuild<Machine extends StateMachine<unknown>>(
       if (!isQuorateError(error, 'data-damaged')) throw error
       logger.log('error', 'snapshot-damaged', { path: file.path, cause: error.message })
     }
+  }
+  if (seed !== undefined) {
+    const machine = await newMachine(options)
+    seed.handOver(machine)
+    return { machine, applied: seed.mark.end }
   }
   if (onDisk.base.index === 0) return { machine: await newMachine(options), applied: noEnd }
   throw new QuorateError(

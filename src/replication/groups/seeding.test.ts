@@ -1,4 +1,5 @@
 // The seeding of a child beside the parent's own snapshots. Whole splits are tested with the protocols.
+
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
@@ -6,8 +7,10 @@ import { emptyBytes, SeededRandom } from '../../base/util/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
 import { openSnapshotStore, type SnapshotStore } from '../wal/index.ts'
 import { defaultGroupLimits } from './options.ts'
-import { Seeding, Seeds } from './seeding.ts'
+import { Seeding } from './seeding.ts'
+import { Seeds } from './seeds.ts'
 import { SnapshotWriter, type SnapshotWriterOptions } from './snapshot-writer.ts'
+import type { Split } from './state-machine.ts'
 
 const [parent, child] = [1, 2]
 
@@ -21,17 +24,19 @@ async function openParent({ voters = [1n], hasRun = false } = {}) {
   const files = Promise.withResolvers<void>()
   const replica = { appliedEnd: { index: 4, term: 3, chain: 0 }, isStopped: false, discarded: 0 }
   const common = {
+    group: parent,
     nodeId: 1n,
     time,
     logger: silentLogger,
     raft: { role: 'follower' as const },
-    members: { index: 0, configuration: { voters, outgoing: [], learners: [], context: emptyBytes } },
+    members: { index: 1, configuration: { voters, outgoing: [], learners: [], context: emptyBytes } },
     flusher: { reach: () => files.promise },
     condition: { phase: 'serving', lossCount: 0 },
     isStopped: () => replica.isStopped,
     failed: (error: unknown) => assert.fail(String(error)),
   }
-  const seeds = new Seeds(() => hasRun, open)
+  const seeds = new Seeds({ recovered: () => undefined, openSnapshots: open, allSaved: () => undefined })
+  if (hasRun) seeds.starting(child)
   const seeding = new Seeding({ ...common, seeds })
   const writer = new SnapshotWriter({
     ...common,
@@ -53,10 +58,10 @@ async function openParent({ voters = [1n], hasRun = false } = {}) {
     scheduler,
     condition: common.condition,
     flush: files.resolve,
-    split(): void {
+    split(more: Partial<Split> = {}): void {
       replica.appliedEnd = { index: 5, term: 3, chain: 0 }
       const split = { child, chunks: () => [Uint8Array.of(1)], discard: () => replica.discarded++ }
-      seeding.applied(split, replica.appliedEnd)
+      seeding.applied({ ...split, ...more }, replica.appliedEnd)
     },
     /** The ends of the snapshots that the next start would find. */
     async saved(group: number): Promise<string[]> {
@@ -70,7 +75,7 @@ async function openParent({ voters = [1n], hasRun = false } = {}) {
 test("the child's snapshot waits for the files, and the parent's for that of the child", async () => {
   const node = await openParent()
   node.split()
-  node.writer.poll()
+  node.writer.start()
   assert.deepEqual([await node.saved(parent), await node.saved(child)], [[], []])
   assert.ok(node.seeds.isSeeding(child))
   node.flush()
@@ -91,7 +96,7 @@ test('a snapshot of the parent that was open at the split entry is dropped', asy
 test('a parent that stops before it has seeded saves no snapshot after the entry', async () => {
   const node = await openParent()
   node.split()
-  node.writer.poll()
+  node.writer.start()
   await node.scheduler.run(1_000)
   node.replica.isStopped = true
   node.flush()
@@ -116,3 +121,21 @@ for (const [name, options] of [
     node.split()
     assert.deepEqual([await node.saved(child), node.replica.discarded], [[], 1])
   })
+
+test('a child that takes over a state in memory may start at once, and holds back the snapshots of its parent', async () => {
+  const node = await openParent()
+  node.split({ handOver: () => undefined })
+  node.writer.start()
+  assert.deepEqual([node.seeds.isSeeding(child), node.seeds.isBase(parent)], [false, true])
+  assert.deepEqual([await node.saved(parent), await node.saved(child)], [[], []])
+  node.seeds.release(child)
+  assert.deepEqual(await node.saved(parent), ['index 5, term 3'])
+})
+
+test('a parent that has no snapshot itself cannot be the base of a child, and writes the snapshot for it', async () => {
+  const node = await openParent()
+  void node.seeds.addUnsaved(parent, 7)
+  node.flush()
+  node.split({ handOver: () => undefined })
+  assert.deepEqual([node.seeds.isSeeding(child), await node.saved(child)], [true, ['index 5, term 1003']])
+})

@@ -1,10 +1,10 @@
 import { type Logger, sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { EntryId, RaftNode, SnapshotMetadata } from '../raft/index.ts'
-import type { SnapshotStore } from '../wal/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
 import type { StoreFlusher } from './applier.ts'
 import type { GroupLimits } from './options.ts'
+import type { Seed, Seeds } from './seeds.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { Split } from './state-machine.ts'
 
@@ -16,52 +16,14 @@ const termLead = 1_000
 const diskFullRetryMs = 1_000
 const campaignPauseMs = { first: 5, last: 250 } as const
 
-/** The children that the groups of a node seed. */
-export class Seeds {
-  readonly #isInLog: (group: number) => boolean
-  readonly openSnapshots: (group: number) => Promise<SnapshotStore>
-  /** Groups that have begun to start since the node opened. */
-  readonly #started = new Set<number>()
-  /** Splits whose child has no durable snapshot yet. */
-  readonly writing: Set<Split> = new Set()
-  /** Children that were seeded since the node opened, and have neither started nor been dropped. */
-  readonly unstarted: Set<number> = new Set()
-  /** Seeded children whose parent this node led. */
-  readonly #favoured = new Set<number>()
-
-  constructor(isInLog: (group: number) => boolean, openSnapshots: Seeds['openSnapshots']) {
-    this.#isInLog = isInLog
-    this.openSnapshots = openSnapshots
-  }
-
-  /** Whether this node has ever run a replica of the group. Such a group may have voted, and is never seeded. */
-  hasRun(group: number): boolean {
-    return this.#started.has(group) || this.#isInLog(group)
-  }
-
-  isSeeding(group: number): boolean {
-    return [...this.writing].some(({ child }) => child === group)
-  }
-
-  favour(child: number): void {
-    this.#favoured.add(child)
-  }
-
-  /** Returns whether the replica should campaign at once. */
-  starting(group: number): boolean {
-    this.#started.add(group)
-    this.unstarted.delete(group)
-    return this.#favoured.delete(group)
-  }
-}
-
 export interface SeedingOptions {
+  readonly group: number
   readonly nodeId: NodeId
   readonly time: Time
   readonly logger: Logger
   readonly seeds: Seeds
   readonly raft: Pick<RaftNode, 'role'>
-  readonly members: Pick<AppliedMembers, 'configuration'>
+  readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
   readonly flusher: Pick<StoreFlusher<unknown>, 'reach'>
   readonly condition: Pick<StateCondition, 'lossCount'>
   readonly childrenChanged?: (() => void) | undefined
@@ -70,10 +32,13 @@ export interface SeedingOptions {
 }
 
 /**
- * Writes the first snapshot of each child that this group splits off. The group applies further entries meanwhile.
+ * Gives each child that this group splits off its first state. The group applies further entries meanwhile.
+ *
+ * A state in memory is handed over: the child starts at once and saves its own snapshot. Otherwise that snapshot is written here.
  *
  * 1. A child's snapshot is saved when the files have everything up to the split entry, so its files are complete.
- * 2. No snapshot of the parent is saved or installed until then. After a crash, the parent applies the entry again.
+ * 2. Until the child has a snapshot, the parent saves and installs none, releases no log and is not dropped. After a crash, it
+ *    applies the entry again. For a child that has run, `reseed` does that.
  * 3. Only a replica that is in the configuration at the entry seeds, and only if the child has never run on this node.
  * 4. The child inherits that configuration as it is. So all its seeds agree, even if a change of voters was under way.
  */
@@ -81,6 +46,7 @@ export class Seeding {
   /** The last split entry that was applied since the start. */
   lastIndex = 0
   readonly #options: SeedingOptions
+  readonly #stopped = Promise.withResolvers<undefined>()
   #writing: Promise<void> | undefined
 
   constructor(options: SeedingOptions) {
@@ -89,20 +55,12 @@ export class Seeding {
 
   /** Called in the turn that has applied the split entry. */
   applied(split: Split, entry: EntryId): void {
-    const { nodeId, seeds, members, condition, childrenChanged, failed } = this.#options
+    const { members, seeds, childrenChanged, failed } = this.#options
     const { configuration } = members
-    const { voters, outgoing, learners } = configuration
-    const { child } = split
     this.lastIndex = entry.index
-    const isSeeded = [...voters, ...outgoing, ...learners].includes(nodeId) && !seeds.hasRun(child)
-    if (isSeeded) seeds.unstarted.add(child)
-    if (isSeeded) seeds.writing.add(split)
-    else split.discard?.()
-    const end = { ...entry, term: entry.term + termLead }
-    const mark = { end, configuration, configurationIndex: entry.index }
-    const { lossCount } = condition
+    const mark = { end: childBaseAt(entry), configuration, configurationIndex: entry.index }
     const writing = Promise.resolve(this.#writing)
-      .then(() => (isSeeded ? this.#write(split, mark, lossCount) : undefined))
+      .then(this.#seed(split, mark))
       .catch((error: unknown) => (isQuorateError(error, 'stopped') ? undefined : failed(error)))
       .then(() => {
         seeds.writing.delete(split)
@@ -112,9 +70,43 @@ export class Seeding {
     this.#writing = writing
   }
 
-  /** Undefined unless a child is being seeded. Resolves when that has ended, also if the group has stopped first. */
+  /** Undefined unless a child lacks its snapshot. Resolves when all have theirs, also if the group has stopped first. */
   get writing(): Promise<void> | undefined {
     return this.#writing
+  }
+
+  stop(): void {
+    this.#stopped.resolve(undefined)
+  }
+
+  /** Returns what is left to do after the earlier splits. */
+  #seed(split: Split, mark: SnapshotMetadata): (() => Promise<void>) | undefined {
+    const { group, nodeId, seeds, members, condition } = this.#options
+    const { voters, outgoing, learners } = mark.configuration
+    const { child, handOver } = split
+    const isNew = handOver === undefined ? !seeds.hasStarted(child) : !seeds.hasRun(child)
+    if (!isNew || ![...voters, ...outgoing, ...learners].includes(nodeId)) {
+      split.discard?.()
+      return undefined
+    }
+    seeds.unstarted.add(child)
+    const isOnDisk = members.index > 0 && !seeds.isUnsaved(group)
+    if (handOver !== undefined && isOnDisk && voters.includes(nodeId)) {
+      const saved = this.#handOver(child, { mark, handOver: (machine) => handOver(machine, mark.end) })
+      return () => Promise.race([saved, this.#stopped.promise])
+    }
+    const { lossCount } = condition
+    seeds.writing.add(split)
+    return () => this.#write(split, mark, lossCount)
+  }
+
+  #handOver(child: number, seed: Seed): Promise<void> {
+    const { group, seeds, raft, logger, childrenChanged } = this.#options
+    if (raft.role === 'leader') seeds.favour(child)
+    logger.log('info', 'group-handed-over', { child, index: seed.mark.end.index })
+    // The child starts after this turn.
+    void Promise.resolve().then(childrenChanged)
+    return seeds.addUnsaved(child, group, seed)
   }
 
   async #write(split: Split, mark: SnapshotMetadata, lossCount: number): Promise<void> {
@@ -126,9 +118,7 @@ export class Seeding {
     if (isWanted()) await flusher.reach(mark.end.index)
     while (isWanted()) {
       try {
-        const snapshots = await seeds.openSnapshots(child)
-        const chunks = split.chunks(mark.end)[Symbol.iterator]()
-        const { sizeBytes: bytes } = await snapshots.save(mark, () => chunks.next().value)
+        const bytes = await saveSeed(seeds, split, mark)
         if (raft.role === 'leader') seeds.favour(child)
         const ms = Math.round(time.monotonicMs() - startMs)
         logger.log('info', 'group-seeded', { child, index: mark.end.index, bytes, ms })
@@ -139,6 +129,18 @@ export class Seeding {
       }
     }
   }
+}
+
+/** Where the log of a child begins. */
+export function childBaseAt({ index, term, chain }: EntryId): EntryId {
+  return { index, term: term + termLead, chain }
+}
+
+/** Saves the first snapshot of a child that does not run. Returns its size. */
+export async function saveSeed(seeds: Seeds, split: Split, mark: SnapshotMetadata): Promise<number> {
+  const snapshots = await seeds.openSnapshots(split.child)
+  const chunks = split.chunks(mark.end)[Symbol.iterator]()
+  return (await snapshots.save(mark, () => chunks.next().value)).sizeBytes
 }
 
 interface Campaigner {

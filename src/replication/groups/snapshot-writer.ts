@@ -8,6 +8,7 @@ import type { GroupHost } from './group-host.ts'
 import type { GroupLimits } from './options.ts'
 import { stoppedError } from './refusals.ts'
 import type { Seeding } from './seeding.ts'
+import type { Seeds } from './seeds.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { SnapshotSource, StateMachine } from './state-machine.ts'
 import type { StorageQueue } from './storage-queue.ts'
@@ -31,6 +32,7 @@ export interface SnapshotWriterOptions<Result> {
   /** Undefined if snapshots contain the whole state. */
   readonly files: object | undefined
   readonly condition: Pick<StateCondition, 'phase' | 'lossCount'>
+  readonly seeds?: Pick<Seeds, 'isUnsaved'>
   readonly seeding?: Pick<Seeding, 'lastIndex' | 'writing'> | undefined
   /** Whether a peer that was sent a snapshot, or is being sent one, still needs the log from `index` on. */
   needsLog(index: number): boolean
@@ -45,6 +47,7 @@ export interface SnapshotWriterOptions<Result> {
 /** One snapshot may be damaged, so two are kept. While another is written, there are three. */
 export const snapshotsKept = 2
 const logPollMs = 5
+const firstElectionMs = 200
 /** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
 const syncsShare = 1 / 16
 /** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
@@ -69,8 +72,10 @@ const catchUpLogsMax = 4
  *    may lack the child's part. The next one follows at once: the files that earlier ones refer to have left the group.
  */
 export class SnapshotWriter<Result> {
-  /** End of the last snapshot. */
+  /** End of the last snapshot. For a new child, the base of its log. */
   lastIndex: number
+  /** The last attempt has failed, so the next one waits for a tick. */
+  hasFailed = false
   readonly #options: SnapshotWriterOptions<Result>
   #isWriting = false
   /** Resolves when no snapshot is being written. */
@@ -86,10 +91,11 @@ export class SnapshotWriter<Result> {
   #shortenings = 0
   /** Snapshots that are still needed to release all of the log before the last request. */
   #snapshotsOwed = 0
+  #firstPollMs: number | undefined
 
   constructor(options: SnapshotWriterOptions<Result>) {
     this.#options = options
-    this.lastIndex = options.snapshots.list()[0]?.mark.end.index ?? 0
+    this.lastIndex = options.snapshots.list()[0]?.mark.end.index ?? options.restore.base.index
     this.#lowWaterMark = options.restore.base.index
     // After a restart it is unknown how much of the log is newer than the last snapshot. This assumes all of it.
     this.#bytesAtLast = -options.log.gauges.bytes
@@ -105,6 +111,7 @@ export class SnapshotWriter<Result> {
    * `snapshotCount` new entries.
    */
   poll(): void {
+    if (this.#awaitsChild()) return
     if (!this.#isWriting && this.#repairs()) return
     const { limits, snapshots, raft } = this.#options
     const entries = this.#options.applier.appliedEnd.index - this.lastIndex
@@ -133,6 +140,14 @@ export class SnapshotWriter<Result> {
     const { limits, snapshots } = this.#options
     const bytes = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
     return Math.max(bytes, syncsShare * limits.snapshotLogBytesMin)
+  }
+
+  /** Clients wait for the first election of a child, so it comes before the child's snapshot, and that before the parent's. */
+  #awaitsChild(): boolean {
+    const { group, time, seeds, seeding } = this.#options
+    if (seeds?.isUnsaved(group) !== true) return seeding?.writing !== undefined
+    this.#firstPollMs ??= time.monotonicMs()
+    return time.monotonicMs() - this.#firstPollMs < firstElectionMs
   }
 
   #givesUpLearners(index: number): boolean {
@@ -213,12 +228,14 @@ export class SnapshotWriter<Result> {
 
   #run(work: Promise<void>): void {
     this.#isWriting = true
+    this.hasFailed = false
     this.#writing = work.then(
       () => {
         this.#isWriting = false
       },
       (error: unknown) => {
         this.#isWriting = false
+        this.hasFailed = true
         if (!isQuorateError(error, 'disk-full', 'no-leader', 'leader-changed', 'stopped'))
           this.#options.failed(error)
         else this.#options.logger.log('warn', 'snapshot-failed', { cause: error.message })
@@ -334,6 +351,7 @@ export class SnapshotWriter<Result> {
       .findIndex(({ mark: { end } }, slot) => slot + 1 >= count && end.index <= durableIndex)
     const oldest = snapshots.list()[kept]
     if (oldest === undefined || this.#options.isStopped()) return
+    if (this.#options.seeding?.writing !== undefined) return
     const { end } = oldest.mark
     assert(end.index <= durableIndex, 'the log keeps every entry that the durable store lacks')
     await log.release(group, end)

@@ -20,7 +20,7 @@ const faultCount = 8
 
 class Story {
   readonly calls: AtomicCall[] = []
-  readonly counts = { splits: 0, moves: 0, unconfirmed: 0 }
+  readonly counts = { splits: 0, reseeds: 0, moves: 0, unconfirmed: 0 }
   readonly #cluster: ShardCluster
   readonly #random: SeededRandom
   readonly #rounds = new Map<string, number>()
@@ -30,6 +30,7 @@ class Story {
     this.#random = new SeededRandom(seed)
     cluster.logged = (_, event) => {
       if (event === 'group-split') this.counts.splits++
+      if (event === 'group-reseeded') this.counts.reseeds++
     }
   }
 
@@ -81,6 +82,10 @@ class Story {
     const { leader, voters } = cluster.wired.cluster.directory.locate(group)
     const isSplit =
       tags.filter((tag) => cluster.shardOf(tag).group === group).length > 1 && random.chance(0.6)
+    // The child then runs for a while without a snapshot.
+    for (const { machine } of isSplit ? cluster.nodes : [])
+      for (let left = random.between(0, 12); left > 0; left--)
+        machine.disk.failNext({ operation: 'open', path: '.saving', code: 'disk-full' })
     const ordered = cluster.order(group, ({ voters: former, epoch }) => {
       if (isSplit) return { split: { child: group } }
       const added = random.pick(ids.filter((id) => !former.includes(id)))
@@ -96,9 +101,10 @@ class Story {
     await scheduler.complete(scheduler.wait(random.between(30, random.pick([90, 150, 800]))))
     const victims = !mayCrash
       ? []
-      : random.pick([[leader], [leader], voters.slice(0, 1), voters.slice(0, 2), []])
+      : random.pick([[leader], [leader], voters.slice(0, 1), voters.slice(0, 2), voters, []])
     for (const node of cluster.nodes.filter((one) => victims.includes(cluster.idOf(one)))) cluster.crash(node)
     await scheduler.complete(scheduler.wait(random.between(100, 2_500)))
+    for (const { machine } of cluster.nodes) machine.disk.clearFaults()
     await cluster.startAll()
     await scheduler.complete(scheduler.wait(random.between(100, 1_500)))
   }

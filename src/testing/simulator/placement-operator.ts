@@ -17,6 +17,7 @@ const restMs = 8_000
 const killChance = 0.04
 /** A split has fewer steps than a move. */
 const seedKillChance = 0.2
+const seedSteps: readonly string[] = ['group-seeded', 'group-handed-over']
 /** The log events at which a move can be interrupted. */
 const moveSteps: readonly string[] = [
   'move-started',
@@ -26,7 +27,7 @@ const moveSteps: readonly string[] = [
   'snapshot-installed',
   'move-ended',
   'replica-dropped',
-  'group-seeded',
+  ...seedSteps,
 ]
 
 /**
@@ -145,7 +146,7 @@ export class PlacementOperator {
     const cluster = this.#cluster
     const { scheduler, options, nodes, leader } = cluster
     const random = this.#random
-    const chance = event === 'group-seeded' ? seedKillChance : killChance
+    const chance = seedSteps.includes(event) ? seedKillChance : killChance
     if (scheduler.now >= options.chaosMs || !moveSteps.includes(event) || !random.chance(chance)) return
     const placement = leader && this.#servers.at(leader)?.cluster.placements.get(group)
     if (placement?.former === undefined && placement?.split === undefined) return
@@ -157,8 +158,9 @@ export class PlacementOperator {
     )
     if (victims.length === 0) return
     const victim = random.pick(victims)
-    // A program cannot end while it logs.
-    scheduler.after(2 * random.unit(), () => {
+    // A program cannot end while it logs. A child that was handed over runs for a tick or two without a snapshot.
+    const withinMs = event === 'group-handed-over' ? options.tuning.electionMs / 5 : 2
+    scheduler.after(withinMs * random.unit(), () => {
       if (scheduler.now >= options.chaosMs || victim.life === undefined) return
       cluster.mark(`${placement.split === undefined ? 'move' : 'split'}: ${role} killed`)
       if (random.chance(0.5)) cluster.crash(victim)

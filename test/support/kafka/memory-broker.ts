@@ -293,6 +293,10 @@ export class MemoryBroker implements Broker {
       throw new QuorateError('not-leader', 'another node leads this partition')
   }
 
+  splitOf(): undefined {
+    return undefined
+  }
+
   async append(appends: readonly Append[]): Promise<readonly AppendResult[]> {
     this.#checkLeader()
     const error = this.appendError
