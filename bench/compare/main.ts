@@ -1,4 +1,5 @@
 // Measures Quorate beside etcd, Kafka and Redis. See ../README.md.
+
 import { existsSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,6 +15,7 @@ import { kafkaSuites } from './kafka.ts'
 import { mixedSuite } from './mixed.ts'
 import { redisSuites } from './redis.ts'
 import { chartOfRows, type Row, tableOfRows } from './report.ts'
+import { splitSuite } from './splits.ts'
 import { measureSuite, type Plan, type Suite } from './suite.ts'
 
 const usage = `npm run bench -- [options]
@@ -98,7 +100,13 @@ function planOf(options: Arguments): { plan: Plan; settings: { data: number; sca
 }
 
 function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments): Suite[] {
-  const all: Suite[] = [...etcdSuites(plan), ...kafkaSuites(plan), ...redisSuites(plan), mixedSuite(plan)]
+  const all: Suite[] = [
+    ...etcdSuites(plan),
+    ...kafkaSuites(plan),
+    ...redisSuites(plan),
+    mixedSuite(plan),
+    splitSuite(plan),
+  ]
   const names = (word: string, id: string): boolean => `${id}-`.startsWith(`${word}-`)
   for (const word of wanted) {
     if (!all.some(({ works }) => works.some(({ id }) => names(word, id)))) options.fail(`unknown row ${word}`)

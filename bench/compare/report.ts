@@ -37,7 +37,7 @@ export function tableOfRows(rows: readonly Row[]): string {
     const { work, heading, unit, values, p99Ms } = row
     const line = [
       work,
-      `${show(values.peer)}${unit}`,
+      values.peer === undefined ? '' : `${show(values.peer)}${unit}`,
       `${show(values.quorate)}${unit}`,
       showRatio(row, 'quorate'),
       showRatio(row, 'limit'),
@@ -50,7 +50,8 @@ export function tableOfRows(rows: readonly Row[]): string {
 }
 
 export function chartOfRows(rows: readonly Row[]): string {
-  const bars = rows.map((row) => ({
+  const compared = rows.filter(({ values }) => values.peer !== undefined)
+  const bars = compared.map((row) => ({
     group: row.heading,
     name: row.work,
     ratio: ratioOf(row, 'quorate') ?? 0,
@@ -67,7 +68,7 @@ export function showRatio(row: Row, side: Side): string {
 }
 
 function ratioOf({ unit, values }: Row, side: Side): number | undefined {
-  if (values[side] === undefined) return undefined
+  if (values[side] === undefined || values.peer === undefined) return undefined
   const [own, peer] = [values[side] ?? Number.POSITIVE_INFINITY, values.peer ?? Number.POSITIVE_INFINITY]
   return unit.endsWith('/s') ? own / peer : peer / own
 }

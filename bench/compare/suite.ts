@@ -32,6 +32,8 @@ export interface Work<Running extends Servers> {
   readonly rounds: number
   /** Whether a minimal server takes part. */
   readonly hasLimit: boolean
+  /** The peer has nothing like it. */
+  readonly lacksPeer?: boolean
   readonly shown: readonly Shown[]
   /** Stores the data, and lets compilers and caches settle. */
   warmUp?(servers: Running, side: Side): Promise<unknown>
@@ -67,8 +69,9 @@ export async function* measureSuite({ heading, start, works }: Suite, taken: Rou
     return result
   }
   try {
-    for (const { id, rounds, hasLimit, shown, warmUp, measure } of works) {
-      const sides: Side[] = hasLimit ? ['peer', 'quorate', 'limit'] : ['peer', 'quorate']
+    for (const { id, rounds, hasLimit, lacksPeer, shown, warmUp, measure } of works) {
+      const sides: Side[] = lacksPeer ? ['quorate'] : ['peer', 'quorate']
+      if (hasLimit) sides.push('limit')
       for (const side of sides) await use(side, async (servers) => warmUp?.(servers, side))
       const medians = await taken.measure(id, sides, rounds, (side) =>
         use(side, (each) => measure(each, side)),

@@ -32,7 +32,13 @@ export class GrowingCluster {
   readonly kafkaAddresses: Address[] = []
   readonly redisAddresses: Address[] = []
   readonly #token = randomUUID()
+  readonly #server: readonly string[] | undefined
   #seen: PlacementView | undefined
+
+  /** `server`: see `ProcessNode`. */
+  constructor(server?: readonly string[]) {
+    this.#server = server
+  }
 
   /** `flags` are for the voters. */
   async start(flags: readonly string[]): Promise<void> {
@@ -107,6 +113,7 @@ export class GrowingCluster {
           `--listen-redis-cluster-urls=127.0.0.1:${redisPort}`,
         ],
       ])
+      node.server = this.#server
       node.environment = { QUORATE_JOIN_TOKEN: this.#token }
       if (nodes.push(node) > voterCount) continue
       this.kafkaAddresses.push({ host: node.host, port: kafkaPort })
