@@ -75,7 +75,15 @@ async function examine(system: System): Promise<string[]> {
     await servers.leaderOf(queueName)
     isOver = true
     await producing
-    await eventually('empty queue', async () => (await load.unfinished()) === 0 || undefined, progressMsMax)
+    try {
+      await eventually('empty queue', async () => (await load.unfinished()) === 0 || undefined, progressMsMax)
+    } catch (error) {
+      if (isQuorate(system)) throw error
+      // For Redis that is a result, like a lost job. A stuck worker may never close.
+      load.close().catch(() => undefined)
+      const [added = '', ...delays] = shown([load.history.added.length, ...delaysMs.map(median)])
+      return [system, added, 'unknown: the queue is stuck', 'unknown', ...delays]
+    }
     await load.close()
     const [lost, doubled] = [lostJobs(load.history), doubledJobs(load.history)]
     for (const [error, count] of load.history.errors) console.log(`${system}: ${count} times ${error}`)
@@ -87,13 +95,17 @@ async function examine(system: System): Promise<string[]> {
       process.exitCode = 1
     }
     const figures = [load.history.added.length, lost.length, doubled.length, ...delaysMs.map(median)]
-    return [system, ...figures.map((figure) => Math.round(figure).toLocaleString('en'))]
+    return [system, ...shown(figures)]
   } catch (error) {
     for (const node of servers.hosts.flat()) console.log(`--- ${node.name}\n${node.lastLogLines(15)}`)
     throw error
   } finally {
     await servers.stop()
   }
+}
+
+function shown(figures: readonly number[]): string[] {
+  return figures.map((figure) => Math.round(figure).toLocaleString('en'))
 }
 
 /** Lets the leader fail under load, and repairs it. Returns the time until a job that was added afterwards is acknowledged. */
