@@ -1,5 +1,5 @@
-// A node has ended while a child ran without a snapshot. The parent's snapshot and log give the child's first state again,
-// without any other node: the split entry was applied here, so all entries up to it are committed.
+// Crash recovery for a child without a snapshot: replays the parent's snapshot and log up to the split entry. It needs no peer,
+// because this node has applied that entry, so all entries up to it are committed.
 import type { Logger } from '../../base/io/index.ts'
 import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import { type Entry, type EntryId, entryKind } from '../raft/index.ts'
