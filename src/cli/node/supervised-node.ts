@@ -1,17 +1,13 @@
-/** One process of `quorate cluster`: its start, its restarts with back-off, and its log file. */
+/** One process of `quorate cluster`: what the user is told about its runs, and its log file. */
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, existsSync, openSync, renameSync, statSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { isRestartable } from '../exit-codes.ts'
 import { print } from '../shared/terminal.ts'
 import type { ClusterLog } from './cluster-log.ts'
+import { type ProcessEnd, RestartedProcess } from './restarted-process.ts'
 
-const backoffMsMin = 200
-const backoffMsMax = 10_000
-/** A node that ran this long counts as healthy, and its back-off starts again at the minimum. */
-const healthyMs = 10_000
 const logBytesMax = 16 * 1024 * 1024
-const stopTimeoutMs = 10_000
 
 /** One node of the cluster. */
 export interface NodePlan {
@@ -34,15 +30,13 @@ export class SupervisedNode {
   readonly #dataDirectory: string
   readonly #shownLog: ClusterLog | undefined
   readonly #onFailed: () => void
+  readonly #process: RestartedProcess
   /** Resolves when the node serves for the first time or has failed. */
   readonly ready: Promise<void>
   #settle: () => void = () => undefined
-  #child: ChildProcess | undefined
   #log: number | undefined
   #logBytes = 0
   #lastLines: string[] = []
-  #backoffMs = backoffMsMin
-  #isStopping = false
   #isReadyShown = false
   /** The node has exited with an error that a restart cannot fix. */
   hasFailed = false
@@ -54,24 +48,27 @@ export class SupervisedNode {
     this.#plan = plan
     this.#dataDirectory = dataDirectory
     this.#onFailed = onFailed
+    this.#process = new RestartedProcess({
+      args: plan.args,
+      output: 'pipe',
+      started: (child) => this.#started(child),
+      ended: (end) => this.#ended(end),
+    })
     this.ready = new Promise((resolve) => {
       this.#settle = resolve
     })
   }
 
   start(): void {
-    const { name, args } = this.#plan
-    const startedMs = performance.now()
-    // Not a static import: all commands are bundled into one file, and a single node would start slower with this module.
-    const { spawn } = process.getBuiltinModule('node:child_process')
-    const child = spawn(
-      process.execPath,
-      [...process.execArgv, process.argv[1] as string, ...args],
-      // `detached` creates a process group, so that Ctrl-C reaches only the supervisor, which then stops the nodes. The `ipc`
-      // channel closes when the supervisor ends for any reason, and then the node stops, too.
-      { stdio: ['ignore', 'pipe', 'pipe', 'ipc'], detached: true },
-    )
-    this.#child = child
+    this.#process.start()
+  }
+
+  stop(): Promise<void> {
+    return this.#process.stop()
+  }
+
+  #started(child: ChildProcess): void {
+    const { name } = this.#plan
     this.#openLog()
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding('utf8')
@@ -79,29 +76,13 @@ export class SupervisedNode {
       if (this.#shownLog !== undefined) stream?.on('data', this.#shownLog.reader(name))
     }
     child.on('error', (error) => say(`${name} could not be started: ${error.message}`))
-    // Use `close`, not `exit`: it comes after the last output of the node.
-    child.on('close', (code, signal) => this.#exited(code, signal, performance.now() - startedMs))
     // The node sends this message when it serves. A successful connection would prove nothing: another process may own the port.
     child.once('message', () => this.#serves(child.pid))
   }
 
-  async stop(): Promise<void> {
-    this.#isStopping = true
-    const child = this.#child
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    const exited = new Promise<void>((resolve) => {
-      child.on('close', () => resolve())
-    })
-    child.kill('SIGTERM')
-    const killer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs)
-    await exited
-    clearTimeout(killer)
-  }
-
-  #exited(code: number | null, signal: NodeJS.Signals | null, ranMs: number): void {
+  /** Returns whether to restart it. */
+  #ended({ code, signal, how, backoffMs }: ProcessEnd): boolean {
     const { name } = this.#plan
-    if (this.#isStopping) return
-    const how = signal === null ? `exited with code ${code}` : `was killed by ${signal}`
     const lastLine = this.#lastLines.at(-1) ?? 'see its log'
     if (signal === null && !isRestartable(code)) {
       this.hasFailed = true
@@ -109,15 +90,11 @@ export class SupervisedNode {
       say(`${name} ${how} and will not be restarted: ${lastLine}`)
       this.#settle()
       this.#onFailed()
-      return
+      return false
     }
-    if (ranMs > healthyMs) this.#backoffMs = backoffMsMin
     const why = signal === null ? ` (${lastLine})` : ''
-    say(`${name} ${how}${why}; restarting it in ${this.#backoffMs} ms`)
-    setTimeout(() => {
-      if (!this.#isStopping) this.start()
-    }, this.#backoffMs)
-    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMsMax)
+    say(`${name} ${how}${why}; restarting it in ${backoffMs} ms`)
+    return true
   }
 
   #serves(pid: number | undefined): void {
