@@ -4,7 +4,7 @@ import type { LogFields, NodeBudget, Time } from '../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { configFromFlags, parseFlags } from '../../src/server/main/index.ts'
+import { configFromFlags, parseFlags, type ServerConfig } from '../../src/server/main/index.ts'
 import { type NodePlatform, Parts, simulatedBuild, WiredNode } from '../../src/server/wiring/index.ts'
 import { plainAuthenticator } from '../../src/testing/simulator/authenticator.ts'
 import {
@@ -26,6 +26,8 @@ export interface StoryNode {
   readonly memberFlags: readonly string[]
   /** Stands for the state store, which a copy of the disk lacks. A new object empties it. */
   store?: object
+  /** Derives the configuration of one process from that of its node. */
+  configure?: (config: ServerConfig) => ServerConfig
   /** Undefined while it does not run. */
   wired: WiredNode | undefined
 }
@@ -64,12 +66,22 @@ export class WiredCluster {
   }
 
   plan(name: string, memberFlags: readonly string[], flags: readonly string[] = []): StoryNode {
-    const { scheduler, network } = this
-    const machine = new SimulatedMachine({ name, scheduler, network, random: this.#random.fork() })
-    machine.clock.setWall(1_700_000_000_000 + scheduler.now + this.#random.between(-50, 50))
-    const node = { name, machine, flags, memberFlags, wired: undefined }
+    const node = { name, machine: this.createMachine(name), flags, memberFlags, wired: undefined }
     this.nodes.push(node)
     return node
+  }
+
+  createMachine(name: string, isHostShared = false): SimulatedMachine {
+    const { scheduler, network } = this
+    const machine = new SimulatedMachine({
+      name,
+      scheduler,
+      network,
+      random: this.#random.fork(),
+      isHostShared,
+    })
+    machine.clock.setWall(1_700_000_000_000 + scheduler.now + this.#random.between(-50, 50))
+    return machine
   }
 
   /** A data node that joins at the first node. Without `--roles` among `flags`, it has both. */
@@ -86,13 +98,8 @@ export class WiredCluster {
 
   /** Resolves when the node serves. Time passes only while the test lets it. */
   async start(node: StoryNode): Promise<void> {
-    const { name, machine } = node
-    const args = [
-      ...[`--name=${name}`, '--data-dir=/data', `--listen-peer-urls=${peerUrlOf(name)}`],
-      ...['--listen-kafka-urls=', `--listen-redis-urls=${name}:${redisPort}`, '--wal-segment-bytes=65536'],
-    ]
-    const config = configFromFlags(parseFlags([...args, ...node.memberFlags, ...node.flags], {}))
-    const world = machine.boot()
+    const config = node.configure?.(configOf(node)) ?? configOf(node)
+    const world = node.machine.boot()
     const logger = {
       log: (_: unknown, event: string, fields?: LogFields) => this.logged(node, event, fields),
     }
@@ -152,6 +159,18 @@ export class WiredCluster {
     }
     return this.scheduler.complete(run(), 2 * replyMsMax)
   }
+}
+
+export function configOf({
+  name,
+  memberFlags,
+  flags,
+}: Pick<StoryNode, 'name' | 'memberFlags' | 'flags'>): ServerConfig {
+  const args = [
+    ...[`--name=${name}`, '--data-dir=/data', `--listen-peer-urls=${peerUrlOf(name)}`],
+    ...['--listen-kafka-urls=', `--listen-redis-urls=${name}:${redisPort}`, '--wal-segment-bytes=65536'],
+  ]
+  return configFromFlags(parseFlags([...args, ...memberFlags, ...flags], {}))
 }
 
 export function peerUrlOf(name: string): string {

@@ -25,6 +25,7 @@ export class SimulatedMachine {
   readonly #network: SimulatedNetwork
   readonly #random: SeededRandom
   readonly #maybe: Maybe | undefined
+  readonly #isHostShared: boolean
   #process: SimulatedProcess | undefined
 
   constructor(options: {
@@ -34,12 +35,15 @@ export class SimulatedMachine {
     random: SeededRandom
     /** Default: never. */
     maybe?: Maybe
+    /** Machines of one name are the processes of one host, each with its own directory. Crash all together. Default: false. */
+    isHostShared?: boolean
   }) {
     this.name = options.name
     this.#scheduler = options.scheduler
     this.#network = options.network
     this.#random = options.random
     this.#maybe = options.maybe
+    this.#isHostShared = options.isHostShared ?? false
     this.disk = createSimulatedDisk({ random: options.random.fork(), scheduler: options.scheduler })
     // Machines disagree about both clocks from the start.
     this.clock = new MachineClock(options.scheduler, {
@@ -70,7 +74,9 @@ export class SimulatedMachine {
   /** Starts a new program and returns its environment. */
   boot(): MachineWorld {
     const process = new SimulatedProcess(this.#scheduler)
-    const network = this.#network.attach(this.name, process)
+    const network = this.#isHostShared
+      ? this.#network.attachBeside(this.name, process)
+      : this.#network.attach(this.name, process)
     this.#process = process
     return {
       disk: this.disk.mount((callback) => process.deliver(callback)),
@@ -91,10 +97,11 @@ export class SimulatedMachine {
 
   /** Ends the program. The disk cache and the network stack of the machine stay intact. */
   kill(): void {
-    if (this.#process === undefined) return
-    this.#process.end()
+    const process = this.#process
+    if (process === undefined) return
+    process.end()
     this.#process = undefined
-    this.#network.processDied(this.name)
+    this.#network.processDied(this.name, this.#isHostShared ? process : undefined)
     this.disk.kill()
   }
 

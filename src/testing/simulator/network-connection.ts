@@ -61,6 +61,7 @@ export function openConnection(network: NetworkAccess, near: Side, far: Side): r
 export class Endpoint {
   readonly connection: Connection
   readonly host: string
+  readonly process: SimulatedProcess
   readonly remoteHost: string
   readonly #network: NetworkAccess
   readonly #side: Side
@@ -81,6 +82,7 @@ export class Endpoint {
   constructor(network: NetworkAccess, side: Side, remote: Side) {
     this.#network = network
     this.#side = side
+    this.process = side.process
     this.host = side.host
     this.remoteHost = remote.host
     const bufferedBytes = (): number => this.#bufferedBytes

@@ -27,13 +27,18 @@ const ephemeralPortFirst = 40_000
 
 interface Host {
   readonly name: string
-  /** The running program. Undefined if none runs. */
-  process: SimulatedProcess | undefined
+  /** The running programs. */
+  readonly processes: Set<SimulatedProcess>
   /** A host without power does not respond at all. A host without a program refuses connections. */
   hasPower: boolean
   /** Its protocol has no checksums, so no bits may flip on its connections. */
   needsIntactBytes: boolean
-  readonly listeners: Map<number, (connection: Connection) => void>
+  readonly listeners: Map<number, PortOwner>
+}
+
+interface PortOwner {
+  readonly process: SimulatedProcess
+  onConnection(connection: Connection): void
 }
 
 export class SimulatedNetwork {
@@ -59,35 +64,45 @@ export class SimulatedNetwork {
   attach(name: string, process: SimulatedProcess, needsIntactBytes = false): Network {
     const host = this.#host(name)
     host.needsIntactBytes = needsIntactBytes
-    assert(host.process === undefined, `one program at a time on ${name}`)
-    host.process = process
+    assert(host.processes.size === 0, `one program at a time on ${name}`)
+    return this.attachBeside(name, process)
+  }
+
+  /** The same for a program that shares its host with others. */
+  attachBeside(name: string, process: SimulatedProcess): Network {
+    const host = this.#host(name)
+    host.processes.add(process)
     host.hasPower = true
     this.#resend()
     return {
       // A killed program still runs the continuations of its current event. They must take no port.
       listen: (address, onConnection) =>
-        process.isAlive ? this.#listen(host, address, onConnection) : new Promise(() => undefined),
+        process.isAlive
+          ? this.#listen(host, address, { process, onConnection })
+          : new Promise(() => undefined),
       connect: (address, timeoutMs) => this.#connect(host, process, address, timeoutMs),
     }
   }
 
-  /** Must be called when the program on `name` ended. The host resets its connections. */
-  processDied(name: string): void {
-    this.#endProgram(this.#host(name), true)
+  /** Must be called when a program on `name` ended; by default all have. The host resets its connections. */
+  processDied(name: string, process?: SimulatedProcess): void {
+    this.#endPrograms(this.#host(name), true, process)
   }
 
   /** Must be called when `name` lost its power. The host stays silent until the next `attach`. */
   powerFailed(name: string): void {
     const host = this.#host(name)
     host.hasPower = false
-    this.#endProgram(host, false)
+    this.#endPrograms(host, false)
   }
 
-  #endProgram(host: Host, notifyPeers: boolean): void {
-    host.process = undefined
-    host.listeners.clear()
+  #endPrograms(host: Host, notifyPeers: boolean, only?: SimulatedProcess): void {
+    const ends = (process: SimulatedProcess): boolean => only === undefined || process === only
+    for (const process of host.processes) if (ends(process)) host.processes.delete(process)
+    for (const [port, { process }] of host.listeners) if (ends(process)) host.listeners.delete(port)
     for (const endpoint of [...this.#endpoints]) {
-      if (endpoint.host === host.name && !endpoint.isGone) endpoint.abandon(notifyPeers)
+      if (endpoint.host === host.name && !endpoint.isGone && ends(endpoint.process))
+        endpoint.abandon(notifyPeers)
     }
   }
 
@@ -148,7 +163,7 @@ export class SimulatedNetwork {
     this.#faults = { ...noNetworkFaults, ...faults }
   }
 
-  #listen(host: Host, address: Address, onConnection: (connection: Connection) => void): Promise<Listener> {
+  #listen(host: Host, address: Address, owner: PortOwner): Promise<Listener> {
     if (address.host !== host.name) {
       return fail(new QuorateError('address-invalid', `${address.host} is not an address of ${host.name}`))
     }
@@ -156,9 +171,9 @@ export class SimulatedNetwork {
     if (host.listeners.has(port)) {
       return fail(new QuorateError('address-in-use', `${address.host}:${port} is taken`))
     }
-    host.listeners.set(port, onConnection)
+    host.listeners.set(port, owner)
     const close = (): Promise<void> => {
-      if (host.listeners.get(port) === onConnection) host.listeners.delete(port)
+      if (host.listeners.get(port) === owner) host.listeners.delete(port)
       return Promise.resolve()
     }
     return Promise.resolve({ address: { host: host.name, port }, close })
@@ -191,14 +206,14 @@ export class SimulatedNetwork {
           this.#scheduler.after(connectRetryMs, attempt)
           return
         }
-        const onConnection = to.listeners.get(address.port)
+        const owner = to.listeners.get(address.port)
         const back = this.#link(to.name, from.name).drawDelay()
-        if (onConnection === undefined || to.process === undefined) {
+        if (owner === undefined) {
           this.#scheduler.after(back, () => refuse('refused'))
           return
         }
-        const [near, far] = this.#open(from, process, to, to.process, target)
-        to.process.deliver(() => onConnection(far.connection))
+        const [near, far] = this.#open(from, process, to, owner.process, target)
+        owner.process.deliver(() => owner.onConnection(far.connection))
         this.#scheduler.after(back, () => {
           if (isOver || !process.isAlive) near.abandon(true)
           else settle(() => resolve(near.connection))
@@ -237,7 +252,7 @@ export class SimulatedNetwork {
   #host(name: string): Host {
     let host = this.#hosts.get(name)
     if (host === undefined) {
-      host = { name, process: undefined, hasPower: true, needsIntactBytes: false, listeners: new Map() }
+      host = { name, processes: new Set(), hasPower: true, needsIntactBytes: false, listeners: new Map() }
       this.#hosts.set(name, host)
     }
     return host
