@@ -9,7 +9,7 @@ import {
 } from '../../base/platform/index.ts'
 import { crc32c, formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type Backup, type RestoredState, restoredPlace, restoredState } from '../../etcd/backup/index.ts'
-import { clusterVersionMax, commandVersion } from '../../etcd/mvcc/index.ts'
+import { commandVersion } from '../../etcd/mvcc/index.ts'
 import { type RestoredGroup, restoredCatalog, type TopicBackup } from '../../kafka/backup/index.ts'
 import { beginRestore, restoreDirectory } from '../../replication/groups/index.ts'
 import type { ServerConfig } from '../../server/main/index.ts'
@@ -35,6 +35,8 @@ export interface RestoredRedis {
   entries(voters: readonly NodeId[]): readonly { readonly name: string; readonly value: Uint8Array }[]
 }
 
+/** The first cluster version with consistent Redis databases. */
+const consistentRedisVersion = 4
 const text = { type: 'string' } as const
 /** These have the meaning that they have for a node. */
 const memberFlags = [
@@ -95,7 +97,7 @@ export async function restoreMember(
       // With users, also while access control is off, every write needs a command that older builds do not know.
       // Topics are in the catalog, which they do not know either.
       clusterVersion: redis?.hasImage
-        ? clusterVersionMax
+        ? consistentRedisVersion
         : state.hasUsers || topics !== undefined
           ? commandVersion
           : 1,

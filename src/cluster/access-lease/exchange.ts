@@ -52,8 +52,9 @@ export const askMsMax = 10_000
 const noticeMsMax = 1_000
 const pollMs = 20
 
-export function isWitness({ role }: ListedNode): boolean {
-  return role === 'data'
+/** Role processes are none: a machine that is down would take several with it, and no change could be confirmed. */
+export function isWitness({ role, partOf }: ListedNode): boolean {
+  return role === 'data' && partOf === undefined
 }
 
 /** Errors: those of an RPC and of a read barrier; `unimplemented` from an older build, or from a node that is starting. */

@@ -1,5 +1,5 @@
 import type { Logger, Time } from '../../base/io/index.ts'
-import { formatId, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import { formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { NodeTable } from '../nodes/index.ts'
@@ -13,7 +13,7 @@ import { type Situation, situationOf } from './situation.ts'
 
 export interface ControllerOptions extends Pick<PlacementServices, 'placements' | 'replicas'> {
   readonly node: Pick<QuorateNode<unknown>, 'lastingVoters'>
-  readonly nodes: Pick<NodeTable, 'all' | 'get'>
+  readonly nodes: Pick<NodeTable, 'all' | 'get' | 'remove'>
   readonly catalog: Catalog
   readonly time: Time
   readonly logger: Logger
@@ -82,6 +82,7 @@ export class Controller {
       this.waiting = next.waiting
       await this.#write(this.#carriedOut(next))
       this.#balancing = next.balancing
+      await this.#removeRetired()
     } catch (error) {
       if (!isQuorateError(error)) throw error
       logger.log('debug', 'placement-not-changed', { cause: error.message })
@@ -136,6 +137,19 @@ export class Controller {
         ? []
         : [{ next: { number, role, epoch: 1, voters, former, leader, reason: 'adoption' } }],
     )
+  }
+
+  /** A retired role process goes when its last replica has moved. */
+  async #removeRetired(): Promise<void> {
+    const { nodes, placements, logger } = this.#options
+    const isSpare = (id: NodeId): boolean =>
+      nodes.get(id)?.isRetired === true && placements.groupsOn(id).length === 0
+    for (const { id, name } of nodes.all().filter((node) => isSpare(node.id))) {
+      await nodes.remove(id, () => {
+        if (!isSpare(id)) throw new QuorateError('placement-refused', `${name} is needed again`)
+      })
+      logger.log('info', 'process-removed', { name })
+    }
   }
 
   #noticeSplits(): void {

@@ -5,7 +5,7 @@ import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import type { NodeTable } from '../nodes/index.ts'
 import { activatePlacement, type PlacementTable, placementChange } from '../placement/index.ts'
-import { quietMsMax, refusalOfCopies, refusalOfDrain } from '../planner/index.ts'
+import { type PlannedNode, quietMsMax, refusalOfCopies, refusalOfDrain } from '../planner/index.ts'
 import type { Controller } from './controller.ts'
 import { cancelledReason, joiningOf, movedTo } from './entries.ts'
 import { checkedSettings, type SettingChanges, settingChanges, settingsIn } from './settings.ts'
@@ -14,7 +14,7 @@ import type { Situation } from './situation.ts'
 
 export interface OperationOptions {
   readonly node: Pick<QuorateNode<unknown>, 'raiseClusterVersion'>
-  readonly nodes: Pick<NodeTable, 'get' | 'setDraining'>
+  readonly nodes: Pick<NodeTable, 'get' | 'processesOf' | 'setDraining'>
   readonly catalog: Catalog
   readonly placements: PlacementTable
   readonly time: Pick<Time, 'monotonicMs'>
@@ -67,8 +67,9 @@ export async function prepareRemoval(
   const node = nodes.get(id)
   // The planner would fill an empty node during the rest of its removal. A voter is marked in the member list instead.
   const takesReplicas = node?.role === 'data' && node.roles.length > 0 && !node.isDraining
-  if (takesReplicas && placements.groupsOn(id).length === 0) await nodes.setDraining(id, true)
-  const checked = placements.groupsOn(id)
+  const groups = (): readonly number[] => placements.groupsOn(...nodes.processesOf(id))
+  if (takesReplicas && groups().length === 0) await nodes.setDraining(id, true)
+  const checked = groups()
   return { checked, replicas: await drainForRemoval(options, controller, id) }
 }
 
@@ -84,11 +85,14 @@ async function drainForRemoval(
 ): Promise<number> {
   const situation = controller.situation()
   const node = situation.nodes.find((other) => other.id === id)
-  const held = placements.groupsOn(id).length
+  const processes = processesIn(situation, id)
+  const held = placements.groupsOn(...processes.map((one) => one.id)).length
   if (node === undefined || held === 0 || controller.abandoned.has(id)) return 0
   // A node that is still starting may have replicas already. One without roles is never asked for a report.
-  if (node.roles.length > 0 && controller.observations.isNew(id, time.monotonicMs())) return held
-  const isLive = node.silentMs <= quietMsMax
+  const isNew = (one: PlannedNode): boolean =>
+    one.roles.length > 0 && controller.observations.isNew(one.id, time.monotonicMs())
+  if (processes.some(isNew)) return held
+  const isLive = processes.some(({ silentMs }) => silentMs <= quietMsMax)
   const reason = refusalOfDrain(situation, id, true)
   if (reason !== undefined && nodes.get(id)?.role === 'voter') {
     // The default number of copies falls with the voters. The removal itself then takes the replicas away.
@@ -100,17 +104,25 @@ async function drainForRemoval(
   return isLive ? held : undecidedMoves(placements, controller, situation, id)
 }
 
+/** The node and its role processes. */
+function processesIn({ nodes }: Situation, id: NodeId): readonly PlannedNode[] {
+  return nodes.filter((node) => node.id === id || node.partOf === id)
+}
+
 /** Counts the moving groups of a silent node that have yet to report. Error `placement-refused`: one may depend on the node. */
 function undecidedMoves(
   placements: PlacementTable,
   { observations }: Controller,
-  { nodes }: Situation,
+  situation: Situation,
   id: NodeId,
 ): number {
-  const live = new Set(nodes.filter(({ silentMs }) => silentMs <= quietMsMax).map((node) => node.id))
+  const live = new Set(
+    situation.nodes.filter(({ silentMs }) => silentMs <= quietMsMax).map((node) => node.id),
+  )
+  const leaving = new Set(processesIn(situation, id).map((node) => node.id))
   let count = 0
   for (const { number, epoch, voters, former } of placements.all()) {
-    if (former === undefined || ![...voters, ...former].includes(id)) continue
+    if (former === undefined || ![...voters, ...former].some((voter) => leaving.has(voter))) continue
     const leader = observations.group(number)?.leader
     const report = leader !== undefined && live.has(leader) ? observations.reportOf(leader) : undefined
     const led = report?.replicas.find((replica) => replica.number === number)?.led
@@ -129,10 +141,10 @@ function undecidedMoves(
  * complete survivor, which may lack acknowledged writes. Error `placement-refused`.
  */
 export function abandon(controller: Controller, id: NodeId): void {
-  const node = controller.situation().nodes.find((other) => other.id === id)
-  if (node !== undefined && node.silentMs <= quietMsMax)
-    throw refusal(`${node.name} is running: stop it first, or drain it`)
-  if (node !== undefined) controller.abandoned.add(id)
+  const processes = processesIn(controller.situation(), id)
+  const running = processes.find(({ silentMs }) => silentMs <= quietMsMax)
+  if (running !== undefined) throw refusal(`${running.name} is running: stop it first, or drain it`)
+  if (processes.length > 0) controller.abandoned.add(id)
 }
 
 /** Error `placement-refused`. */

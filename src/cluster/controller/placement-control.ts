@@ -14,6 +14,7 @@ import { type Catalog, idsOf, objectOf } from '../catalog/index.ts'
 import type { Cluster } from '../nodes/index.ts'
 import {
   type GroupRole,
+  memberCount,
   type NewGroup,
   placeNewGroups,
   quietMsMax,
@@ -130,7 +131,7 @@ export class PlacementControl {
     const able = nodes.filter(
       ({ roles, isDraining, isLeaving }) => roles.includes(wanted.role) && !isDraining && !isLeaving,
     )
-    const usual = Math.max(1, Math.min(copies[wanted.role].copies, able.length))
+    const usual = Math.max(1, Math.min(copies[wanted.role].copies, memberCount(able)))
     const placed = placeNewGroups(nodes, groups, { ...wanted, copies: wanted.copies ?? usual })
     if (typeof placed === 'string') throw refusal(placed)
     return placed
@@ -192,7 +193,7 @@ export class PlacementControl {
   async beforeRemoval(id: NodeId, timeoutMs: number): Promise<() => void> {
     const checked = new Set(await this.#awaitDrain(id, timeoutMs))
     return () => {
-      const added = this.#options.placements.groupsOn(id).find((group) => !checked.has(group))
+      const added = this.#groupsOfMember(id).find((group) => !checked.has(group))
       if (added !== undefined)
         throw refusal(`the member has just got a replica of group ${added}: remove it again, which drains it`)
     }
@@ -203,7 +204,7 @@ export class PlacementControl {
     const { placements, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
     while (placements.isActive) {
-      const known = placements.groupsOn(id)
+      const known = this.#groupsOfMember(id)
       const { replicas, checked } = await this.#ask({ kind: 'remove', id: formatId(id) })
       // An older controller names no groups.
       if (replicas === 0) return Array.isArray(checked) ? checked : known
@@ -214,6 +215,11 @@ export class PlacementControl {
       await sleep(time, roundMs / 2)
     }
     return []
+  }
+
+  #groupsOfMember(id: NodeId): readonly number[] {
+    const { placements, nodes } = this.#options
+    return placements.groupsOn(...nodes.processesOf(id))
   }
 
   #follow(): void {

@@ -2,7 +2,13 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { CatalogReads } from '../catalog/index.ts'
 import type { NodeTable } from '../nodes/index.ts'
 import type { Placement, PlacementTable } from '../placement/index.ts'
-import { defaultCopies, type GroupRole, type PlannedGroup, type PlannedNode } from '../planner/index.ts'
+import {
+  defaultCopies,
+  type GroupRole,
+  memberCount,
+  type PlannedGroup,
+  type PlannedNode,
+} from '../planner/index.ts'
 import { joiningOf } from './entries.ts'
 import type { Observations } from './observations.ts'
 import { type PlacementSettings, settingsIn } from './settings.ts'
@@ -35,7 +41,7 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
   const settings = settingsIn(sources.catalog)
   // A voter without roles is here too, since it may still hold replicas.
   const members = sources.nodes.all().filter(({ role, roles }) => role !== 'data' || roles.length > 0)
-  const nodes = members.map(({ id, name, roles, zone, host, isDraining }): PlannedNode => {
+  const nodes = members.map(({ id, name, heldRoles, zone, host, partOf, isDraining }): PlannedNode => {
     const report = observations?.reportOf(id)
     const usedBy = (isCounted: (number: number) => boolean): number =>
       report?.replicas.reduce(
@@ -48,10 +54,11 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
       name,
       zone,
       host,
+      partOf,
       isDraining,
-      isLeaving: knowledge.isLeaving(id),
+      isLeaving: knowledge.isLeaving(id) || (partOf !== undefined && knowledge.isLeaving(partOf)),
       silentMs: knowledge.silentMs(id),
-      roles: roles.filter((role) => role !== 'etcd'),
+      roles: heldRoles.filter((role) => role !== 'etcd'),
       lacksListener: report?.hasKafkaListener === false,
       diskBytes: report?.diskBytes === undefined ? undefined : report.diskBytes + usedBy(() => true),
       memoryBytes: report?.memoryBytes === undefined ? undefined : report.memoryBytes + usedBy(isRedis),
@@ -59,7 +66,7 @@ export function situationOf(sources: SituationSources, knowledge: Knowledge): Si
   })
   const voters = members.filter(({ id, role }) => role === 'voter' && !knowledge.isLeaving(id)).length
   const copiesOf = (role: GroupRole): Situation['copies'][GroupRole] => {
-    const able = nodes.filter(({ roles, isLeaving }) => roles.includes(role) && !isLeaving).length
+    const able = memberCount(nodes.filter(({ roles, isLeaving }) => roles.includes(role) && !isLeaving))
     if (settings.replicas === 0) return defaultCopies(voters, able)
     // A topic is never on fewer than three nodes where there are three.
     return exactly(

@@ -1,10 +1,16 @@
 import { formatId, type NodeId, noNode } from '../../base/util/index.ts'
-import { type GroupRole, type PlannedGroup, quietMsMax, type WaitingMove } from '../planner/index.ts'
+import {
+  type GroupRole,
+  type PlannedGroup,
+  type PlannedNode,
+  quietMsMax,
+  type WaitingMove,
+} from '../planner/index.ts'
 import type { Observations } from './observations.ts'
 import type { PlacementSettings } from './settings.ts'
 import type { Situation } from './situation.ts'
 
-/** What each node holds, and what moves. It is plain JSON. Groups and moves refer to nodes by their names. */
+/** What each node holds, and what moves. It is plain JSON. Groups and moves refer to members by their names. */
 export interface PlacementView {
   /** False: every voter holds every group, and nothing moves. */
   readonly isActive: boolean
@@ -40,7 +46,14 @@ export interface NodeView {
   readonly load: number
   /** What it may still write to its disk. -1: unknown. */
   readonly freeBytes: number
+  /** Only for a member with role processes, which the figures above include. The main process is first. */
+  readonly processes?: readonly ProcessView[]
 }
+
+export type ProcessView = Pick<
+  NodeView,
+  'id' | 'name' | 'roles' | 'silentSeconds' | 'replicas' | 'leaders' | 'bytes'
+>
 
 export interface GroupView {
   readonly number: number
@@ -61,6 +74,7 @@ export interface GroupView {
 
 export interface MoveView {
   readonly group: number
+  /** A move inside a member names its processes, such as `n1/kafka-1`. */
   readonly from: readonly string[]
   /** Empty if the group only loses a replica, or no target is found. */
   readonly to: readonly string[]
@@ -87,6 +101,12 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
   const { isActive, observations, waiting } = sources
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const nameOf = (id: NodeId): string => byId.get(id)?.name || formatId(id)
+  const memberNameOf = (id: NodeId): string => nameOf(byId.get(id)?.partOf ?? id)
+  const endsOf = (from: readonly NodeId[], to: readonly NodeId[]): Pick<MoveView, 'from' | 'to'> => {
+    const isInside = from.some((id) => to.map(memberNameOf).includes(memberNameOf(id)))
+    const name = isInside ? nameOf : memberNameOf
+    return { from: from.map(name), to: to.map(name) }
+  }
   const isLive = (id: NodeId): boolean => (byId.get(id)?.silentMs ?? Number.POSITIVE_INFINITY) <= quietMsMax
   const replicaOn = (id: NodeId, number: number) =>
     observations?.reportOf(id)?.replicas.find((one) => one.number === number)
@@ -111,8 +131,10 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
     return [
       {
         group: number,
-        from: move.former.filter((id) => !voters.includes(id)).map(nameOf),
-        to: to.map(nameOf),
+        ...endsOf(
+          move.former.filter((id) => !voters.includes(id)),
+          to,
+        ),
         reason: sources.reasonOf(number),
         isRunning: true,
         bytes,
@@ -121,39 +143,57 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
       },
     ]
   }
-  const listOf = (id: NodeId | undefined): string[] => (id === undefined ? [] : [nameOf(id)])
+  const listOf = (id: NodeId | undefined): NodeId[] => (id === undefined ? [] : [id])
+  const groupsOn = (some: readonly PlannedNode[]): PlannedGroup[] =>
+    groups.filter(({ voters, move }) =>
+      some.some(({ id }) => voters.includes(id) || move?.former.includes(id)),
+    )
+  const figuresOf = (some: readonly PlannedNode[]): Omit<ProcessView, 'id' | 'name'> => {
+    const live = some.map(({ id }) => id).filter(isLive)
+    const replicas = some.flatMap(({ id }) => observations?.reportOf(id)?.replicas ?? [])
+    const held = groupsOn(some)
+    return {
+      roles: [...new Set(some.flatMap(({ roles }) => roles))].sort(),
+      silentSeconds:
+        live.length > 0 ? 0 : Math.floor(Math.min(...some.map(({ silentMs }) => silentMs)) / 1_000),
+      replicas: held.length,
+      leaders: held.filter(({ number }) => live.includes(leaders.get(number) ?? noNode)).length,
+      bytes: replicas.reduce((sum, { bytes }) => sum + bytes, 0),
+    }
+  }
+  const memberView = (member: PlannedNode): NodeView => {
+    const { id, name, zone, host, isDraining, isLeaving } = member
+    const parts = nodes.filter(({ partOf }) => partOf === id)
+    const all = [member, ...parts.sort((left, right) => (left.name < right.name ? -1 : 1))]
+    return {
+      id: formatId(id),
+      name,
+      zone,
+      host,
+      isDraining: isDraining || isLeaving,
+      isVoter: sources.isVoter(id),
+      ...figuresOf(all),
+      hasRedisSlots: sources.slotHolders.includes(id),
+      load: Math.round(groupsOn(all).reduce((sum, { load }) => sum + load, 0)),
+      freeBytes: observations?.reportOf(id)?.diskBytes ?? -1,
+      ...(parts.length > 0 && {
+        processes: all.map((one) => ({ id: formatId(one.id), name: one.name, ...figuresOf([one]) })),
+      }),
+    }
+  }
   return {
     isActive,
     isMeasured: observations !== undefined,
     settings,
-    nodes: nodes.map(({ id, name, roles, zone, host, isDraining, isLeaving, silentMs }) => {
-      const held = groups.filter(({ voters, move }) => voters.includes(id) || move?.former.includes(id))
-      const report = observations?.reportOf(id)
-      return {
-        id: formatId(id),
-        name,
-        roles,
-        zone,
-        host,
-        isDraining: isDraining || isLeaving,
-        silentSeconds: isLive(id) ? 0 : Math.floor(silentMs / 1_000),
-        isVoter: sources.isVoter(id),
-        replicas: held.length,
-        hasRedisSlots: sources.slotHolders.includes(id),
-        leaders: isLive(id) ? held.filter(({ number }) => leaders.get(number) === id).length : 0,
-        bytes: report?.replicas.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
-        load: Math.round(held.reduce((sum, { load }) => sum + load, 0)),
-        freeBytes: report?.diskBytes ?? -1,
-      }
-    }),
+    nodes: nodes.filter(({ partOf }) => partOf === undefined).map(memberView),
     groups: groups
       .map(({ number, role, voters, copies, load, units, isPinned, isSplitting }) => {
         const leader = leaders.get(number) ?? noNode
         return {
           number,
           role,
-          voters: voters.map(nameOf),
-          leader: isLive(leader) ? nameOf(leader) : '',
+          voters: voters.map(memberNameOf),
+          leader: isLive(leader) ? memberNameOf(leader) : '',
           copies,
           liveCopies: (observations?.group(number)?.voters ?? voters).filter((id) => runs(id, number)).length,
           bytes: bytesOf(number),
@@ -168,8 +208,7 @@ export function viewOf({ nodes, groups, settings }: Situation, sources: ViewSour
       ...groups.flatMap(runningMove),
       ...waiting.map(({ group, from, to, reason, obstacle }) => ({
         group,
-        from: listOf(from),
-        to: listOf(to),
+        ...endsOf(listOf(from), listOf(to)),
         reason,
         isRunning: false,
         bytes: bytesOf(group),

@@ -41,6 +41,8 @@ export interface GossipMemberOptions {
   /** Where `call` of the others reaches this member. */
   readonly address: string
   readonly splitRule: SplitRule
+  /** Whether a node counts for the split rule, and may coordinate. Default: all. */
+  readonly isCounted?: ((id: NodeId) => boolean) | undefined
   readonly membersMax: number
   /** The first addresses to contact. The own one may be among them. */
   seeds(): readonly string[]
@@ -211,7 +213,7 @@ export class GossipMember {
     }
     if (this.#isStopped) return
     this.#state = 'running'
-    const { cluster, id, address, splitRule, membersMax } = this.#options
+    const { cluster, id, address, splitRule, isCounted, membersMax } = this.#options
     this.#gossip = createGossip(
       {
         cluster,
@@ -220,6 +222,7 @@ export class GossipMember {
         address,
         seeds: this.#options.seeds(),
         splitRule,
+        isCounted,
         timings: defaultTimings,
         membersMax,
         random: new SeededRandom(randomU32(entropy)),

@@ -9,7 +9,7 @@ import {
 } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
-import type { Catalog, CatalogChange } from '../catalog/index.ts'
+import type { Catalog, CatalogChange, CatalogEntry } from '../catalog/index.ts'
 import { arrayOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 import { type CoreCalls, isBefore, membersEntryName } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
@@ -21,6 +21,7 @@ import {
   forgottenError,
   removedError,
 } from './data-members.ts'
+import { decodeRecord, recordPrefix } from './node-records.ts'
 import type { NodeTable } from './node-table.ts'
 
 /**
@@ -81,7 +82,7 @@ export function serveCatalogCopies(options: SourceOptions): void {
       name: membersEntryName,
       value: encodeCoreMembers(options.nodes.core, position),
     }
-    const copied = catalog.entries('').filter(({ name }) => isCopied(name, options))
+    const copied = catalog.entries('').filter((entry) => isCopied(entry.name, options) && isNeeded(entry))
     const entries = [core, ...copied].map(({ name, value }) => [name, utf8Decode(value)])
     return utf8Encode(JSON.stringify({ tag, entries }))
   })
@@ -115,8 +116,13 @@ export function decodeCopy(response: Uint8Array): {
 function isCopied(name: string, { copiedEntries }: CopyOptions): boolean {
   return (
     [accessName, dataMembersName, ...copiedEntries].includes(name) ||
-    [userPrefix, rolePrefix].some((prefix) => name.startsWith(prefix))
+    [userPrefix, rolePrefix, recordPrefix].some((prefix) => name.startsWith(prefix))
   )
+}
+
+/** Of the nodes' records, a data member needs those of role processes, which it must not count as members. */
+function isNeeded({ name, value }: CatalogEntry): boolean {
+  return !name.startsWith(recordPrefix) || decodeRecord(value).partOf !== undefined
 }
 
 /** A data member can restart with another name or address. */

@@ -19,15 +19,17 @@ import type { SplitRule } from '../swim/index.ts'
 import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
 import { encodeCoreMembers } from './core-members.ts'
 import { DataNode, serveDescriptions } from './data-node.ts'
+import { processEntry } from './members-view.ts'
 import { type NodeDescription, type NodeRole, recordChanges } from './node-records.ts'
 import { NodeTable } from './node-table.ts'
 import { OwnRecord } from './own-record.ts'
+import { type ProcessOptions, processFields } from './role-processes.ts'
 
 /** Gossip also remembers the nodes that have left or failed. */
 const gossipMembersMax = 1_000
 const publishTimeoutMs = 5_000
 
-export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEntries'> {
+export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEntries'>, ProcessOptions {
   readonly disk: Disk
   readonly time: Time
   readonly entropy: Entropy
@@ -88,6 +90,7 @@ export function openCluster(given: ClusterOptions): Cluster {
     zone,
     host,
     clientUrls: isDataMember ? clientUrls : [],
+    ...processFields(given),
   })
   const dataNode = copy && new DataNode({ ...given, rpc, copy, description, seed: Number(self % 1_000n) })
   const { catalog } = dataNode ?? given
@@ -101,9 +104,11 @@ export function openCluster(given: ClusterOptions): Cluster {
     time,
     logger: withoutRepeats(logger, time),
     isPublished: () => dataNode?.isPublished() ?? (isDataMember || changes().length === 0),
-    publish: () =>
-      dataNode?.publish() ??
-      catalog.update(publishTimeoutMs, () => ({ changes: changes(), value: undefined })),
+    async publish() {
+      if (dataNode !== undefined) return await dataNode.publish()
+      if (description().processes !== undefined) await nodes.allowProcesses()
+      await catalog.update(publishTimeoutMs, () => ({ changes: changes(), value: undefined }))
+    },
   })
   let source: FeedSource | undefined
   let follower: CatalogFollower | undefined
@@ -176,6 +181,7 @@ function gossipOver(rpc: NodeRpc, options: ClusterOptions, nodes: () => NodeTabl
     address: formatId(node.group.nodeId),
     // Only one side names a coordinator, even if all sides serve clients.
     splitRule: splitRule === 'keep-all' ? 'keep-majority' : splitRule,
+    isCounted: (id) => nodes().memberOf(id) === id,
     membersMax: gossipMembersMax,
     seeds: () => nodes().listed.map(formatId),
     listed: () => nodes().listed,
@@ -191,5 +197,6 @@ function gossipOver(rpc: NodeRpc, options: ClusterOptions, nodes: () => NodeTabl
   gossip.tell('version', version)
   if (commit !== undefined) gossip.tell('commit', commit)
   if (zone !== '') gossip.tell('zone', zone)
+  if (options.roleProcess !== undefined) gossip.tell(processEntry, options.roleProcess.name)
   return gossip
 }

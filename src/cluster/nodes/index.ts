@@ -6,6 +6,7 @@
  * - data node: a node that has joined with roles. It has no replica of group 0, follows the `feed` of the catalog, and holds
  *   replicas of other groups.
  * - data member: a node that has joined without roles. It polls the core for the few catalog entries that Redis needs.
+ * - role process: a data node that is a further process of a member, which is then called its main process.
  *
  * The table joins three sources, each with one writer: the Raft configuration of group 0 (the core), one catalog entry (the nodes
  * that have joined), and each node's own record in the catalog (roles, zone, host). So all nodes have the same table.
@@ -13,8 +14,10 @@
  * Invariants
  * 1. The id of a removed node is never used again.
  * 2. A data member never replaces its copy of the catalog with an older one.
+ * 3. A role of a member is held by its main process or by its role processes, never by both or by none.
  *
- * Files in reading order: `cluster`, `node-table`, `own-record`, `data-node`, `catalog-copy` (data members), `members-view`,
+ * Files in reading order: `cluster`, `node-table`, `own-record`, `role-processes`,
+ * `data-node`, `catalog-copy` (data members), `members-view`,
  * `recovery` (after `--force-new-cluster`), and the catalog entries `data-members`, `node-records` and `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
@@ -22,3 +25,4 @@ export { membersViewOf } from './members-view.ts'
 export { encodeDescription, type NodeRole, nodeRoles } from './node-records.ts'
 export type { NodeTable } from './node-table.ts'
 export { recoverCatalog } from './recovery.ts'
+export { type ProcessOptions, processFields } from './role-processes.ts'

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../liveness/index.ts'
-import type { NodeTable } from './node-table.ts'
+import type { ClusterNode, NodeTable } from './node-table.ts'
 
 /** The gossip state of all nodes, for the API and `/status`. */
 interface MembersView {
@@ -15,9 +15,18 @@ interface MembersView {
   }[]
 }
 
+type SeenMember = MembersView['members'][number]
+
+/** The gossip entries with the addresses for clients. */
+const protocols = ['kafka', 'redis']
+/** The gossip entry of a role process, with its name. It tells one from a member even after its removal. */
+export const processEntry = 'process'
 const unseen = { state: 'unknown', stateSeconds: 0, suspicionHundredths: 0, startedMs: 0, entries: [] }
 
-/** Data members come last, with name and URLs, and also if gossip has not heard of them. */
+/**
+ * Data members come last, with name and URLs, and also if gossip has not heard of them. Role processes appear only in the entries
+ * of their member.
+ */
 export function membersViewOf(gossip: GossipMember, nodes: NodeTable): MembersView {
   const { coordinator, members } = gossip.report()
   const seen = members.map(({ id, status, statusMs, startedMs, phi, entries }) => ({
@@ -30,7 +39,7 @@ export function membersViewOf(gossip: GossipMember, nodes: NodeTable): MembersVi
   }))
   const data = nodes
     .all()
-    .filter(({ role }) => role === 'data')
+    .filter(({ role, partOf }) => role === 'data' && partOf === undefined)
     .map(({ id, name, peerUrls, clientUrls }) => {
       const member = seen.find((other) => other.id === id) ?? { id, ...unseen }
       const own = [
@@ -40,6 +49,40 @@ export function membersViewOf(gossip: GossipMember, nodes: NodeTable): MembersVi
       ]
       return { ...member, entries: [...member.entries, ...own] }
     })
-  const others = seen.filter(({ id }) => data.every((member) => member.id !== id))
-  return { coordinator, members: [...others, ...data] }
+  const others = seen.filter(
+    ({ id, entries }) => !entries.some(({ name }) => name === processEntry) && nodes.get(id)?.role !== 'data',
+  )
+  const byMember = Map.groupBy(nodes.all(), ({ partOf }) => partOf)
+  const whole = [...others, ...data].map((member) =>
+    withProcesses(member, nodes.get(member.id)?.processes ?? [], byMember.get(member.id) ?? [], seen),
+  )
+  return { coordinator, members: whole }
+}
+
+/** Adds the entry `processes`, such as `kafka-1=alive,redis-1=failed`, and the addresses that these serve for the member. */
+function withProcesses(
+  member: SeenMember,
+  wanted: readonly string[],
+  listed: readonly ClusterNode[],
+  seen: readonly SeenMember[],
+): SeenMember {
+  const names = [...new Set([...wanted, ...listed.flatMap(({ process }) => process ?? [])])]
+  if (names.length === 0) return member
+  const seenOf = (name: string): Omit<SeenMember, 'id'> => {
+    const id = listed.find(({ process }) => process === name)?.id
+    return seen.find((other) => other.id === id) ?? unseen
+  }
+  const addressOf = (protocol: string): string => {
+    const told = [...wanted.filter((name) => name.startsWith(protocol)).map(seenOf), member].map(
+      ({ entries }) => entries.find(({ name }) => name === protocol)?.value ?? 'starting',
+    )
+    // The first process of a role has the configured port, so the others must not stand in while it starts.
+    return told.find((value) => value !== 'none') ?? 'none'
+  }
+  const entries = [
+    ...member.entries.filter(({ name }) => !protocols.includes(name)),
+    ...protocols.map((name) => ({ name, value: addressOf(name) })),
+    { name: 'processes', value: names.map((name) => `${name}=${seenOf(name).state}`).join() },
+  ]
+  return { ...member, entries }
 }

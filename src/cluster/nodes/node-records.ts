@@ -12,6 +12,11 @@ export interface NodeDescription {
   readonly host: string
   /** Empty for a core node, whose URLs are in the member list. */
   readonly clientUrls: readonly string[]
+  /** Only a role process has these two: the id of its member, and its name there, such as `kafka-1`. */
+  readonly partOf?: string | undefined
+  readonly process?: string | undefined
+  /** The names of the role processes that this member wants. Undefined: none. */
+  readonly processes?: readonly string[] | undefined
 }
 
 /** The catalog entry `node/ID`. A node with the default description has none, until it is drained. */
@@ -31,11 +36,22 @@ export function decodeRecord(value: Uint8Array | undefined): NodeRecord {
   const [zone = '', host = ''] = [json.zone, json.host].map((text) => stringsOf([text])[0])
   const roles =
     json.roles === undefined ? undefined : nodeRoles.filter((role) => stringsOf(json.roles).includes(role))
-  return { roles, zone, host, clientUrls: stringsOf(json.clientUrls), isDraining: json.isDraining === true }
+  const [partOf, process] = [json.partOf, json.process].map((text) => stringsOf([text])[0])
+  return {
+    roles,
+    zone,
+    host,
+    clientUrls: stringsOf(json.clientUrls),
+    partOf,
+    process,
+    processes: json.processes === undefined ? undefined : stringsOf(json.processes),
+    isDraining: json.isDraining === true,
+  }
 }
 
-export function encodeDescription({ roles, zone, host, clientUrls }: NodeDescription): Uint8Array {
-  return utf8Encode(JSON.stringify({ roles, zone, host, clientUrls }))
+export function encodeDescription(description: NodeDescription): Uint8Array {
+  const { roles, zone, host, clientUrls, partOf, process, processes } = description
+  return utf8Encode(JSON.stringify({ roles, zone, host, clientUrls, partOf, process, processes }))
 }
 
 /** The changes that set these fields and keep all others. None if the entry has them already. */

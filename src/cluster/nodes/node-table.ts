@@ -24,21 +24,25 @@ import {
 } from './data-members.ts'
 import {
   decodeRecord,
+  type NodeDescription,
   type NodeRole,
   nodeRoles,
   recordChanges,
   recordName,
   recordPrefix,
 } from './node-records.ts'
+import { memberIn, type ProcessFacts, withoutOrphans, withProcessFacts } from './role-processes.ts'
 
 const changeTimeoutMs = 5_000
 const descriptionBytesMax = 4_096
+/** The first cluster version with role processes. An older build would take each for a member of its own. */
+const processesVersion = 5
 /** A change of the members of group 0 has no event. */
 const watchMs = 250
 /** The core of a node that has joined, before its first copy of the catalog. */
 const unknownCore: CoreMembers = { ids: [], removed: [], members: [], clusterVersion: 0 }
 
-export interface ClusterNode {
+export interface ClusterNode extends ProcessFacts {
   readonly id: NodeId
   /** Empty until the node has started for the first time. */
   readonly name: string
@@ -47,7 +51,7 @@ export interface ClusterNode {
   readonly clientUrls: readonly string[]
   /** Its place in group 0. `data`: none, as for a data node or a data member. */
   readonly role: 'voter' | 'learner' | 'data'
-  /** The groups that it may hold. None for a learner or a data member. */
+  /** What it was started with. None for a learner or a data member. */
   readonly roles: readonly NodeRole[]
   /** Empty if the node has none, or is a data member. */
   readonly zone: string
@@ -55,6 +59,11 @@ export interface ClusterNode {
   readonly host: string
   /** An operator wants its replicas to move elsewhere. */
   readonly isDraining: boolean
+  /** Only a role process has these two: its member, and its name there. */
+  readonly partOf: NodeId | undefined
+  readonly process?: string | undefined
+  /** The names of the role processes that this member wants. Undefined: none. */
+  readonly processes?: readonly string[] | undefined
 }
 
 interface NodeTableOptions {
@@ -71,8 +80,9 @@ interface NodeTableOptions {
 interface Derived {
   readonly source: MemberIds | CatalogEntry | undefined
   readonly core: CoreMembers
-  readonly dataMembers: readonly DataMember[]
+  readonly dataMembers: DataMemberList
   readonly ids: MemberIds
+  readonly memberIds: MemberIds
   readonly all: readonly ClusterNode[]
   readonly byId: ReadonlyMap<NodeId, ClusterNode>
 }
@@ -81,6 +91,8 @@ interface Derived {
 export class NodeTable {
   /** Resolves when a node may be added. Its errors are QuorateErrors. */
   beforeGrowth: () => Promise<void> = () => Promise.resolve()
+  /** Resolves when the nodes outside the core know role processes. Its errors are QuorateErrors. */
+  beforeProcesses: () => Promise<void> = () => Promise.resolve()
   readonly #options: NodeTableOptions
   readonly #stopListening: () => void
   readonly #listeners = new Set<() => void>()
@@ -93,12 +105,13 @@ export class NodeTable {
   constructor(options: NodeTableOptions) {
     this.#options = options
     this.#derived = this.#derive(undefined)
+    this.#reachPeers()
     this.#told = this.#derived
     const isAboutNodes = (name: string): boolean =>
       name === dataMembersName || name === membersEntryName || name.startsWith(recordPrefix)
     this.#stopListening = options.catalog.onChange((names) => {
       if (names !== undefined && ![...names].some(isAboutNodes)) return
-      this.#derived = this.#derive(this.#derived)
+      this.#update()
       this.#tell()
     })
     if (!options.isDataMember) options.node.peers.admitWith((request) => this.admit(request))
@@ -126,6 +139,21 @@ export class NodeTable {
     return this.#current().ids
   }
 
+  /** `list` without role processes. */
+  listMembers(): MemberIds {
+    return this.#current().memberIds
+  }
+
+  /** This node, and then its role processes. */
+  processesOf(id: NodeId): readonly NodeId[] {
+    return [id, ...this.all().flatMap((node) => (node.partOf === id ? [node.id] : []))]
+  }
+
+  /** The member of a role process. Any other node is its own. */
+  memberOf(id: NodeId): NodeId {
+    return this.get(id)?.partOf ?? id
+  }
+
   get core(): CoreMembers {
     return this.#current().core
   }
@@ -143,7 +171,7 @@ export class NodeTable {
 
   /** A node that has joined, with or without roles. */
   dataMember(id: NodeId | undefined): DataMember | undefined {
-    return this.#derived.dataMembers.find((member) => member.id === id)
+    return this.#derived.dataMembers.members.find((member) => member.id === id)
   }
 
   /** `listener` must not throw or take long. It may be called without a difference. Returns a function that ends the calls. */
@@ -157,6 +185,16 @@ export class NodeTable {
   /** Lets a node with this peer URL join. Errors: `address-invalid`, and those of `Catalog.update`. */
   async expect(peerUrl: string): Promise<void> {
     await this.#change((list) => withExpected(list, peerUrl))
+  }
+
+  /**
+   * On a core node: resolves when a member may publish that it wants role processes. From then on, older builds refuse to start.
+   * Errors: `cluster-version-too-low`, which names the nodes with an older build; those of `Catalog.update`.
+   */
+  async allowProcesses(): Promise<void> {
+    if (this.clusterVersion >= processesVersion) return
+    await this.beforeProcesses()
+    await this.#options.node.raiseClusterVersion(processesVersion, { timeoutMs: changeTimeoutMs })
   }
 
   /**
@@ -186,8 +224,10 @@ export class NodeTable {
     if (isListed && (description === undefined || recordChanges(catalog, id, fields).length === 0)) return
     // A request that will be refused must have no effect.
     await catalog.confirm(changeTimeoutMs)
-    withNode(decodeDataMembers(catalog.get(dataMembersName)?.value))
-    await this.beforeGrowth()
+    withNode(this.#dataMembers(this.core))
+    if (fields.processes !== undefined) await this.allowProcesses()
+    if (fields.partOf === undefined) await this.beforeGrowth()
+    else if (listed === undefined) this.#requireWanted(fields)
     if (description === undefined) return await this.#change(withNode)
     await activatePlacement(this.#options, changeTimeoutMs).catch((error: unknown) => {
       if (!isQuorateError(error, 'cluster-version-too-low')) throw error
@@ -231,6 +271,20 @@ export class NodeTable {
     this.#watcher?.cancel()
   }
 
+  /** The error lets the process ask again: its member may be about to publish it. */
+  #requireWanted(fields: NodeDescription): void {
+    if (this.get(memberIn(fields) ?? 0n)?.processes?.includes(fields.process ?? '') !== true)
+      throw new QuorateError(
+        'no-leader',
+        `member ${fields.partOf} has not announced a process ${fields.process}`,
+      )
+  }
+
+  #dataMembers(core: CoreMembers): DataMemberList {
+    const { catalog } = this.#options
+    return withoutOrphans(decodeDataMembers(catalog.get(dataMembersName)?.value), catalog, core.removed)
+  }
+
   async #change(
     change: (list: DataMemberList) => DataMemberList,
     others: () => CatalogChange[] = () => [],
@@ -238,7 +292,7 @@ export class NodeTable {
     const { catalog } = this.#options
     await catalog.update(changeTimeoutMs, () => {
       const before = catalog.get(dataMembersName)
-      const value = encodeDataMembers(change(decodeDataMembers(before?.value)), before?.value)
+      const value = encodeDataMembers(change(this.#dataMembers(this.core)), before?.value)
       const changes = [{ name: dataMembersName, value, expected: before?.version ?? 0 }, ...others()]
       const isSame = changes.length === 1 && before !== undefined && equalBytes(before.value, value)
       return { changes: isSame ? [] : changes, value: undefined }
@@ -260,8 +314,31 @@ export class NodeTable {
   }
 
   #current(): Derived {
-    if (this.#derived.source !== this.#source()) this.#derived = this.#derive(this.#derived)
+    if (this.#derived.source !== this.#source()) this.#update()
     return this.#derived
+  }
+
+  /** The table is current before connections change: that is logged, and a readable log asks the table for names. */
+  #update(): void {
+    this.#derived = this.#derive(this.#derived)
+    this.#reachPeers()
+  }
+
+  #reachPeers(): void {
+    const { node, isDataMember } = this.#options
+    const { core, all, byId, ids, dataMembers } = this.#derived
+    if (core === unknownCore) return
+    const self = byId.get(node.group.nodeId)
+    // Any two nodes with groups may share one, or call each other's leaders. Data members connect when they need to.
+    const isStanding = !isDataMember || (self !== undefined && isDataNode(self))
+    const members = [
+      ...(isDataMember ? core.members : []).map((member) => ({ ...member, isInCore: true, isStanding })),
+      ...all
+        .filter(({ role }) => role === 'data')
+        .map((one) => ({ ...one, isInCore: false, isStanding: isStanding && isDataNode(one) })),
+    ]
+    // On a core node, group 0 refuses its own removed members.
+    node.peers.reach({ members, removed: isDataMember ? ids.removed : dataMembers.removed })
   }
 
   #source(): Derived['source'] {
@@ -277,35 +354,31 @@ export class NodeTable {
         ? unknownCore
         : decodeCoreMembers(copied.value)
       : coreMembersOf(node)
-    const data = decodeDataMembers(catalog.get(dataMembersName)?.value)
-    const all = [
+    const data = this.#dataMembers(core)
+    const all = withProcessFacts([
       ...core.members.map((member) => nodeOf(catalog, member, member.isLearner ? 'learner' : 'voter')),
       ...data.members.map((member) => nodeOf(catalog, member, 'data')),
-    ]
+    ])
     const byId = new Map(all.map((one) => [one.id, one]))
     const removed = [...core.removed, ...data.removed]
-    const self = byId.get(node.group.nodeId)
-    // Any two nodes with groups may share one, or call each other's leaders. Data members connect when they need to.
-    const isStanding = !isDataMember || (self !== undefined && isDataNode(self))
-    const members = [
-      ...(isDataMember ? core.members : []).map((member) => ({ ...member, isInCore: true, isStanding })),
-      ...all
-        .filter(({ role }) => role === 'data')
-        .map((one) => ({ ...one, isInCore: false, isStanding: isStanding && isDataNode(one) })),
-    ]
-    // On a core node, group 0 refuses its own removed members.
-    if (core !== unknownCore) node.peers.reach({ members, removed: isDataMember ? removed : data.removed })
     const ids = { ids: [...core.ids, ...data.members.map(({ id }) => id)], removed }
-    const isSame = before?.ids.ids.join() === ids.ids.join() && before.ids.removed.join() === removed.join()
+    const memberIds = { ids: ids.ids.filter((id) => byId.get(id)?.partOf === undefined), removed }
     return {
       source: this.#source(),
       core,
-      dataMembers: data.members,
-      ids: isSame ? before.ids : ids,
+      dataMembers: data,
+      ids: reused(before?.ids, ids),
+      memberIds: reused(before?.memberIds, memberIds),
       all,
       byId,
     }
   }
+}
+
+/** Readers notice a change by the identity of the object. */
+function reused(before: MemberIds | undefined, now: MemberIds): MemberIds {
+  const isSame = before?.ids.join() === now.ids.join() && before.removed.join() === now.removed.join()
+  return isSame ? before : now
 }
 
 function isDataNode({ role, roles }: ClusterNode): boolean {
@@ -316,7 +389,7 @@ function nodeOf(
   catalog: Catalog,
   { id, name, peerUrls, clientUrls }: DataMember & { readonly clientUrls?: readonly string[] },
   role: ClusterNode['role'],
-): ClusterNode {
+): Omit<ClusterNode, keyof ProcessFacts> {
   const record = decodeRecord(catalog.get(recordName(id))?.value)
   const [firstUrl] = peerUrls
   return {
@@ -325,6 +398,7 @@ function nodeOf(
     peerUrls,
     role,
     ...record,
+    partOf: memberIn(record),
     clientUrls: clientUrls ?? record.clientUrls,
     roles: role === 'learner' ? [] : (record.roles ?? (role === 'voter' ? nodeRoles : [])),
     host: record.host || (firstUrl === undefined ? formatId(id) : parseAddress(firstUrl).host),

@@ -39,7 +39,7 @@ export class OwnRecord {
         await publish()
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        const level = error.code === 'handshake-refused' ? 'warn' : 'debug'
+        const level = isQuorateError(error, 'handshake-refused', 'cluster-version-too-low') ? 'warn' : 'debug'
         logger.log(level, 'node-not-published', { cause: error.message })
       }
       if (!this.#isStopped && !isPublished()) await sleep(time, retryMs)

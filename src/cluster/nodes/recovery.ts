@@ -31,6 +31,7 @@ import {
   withoutDataMember,
 } from './data-members.ts'
 import { decodeRecord, recordName } from './node-records.ts'
+import { memberIn } from './role-processes.ts'
 
 /**
  * After `--force-new-cluster`, the survivor adopts the newest copy of the catalog that a data node holds. With an older catalog
@@ -122,9 +123,17 @@ async function gather(options: RecoveryOptions, own: Entries, end: LogPosition):
     const chosen = choose(own, end, offers)
     const newest = chosen === undefined ? own : byName(chosen.entries)
     reach(node, [own, newest])
-    const silent = dataNodesIn(newest).filter(({ id }) => !answered.has(id))
-    const isLost = ({ id, name }: DataMember): boolean =>
-      asked.has(id) && (lostNodes.includes(name) || lostNodes.includes(formatId(id)))
+    const dataNodes = dataNodesIn(newest)
+    const silent = dataNodes.filter(({ id }) => !answered.has(id))
+    const isNamedLost = ({ id, name }: DataMember): boolean =>
+      lostNodes.includes(name) || lostNodes.includes(formatId(id))
+    // A role process is lost with its member, and the force removes all other voters.
+    const isOrphan = ({ id }: DataMember): boolean => {
+      const member = memberIn(decodeRecord(newest.get(recordName(id))?.value))
+      if (member === undefined || member === node.group.nodeId) return false
+      return !dataNodes.some((other) => other.id === member && !isNamedLost(other))
+    }
+    const isLost = (one: DataMember): boolean => asked.has(one.id) && (isNamedLost(one) || isOrphan(one))
     const missing = silent.flatMap((one) => (isLost(one) ? [] : [one.name])).join()
     if (silent.every(isLost)) return { copies, chosen, lost: silent }
     const advice = 'Start them. If their disks are lost for good, start this node again with --lost-nodes.'

@@ -40,9 +40,11 @@ export class PlacementTable {
     return this.#values().filter(isPlacement)
   }
 
-  /** The groups of which the node should have a replica. */
-  groupsOn(id: NodeId): readonly number[] {
-    return this.all().flatMap((placement) => (isHolder(placement, id) ? [placement.number] : []))
+  /** The groups of which one of these nodes should have a replica. */
+  groupsOn(...ids: readonly NodeId[]): readonly number[] {
+    return this.all().flatMap((placement) =>
+      ids.some((id) => isHolder(placement, id)) ? [placement.number] : [],
+    )
   }
 
   pendingSplits(): readonly PendingSplit[] {

@@ -1,14 +1,21 @@
 import type { Logger, Time, Timer } from '../../base/io/index.ts'
 import { assert, isQuorateError, type NodeId } from '../../base/util/index.ts'
-import type { QuorateNode } from '../../replication/groups/index.ts'
+import type { QuorateNode, WantedVoters } from '../../replication/groups/index.ts'
 import type { GroupKind, GroupRole, LocalReplica, NamedGroup, Placement } from './contract.ts'
 import { isHolder, type PlacementTable } from './placement-table.ts'
+
+/** Which nodes are processes of one member: see `NodeTable`. */
+export interface Processes {
+  memberOf(id: NodeId): NodeId
+  processesOf(id: NodeId): readonly NodeId[]
+}
 
 interface ReplicaHostOptions {
   readonly self: NodeId
   readonly node: Pick<QuorateNode<unknown>, 'seeds' | 'storedGroups' | 'dropGroup' | 'cataloged'>
   /** This node has no replica of group 0, and so none of the groups that follow it. */
   readonly isDataMember: boolean
+  readonly nodes: Processes
   readonly placements: PlacementTable
   readonly time: Time
   readonly logger: Logger
@@ -55,10 +62,10 @@ export class ReplicaHost {
   constructor(options: ReplicaHostOptions) {
     this.#options = options
     this.#stopListening = options.placements.onChange(() => void this.update())
-    const { node, placements } = options
+    const { node, nodes, placements } = options
     node.cataloged = {
       isPlaced: (number) => placements.get(number) !== undefined,
-      placedOn: (id) => (this.isAbandoned(id) ? [] : placements.groupsOn(id)),
+      placedOn: (id) => (this.isAbandoned(id) ? [] : placements.groupsOn(...nodes.processesOf(id))),
       // After its stop, it no longer learns of new groups.
       hasUnstarted: () =>
         this.#isStopped ||
@@ -191,7 +198,7 @@ export class ReplicaHost {
         group: number,
         // A later replica of a placed group must not take part in an election among the first voters.
         voters: placements.get(number) === undefined || voters.includes(self) ? voters : [],
-        placement: () => placements.wantedVoters(number),
+        placement: () => this.#wantedVoters(number),
         childrenChanged: () => void this.update(),
         preferredLeader: () => (placements.get(number) ?? this.#named.get(number)?.named)?.leader,
         failed: () => {
@@ -206,6 +213,14 @@ export class ReplicaHost {
     } catch (error) {
       this.#retryLater(number, notStartedEvents[kind.role], error)
     }
+  }
+
+  #wantedVoters(number: number): WantedVoters | undefined {
+    const { self, nodes, placements } = this.#options
+    const wanted = placements.wantedVoters(number)
+    return wanted?.former === undefined
+      ? wanted
+      : { ...wanted, siblings: nodes.processesOf(nodes.memberOf(self)) }
   }
 
   async #drop(kind: GroupKind, placement: Placement): Promise<void> {

@@ -5,14 +5,14 @@ import type { NodeRpc } from '../rpc/index.ts'
 import { GroupDirectory } from './directory.ts'
 import { GroupCalls } from './group-calls.ts'
 import { PlacementTable } from './placement-table.ts'
-import { ReplicaHost } from './replica-host.ts'
+import { type Processes, ReplicaHost } from './replica-host.ts'
 import { GroupSplits } from './splits.ts'
 
 interface PlacementOptions {
   readonly node: QuorateNode<unknown>
   readonly isDataMember: boolean
   readonly catalog: Catalog
-  readonly nodes: { list(): MemberIds }
+  readonly nodes: Processes & { list(): MemberIds }
   readonly rpc: NodeRpc
   readonly time: Time
   readonly entropy: Entropy

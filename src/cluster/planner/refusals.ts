@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../base/util/index.ts'
 import type { PlannerInput } from './contract.ts'
-import { hasMajority, Layout, mayKeep, replaced } from './layout.ts'
+import { type Holder, hasMajority, Layout, mayKeep, replaced } from './layout.ts'
 import { tooFewNodes } from './new-groups.ts'
 import { isAmong, memberCount } from './siblings.ts'
 
@@ -20,11 +20,25 @@ export function refusalOfCopies({ nodes, groups }: Cluster, copies: number): str
 
 /**
  * `isRemoval`: the node then leaves the cluster. If it is silent, its groups may be left with too few copies, because they have
- * lost this one already, and its replacement may need its address.
+ * lost this one already, and its replacement may need its address. The role processes of a member go with it.
  */
 export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean): string | undefined {
   const layout = new Layout(cluster)
-  const node = layout.holder(id)
+  const leaving = [layout.holder(id), ...layout.nodes.filter(({ partOf }) => partOf === id)]
+  for (const node of leaving) {
+    const refusal = refusalFor(layout, node, leaving, isRemoval)
+    if (refusal !== undefined) return refusal
+  }
+  return undefined
+}
+
+function refusalFor(
+  layout: Layout,
+  node: Holder,
+  leaving: readonly Holder[],
+  isRemoval: boolean,
+): string | undefined {
+  const { id } = node
   for (const { number, voters, move } of layout.groups) {
     // Until a move has ended, the group depends on the voters that it had.
     if (move === undefined || move.joining.length === 0 || ![...voters, ...move.former].includes(id)) continue
@@ -32,7 +46,7 @@ export function refusalOfDrain(cluster: Cluster, id: NodeId, isRemoval: boolean)
     if (!hasMajority(present.map((other) => layout.holder(other)))) return noMajority(number)
   }
   for (const { number, role, holders, copies } of node.groups) {
-    const able = layout.nodes.filter((other) => other !== node && mayKeep(other, role))
+    const able = layout.nodes.filter((other) => !leaving.includes(other) && mayKeep(other, role))
     const rest = replaced(holders, node, undefined)
     if (rest.length === 0 && (node.state !== 'live' || able.length === 0))
       return `${node.name} has the last copy of group ${number}`

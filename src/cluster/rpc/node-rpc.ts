@@ -35,6 +35,8 @@ export const rpcKinds = {
   shardAddress: 40,
   redisAddress: 43,
   sentinelAddress: 44,
+  processHealth: 45,
+  processReport: 46,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

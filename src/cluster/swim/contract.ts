@@ -194,6 +194,8 @@ export interface GossipOptions {
   /** Addresses of any members. The own one may be among them. */
   readonly seeds: readonly string[]
   readonly splitRule: SplitRule
+  /** Whether a member counts for the split rule, and may coordinate. Default: all. */
+  readonly isCounted?: ((id: NodeId) => boolean) | undefined
   readonly timings: GossipTimings
   /** Members that are known at the same time, with those that ended. */
   readonly membersMax: number

@@ -57,7 +57,7 @@ export function gossipFromCore(core: Core): Gossip {
     get coordinator() {
       const isLonely = core.nowMs - core.startedMs >= lonelyPeriods * core.options.timings.periodMs
       const mayDecide = core.hasMet || isLonely || !hasContacts(core)
-      return mayDecide && goesOn(core) ? oldestAlive(recordsOf(core)) : noNode
+      return mayDecide && goesOn(core) ? oldestAlive(countedRecordsOf(core)) : noNode
     },
     get goesOn() {
       return goesOn(core)
@@ -249,7 +249,7 @@ function recordsOf(core: Core): MemberRecord[] {
  * is probably its own, but it must not stay active meanwhile.
  */
 function goesOn(core: Core): boolean {
-  const records = recordsOf(core)
+  const records = countedRecordsOf(core)
   if (core.missedPings < Math.min(core.aliveCount, missedPingsMax))
     return sideGoesOn(core.options.splitRule, records)
   const alone = records.map((record) => {
@@ -258,6 +258,10 @@ function goesOn(core: Core): boolean {
       : { ...record, status: 'failed' as const }
   })
   return sideGoesOn(core.options.splitRule, alone)
+}
+
+function countedRecordsOf(core: Core): MemberRecord[] {
+  return recordsOf(core).filter(({ id }) => core.options.isCounted?.(id) ?? true)
 }
 
 function hasContacts({ contacts, options }: Core): boolean {

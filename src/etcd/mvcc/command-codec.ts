@@ -33,8 +33,11 @@ import type {
  * proposes it only when all members know that version, because a member stops at a command that it does not know.
  */
 export const commandVersion = 3
-/** Version 4 adds no command. A cluster gets it with its group of consistent Redis databases, which older builds would ignore. */
-export const clusterVersionMax = 4
+/**
+ * The later cluster versions add no command, but something that older builds would ignore: 4 the consistent Redis databases and
+ * placement, 5 role processes.
+ */
+export const clusterVersionMax = 5
 /** Maximum depth of nested transactions. The API refuses deeper ones. */
 export const transactionDepthMax = 128
 

@@ -60,7 +60,6 @@
 export { leaseTtlSecondsMax } from './applier.ts'
 export { additionName, currentAccessVersion } from './catalog.ts'
 export {
-  clusterVersionMax,
   commandVersion,
   decodeCommand,
   encodeCommand,

@@ -55,7 +55,7 @@ import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {
   readonly node: QuorateNode<unknown>
-  readonly nodes: Pick<NodeTable, 'all' | 'list'>
+  readonly nodes: Pick<NodeTable, 'all' | 'list' | 'memberOf'>
   /** This node has no replica of the cluster's group 0. */
   readonly isDataMember?: boolean
   readonly controller: PlacedGroupsOptions['controller']
@@ -246,8 +246,12 @@ export class TopicBroker implements Broker {
     return new Set(this.#placed.ableNodes().flatMap((member) => this.#view.brokerOf(member)?.id ?? []))
   }
 
+  copiesOn(brokers: Iterable<number>): number {
+    return this.#placed.copiesOn([...brokers].flatMap((id) => this.#view.memberOf(id) ?? []))
+  }
+
   get replicationFactorMax(): number {
-    return this.#options.placements.isActive ? this.assignableBrokers().size : this.brokers().length
+    return this.#options.placements.isActive ? this.copiesOn(this.assignableBrokers()) : this.brokers().length
   }
 
   get defaultReplicationFactor(): number {

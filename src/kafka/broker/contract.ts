@@ -108,6 +108,8 @@ export interface Broker {
   offlineBrokers(): ReadonlySet<number>
   /** The ids of those that take further replicas. */
   assignableBrokers(): ReadonlySet<number>
+  /** The copies that these brokers can hold: the processes of one node hold one. */
+  copiesOn(brokers: Iterable<number>): number
   /** Of a topic that is created without one. */
   readonly defaultReplicationFactor: number
   /** The number of nodes that can hold a partition. */

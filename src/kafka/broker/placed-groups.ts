@@ -11,7 +11,7 @@ import { groupChange, type TopicTable } from './topic-table.ts'
 
 export interface PlacedGroupsOptions {
   readonly controller: Pick<PlacementControl, 'activate' | 'defaultCopies' | 'newGroups'>
-  readonly nodes: Pick<NodeTable, 'all'>
+  readonly nodes: Pick<NodeTable, 'all' | 'memberOf'>
   readonly placements: PlacementTable
   readonly table: TopicTable
   readonly view: BrokerView
@@ -57,12 +57,19 @@ export class PlacedGroups {
   ableNodes(): NodeId[] {
     const able = this.#options.nodes
       .all()
-      .filter(({ roles, isDraining }) => roles.includes('kafka') && !isDraining)
+      .filter(({ heldRoles, isDraining }) => heldRoles.includes('kafka') && !isDraining)
     return able.map(({ id }) => id)
   }
 
+  readonly memberOf = (id: NodeId): NodeId => this.#options.nodes.memberOf(id)
+
+  /** The copies that these nodes can hold: the processes of one member hold one. */
+  copiesOn(ids: readonly NodeId[]): number {
+    return new Set(ids.map(this.memberOf)).size
+  }
+
   get defaultCopies(): number {
-    return Math.min(this.#options.controller.defaultCopies('kafka'), this.ableNodes().length)
+    return Math.min(this.#options.controller.defaultCopies('kafka'), this.copiesOn(this.ableNodes()))
   }
 
   /** The first number above `after` that no group has. */
@@ -129,7 +136,7 @@ export class PlacedGroups {
 
   #addPinned(groups: Candidate[], target: Target): number {
     const pinned = groups.flatMap(({ isPinned, voters }) => (isPinned ? [voters] : []))
-    const copies = Math.max(target.length, Math.min(safeCopies, this.ableNodes().length))
+    const copies = Math.max(target.length, Math.min(safeCopies, this.copiesOn(this.ableNodes())))
     const settings = { isPinned: true, leader: target[0], copies: Math.max(copies, safeCopies) }
     this.#add(groups, { count: 1, copies, including: target }, settings)
     const { number, voters } = present(groups.at(-1), 'a group was added')

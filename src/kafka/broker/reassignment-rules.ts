@@ -94,9 +94,18 @@ export function nextStep<Partition extends MovingPartition>(
   return group.former === undefined ? { kind: 'split', partitions: next.partitions } : undefined
 }
 
-/** The voters for a target. A short one is filled up with nodes that have the data already. */
-export function votersFor(target: Target, { voters, former = [] }: GroupPlace): NodeId[] {
-  return [...new Set([...target, ...former, ...voters])].slice(0, Math.max(target.length, safeCopies))
+/**
+ * The voters for a target. A short one is filled up with nodes that have the data already, but with no second process of a
+ * member. By default each node is a member of its own.
+ */
+export function votersFor(
+  target: Target,
+  { voters, former = [] }: GroupPlace,
+  memberOf: (id: NodeId) => NodeId = (id) => id,
+): NodeId[] {
+  const all = [...target, ...former, ...voters]
+  const distinct = all.filter((id, at) => all.findIndex((other) => memberOf(other) === memberOf(id)) === at)
+  return distinct.slice(0, Math.max(target.length, safeCopies))
 }
 
 /** Why there is no room for pinned groups on the nodes in `added`. Undefined: there is. */

@@ -149,7 +149,9 @@ export class Reassignments implements ReassignmentStore {
     const others = [...table.reassigning].filter(({ id }) => id !== changed.id)
     const added = [...this.#movingByGroup([...others, changed])].flatMap(([number, moving]) => {
       const place = this.#placeOf(number)
-      return splitTargets(place, table.partitionsIn(number), moving).map((target) => votersFor(target, place))
+      return splitTargets(place, table.partitionsIn(number), moving).map((target) =>
+        votersFor(target, place, this.#options.placed.memberOf),
+      )
     })
     const pinned = placements.all().flatMap(({ isPinned, voters }) => (isPinned ? [voters] : []))
     const problem = pinningProblem(pinned, added)
@@ -218,7 +220,7 @@ export class Reassignments implements ReassignmentStore {
     const { table, placements, placed } = this.#options
     const changed = (next: Placement): CatalogChange =>
       placementChange(next, placements.versionOf(next.number))
-    if (step.kind === 'move') return [changed(movedToTarget(placement, step.target))]
+    if (step.kind === 'move') return [changed(movedToTarget(placement, step.target, placed))]
     const topics = [...byTopic(step.partitions)].slice(0, topicsPerStepMax)
     if (step.kind === 'finish')
       return topics.map(([topic, moving]) =>
@@ -235,8 +237,8 @@ export class Reassignments implements ReassignmentStore {
   }
 }
 
-function movedToTarget(placement: Placement, target: Target): Placement {
-  const voters = votersFor(target, placement)
+function movedToTarget(placement: Placement, target: Target, { memberOf }: PlacedGroups): Placement {
+  const voters = votersFor(target, placement, memberOf)
   const isThere =
     voters.length === placement.voters.length && voters.every((id) => placement.voters.includes(id))
   const moved = isThere ? placement : movedTo(placement, voters, 'reassignment')

@@ -44,7 +44,10 @@ export function brokersProblem(
   const unable = ids.find((id) => !able.has(id))
   if (unable === undefined) {
     const isDistinct = ids.length > 0 && new Set(ids).size === ids.length
-    return isDistinct ? undefined : wrong('an assignment names at least one broker, and none twice')
+    if (!isDistinct) return wrong('an assignment names at least one broker, and none twice')
+    return broker.copiesOn(ids) === ids.length
+      ? undefined
+      : wrong(`two of the brokers ${ids.join(', ')} are processes of one node, which holds one copy`)
   }
   if (!broker.brokers().some(({ id }) => id === unable)) return wrong(`there is no broker ${unable}`)
   return wrong(`broker ${unable} takes no replicas: it is draining, is a learner, or lacks the role kafka`)

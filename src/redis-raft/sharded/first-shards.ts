@@ -29,7 +29,7 @@ export async function createShards(options: FirstShardsOptions, timeoutMs: numbe
 }
 
 function firstEntries({ catalog, nodes, controller }: FirstShardsOptions): readonly CatalogChange[] {
-  const nodeCount = nodes.all().filter(({ roles }) => roles.includes('redis')).length
+  const nodeCount = nodes.all().filter(({ heldRoles }) => heldRoles.includes('redis')).length
   const placed = controller.newGroups({
     role: 'redis',
     count: Math.min(shardsPerNode * nodeCount, firstCountMax),

@@ -66,6 +66,7 @@ export type {
 export { clearMark, hasMark, setMark } from './directory-marks.ts'
 export { clearForcedEnd, readForcedEnd } from './force-new-cluster.ts'
 export { groupProblems } from './group-status.ts'
+export { readIdentity } from './identity.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
 export { decodeMemberList } from './members.ts'
 export { openNode } from './node.ts'

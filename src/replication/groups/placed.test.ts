@@ -7,12 +7,12 @@ const idsOf = (letters = ''): NodeId[] => [...letters].map((letter) => BigInt(le
 const lettersOf = (ids: readonly NodeId[]): string => String.fromCharCode(...ids.map(Number).sort())
 
 /** Configurations are written as `epoch voters learners`. A leads. */
-function next(current: string, wanted: string, caughtUp: string): string | undefined {
+function next(current: string, wanted: string, caughtUp: string, siblings = ''): string | undefined {
   const [epoch, voters, learners] = current.split(' ')
   const [wantedEpoch, wantedVoters] = wanted.split(' ')
   const change = nextMove(
     { voters: idsOf(voters), learners: idsOf(learners), outgoing: [], context: contextOf(Number(epoch)) },
-    { epoch: Number(wantedEpoch), voters: idsOf(wantedVoters) },
+    { epoch: Number(wantedEpoch), voters: idsOf(wantedVoters), siblings: idsOf(siblings) },
     { self: 65n, isCaughtUp: (id) => idsOf(caughtUp).includes(id) },
   )
   return (
@@ -35,6 +35,11 @@ test('several new replicas get their votes together', () => {
 test('a leader that leaves keeps its vote until the new voters have theirs', () => {
   assert.equal(next('2 ABC D', '2 BCD', 'ABCD'), '2 ABCD')
   assert.equal(next('2 ABCD', '2 BCD', 'ABCD'), '2 BCD')
+})
+
+test('a leader does not vote beside its sibling, unless no other voter stays', () => {
+  assert.equal(next('2 ABC D', '2 BCD', 'ABCD', 'AD'), '2 BCD')
+  assert.equal(next('2 A D', '2 D', 'AD', 'AD'), '2 AD')
 })
 
 test('a learner of an earlier move must first store the new epoch', () => {

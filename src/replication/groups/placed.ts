@@ -13,6 +13,8 @@ export interface WantedVoters {
   readonly voters: readonly NodeId[]
   /** During a move: the nodes that may have had a replica before. */
   readonly former?: readonly NodeId[] | undefined
+  /** During a move: the processes of the member that this node belongs to. They fail together. Default: none. */
+  readonly siblings?: readonly NodeId[]
 }
 
 /** The replicas as their leader sees them. */
@@ -42,6 +44,9 @@ export function contextOf(epoch: number): Uint8Array {
  * New replicas start as learners. When all have caught up, one joint change swaps them in, so the group never has fewer copies
  * than before or after the move. A leader that leaves keeps its vote through that change. It can then hand over to any of the new
  * voters, and learns the outcome of what it has proposed.
+ *
+ * A leader that its sibling replaces does not: their machine would have two of four votes, and the group would stop with it. That
+ * leader hands over to a voter that stays, which then makes the change.
  */
 export function nextMove(
   current: Configuration,
@@ -55,7 +60,9 @@ export function nextMove(
     (added.length === 0 || epoch === wanted.epoch) &&
     added.every((id) => current.learners.includes(id) && isCaughtUp(id)) &&
     2 * wanted.voters.filter(isCaughtUp).length > wanted.voters.length
-  const kept = added.length === 0 || wanted.voters.includes(self) ? [] : [self]
+  const handsOverFirst =
+    added.length < wanted.voters.length && added.some((id) => wanted.siblings?.includes(id))
+  const kept = added.length === 0 || wanted.voters.includes(self) || handsOverFirst ? [] : [self]
   const { voters, learners } = isReady
     ? { voters: [...wanted.voters, ...kept], learners: [] }
     : { voters: current.voters, learners: added }

@@ -75,7 +75,7 @@ export class ReplicaChanges implements GroupVotes {
       return
     }
     if (!change.voters.includes(nodeId)) {
-      const ready = wanted.voters.filter(isCaughtUp)
+      const ready = wanted.voters.filter((id) => isCaughtUp(id) && raft.configuration.voters.includes(id))
       const preferred = preferredLeader()
       if (leadership.tickLeaving(ready.find((id) => id === preferred) ?? ready[0])) return
     }

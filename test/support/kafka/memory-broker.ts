@@ -147,6 +147,10 @@ export class MemoryBroker implements Broker {
     return this.offline
   }
 
+  copiesOn(brokers: Iterable<number>): number {
+    return new Set(brokers).size
+  }
+
   assignableBrokers(): ReadonlySet<number> {
     return new Set(this.brokers().map(({ id }) => id))
   }
