@@ -21,7 +21,7 @@ const pathsOfRest = [
 ]
 /** The same by imports: whole nodes in virtual time, and work that is counted without V8's optimizer. */
 const importsOfRest =
-  /\/(wired-cluster|placed-cluster|redis-shards|kafka\/(wired-brokers|spread-cluster)|count-work)\.ts'/
+  /\/(wired-(cluster|hosts)|placed-cluster|redis-shards|kafka\/(wired-brokers|spread-cluster)|count-work)\.ts'/
 const isOfRest = (path: string): boolean =>
   pathsOfRest.some((pattern) => pattern.test(path)) || importsOfRest.test(readFileSync(path, 'utf8'))
 

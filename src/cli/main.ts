@@ -3,7 +3,9 @@
 import { clientCommands } from '../server/main/index.ts'
 import { clusterHelpText, helpText, versionText } from './help.ts'
 import { runCluster } from './node/cluster.ts'
+import { childCommand } from './node/process-messages.ts'
 import { runServe } from './node/serve.ts'
+import { runSupervisedProcess } from './node/supervised-process.ts'
 import { endWithError } from './report-error.ts'
 import { print } from './shared/terminal.ts'
 
@@ -22,6 +24,7 @@ async function run(args: readonly string[]): Promise<void> {
   ) {
     print(versionText())
   } else if (first === 'cluster') await runCluster(rest)
+  else if (first === childCommand) await runSupervisedProcess(rest[0] ?? '')
   else await runServe(first === 'serve' ? rest : args)
 }
 

@@ -7,6 +7,8 @@ const portRange = { first: 24_000, count: 8_000 }
 /** `quorate cluster` takes these if they are free, without a reservation. */
 const defaultPorts = [26_379, 27_379, 28_081, 29_092]
 const attemptsMax = 1_000
+/** Further ports must stay below those for outgoing connections. */
+const stepMax = 100
 
 /** Keeps the sockets referenced. A garbage-collected socket would release its port. */
 const reservations: Socket[] = []
@@ -46,4 +48,16 @@ function isFree(port: number): Promise<boolean> {
     server.on('error', () => resolve(false))
     server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
   })
+}
+
+/** Returns a value for `--process-port-step`, and reserves the first `count` further ports after each of `ports`. */
+export async function freeStep(ports: readonly number[], count: number): Promise<number> {
+  for (let step = 1; step <= stepMax; step++) {
+    const further = ports.flatMap((port) => Array.from({ length: count }, (_, at) => port + step * (at + 1)))
+    let isUsable = true
+    for (const port of further)
+      isUsable &&= !defaultPorts.includes(port) && (await reserve(port)) && (await isFree(port))
+    if (isUsable) return step
+  }
+  throw new Error(`no step gives free ports after ${ports.join(', ')}`)
 }

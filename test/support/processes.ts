@@ -90,7 +90,7 @@ function processorMsAt(place: string): number {
   return (Number(user) + Number(system)) * 10
 }
 
-function parentOf(pid: number): number | undefined {
+export function parentOf(pid: number): number | undefined {
   try {
     return Number(statOf(String(pid))[1])
   } catch {

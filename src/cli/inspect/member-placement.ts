@@ -23,7 +23,7 @@ export async function activePlacement(args: KeyArguments): Promise<PlacementView
 export function placementOf({ nodes, moves, isMeasured }: PlacementView, id: string): object {
   const node = nodes.find((other) => other.id === id.padStart(16, '0'))
   if (node === undefined) return {}
-  const { name, zone, host, isDraining, replicas, leaders, bytes } = node
+  const { zone, host, isDraining, replicas, leaders, bytes, processes } = node
   return {
     roles: rolesOf(node),
     zone,
@@ -32,15 +32,29 @@ export function placementOf({ nodes, moves, isMeasured }: PlacementView, id: str
     replicas,
     leaders,
     ...(isMeasured && { bytes }),
-    moves: moves.filter(({ from, to }) => from.includes(name) || to.includes(name)),
+    ...(processes && { processes }),
+    moves: moves.filter(({ from, to }) =>
+      [...from, ...to].some((end) => (processes ?? [node]).some((one) => one.name === end)),
+    ),
   }
 }
 
 export function printPlacement(view: PlacementView): void {
   const { nodes, moves, isMeasured } = view
+  const hasProcesses = nodes.some(({ processes }) => processes !== undefined)
   print('\n')
   printTable(
-    ['NAME', 'ROLES', 'ZONE', 'HOST', 'STATE', 'REPLICAS', 'LEADERS', 'MIB'],
+    [
+      'NAME',
+      'ROLES',
+      'ZONE',
+      'HOST',
+      'STATE',
+      'REPLICAS',
+      'LEADERS',
+      'MIB',
+      ...(hasProcesses ? ['PROCESSES'] : []),
+    ],
     nodes
       .toSorted(byName)
       .map((node) => [
@@ -52,6 +66,7 @@ export function printPlacement(view: PlacementView): void {
           stateText(node),
         ],
         ...[node.replicas, node.leaders, mebibytesOf(node.bytes, isMeasured)],
+        ...(hasProcesses ? [processesText(node)] : []),
       ]),
   )
   if (moves.length > 0) {
@@ -87,6 +102,15 @@ function mebibytesOf(bytes: number, isMeasured: boolean): number | undefined {
 
 function rolesOf({ isVoter, roles }: NodeView): readonly string[] {
   return isVoter ? ['etcd', ...roles] : roles
+}
+
+/** Each with its replicas. */
+function processesText({ name: member, processes }: NodeView): string | undefined {
+  const texts = processes?.map(({ name, replicas, silentSeconds }) => {
+    const own = name === member ? 'main' : name.slice(name.lastIndexOf('/') + 1)
+    return `${own} (${replicas}${silentSeconds > 0 ? ', silent' : ''})`
+  })
+  return texts?.join(', ')
 }
 
 function stateText({ silentSeconds, isDraining, replicas, hasRedisSlots }: NodeView): string {

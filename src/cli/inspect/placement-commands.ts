@@ -72,14 +72,16 @@ export async function drainForRemoval(args: KeyArguments, name: string): Promise
     return undefined
   })
   const node = view && nodeIn(view, name)
-  if (node === undefined || !view?.isActive) return node?.id
+  const id = node?.id ?? (view && roleProcessIn(view, name))
+  if (id === undefined || !view?.isActive) return id
   if (args.has('force'))
     await callAny(
       args,
       '/quorate.Placement/Drain',
-      encodeDrainRequest({ id: BigInt(`0x${node.id}`), undo: false, abandon: true }),
+      encodeDrainRequest({ id: BigInt(`0x${id}`), undo: false, abandon: true }),
     )
-  if (node.silentSeconds > 0) return node.id
+  // An operator removes a role process only when its data is lost.
+  if (node === undefined || node.silentSeconds > 0) return id
   try {
     await setDraining(args, node, true)
   } catch (error) {
@@ -133,6 +135,12 @@ function nodeIn({ nodes }: PlacementView, name: string): NodeView | undefined {
   if (node === undefined && named.length > 1)
     throw new QuorateError('flag-invalid', `several members are called "${name}": give an id`)
   return node ?? named[0]
+}
+
+/** The id of the role process with this name or id. */
+function roleProcessIn({ nodes }: PlacementView, name: string): string | undefined {
+  const all = nodes.flatMap(({ processes = [] }) => processes.slice(1))
+  return all.find((one) => one.name === name || one.id === name.toLowerCase().padStart(16, '0'))?.id
 }
 
 async function setDraining(args: KeyArguments, { id }: NodeView, isDraining: boolean): Promise<void> {

@@ -15,4 +15,10 @@
 export { Drain, requestDrain } from './drain.ts'
 export { readRequest, writeDrainResponse, writeStatus } from './messages.ts'
 export { Placer } from './placer.ts'
-export { placementInCatalog, placementName, type StoredPlacement, slotHolders } from './stored-placement.ts'
+export {
+  fixedPlacement,
+  placementInCatalog,
+  placementName,
+  type StoredPlacement,
+  slotHolders,
+} from './stored-placement.ts'

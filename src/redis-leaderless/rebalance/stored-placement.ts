@@ -23,6 +23,13 @@ const changeTimeoutMs = 5_000
  */
 const versionsPerTerm = 1_000
 
+/** For a replica without peers. */
+export const fixedPlacement: StoredPlacement = {
+  isLeader: false,
+  read: () => ({ placement: everywhere, replace: () => Promise.resolve() }),
+  follow: () => () => undefined,
+}
+
 /** Without `group`, the catalog is a data member's copy. */
 export function placementInCatalog(
   catalog: Catalog,

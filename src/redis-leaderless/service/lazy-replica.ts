@@ -16,7 +16,13 @@ import type { RedisServer } from '../../redis/server/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
 import { type BackupPart, collectRedisData } from '../backup/index.ts'
-import { placementInCatalog, readRequest, requestDrain, writeDrainResponse } from '../rebalance/index.ts'
+import {
+  fixedPlacement,
+  placementInCatalog,
+  readRequest,
+  requestDrain,
+  writeDrainResponse,
+} from '../rebalance/index.ts'
 import {
   openRedisData,
   type RedisCopies,
@@ -37,11 +43,13 @@ export interface ReplicaConfig {
 interface LazyReplicaOptions extends ReplicaConfig, Pick<RedisDataOptions, 'inFront'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
-  readonly nodes: Pick<NodeTable, 'list' | 'get'>
+  readonly nodes: Pick<NodeTable, 'listMembers' | 'memberOf' | 'get'>
   readonly liveness: Liveness
   readonly rpc: NodeRpc
   readonly server: RedisServer
   readonly isDataMember: boolean
+  /** Its member's replica is in the main process. This one stays empty, and has no peers. Default: false. */
+  readonly isRoleProcess?: boolean
   /** An earlier run of this node has opened the replica. */
   readonly hasOldLog: boolean
   readonly time: Time
@@ -70,9 +78,15 @@ export class LazyReplica {
   readonly #members: Members
 
   constructor(options: LazyReplicaOptions) {
-    const { node, nodes, rpc } = options
+    const { node, nodes, rpc, isRoleProcess } = options
+    const self = node.group.nodeId
+    const alone = { ids: [self], removed: [] }
     this.#options = options
-    this.#members = { self: node.group.nodeId, list: () => nodes.list(), ask: rpc.call.bind(rpc) }
+    this.#members = {
+      self,
+      list: () => (isRoleProcess ? alone : nodes.listMembers()),
+      ask: rpc.call.bind(rpc),
+    }
   }
 
   /** Errors: those of `LocalStore.open`. */
@@ -96,14 +110,21 @@ export class LazyReplica {
       return writeDrainResponse(false)
     }
     const hasData = this.opening !== undefined || this.#options.hasOldLog
-    if (request === 'leave' && !hasData) return writeDrainResponse(true)
+    const { isRoleProcess } = this.#options
+    if (request === 'leave' && (!hasData || isRoleProcess)) return writeDrainResponse(true)
+    if (isRoleProcess) throw new QuorateError('unimplemented', 'a role process has no always-writable data')
     return (await this.open()).handle(bytes)
   }
 
   /** The data of the whole cluster: see `collectRedisData`. */
   collect(): AsyncIterable<BackupPart> {
-    const { entropy, time } = this.#options
-    return collectRedisData(this.#members, time, Number(BigInt.asUintN(53, randomU64(entropy))))
+    const { entropy, time, nodes } = this.#options
+    const members = {
+      ...this.#members,
+      self: nodes.memberOf(this.#members.self),
+      list: () => nodes.listMembers(),
+    }
+    return collectRedisData(members, time, Number(BigInt.asUintN(53, randomU64(entropy))))
   }
 
   stop(): void {
@@ -120,6 +141,7 @@ export class LazyReplica {
       liveness,
       server,
       isDataMember,
+      isRoleProcess,
       entropy,
       redisSplitRule = 'keep-all',
     } = this.#options
@@ -127,14 +149,16 @@ export class LazyReplica {
     const { group, hasJoined } = node
     this.data = await openRedisData({
       ...this.#options,
-      hasJoined,
+      hasJoined: hasJoined && !isRoleProcess,
       isFrozen: await this.#options.beforeOpening(),
       copies: this.#options.redisCopies,
       members: this.#members,
-      placement: Object.assign(placementInCatalog(catalog, isDataMember ? undefined : group), {
-        isDraining: (id: NodeId) => this.#options.nodes.get(id)?.isDraining === true,
-      }),
-      isCutOff: redisSplitRule === 'keep-all' ? undefined : () => liveness.isCutOff,
+      placement: isRoleProcess
+        ? fixedPlacement
+        : Object.assign(placementInCatalog(catalog, isDataMember ? undefined : group), {
+            isDraining: (id: NodeId) => this.#options.nodes.get(id)?.isDraining === true,
+          }),
+      isCutOff: redisSplitRule === 'keep-all' || isRoleProcess ? undefined : () => liveness.isCutOff,
       hasOldMembers: () => group.status().clusterVersion < redisClusterVersion && !isDataMember,
       random: () => random.unit(),
       failed: (error) => {

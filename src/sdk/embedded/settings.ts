@@ -64,6 +64,8 @@ export function settingsOf(options: unknown, caller = 'openQuorate'): Settings {
   )
   if (config.joinAddresses.length > 0)
     throw invalid('openQuorate: the flag join is only for servers of their own')
+  if (config.processFlags !== undefined)
+    throw invalid('openQuorate: the flag processes is only for servers of their own')
   return {
     config: clientUrl === '' ? { ...config, clientAddresses: [], advertisedClientUrls: [] } : config,
     isInMemory,

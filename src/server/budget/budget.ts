@@ -230,11 +230,12 @@ export class MeasuredBudget implements NodeBudget {
 
 /**
  * The size of log segments on this disk. The log always has up to two, and on a very small disk they alone would leave less than
- * the reserve. Four fit into the reserve of any other disk.
+ * the reserve. Four of each log fit into the reserve of any other disk.
  */
-export function fittingSegmentBytes(wantedBytes: number, disk: DiskSpace | undefined): number {
-  if (disk === undefined || disk.reserveBytes >= diskReserveBytesMax) return wantedBytes
-  return Math.min(wantedBytes, Math.max(Math.floor(disk.reserveBytes / 4 / mebibyte), 1) * mebibyte)
+export function fittingSegmentBytes(wantedBytes: number, disk: DiskSpace | undefined, logCount = 1): number {
+  const reserveBytes = (disk?.reserveBytes ?? Number.POSITIVE_INFINITY) / logCount
+  if (reserveBytes >= diskReserveBytesMax) return wantedBytes
+  return Math.min(wantedBytes, Math.max(Math.floor(reserveBytes / 4 / mebibyte), 1) * mebibyte)
 }
 
 function delayMsFor(disk: DiskSpace | undefined): number {

@@ -16,12 +16,18 @@ export function createDiskGauge(
     readonly dataDirectory: string
     readonly diskBudgetBytes: number
     readonly segmentBytesMax: number
+    /** The directories of all processes that share the budget. The first contains the others. */
+    readonly supervised?: { readonly directories: readonly string[] }
   },
   { disk, time }: { readonly disk: Pick<Disk, 'freeBytes'>; readonly time: Pick<Time, 'monotonicMs'> },
 ): DiskGauge {
   const { dataDirectory, diskBudgetBytes, segmentBytesMax: segmentBytes } = config
-  const snapshots = new DirectorySize(`${dataDirectory}/snapshots`, time)
-  const everything = new DirectorySize(dataDirectory, time)
+  const directories = config.supervised?.directories ?? [dataDirectory]
+  const snapshots = new DirectorySize(
+    directories.map((directory) => `${directory}/snapshots`),
+    time,
+  )
+  const everything = new DirectorySize(directories.slice(0, 1), time)
   /** If the file system has less free space than this, the last walk may be a level behind, however long it took. */
   let staleBelowBytes = 0
   return async () => {
@@ -48,12 +54,12 @@ interface Sizes {
 }
 
 class DirectorySize {
-  readonly #path: string
+  readonly #paths: readonly string[]
   readonly #time: Pick<Time, 'monotonicMs'>
   #last: { readonly sizes: Sizes; readonly endMs: number; readonly tookMs: number } | undefined
 
-  constructor(path: string, time: Pick<Time, 'monotonicMs'>) {
-    this.#path = path
+  constructor(paths: readonly string[], time: Pick<Time, 'monotonicMs'>) {
+    this.#paths = paths
     this.#time = time
   }
 
@@ -73,7 +79,7 @@ class DirectorySize {
     if (this.#last !== undefined && !this.isDue(reuseMs)) return this.#last.sizes
     const startMs = this.#time.monotonicMs()
     const sizes = { totalBytes: 0, largestBytes: 0 }
-    await addFiles(this.#path, sizes)
+    for (const path of this.#paths) await addFiles(path, sizes)
     const endMs = this.#time.monotonicMs()
     this.#last = { sizes, endMs, tookMs: endMs - startMs }
     return sizes

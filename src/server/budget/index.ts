@@ -6,4 +6,9 @@
  */
 export { type BudgetStatus, fittingSegmentBytes, MeasuredBudget } from './budget.ts'
 export { createDiskGauge } from './disk-gauge.ts'
-export { createMemoryGauge, machineMemoryBytes } from './memory-gauge.ts'
+export {
+  createMemoryGauge,
+  machineMemoryBytes,
+  processMemoryBytes,
+  type SharedMemory,
+} from './memory-gauge.ts'

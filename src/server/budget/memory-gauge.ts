@@ -7,6 +7,9 @@
  *
  * New buffers count as growth too. With a small heap, V8 would mark all of it for every few megabytes that pass through, such as
  * the log entries of a follower. So a small heap with many buffers gets the highest factor that the budget allows.
+ *
+ * The processes of a node share one budget, and each measures the sum. Fixed parts would refuse Redis writes while the part for
+ * topics is unused.
  */
 import { totalmem } from 'node:os'
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
@@ -33,6 +36,15 @@ export interface MemoryGauge {
   stop(): void
 }
 
+/** The other processes of the node. */
+export interface SharedMemory {
+  /** With this one. */
+  readonly processCount: number
+  /** What they have last reported of `processMemoryBytes`, in all. */
+  otherBytes(): number
+}
+
+const alone: SharedMemory = { processCount: 1, otherBytes: () => 0 }
 const mebibyte = 1024 * 1024
 /** The rest of the old generation is lost to fragmentation. */
 const usableHeapShare = 0.9
@@ -64,7 +76,12 @@ export function heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapByt
   return percent < max || isMostlyBuffers ? Math.min(percent, max) : 0
 }
 
-export function createMemoryGauge(budgetBytes: number): MemoryGauge {
+/** What this process counts against the budget. */
+export function processMemoryBytes(): number {
+  return oldGenerationBytes() + getHeapStatistics().external_memory
+}
+
+export function createMemoryGauge(budgetBytes: number, shared: SharedMemory = alone): MemoryGauge {
   const limit = oldGenerationBytesMax({
     heapBytesMax: getHeapStatistics().heap_size_limit,
     options: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
@@ -82,8 +99,12 @@ export function createMemoryGauge(budgetBytes: number): MemoryGauge {
     measure() {
       const heapBytes = oldGenerationBytes()
       const bufferBytes = getHeapStatistics().external_memory
-      const usedBytes = heapBytes + bufferBytes
-      setGrowth(heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapBytesMax }))
+      const ownBytes = heapBytes + bufferBytes
+      const usedBytes = ownBytes + shared.otherBytes()
+      // All processes can grow at once, so each gets its part of the room for garbage.
+      const roomBytes = (memoryLevels.collected * budgetBytes - usedBytes) / shared.processCount
+      const ownBudgetBytes = (ownBytes + roomBytes) / memoryLevels.collected
+      setGrowth(heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes: ownBudgetBytes, heapBytesMax }))
       const heapShare = heapBytes / heapBytesMax
       return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapShare), heapShare }
     },

@@ -9,7 +9,7 @@ export interface BudgetConfig {
 }
 
 /** The caches and logs of a busy node without data need a good part of this. */
-const budgetBytesMin = 128 * 1024 * 1024
+export const budgetBytesMin: number = 128 * 1024 * 1024
 
 /** Error `flag-invalid`. */
 export function budgetConfigOf(

@@ -24,6 +24,7 @@ import { withJoinDefaults } from './join-defaults.ts'
 import { kafkaAddresses, kafkaSettings } from './kafka-config.ts'
 import { dialAddresses, initialCluster, joinedMembers, peerListeners } from './peer-config.ts'
 import { placementSettingsOf } from './placement-flags.ts'
+import { type ProcessFlags, processFlagsOf } from './process-flags.ts'
 import { redisAddresses, redisConfigOf, sentinelConfigOf, withSentinelDefault } from './redis-config.ts'
 import { nodeDescriptionOf, withoutOtherRoles } from './roles.ts'
 import { type SchemaRegistryConfig, schemaRegistryAddresses, schemaRegistryOf } from './schema-registry.ts'
@@ -38,7 +39,11 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
   readonly httpAddresses: readonly ClientAddress[]
   /** For a read-only web console. */
   readonly webAddresses: readonly ClientAddress[]
-  readonly schemaRegistry?: SchemaRegistryConfig
+  readonly schemaRegistry?: SchemaRegistryConfig | undefined
+  /** Only with `--processes`, which needs a supervisor. */
+  readonly processFlags?: ProcessFlags
+  /** Only in a process that a supervisor runs. `directories` are those of all processes, that of the whole node first. */
+  readonly supervised?: { readonly name: string; readonly directories: readonly string[] }
   /** Undefined if no address uses TLS. */
   readonly tls: TlsConfig | undefined
   /** Between members. Undefined if this member has no certificate for that. */
@@ -116,11 +121,13 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     'listen-client-http-urls': clientUrls(values, 'listen-client-http-urls'),
     'listen-web-urls': clientUrls(values, 'listen-web-urls'),
   }
+  const processFlags = processFlagsOf(values)
   const requestBytesMax = size(values, 'max-request-bytes', 1, 64 * 1024 * 1024)
   return {
     name: values.name,
     dataDirectory: values['data-dir'],
     ...description,
+    ...(processFlags && { processFlags }),
     clientAddresses,
     advertisedClientUrls: advertised.urls,
     peerAddresses,

@@ -6,6 +6,8 @@ export type FlagName =
   | 'zone'
   | 'host'
   | 'roles'
+  | 'processes'
+  | 'process-port-step'
   | 'listen-client-urls'
   | 'advertise-client-urls'
   | 'listen-peer-urls'

@@ -48,6 +48,20 @@ export const flagSpecs: readonly FlagSpec[] = [
     'What this member holds and serves: etcd, kafka, redis. Default: all. With --join: kafka, redis or both.',
   ),
   flag(
+    'processes',
+    '',
+    'Member',
+    'auto|off|COUNTS',
+    'Give Kafka and Redis processes of their own: auto, or counts such as kafka=2,redis=1. off moves their data back.',
+  ),
+  flag(
+    'process-port-step',
+    '100',
+    'Member',
+    'NUMBER',
+    'With --processes, further ports follow the configured ones at this distance.',
+  ),
+  flag(
     'listen-client-urls',
     'http://127.0.0.1:2379',
     'Member',

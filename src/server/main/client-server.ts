@@ -193,7 +193,8 @@ function groupsForConsole({ cluster, controller }: WiredNode): Pick<ClusterRepor
 
 function buildsForConsole({ cluster }: WiredNode): ReportedBuild[] {
   const gossiped = new Map(cluster.gossip.report().members.map((member) => [member.id, member]))
-  return cluster.nodes.all().map(({ id, name, role }) => {
+  const members = cluster.nodes.all().filter(({ partOf }) => partOf === undefined)
+  return members.map(({ id, name, role }) => {
     const seen = gossiped.get(id)
     return {
       name: name || formatId(id),

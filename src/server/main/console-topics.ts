@@ -4,7 +4,7 @@ import { membersViewOf } from '../../cluster/nodes/index.ts'
 import { KafkaClient } from '../../kafka/client/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import type { TopicSource } from '../console/index.ts'
-import { type OwnBroker, visitorLogin, type WiredNode } from '../wiring/index.ts'
+import { type OwnBroker, visitorLogin, type WiredNode, withShortCut } from '../wiring/index.ts'
 import { recordCompression } from './record-compression.ts'
 import type { SchemaRegistry } from './schema-registry.ts'
 
@@ -50,7 +50,10 @@ export function topicsForConsole(
 }
 
 /** For a node that is no broker. Errors: `no-leader`, `connect-failed`. */
-export function otherBrokers({ broker, cluster }: WiredNode, { plain, secure }: Networks): OwnBroker {
+export function otherBrokers(
+  { broker, cluster, config: { siblingKafka } }: WiredNode,
+  { plain, secure }: Networks,
+): OwnBroker {
   const offline = broker.offlineBrokers()
   const brokers = broker.brokers().flatMap(({ id, host, port }) => (offline.has(id) ? [] : [{ host, port }]))
   if (brokers.length === 0)
@@ -58,7 +61,8 @@ export function otherBrokers({ broker, cluster }: WiredNode, { plain, secure }: 
   const entries = membersViewOf(cluster.gossip, cluster.nodes).members.flatMap((member) => member.entries)
   const needsTls = entries.some(({ name, value }) => name === 'kafka' && /^\w*ssl:/.test(value))
   const network = needsTls ? secure : plain
-  if (network !== undefined) return { network, brokers }
+  if (network !== undefined)
+    return { network: siblingKafka ? withShortCut(network, siblingKafka) : network, brokers }
   throw new QuorateError(
     'connect-failed',
     'The brokers need TLS, and this member has no --cert-file. Open another one.',

@@ -16,6 +16,7 @@ import {
 import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { openLmdbStore } from '../../replication/lmdb/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
+import type { SharedMemory } from '../budget/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 
 type LogConfig = Pick<ServerConfig, 'logLevel' | 'logOutputs' | 'logFormat'>
@@ -34,16 +35,22 @@ export interface ServerEnvironment {
   nameMembers?(members: Members): void
   /** `startServer` sets it for the parts that it starts. Default: no limits. */
   readonly budget?: NodeBudget | undefined
+  /** Default: this process has the memory budget to itself. */
+  readonly sharedMemory?: SharedMemory | undefined
   /** Gives the listeners for etcd clients their ports. Default: from the system. */
   readonly listenAt?: ListenAt | undefined
   lock(directory: string, options: LockOptions): Promise<DirectoryLock>
   openBackend(directory: string, wasClosedCleanly: boolean): Promise<StoreBackend>
 }
 
-/** Error `flag-invalid`: a file for the log cannot be opened. */
-export function createEnvironment(config: LogConfig): ServerEnvironment {
+/** With `processName`, each log line has the field `process`. Error `flag-invalid`: a file for the log cannot be opened. */
+export function createEnvironment(config: LogConfig, processName?: string): ServerEnvironment {
   let members: Members = () => []
-  const logger = openLog(config, (id) => members().find((member) => formatId(member.id) === id)?.name)
+  const logger = openLog(
+    config,
+    processName,
+    (id) => members().find((member) => formatId(member.id) === id)?.name,
+  )
   return {
     disk: createNodeDisk(),
     network: createNodeNetwork({ logger }),
@@ -60,6 +67,7 @@ export function createEnvironment(config: LogConfig): ServerEnvironment {
 
 function openLog(
   { logLevel, logOutputs, logFormat }: LogConfig,
+  processName: string | undefined,
   nameOf: (id: string) => string | undefined,
 ): Logger {
   /** A node that is alone elects itself before it knows the members. */
@@ -74,7 +82,8 @@ function openLog(
   })
   return {
     log(level, event, fields) {
-      for (const logger of loggers) logger.log(level, event, fields)
+      const all = processName === undefined ? fields : { process: processName, ...fields }
+      for (const logger of loggers) logger.log(level, event, all)
       if (event === 'node-open') own = fields
     },
   }

@@ -8,21 +8,33 @@
  * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
  *   `snapshot-download`.
  * - `schema-registry`: the ways into the schema registry, with `load-registry`.
+ * - `process-directories`: the data of role processes.
  * - `own-build`: the version and commit of this program, which `read-build` finds.
  * - `endpoint-client`: HTTP requests of webhooks. `record-*`: the codecs for Kafka records that need Node's zlib.
  */
 export { describeEntry } from '../../etcd/server/index.ts'
 export { urlOf } from '../../replication/groups/index.ts'
+export { processMemoryBytes } from '../budget/index.ts'
 export {
   clientCommands,
   configFromFlags,
+  describeListener,
   type FlagName,
   type FlagValues,
   flagHelp,
+  mainConfigOf,
+  mainProcessName,
+  type NodeProcesses,
+  type PlannedProcess,
+  type ProcessListener,
   parseFlags,
   placementFlags,
   placementSettingsOf,
+  planProcesses,
+  processDirectory,
+  processListenersOf,
   readConfigFile,
+  roleConfigOf,
   type ServerConfig,
 } from '../config/index.ts'
 export type { ServerStatus } from '../monitor/index.ts'
@@ -30,6 +42,12 @@ export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/
 export { etcdVersion } from '../wiring/index.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { ownBuild } from './own-build.ts'
+export {
+  deleteLeftOvers,
+  deleteProcessDirectory,
+  storedIdOf,
+  storedProcesses,
+} from './process-directories.ts'
 export { recordCompression } from './record-compression.ts'
 export { schemaRegistryPath } from './schema-registry.ts'
 export { type Server, startServer } from './server.ts'

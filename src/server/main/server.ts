@@ -1,6 +1,7 @@
 import type { Address, Logger } from '../../base/io/index.ts'
 import { isQuorateError, type QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
 import { createClientHandler } from '../../etcd/gateway/index.ts'
 import type { Applied, ConsistentCore, WriteCommand } from '../../etcd/mvcc/index.ts'
 import { costOf, type TransactRecords } from '../../etcd/server/index.ts'
@@ -26,6 +27,7 @@ import { topicsForConsole } from './console-topics.ts'
 import { createEnvironment, type ServerEnvironment } from './environment.ts'
 import { topicsOverHttp } from './http-topics.ts'
 import { createPlatform } from './platform.ts'
+import { refuseStoredProcesses } from './process-directories.ts'
 import { ReservedPorts } from './reserved-ports.ts'
 import { SchemaRegistry } from './schema-registry.ts'
 import { removeOldDownloads } from './snapshot-download.ts'
@@ -45,6 +47,7 @@ export interface Server {
   readonly node: QuorateNode<Applied>
   readonly core: ConsistentCore
   readonly catalog: Catalog
+  readonly nodes: NodeTable
   readonly broker: TopicBroker
   status(): ServerStatus
   /** Must be called before a write is proposed directly to the node. Error `disk-full`: it would exceed the quota. */
@@ -86,9 +89,16 @@ export async function startServer(
     parts.stop().then(report, report)
   }
   try {
+    const { supervised } = config
+    if (supervised === undefined) await refuseStoredProcesses(environment.disk, config)
     const disk = createDiskGauge(config, environment)
-    const fitted = { ...config, segmentBytesMax: fittingSegmentBytes(config.segmentBytesMax, await disk()) }
-    const memory = createMemoryGauge(config.memoryBudgetBytes)
+    const segmentBytesMax = fittingSegmentBytes(
+      config.segmentBytesMax,
+      await disk(),
+      supervised?.directories.length,
+    )
+    const fitted = { ...config, segmentBytesMax }
+    const memory = createMemoryGauge(config.memoryBudgetBytes, environment.sharedMemory)
     const budget = parts.add(new MeasuredBudget({ ...environment, memory, disk }))
     const server = await open(fitted, { ...environment, budget, failed }, parts)
     // The last steps can succeed without the node. Their listeners came after the stop, and would stay open.
@@ -166,6 +176,7 @@ async function open(
     node,
     core,
     catalog,
+    nodes: wired.cluster.nodes,
     broker,
     status: () => monitor.status(),
     reserveSpace: (write) => wired.quota.reserve(costOf(write)),

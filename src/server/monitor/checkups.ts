@@ -23,6 +23,8 @@ interface Response {
   readonly redisCluster?: Advertised
 }
 
+type Answer = Pick<CheckedNode, 'facts' | 'clock'> & Pick<Response, 'redisCluster'>
+
 const responseMsMax = 5_000
 
 /** Lets this node tell its facts. The result collects those of all nodes, for `quorate doctor`; concurrent calls share one. */
@@ -55,9 +57,10 @@ async function collect(wired: WiredNode, monitor: ServerMonitor): Promise<Checku
   const gossiped = new Map(membersViewOf(gossip, nodes).members.map(({ id, entries }) => [id, entries]))
   const checked = nodes
     .all()
+    .filter(({ partOf }) => partOf === undefined)
     .map(async ({ id, name, role, host, zone, clientUrls }): Promise<CheckedNode> => {
       const told = (key: string): string => gossiped.get(id)?.find((entry) => entry.name === key)?.value ?? ''
-      const { redisCluster, ...answer } = await ask(wired, id)
+      const { redisCluster, ...answer } = await askMember(wired, id)
       const advertised = [
         ...clientUrls.flatMap((url) => advertisedOf('etcd', url)),
         ...advertisedOf('Kafka', told('kafka')),
@@ -84,10 +87,23 @@ async function collect(wired: WiredNode, monitor: ServerMonitor): Promise<Checku
   }
 }
 
-async function ask(
-  { cluster, platform: { time } }: WiredNode,
-  id: NodeId,
-): Promise<Pick<CheckedNode, 'facts' | 'clock'> & Pick<Response, 'redisCluster'>> {
+/** With the listeners and problems of its role processes. The main process itself reports one that is down. */
+async function askMember(wired: WiredNode, id: NodeId): Promise<Answer> {
+  const [, ...others] = wired.cluster.nodes.processesOf(id)
+  const [main, ...parts] = await Promise.all([ask(wired, id), ...others.map((other) => ask(wired, other))])
+  if (typeof main.facts === 'string') return main
+  const all = [main, ...parts].flatMap(({ facts }) => (typeof facts === 'string' ? [] : [facts]))
+  const redisCluster = [main, ...parts].find((answer) => answer.redisCluster !== undefined)?.redisCluster
+  const facts = {
+    ...main.facts,
+    listeners: all.flatMap(({ listeners }) => listeners),
+    problems: [...new Set(all.flatMap(({ problems }) => problems))],
+    alarms: [...new Set(all.flatMap(({ alarms }) => alarms))],
+  }
+  return { ...main, facts, ...(redisCluster && { redisCluster }) }
+}
+
+async function ask({ cluster, platform: { time } }: WiredNode, id: NodeId): Promise<Answer> {
   const sentMs = time.wallMs()
   try {
     const bytes = await cluster.rpc.call(id, requestOf(rpcKinds.checkup, emptyBytes), {

@@ -8,6 +8,7 @@
  *   format of `metric-text`.
  * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
+ * - `process-reports`: the RPC with which a main process collects the metrics and the status of its role processes.
  * - `history`, `history-reading`, `history-reports`: the last hour of each node, for the charts of the web console.
  * - `checkups`, `node-facts`: the facts of all nodes, for `quorate doctor`.
  */

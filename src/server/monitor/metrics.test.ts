@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { CallCounts, grpcStatus } from '../../net/grpc/index.ts'
 import { Instruments } from './instruments.ts'
-import { type Measured, metricsText } from './metrics.ts'
+import { metricText } from './metric-text.ts'
+import { type Measured, nodeFamilies } from './metrics.ts'
 import { ProbeCounts } from './probes.ts'
 import type { ServerStatus } from './status.ts'
 
@@ -84,6 +85,8 @@ const status: ServerStatus = {
     ],
   },
 }
+
+const metricsText = (input: Measured): string => metricText(nodeFamilies(input))
 
 function measured(change: Partial<Measured> = {}): Measured {
   return {

@@ -10,7 +10,6 @@ import {
   histogram,
   histogramSamples,
   type Labels,
-  metricText,
   type Sample,
 } from './metric-text.ts'
 import type { OperationCounts } from './operation-counts.ts'
@@ -33,11 +32,11 @@ export interface Measured {
 }
 
 /**
- * The text of /metrics. A metric with the same meaning as in etcd has etcd's name, so that etcd's dashboards and alerts work.
- * Others begin with `quorate_`. docs/reference/metrics.md lists all metrics.
+ * The families of /metrics about the member itself. A metric with the same meaning as in etcd has etcd's name, so that
+ * etcd's dashboards and alerts work. Others begin with `quorate_`. docs/reference/metrics.md lists all metrics.
  */
-export function metricsText(measured: Measured): string {
-  return metricText([
+export function nodeFamilies(measured: Measured): Family[] {
+  return [
     ...memberFamilies(measured),
     ...probeFamilies(measured),
     ...storageFamilies(measured),
@@ -46,7 +45,7 @@ export function metricsText(measured: Measured): string {
     ...processFamilies(measured),
     ...ownFamilies(measured.status),
     ...gossipFamilies(measured.status),
-  ])
+  ]
 }
 
 /** A sample whose information is in its labels; its value is always 1. */

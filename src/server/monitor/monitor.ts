@@ -12,16 +12,17 @@ import { History } from './history.ts'
 import { readingOf } from './history-reading.ts'
 import { addressText, type Instruments } from './instruments.ts'
 import { LoopLagWindow } from './loop-lag.ts'
-import { metricText, withoutNames } from './metric-text.ts'
-import { metricsText } from './metrics.ts'
+import { type Family, metricText, withoutNames } from './metric-text.ts'
+import { nodeFamilies } from './metrics.ts'
 import { OperationCounts } from './operation-counts.ts'
 import { placementFamilies } from './placement-metrics.ts'
 import { ProbeCounts } from './probes.ts'
+import { ProcessReports } from './process-reports.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
 import { schemaFamilies } from './schema-metrics.ts'
 import { securityFamilies } from './security-metrics.ts'
 import type { ServerStatus } from './status.ts'
-import type { StatusSource } from './status-http.ts'
+import { plain, type StatusSource } from './status-http.ts'
 import { TopicMeasures } from './topic-measures.ts'
 import { topicFamilies, webhookFamilies } from './topic-metrics.ts'
 
@@ -45,6 +46,7 @@ export class ServerMonitor implements StatusSource {
   readonly #parts: MonitoredParts
   readonly #topics: TopicMeasures
   readonly #operations: OperationCounts
+  readonly #processes: ProcessReports
   readonly #lag: LoopLagWindow
   readonly #startedMs: number
   #placement: Promise<PlacementView> | undefined
@@ -56,6 +58,12 @@ export class ServerMonitor implements StatusSource {
     this.health = wired.health
     this.#topics = new TopicMeasures(wired.broker, time, () => wired.served?.kafka)
     this.#operations = new OperationCounts(wired.core)
+    this.#processes = new ProcessReports({
+      rpc: wired.cluster.rpc,
+      processes: () => wired.processes.all,
+      ownFamilies: (isForOperators) => this.#families(isForOperators),
+      ownStatus: () => plain(this.#processStatus()),
+    })
     this.#lag = new LoopLagWindow(time)
     this.history = new History(time, () => readingOf(wired, this.calls))
     this.#startedMs = time.monotonicMs()
@@ -72,7 +80,12 @@ export class ServerMonitor implements StatusSource {
     const leader = cluster.coreCalls?.isLost ? noNode : own.leader
     const group = wired.isDataMember ? { ...own, role: 'follower' as const, isLearner: true, leader } : own
     const damage = damageOf(wired)
-    const problems = [...group.problems, ...(wired.redis?.problems ?? []), ...damageProblems(damage)]
+    const problems = [
+      ...group.problems,
+      ...(wired.redis?.problems ?? []),
+      ...damageProblems(damage),
+      ...wired.processes.problems,
+    ]
     return {
       name: config.name,
       clusterId: node.group.clusterId,
@@ -109,45 +122,13 @@ export class ServerMonitor implements StatusSource {
     return this.#placement
   }
 
+  processStatuses(): Promise<object | undefined> {
+    return this.#processes.statuses()
+  }
+
   async metrics(isForOperators: boolean): Promise<string> {
-    const { calls, probes } = this
-    const { instruments, wired } = this.#parts
-    const { redis, webhooks } = wired.served ?? {}
-    const memberAt = (address: string): NodeId | undefined => this.#memberAt(address)
-    const families = [
-      ...topicFamilies(await this.#topics.read()),
-      ...webhookFamilies(webhooks?.counts ?? new Map()),
-    ]
-    const ofTopics = metricText(
-      wired.access.control.isEnabled && !isForOperators ? withoutNames(families) : families,
-    )
-    const ofSecurity = await securityFamilies(wired)
-    const status = this.status()
-    const ofRedis = metricText(redisFamilies(redis?.clients, status.redisDatabases))
-    const keys = this.keyCount()
-    const operations = this.#operations
-    const members = wired.node.group.members().map(({ id }) => id)
-    const ofMember = metricsText({
-      status,
-      keys,
-      operations,
-      members,
-      instruments,
-      calls,
-      probes,
-      memberAt,
-    })
-    return (
-      ofMember +
-      metricText([
-        ...budgetFamilies(status.budget),
-        ...damageFamilies(damageOf(wired)),
-        ...placementFamilies(wired),
-        ...schemaFamilies(wired.catalog, this.schemaReplies),
-        ...ofSecurity,
-      ]) +
-      ofTopics +
-      ofRedis
+    return metricText(
+      await this.#processes.withProcesses(await this.#families(isForOperators), isForOperators),
     )
   }
 
@@ -165,6 +146,56 @@ export class ServerMonitor implements StatusSource {
     } catch (error) {
       if (!isQuorateError(error)) throw error
       return undefined
+    }
+  }
+
+  async #families(isForOperators: boolean): Promise<readonly Family[]> {
+    const { instruments, wired } = this.#parts
+    const { redis, webhooks } = wired.served ?? {}
+    const ofTopics = [
+      ...topicFamilies(await this.#topics.read()),
+      ...webhookFamilies(webhooks?.counts ?? new Map()),
+    ]
+    const ofSecurity = await securityFamilies(wired)
+    const status = this.status()
+    return [
+      ...nodeFamilies({
+        status,
+        keys: this.keyCount(),
+        operations: this.#operations,
+        members: wired.node.group.members().map(({ id }) => id),
+        instruments,
+        calls: this.calls,
+        probes: this.probes,
+        memberAt: (address) => this.#memberAt(address),
+      }),
+      ...budgetFamilies(status.budget),
+      ...damageFamilies(damageOf(wired)),
+      ...placementFamilies(wired),
+      ...schemaFamilies(wired.catalog, this.schemaReplies),
+      ...ofSecurity,
+      ...(wired.access.control.isEnabled && !isForOperators ? withoutNames(ofTopics) : ofTopics),
+      ...redisFamilies(redis?.clients, status.redisDatabases),
+    ]
+  }
+
+  /** The part of the status that a role process has for itself. */
+  #processStatus(): object {
+    const { memberId, group, log, scrub, topics, redis, redisDatabases, loopLagMs, memory, uptimeSeconds } =
+      this.status()
+    const { problems } = group
+    return {
+      id: memberId,
+      pid: process.pid,
+      problems,
+      log,
+      scrub,
+      topics,
+      redis,
+      redisDatabases,
+      loopLagMs,
+      memory,
+      uptimeSeconds,
     }
   }
 

@@ -23,6 +23,8 @@ const checks: Readonly<Record<ProbeType, Readonly<Record<string, Check>>>> = {
     redis_data: (member) => member.checkRedisData?.(),
     // Only a data node runs it. It stays useful for Kafka and Redis clients while its reads of keys fail.
     peers: (member) => member.dataNode?.checkPeers(),
+    // Only a member with role processes runs it.
+    processes: (member) => member.processes?.check(),
   },
 }
 
@@ -76,7 +78,8 @@ export async function runChecks(
   counts: ProbeCounts,
 ): Promise<{ isOk: boolean; text: string }> {
   const condition = member.condition()
-  const names = chosen.filter((name) => name !== 'peers' || member.dataNode !== undefined)
+  const absent = [member.dataNode ? '' : 'peers', member.processes ? '' : 'processes']
+  const names = chosen.filter((name) => !absent.includes(name))
   const failures = await Promise.all(names.map((name) => checks[type][name]?.(member, condition)))
   const lines = names.map((name, at) => {
     const failure = failures[at]
@@ -89,8 +92,8 @@ export async function runChecks(
 const alarmNames = { noSpace: 'NOSPACE', corrupt: 'CORRUPT' } as const satisfies Record<Alarm['kind'], string>
 
 /**
- * Returns why a member is unhealthy, or an empty string if it is healthy. Checks alarms first, then the leader, then a read. With
- * `serializable=true` only alarms count, because the check of /livez always succeeds.
+ * Returns why a member is unhealthy, or an empty string if it is healthy. Checks alarms first, then the leader, then a read, then
+ * the role processes. With `serializable=true` only alarms count, because the check of /livez always succeeds.
  */
 export async function unhealthyReason(member: ProbedMember, query: URLSearchParams): Promise<string> {
   const { alarms, hasLeader } = member.condition()
@@ -101,5 +104,7 @@ export async function unhealthyReason(member: ProbedMember, query: URLSearchPara
   if (query.get('serializable') === 'true') return ''
   if (!hasLeader) return 'RAFT NO LEADER'
   const failure = await member.checkLinearizableRead()
-  return failure === undefined ? '' : `RANGE ERROR:${failure}`
+  if (failure !== undefined) return `RANGE ERROR:${failure}`
+  const problem = excluded.includes('PROCESSES') ? undefined : await member.processes?.check()
+  return problem === undefined ? '' : `PROCESSES ERROR:${problem}`
 }

@@ -18,6 +18,8 @@ import type { ServerStatus } from './status.ts'
 export interface StatusSource {
   status(): ServerStatus
   placement(): Promise<PlacementView>
+  /** Undefined: there are no role processes. */
+  processStatuses?(): Promise<object | undefined>
   /** The text of /metrics. Only operators see all names of topics and groups while there is access control. */
   metrics(isForOperators: boolean): Promise<string>
   readonly health: ProbedMember
@@ -80,8 +82,8 @@ async function respond(
 
 async function statusWithPlacement(source: StatusSource): Promise<object> {
   // It may take a moment, and the status should not be that old.
-  const placement = await source.placement()
-  return { ...source.status(), placement }
+  const [placement, processes] = await Promise.all([source.placement(), source.processStatuses?.()])
+  return { ...source.status(), placement, ...(processes && { processes }) }
 }
 
 async function sendHealth(source: StatusSource, url: URL, response: ServerResponse): Promise<void> {
@@ -121,7 +123,7 @@ function shortVersion(version: string): string {
 }
 
 /** Converts ids to text and maps to objects, for JSON. */
-function plain(value: unknown): unknown {
+export function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return formatId(value)
   if (value instanceof Map) {
     return Object.fromEntries(

@@ -44,6 +44,7 @@ interface DatabasesOptions extends ReplicaConfig, Omit<Cluster, 'ready' | 'stop'
   /** That of the sharded database. */
   readonly clusterServer: RedisServer
   readonly isDataMember: boolean
+  readonly isRoleProcess: boolean
   readonly disk: Disk
   readonly dataDirectory: string
   readonly time: Time

@@ -32,7 +32,7 @@ interface ModeKeeperOptions {
   readonly flag: RedisMode | undefined
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
-  readonly nodes: Pick<NodeTable, 'list' | 'all'>
+  readonly nodes: Pick<NodeTable, 'listMembers' | 'all'>
   readonly rpc: NodeRpc
   readonly isDataMember: boolean
   readonly disk: Disk
@@ -124,7 +124,7 @@ export class ModeKeeper {
   /** Resolves when a node may be added without freezing lists and streams. Error: `cluster-unhealthy`. */
   async beforeGrowth(): Promise<void> {
     const { flag, nodes, replica, time, logger } = this.#options
-    const isAlone = nodes.list().ids.length === 1
+    const isAlone = nodes.listMembers().ids.length === 1
     if (!isAlone || this.isConsistent) return
     const usesQueues = (await (await replica.opening)?.fence.usesQueues()) === true
     if (!convertsBeforeGrowth(this.#record, { flag, isAlone, usesQueues })) return

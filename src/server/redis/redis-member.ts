@@ -56,6 +56,7 @@ interface RedisParts extends Omit<Cluster, 'ready' | 'stop'> {
   readonly disk: Disk
   readonly access: RedisAccess
   readonly isDataMember: boolean
+  readonly isRoleProcess: boolean
   /** The size of a log entry of the consistent databases. */
   readonly partBytesMax: number | undefined
   /** Gets the databases before they start. */

@@ -1,7 +1,7 @@
 import type { Address, Disk, Entropy, Logger, Maybe, Network, NodeBudget, Time } from '../../base/io/index.ts'
 import type { AccessControl, Authenticator, Credentials } from '../../cluster/auth/index.ts'
 import type { SettingChanges } from '../../cluster/controller/index.ts'
-import type { ClusterOptions, NodeRole } from '../../cluster/nodes/index.ts'
+import type { ClusterOptions, NodeRole, ProcessOptions } from '../../cluster/nodes/index.ts'
 import type { ConsistentCore } from '../../etcd/mvcc/index.ts'
 import type { BrokerOptions } from '../../kafka/broker/index.ts'
 import type { BrokerSettings, KafkaServerOptions } from '../../kafka/server/index.ts'
@@ -42,7 +42,8 @@ export interface GroupZeroConfig {
 
 /** The settings of a node that do not depend on its platform. */
 export interface NodeConfig
-  extends Required<Omit<GroupZeroConfig, 'joinDescription' | 'isReachableFromOtherHosts'>> {
+  extends Required<Omit<GroupZeroConfig, 'joinDescription' | 'isReachableFromOtherHosts'>>,
+    ProcessOptions {
   /** A peer URL is not on loopback. A new cluster of one member then waits for members of an earlier one. Default: false. */
   readonly isReachableFromOtherHosts?: boolean
   /** A failure domain, such as a data center. '' if unknown. */
@@ -74,6 +75,10 @@ export interface NodeConfig
   readonly isKafkaRequired: boolean
   /** The address that Kafka clients get for this node. Default: the first that it listens on. */
   readonly advertisedKafka: Address | undefined
+  /** A role process is the broker of this member. This one listens only while it still has partitions. Default: false. */
+  readonly isKafkaTemporary?: boolean
+  /** The listener of that role process. */
+  readonly siblingKafka?: { readonly listening: Address; readonly advertised: Address | undefined }
   /** Default: those of Kafka. */
   readonly kafkaSettings?: BrokerSettings
   /** Networks that webhooks may reach besides public addresses. */

@@ -11,6 +11,7 @@
  * - `group-zero`, `etcd`, `kafka`, `webhooks`: one layer each. `own-broker` connects Kafka clients inside the node.
  * - `local-route`, `pipe-network`: the same for a program that embeds the node, without a socket.
  * - `member-health`, `condition`, `store-quota`: alarms and health.
+ * - `process-health`, `temporary-broker`: what a main process does for its role processes.
  * - `initial-root`: the first user of a cluster, before any client is served.
  * - `auto-compaction`, `token-key`: background work of the leader.
  */
@@ -28,7 +29,8 @@ export { kafkaAccess } from './kafka.ts'
 export type { LocalRoute } from './local-route.ts'
 export type { ProbedMember } from './member-health.ts'
 export { WiredNode } from './node.ts'
-export { isWildcard, memberLogin, type OwnBroker, visitorLogin } from './own-broker.ts'
+export { isWildcard, memberLogin, type OwnBroker, visitorLogin, withShortCut } from './own-broker.ts'
 export { Parts } from './parts.ts'
+export type { OwnProcess } from './process-health.ts'
 export { recordTransactions } from './record-transactions.ts'
 export { type Build, etcdVersion, simulatedBuild, storageVersion } from './version.ts'

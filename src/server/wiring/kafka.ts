@@ -1,8 +1,9 @@
-import type { Address } from '../../base/io/index.ts'
+import type { Address, Listener } from '../../base/io/index.ts'
 import { advertisedAs } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { AclDirectory, planAccessChange } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Cluster } from '../../cluster/nodes/index.ts'
 import type { NodeAccess } from '../../etcd/server/index.ts'
 import type { TopicBroker } from '../../kafka/broker/index.ts'
 import {
@@ -14,6 +15,7 @@ import {
 import type { KafkaAddress, NodeConfig, NodePlatform } from './contract.ts'
 import { type LocalRoute, openLocalRoute } from './local-route.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
+import { afterLastPartition, holdsPartitions } from './temporary-broker.ts'
 
 export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'> {
   readonly addresses: readonly Address[]
@@ -32,7 +34,11 @@ export interface ServedKafka extends Pick<KafkaServer, 'measureShares' | 'stop'>
 export async function serveKafka(
   config: NodeConfig,
   platform: NodePlatform,
-  { broker, access }: { readonly broker: TopicBroker; readonly access: KafkaAccess },
+  {
+    broker,
+    access,
+    cluster,
+  }: { readonly broker: TopicBroker; readonly access: KafkaAccess; readonly cluster: Cluster },
 ): Promise<ServedKafka> {
   const { logger, kafkaNetwork: network, overrides } = platform
   const server = createKafkaServer({
@@ -45,11 +51,13 @@ export async function serveKafka(
     limits: overrides?.kafkaLimits ?? {},
   })
   const addresses: Address[] = []
-  for (const wanted of config.kafkaAddresses) {
+  const listeners: Listener[] = []
+  for (const wanted of config.isKafkaTemporary && !holdsPartitions(cluster) ? [] : config.kafkaAddresses) {
     try {
-      const { address } = await server.listen(wanted, wanted.isLoginRequired)
-      addresses.push(address)
-      logger.log('info', 'serving-kafka', { ...address })
+      const listener = await server.listen(wanted, wanted.isLoginRequired)
+      listeners.push(listener)
+      addresses.push(listener.address)
+      logger.log('info', 'serving-kafka', { ...listener.address })
     } catch (error) {
       if (config.isKafkaRequired || !isQuorateError(error, 'address-in-use')) {
         await server.stop()
@@ -73,6 +81,19 @@ export async function serveKafka(
   }
   const { host, port } = advertisedAs(first, config.advertisedKafka)
   broker.register({ host, port, rack: config.zone || undefined })
+  if (config.isKafkaTemporary) {
+    const stopWaiting = afterLastPartition(cluster, () => {
+      logger.log('info', 'not-serving-kafka', { cause: 'all partitions have moved to the role processes' })
+      addresses.length = 0
+      broker.register(undefined)
+      for (const listener of listeners) void listener.close()
+    })
+    const stop = (): Promise<void> => {
+      stopWaiting()
+      return server.stop()
+    }
+    return { ...served(undefined), own: undefined, stop }
+  }
   // Whether clients need TLS or a login depends on the listener.
   const advertised = { ...config.kafkaAddresses[0], host, port }
   return { ...served(advertised), own: ownBroker(config, network, broker, first) }

@@ -7,6 +7,7 @@ import type { Group } from '../../replication/groups/index.ts'
 import type { Databases } from '../redis/index.ts'
 import { type Condition, canStoreWrites, conditionOf } from './condition.ts'
 import type { CoreHealth } from './core-health.ts'
+import type { ProcessHealth } from './process-health.ts'
 import type { StoreQuota } from './store-quota.ts'
 
 const readTimeoutMs = 2_000
@@ -25,6 +26,8 @@ export interface ProbedMember {
   condition(): Condition
   /** Only on a data node. */
   readonly dataNode?: ProbedDataNode | undefined
+  /** Only on a member with role processes. */
+  readonly processes?: Pick<ProcessHealth, 'check'> | undefined
   /** Fails while a new member replies to Redis clients with `LOADING`, or a replica of consistent databases is behind. */
   checkRedisData?(): string | undefined | Promise<string | undefined>
   /** Reads the local state. */
@@ -45,6 +48,7 @@ export interface MemberHealthOptions {
   readonly core: Pick<ConsistentCore, 'range'>
   readonly time: Time
   readonly quota: StoreQuota
+  readonly processes?: ProcessHealth
   /** On a data node, whose group 0 is private. `isolation` says why it cannot serve Kafka and Redis clients. */
   readonly dataNode?: { readonly core: CoreHealth; isolation(): string | undefined } | undefined
   /** Records the time in which the leader responded. */
@@ -101,6 +105,11 @@ export class MemberHealth implements ProbedMember {
     return dataNode === undefined ? own : { ...own, hasLeader: dataNode.core.hasLeader }
   }
 
+  get processes(): ProbedMember['processes'] {
+    const { processes } = this.#options
+    return processes?.all.length === 0 ? undefined : processes
+  }
+
   /** Whether the cluster refuses writes to keys for lack of space. */
   get isClusterFull(): boolean {
     return !canStoreWrites(this.#options.group.members(), this.alarms.list())
@@ -121,6 +130,14 @@ export class MemberHealth implements ProbedMember {
     return hasClients && databases?.isLoading
       ? 'this new member is copying the Redis data'
       : databases?.checkReplica()
+  }
+
+  /** What a role process tells its main process: the checks of /readyz that are not about keys. */
+  async checkRoleProcess(): Promise<string | undefined> {
+    const { alarms, diskProblem } = this.condition()
+    if (alarms.includes('corrupt')) return 'its data is damaged'
+    if (alarms.includes('noSpace')) return 'the disk is full'
+    return this.dataNode?.checkPeers() ?? diskProblem ?? (await this.checkRedisData())
   }
 
   /** Concurrent calls share one read. */

@@ -5,7 +5,13 @@ import { AccessControl, verifierChanges } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import { CatalogCopy } from '../../cluster/feed/index.ts'
-import { type Cluster, encodeDescription, openCluster, recoverCatalog } from '../../cluster/nodes/index.ts'
+import {
+  type Cluster,
+  encodeDescription,
+  openCluster,
+  processFields,
+  recoverCatalog,
+} from '../../cluster/nodes/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
@@ -26,6 +32,7 @@ import { MemberHealth, type MemberHealthOptions } from './member-health.ts'
 import { migrateTargets } from './migrate-targets.ts'
 import type { Parts } from './parts.ts'
 import { openPlacementControl } from './placement.ts'
+import { ProcessHealth } from './process-health.ts'
 import { recordTransactions } from './record-transactions.ts'
 import { quotaOf, type StoreQuota } from './store-quota.ts'
 import { TokenKeyCreation } from './token-key.ts'
@@ -68,6 +75,7 @@ export class WiredNode implements GroupZero {
   readonly broker: TopicBroker
   readonly quota: StoreQuota
   readonly health: MemberHealth
+  readonly processes: ProcessHealth
   readonly scrubber: Scrubber
   /** Changes keys and appends records to topics: both or neither. The caller has checked the operations. */
   readonly transact: TransactRecords
@@ -92,7 +100,15 @@ export class WiredNode implements GroupZero {
         'data-wrong-cluster',
         `${dataDirectory} belongs to a data node: start it with --roles`,
       )
-    const joinDescription = isDataNode ? encodeDescription({ roles, zone, host, clientUrls }) : undefined
+    // The processes that a new member wants follow later, so that it can join while the cluster cannot have any yet.
+    const description = {
+      roles,
+      zone,
+      host,
+      clientUrls,
+      ...processFields({ roleProcess: config.roleProcess }),
+    }
+    const joinDescription = isDataNode ? encodeDescription(description) : undefined
     const groupZero = await openGroupZero({ ...config, joinDescription }, platform)
     const { node, core } = groupZero
     parts.add(node)
@@ -157,8 +173,18 @@ export class WiredNode implements GroupZero {
       }),
     )
     this.quota = quotaOf(groupZero, config.quotaBytes)
+    const processes = new ProcessHealth({
+      ...this.cluster,
+      self: group.nodeId,
+      wanted: config.processes ?? [],
+      isConnected: (id) => node.unreachableMs(id) === 0,
+      ownProblem: async () =>
+        config.roleProcess === undefined ? undefined : await this.health.checkRoleProcess(),
+    })
+    this.processes = processes
+    this.cluster.nodes.beforeProcesses = () => processes.requireRelease()
     this.health = parts.add(
-      new MemberHealth({ ...common, quota: this.quota, dataNode: dataNodeHealthOf(this) }),
+      new MemberHealth({ ...common, processes, quota: this.quota, dataNode: dataNodeHealthOf(this) }),
     )
     if (!this.isDataMember) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
@@ -204,7 +230,7 @@ export class WiredNode implements GroupZero {
     const { config, platform, node, catalog, cluster, access, broker, health } = this
     const { parts } = this
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
-    const kafka = parts.add(await serveKafka(config, platform, topics))
+    const kafka = parts.add(await serveKafka(config, platform, { ...topics, cluster }))
     const targetRule = migrateTargets(config.webhookNetworks, platform.webhooks?.openEndpoints)
     const environment = { ...platform.redis, targetRule }
     const redis = parts.add(
@@ -216,6 +242,7 @@ export class WiredNode implements GroupZero {
         access: { ...access, writer: this.isDataMember && !this.isDataNode ? undefined : topics.access },
         disk: platform.disk,
         isDataMember: this.isDataMember,
+        isRoleProcess: config.roleProcess !== undefined,
         partBytesMax: platform.overrides?.redisPartBytesMax,
         created: (databases) => {
           this.redis = databases
@@ -244,7 +271,7 @@ export class WiredNode implements GroupZero {
    */
   async beforeGrowth(): Promise<void> {
     if (this.served !== undefined) return await this.served.redis.databases.beforeGrowth()
-    if (this.config.redisAddresses.length > 0 && this.cluster.nodes.list().ids.length === 1)
+    if (this.config.redisAddresses.length > 0 && this.cluster.nodes.listMembers().ids.length === 1)
       throw startingError()
   }
 

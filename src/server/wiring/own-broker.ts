@@ -11,27 +11,44 @@ export interface OwnBroker {
   readonly brokers: readonly Address[]
 }
 
+type LocalListener = NonNullable<NodeConfig['siblingKafka']>
+
 export function ownBroker(
   config: Pick<NodeConfig, 'advertisedKafka'>,
   network: Network,
   broker: TopicBroker,
   listening: Address,
 ): OwnBroker {
-  const loopback = listening.host === '::' ? '::1' : '127.0.0.1'
-  const own = {
-    ...(isWildcard(listening) ? { ...listening, host: loopback } : listening),
-    // The certificate is for clients on other machines, too.
-    certificateHost: config.advertisedKafka?.host ?? listening.host,
+  const listener = { listening, advertised: config.advertisedKafka }
+  return {
+    network: withShortCut(network, listener, () => broker.address),
+    brokers: [localAddressOf(listener)],
   }
-  return { network: withShortCut(network, broker, own), brokers: [own] }
 }
 
-/** The address for clients on other machines may not work on this one, for example in a container. */
-function withShortCut(network: Network, broker: TopicBroker, own: Address): Network {
+function localAddressOf({ listening, advertised }: LocalListener): Address {
+  const loopback = listening.host === '::' ? '::1' : '127.0.0.1'
+  return {
+    ...(isWildcard(listening) ? { ...listening, host: loopback } : listening),
+    // The certificate is for clients on other machines, too.
+    certificateHost: advertised?.host ?? listening.host,
+  }
+}
+
+/**
+ * Connects to a broker of this machine where it listens. The address that it has `registered` for clients on other machines may
+ * not work here, for example in a container.
+ */
+export function withShortCut(
+  network: Network,
+  listener: LocalListener,
+  registered: () => Address | undefined = () => listener.advertised,
+): Network {
+  const own = localAddressOf(listener)
   return {
     listen: (address, onConnection) => network.listen(address, onConnection),
     connect(address, timeoutMs) {
-      const isOwn = [own, broker.address].some(
+      const isOwn = [own, registered()].some(
         (each) => each?.host === address.host && each.port === address.port,
       )
       return network.connect(isOwn ? own : address, timeoutMs)

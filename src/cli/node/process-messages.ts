@@ -1,0 +1,30 @@
+/** What the supervisor of `--processes` and its children tell each other, over Node's IPC channel. */
+import type { NodeId } from '../../base/util/index.ts'
+import type { FlagValues, NodeProcesses } from '../../server/main/index.ts'
+
+/** The command of a child. Its name follows, so that `ps` shows it. */
+export const childCommand = 'supervised-process'
+/** How often each side reports memory. A child's report also shows that it responds. */
+export const reportMs = 250
+
+/** The first message. Flags are no arguments, because they can have secrets, and their file can change before a restart. */
+export interface StartMessage extends Omit<NodeProcesses, 'config'> {
+  readonly kind: 'start'
+  readonly flags: FlagValues
+}
+
+export type ToChild = StartMessage | { readonly kind: 'memory'; readonly otherBytes: number }
+
+/** What the main process knows of its member. It tells nothing while the cluster does not list the member. */
+export interface MemberMessage {
+  readonly kind: 'member'
+  /** The cluster knows the role processes that the member wants, so they can join. */
+  readonly isAdmitting: boolean
+  /** The nodes that were removed from the cluster. */
+  readonly removed: readonly NodeId[]
+}
+
+export type FromChild =
+  | { readonly kind: 'serving'; readonly status: string; readonly hasLeader: boolean }
+  | { readonly kind: 'memory'; readonly bytes: number }
+  | MemberMessage

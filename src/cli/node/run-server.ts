@@ -1,0 +1,54 @@
+import { isIPv6 } from 'node:net'
+import { messageOf } from '../../base/util/index.ts'
+import {
+  type Server,
+  type ServerConfig,
+  type ServerEnvironment,
+  startServer,
+} from '../../server/main/index.ts'
+import { exitCode, exitCodeOf } from '../exit-codes.ts'
+import { onStopRequest } from '../shared/stop-requests.ts'
+import { printMessage } from '../shared/terminal.ts'
+
+const stopTimeoutMs = 8_000
+/** Shorter, because the parent process is gone. A restarted parent may soon start a new node on the same data and ports. */
+const abandonedTimeoutMs = 1_000
+
+/** Resolves when the server serves. This process ends when it is asked to stop, or when the server fails for good. */
+export async function runServer(
+  config: ServerConfig,
+  environment: ServerEnvironment,
+  stopping: () => void = () => undefined,
+): Promise<Server> {
+  let server: Server | undefined
+  let isStopping = false
+  const fail = (error: unknown): void => {
+    const where = config.roleProcess === undefined ? '' : `the process ${config.roleProcess.name}: `
+    printMessage(`quorate: ${where}${messageOf(error)}\n`)
+    process.exit(exitCodeOf(error))
+  }
+  const stop = (timeoutMs: number): void => {
+    setTimeout(() => process.exit(exitCode.failed), timeoutMs).unref()
+    if (isStopping) return
+    isStopping = true
+    stopping()
+    // No client is connected during the start, and the data survives an exit at any time.
+    if (server === undefined) process.exit(exitCode.ok)
+    server.stop().then(() => process.exit(exitCode.ok), fail)
+  }
+  onStopRequest(
+    () => stop(stopTimeoutMs),
+    () => stop(abandonedTimeoutMs),
+  )
+  for (const note of config.notes) environment.logger.log('warn', 'configuration-note', { note })
+  server = await startServer(config, { failed: fail }, environment)
+  return server
+}
+
+/** Scripts wait for these words. */
+export function readyStatusOf({ clientAddresses }: Server): string {
+  const where = clientAddresses.map(
+    ({ host, port, socketPath }) => socketPath ?? `${isIPv6(host) ? `[${host}]` : host}:${port}`,
+  )
+  return `ready to serve client requests on ${where.join(', ')}`
+}

@@ -1,0 +1,110 @@
+import { isQuorateError, type JsonShape, parseShaped, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
+import { mainProcessName } from '../config/index.ts'
+import type { OwnProcess } from '../wiring/index.ts'
+import { type Family, gauge } from './metric-text.ts'
+
+interface ProcessReportsOptions {
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
+  processes(): readonly OwnProcess[]
+  ownFamilies(isForOperators: boolean): Promise<readonly Family[]>
+  /** As plain JSON. */
+  ownStatus(): unknown
+}
+
+const subjects = { metrics: 0, metricsForOperators: 1, status: 2 } as const
+/** Within the ten seconds that Prometheus waits by default. */
+const responseMsMax = 3_000
+
+/** What a role process measures itself. All other metrics are about keys, the cluster or the shared budgets. */
+const ownMetrics =
+  /^(?:process_|os_fd_|etcd_disk_wal_|quorate_(?:wal|loop_lag|node|moved|scrub|unrepaired|incomplete)_)/
+const metricsOfRole = {
+  kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook)_)/,
+  redis: /^(?:redis_|quorate_redis_)/,
+}
+const mainIsUp = { labels: { process: mainProcessName }, value: 1 }
+const familiesShape: JsonShape = {
+  families: [{ name: 'string', help: 'string', type: 'string', samples: [{ labels: {}, value: 'string' }] }],
+}
+
+/**
+ * The metrics and the status of a member's role processes, which its main process serves with its own.
+ *
+ *   request   u8 version = 1 | u8 kind = 46 | u8 subject
+ *   response  JSON. The values of samples are strings, because JSON has no infinity.
+ */
+export class ProcessReports {
+  readonly #options: ProcessReportsOptions
+
+  constructor(options: ProcessReportsOptions) {
+    this.#options = options
+    options.rpc.handle(rpcKinds.processReport, async (request) => {
+      const subject = request[rpcHeaderBytes]
+      if (subject === subjects.status) return utf8Encode(JSON.stringify(options.ownStatus()))
+      const families = await options.ownFamilies(subject === subjects.metricsForOperators)
+      const text = JSON.stringify({ families }, (_, value) =>
+        typeof value === 'number' ? String(value) : value,
+      )
+      return utf8Encode(text)
+    })
+  }
+
+  /** Adds the samples of the role processes, with the label `process`. Those of the main process stay as they are. */
+  async withProcesses(own: readonly Family[], isForOperators: boolean): Promise<readonly Family[]> {
+    const responses = await this.#askAll(isForOperators ? subjects.metricsForOperators : subjects.metrics)
+    const merged = new Map(own.map((family) => [family.name, family]))
+    for (const { name: process, text } of responses) {
+      for (const family of text === undefined ? [] : decodeFamilies(text, process)) {
+        const samples = [...(merged.get(family.name)?.samples ?? []), ...family.samples]
+        merged.set(family.name, { ...family, samples })
+      }
+    }
+    const up = responses.map(({ name, text }) => ({
+      labels: { process: name },
+      value: Number(text !== undefined),
+    }))
+    return [
+      ...merged.values(),
+      gauge('quorate_process_up', 'Whether a process of this node responds.', [mainIsUp, ...up]),
+    ]
+  }
+
+  /** By name, with null for a process that does not respond. Undefined: there are no role processes. */
+  async statuses(): Promise<Readonly<Record<string, unknown>> | undefined> {
+    const responses = await this.#askAll(subjects.status)
+    if (responses.length === 0) return undefined
+    return Object.fromEntries(responses.map(({ name, text }) => [name, JSON.parse(text ?? 'null')]))
+  }
+
+  #askAll(subject: number): Promise<{ readonly name: string; readonly text: string | undefined }[]> {
+    const { rpc, processes } = this.#options
+    const request = requestOf(rpcKinds.processReport, Uint8Array.of(subject))
+    const ask = async ({ id }: OwnProcess): Promise<string | undefined> => {
+      if (id === undefined) return undefined
+      try {
+        return utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax, isSentOnce: true }))
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        return undefined
+      }
+    }
+    return Promise.all(processes().map(async (process) => ({ name: process.name, text: await ask(process) })))
+  }
+}
+
+/** The families that are the process's own, with its label. Error `frame-malformed`. */
+function decodeFamilies(text: string, process: string): Family[] {
+  const { families } = parseShaped<{ families: readonly Family[] }>(text, familiesShape, 'metrics')
+  const ofRole = process.startsWith('kafka') ? metricsOfRole.kafka : metricsOfRole.redis
+  return families
+    .filter(({ name }) => ownMetrics.test(name) || ofRole.test(name))
+    .map((family) => ({
+      ...family,
+      samples: family.samples.map((sample) => ({
+        ...sample,
+        labels: { ...sample.labels, process },
+        value: Number(sample.value),
+      })),
+    }))
+}

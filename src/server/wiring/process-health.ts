@@ -1,0 +1,110 @@
+import {
+  emptyBytes,
+  isQuorateError,
+  type NodeId,
+  QuorateError,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import type { NodeTable } from '../../cluster/nodes/index.ts'
+import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+
+interface ProcessHealthOptions {
+  readonly self: NodeId
+  /** The names of the role processes that this member wants. */
+  readonly wanted: readonly string[]
+  readonly nodes: Pick<NodeTable, 'all'>
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
+  isConnected(id: NodeId): boolean
+  /** Why this node cannot serve its clients, if it is a role process. */
+  ownProblem(): Promise<string | undefined>
+}
+
+export interface OwnProcess {
+  readonly name: string
+  /** Undefined until it has joined. */
+  readonly id: NodeId | undefined
+}
+
+/** The check of a replica takes up to two seconds, and a script can delay its start. */
+const responseMsMax = 3_000
+const request = requestOf(rpcKinds.processHealth, emptyBytes)
+
+/** How the role processes of this member are. The request of the RPC is empty, and its response is a problem or empty. */
+export class ProcessHealth {
+  readonly #options: ProcessHealthOptions
+  #pending: Promise<string | undefined> | undefined
+
+  constructor(options: ProcessHealthOptions) {
+    this.#options = options
+    options.rpc.handle(rpcKinds.processHealth, async () => utf8Encode((await options.ownProblem()) ?? ''))
+  }
+
+  /** The wanted ones, and then the retired ones, which may still hold the only copy of a group. */
+  get all(): readonly OwnProcess[] {
+    const { self, wanted, nodes } = this.#options
+    const listed = new Map(
+      nodes.all().flatMap(({ id, partOf, process = '' }) => (partOf === self ? [[process, id]] : [])),
+    )
+    return [...new Set([...wanted, ...listed.keys()])].map((name) => ({ name, id: listed.get(name) }))
+  }
+
+  /** What this process knows without asking. */
+  get problems(): readonly string[] {
+    return this.all.flatMap(({ name, id }) => {
+      if (id === undefined) return [notJoined(name)]
+      return this.#options.isConnected(id) ? [] : [notRunning(name)]
+    })
+  }
+
+  /** Asks each of them. Undefined: all serve. Concurrent calls share the RPCs. */
+  check(): Promise<string | undefined> {
+    this.#pending ??= this.#askAll().finally(() => {
+      this.#pending = undefined
+    })
+    return this.#pending
+  }
+
+  /** Only a build with role processes has the RPC. Error `cluster-version-too-low`: a node outside the core has not shown it. */
+  async requireRelease(): Promise<void> {
+    const { nodes, rpc } = this.#options
+    const asked = nodes.all().filter(({ role }) => role === 'data')
+    const missing = await Promise.all(
+      asked.map(({ id, name }) =>
+        rpc.call(id, request, { timeoutMs: responseMsMax }).then(
+          () => [],
+          (error: unknown) => (isQuorateError(error) ? [name] : Promise.reject(error)),
+        ),
+      ),
+    )
+    const names = missing.flat().join(', ')
+    if (names !== '')
+      throw new QuorateError('cluster-version-too-low', `these members must first run this release: ${names}`)
+  }
+
+  async #askAll(): Promise<string | undefined> {
+    const problems = await Promise.all(this.all.map((process) => this.#ask(process)))
+    return problems.filter((problem) => problem !== undefined).join('; ') || undefined
+  }
+
+  async #ask({ name, id }: OwnProcess): Promise<string | undefined> {
+    const { rpc, isConnected } = this.#options
+    if (id === undefined) return notJoined(name)
+    if (!isConnected(id)) return notRunning(name)
+    try {
+      const problem = utf8Decode(await rpc.call(id, request, { timeoutMs: responseMsMax, isSentOnce: true }))
+      return problem ? `the process ${name}: ${problem}` : undefined
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return `the process ${name} does not respond`
+    }
+  }
+}
+
+function notJoined(name: string): string {
+  return `the process ${name} has not joined the cluster yet`
+}
+
+function notRunning(name: string): string {
+  return `the process ${name} does not run`
+}
