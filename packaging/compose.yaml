@@ -9,11 +9,13 @@ x-member: &member
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  mem_limit: 1g
+  mem_limit: 2g
   env_file: quorate.env
 
 x-cluster: &cluster
   QUORATE_INITIAL_CLUSTER: n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
+  # With auto, a large machine could get further Kafka processes, whose ports are not published here.
+  QUORATE_PROCESSES: kafka=1,redis=1
 
 services:
   n1:

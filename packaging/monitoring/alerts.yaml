@@ -21,6 +21,15 @@ groups:
           description: >-
             Check that the nodes run, that Prometheus reaches their --listen-metrics-urls, and that the name of the job contains
             "quorate".
+      - alert: QuorateProcessDown
+        expr: quorate_process_up == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The process {{ $labels.process }} of {{ $labels.instance }} does not respond."
+          description: >-
+            The node restarts it by itself. Its log has the cause of each end, and the remedy: docs/operate/processes.md. Restart
+            no other node meanwhile.
       - alert: QuorateMemberLost
         expr: count by (job, member) (quorate_member_state{state=~"failed|left"}) > 0
         for: 5m

@@ -35,6 +35,11 @@ spec:
               value: rediss://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
             # Older versions of keys are deleted. Without this, their history grows until the disk is full.
             - { name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h }
+            # Kafka and Redis get processes of their own, which need further ports: see docs/operate/processes.md.
+            - { name: QUORATE_PROCESSES, value: auto }
+          resources: # 512 MiB and the memory for key names and Redis data
+            requests: { cpu: 500m, memory: 1Gi }
+            limits: { memory: 2Gi }
           volumeMounts:
             - { name: tls, mountPath: /etc/quorate/tls, readOnly: true }
             - { name: root, mountPath: /etc/quorate/root, readOnly: true }

@@ -18,6 +18,7 @@ const host = '127.0.0.1'
 
 /** For each alert that the cluster below does not raise: series, a sample each minute, for which it fires after two hours. */
 const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  ProcessDown: { 'quorate_process_up process="kafka-1"': '0+0' },
   ShortOfCpu: { quorate_loop_lag_seconds_max: '0.5+0' },
   ShortOfMemory: { quorate_memory_budget_used_ratio: '0.7+0', redis_evicted_keys_total: '5+0' },
   ShortOfFiles: { process_open_fds: '900+0', process_max_fds: '1000+0' },
