@@ -104,7 +104,8 @@ function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments)
     ...etcdSuites(plan),
     ...kafkaSuites(plan),
     ...redisSuites(plan),
-    mixedSuite(plan),
+    mixedSuite(plan, false),
+    mixedSuite(plan, true),
     splitSuite(plan),
   ]
   const names = (word: string, id: string): boolean => `${id}-`.startsWith(`${word}-`)
@@ -135,7 +136,7 @@ async function findPeers(
   options: Arguments,
 ): Promise<Record<string, string>> {
   const needs = (peer: string): boolean =>
-    ids.some((id) => [peer, 'mixed', 'beside'].some((word) => id.startsWith(word)))
+    ids.some((id) => [peer, 'mixed', 'beside', 'processes'].some((word) => id.startsWith(word)))
   const versionAt = (program: string): string => {
     try {
       return run(program, ['--version'])

@@ -20,6 +20,7 @@ import {
   serversOf,
   startRedis,
   startWholeNode,
+  supervisedPids,
   type WholeNode,
 } from './servers.ts'
 import type { Plan, Servers, Suite } from './suite.ts'
@@ -34,11 +35,20 @@ const memorySampleMs = 200
 const startDeadlineMs = 60_000
 const sets = { command: 'set', clients: 64, pipeline: 1 }
 
-export function mixedSuite(plan: Plan): Suite<Running> {
+/** With `hasProcesses`, Quorate runs with `--processes auto`. */
+export function mixedSuite(plan: Plan, hasProcesses: boolean): Suite<Running> {
+  const suite = suiteOf(plan, hasProcesses)
+  if (!hasProcesses) return suite
+  const works = suite.works.map((work) => ({ ...work, id: `processes-${work.id}` }))
+  return { ...suite, heading: 'The same, and Quorate with --processes auto', works }
+}
+
+function suiteOf(plan: Plan, hasProcesses: boolean): Suite<Running> {
   const keys = plan.data(100_000)
   return {
     heading: 'etcd, Kafka and Redis side by side, all synced',
-    start: (side) => (side === 'peer' ? startPeers(plan.commands.etcd) : startQuorate(plan.commands.quorate)),
+    start: (side) =>
+      side === 'peer' ? startPeers(plan.commands.etcd) : startQuorate(plan.commands.quorate, hasProcesses),
     works: [
       {
         id: 'mixed',
@@ -142,13 +152,14 @@ async function rateOf(read: () => Promise<number>, ms: number): Promise<number> 
   return (((await read()) - first) * 1_000) / (performance.now() - startMs)
 }
 
-async function startQuorate(command: string): Promise<Running> {
-  const node = await startWholeNode(command)
-  const pid = node.cluster.node(0).servingPid()
+async function startQuorate(command: string, hasProcesses: boolean): Promise<Running> {
+  const node = await startWholeNode(command, hasProcesses)
+  const first = node.cluster.node(0)
+  const pids = hasProcesses ? supervisedPids(first) : [first.servingPid()]
   return {
     ...node,
-    ...serversOf(node.cluster.nodes, () => node.cluster.stop()),
-    residentBytes: () => residentBytes(pid),
+    ...serversOf(node.cluster.nodes, () => node.cluster.stop(), pids),
+    residentBytes: () => pids.reduce((sum, pid) => sum + residentBytes(pid), 0),
   }
 }
 

@@ -7,10 +7,10 @@ import {
   nodeOfCommand,
   ProcessCluster,
   type ProcessNode,
-  startCluster,
+  planServers,
 } from '../../test/processes/harness.ts'
-import { freePorts } from '../../test/support/ports.ts'
-import { processorMs } from '../../test/support/processes.ts'
+import { freePorts, freeStep } from '../../test/support/ports.ts'
+import { parentOf, processorMs, processTree } from '../../test/support/processes.ts'
 import { type RedisPlace, withRedis } from '../../test/support/redis-client.ts'
 import { syncAlways, untilPong } from '../redis-parts.ts'
 import { untilIdle } from '../rounds.ts'
@@ -18,9 +18,14 @@ import type { Servers } from './suite.ts'
 
 const host = '127.0.0.1'
 const settleStepMs = 100
+/** `auto` gives at most four Kafka processes. */
+const processNumberMax = 7
 
-export function serversOf(nodes: readonly ProcessNode[], stop: () => Promise<void>): Servers {
-  const pids = nodes.map((node) => node.servingPid())
+export function serversOf(
+  nodes: readonly ProcessNode[],
+  stop: () => Promise<void>,
+  pids: readonly number[] = nodes.map((node) => node.servingPid()),
+): Servers {
   const usedMs = (): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0)
   return { settle: () => untilIdle(usedMs, pids.length, settleStepMs), stop }
 }
@@ -33,7 +38,7 @@ export interface WholeNode {
 }
 
 /** One node of Quorate with all three protocols, and Redis in the consistent mode. */
-export async function startWholeNode(command: string): Promise<WholeNode> {
+export async function startWholeNode(command: string, hasProcesses = false): Promise<WholeNode> {
   const [kafkaPort = 0, redisPort = 0] = await freePorts(2)
   const bootstrap = `${host}:${kafkaPort}`
   const extraFlags = [
@@ -41,12 +46,31 @@ export async function startWholeNode(command: string): Promise<WholeNode> {
     `--listen-redis-urls=redis://${host}:${redisPort}`,
     '--redis-mode=consistent',
   ]
-  const cluster = await startCluster(command, { label: 'bench-whole', size: 1, extraFlags })
+  const cluster = await planServers(command, { label: 'bench-whole', size: 1, extraFlags })
+  const node = cluster.node(0)
+  if (hasProcesses) {
+    const step = await freeStep([node.peerPort, kafkaPort], processNumberMax)
+    node.flags = [...node.flags, '--processes=auto', `--process-port-step=${step}`]
+  }
   const redis = { host, redisPort }
-  await orStop(cluster, () =>
-    eventually('write to Redis', () => withRedis(redis, (client) => client.must('DEL none'))),
-  )
+  await orStop(cluster, async () => {
+    await cluster.start()
+    await eventually('write to Redis', () => withRedis(redis, (client) => client.must('DEL none')))
+    if (hasProcesses) await eventually('Redis data in its process', () => hasRedisMoved(node))
+  })
   return { cluster, bootstrap, redis }
+}
+
+/** All processes of a node with `--processes`: the supervisor and its children. */
+export function supervisedPids(node: ProcessNode): number[] {
+  return processTree(parentOf(node.servingPid()) ?? node.pid)
+}
+
+async function hasRedisMoved(node: ProcessNode): Promise<true | undefined> {
+  const { text } = await node.http('/metrics', node.clientPort)
+  return (
+    (/^quorate_node_replicas 0$/m.test(text) && /^quorate_redis_is_leader\{.*\} 1$/m.test(text)) || undefined
+  )
 }
 
 /** The first node is the primary. All sync each write, but the primary does not wait for its replicas. */
