@@ -11,6 +11,8 @@ interface OwnRecordOptions {
 }
 
 const retryMs = 1_000
+/** The members of a new cluster need a moment to publish their versions. */
+const quietAttempts = 5
 
 /** Keeps the record of this node in the catalog true: a node can restart with other flags. */
 export class OwnRecord {
@@ -34,12 +36,13 @@ export class OwnRecord {
   async #run(): Promise<void> {
     const { time, logger, isPublished, publish } = this.#options
     this.#isRunning = true
-    while (!this.#isStopped && !isPublished()) {
+    for (let attempt = 1; !this.#isStopped && !isPublished(); attempt++) {
       try {
         await publish()
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        const level = isQuorateError(error, 'handshake-refused', 'cluster-version-too-low') ? 'warn' : 'debug'
+        const isStuck = error.code === 'cluster-version-too-low' && attempt > quietAttempts
+        const level = error.code === 'handshake-refused' || isStuck ? 'warn' : 'debug'
         logger.log(level, 'node-not-published', { cause: error.message })
       }
       if (!this.#isStopped && !isPublished()) await sleep(time, retryMs)
