@@ -116,6 +116,11 @@ test('three processes are one node, survive each other, and end with their super
   assert.match((await node.http('/health')).text, /PROCESSES ERROR:the process kafka-1 does not/)
   assert.match((await node.http('/metrics')).text, /^quorate_process_up\{process="kafka-1"\} 0$/m)
   await client.put('key', 'value')
+  await eventually(
+    'its problem in the status',
+    async () => /kafka-1 is not up/.test(await runCommand(first, 'status')) || undefined,
+    deadlineMs,
+  )
   process.kill(present(kafka, 'it listens'), 'SIGKILL')
   await client.topic('orders').publish('3 pears')
   process.kill(present(main, 'it listens'), 'SIGKILL')

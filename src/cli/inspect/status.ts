@@ -32,7 +32,17 @@ export async function runStatus(args: KeyArguments): Promise<void> {
   const ofMembers = await Promise.all(members.map((member) => reportOf(args, member, nodes)))
   const ofOthers = nodes.flatMap((told): Report[] => {
     const { id, joined, isUp } = told
-    return joined ? [{ id, name: joined.name, role: 'data', told, problems: isUp ? [] : ['is down'] }] : []
+    return joined
+      ? [
+          {
+            id,
+            name: joined.name,
+            role: 'data',
+            told,
+            problems: isUp ? processProblemsOf(told) : ['is down'],
+          },
+        ]
+      : []
   })
   const reports = [...ofMembers.toSorted(byName), ...ofOthers.toSorted(byName)]
   if (args.isJson) for (const report of reports) printJson(jsonOf(report))
@@ -81,13 +91,18 @@ async function reportOf(
     client = connectMember(args, { address })
     const status = decodeStatusResponse(await client.call('/etcdserverpb.Maintenance/Status', emptyBytes))
     const role = known.role ?? (status.leader === id ? 'leader' : 'follower')
-    return { ...known, role, status, told: ownOf(await nodesOf(client)), problems: status.errors }
+    const told = ownOf(await nodesOf(client))
+    return { ...known, role, status, told, problems: [...status.errors, ...processProblemsOf(told)] }
   } catch (error) {
     if (!isQuorateError(error)) throw error
     return { ...known, problems: [error.message] }
   } finally {
     client?.close()
   }
+}
+
+function processProblemsOf(told: NodeAddresses | undefined): string[] {
+  return told?.processesDown.map((name) => `the process ${name} is not up`) ?? []
 }
 
 /** `version` is that of etcd's API. */

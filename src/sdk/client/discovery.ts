@@ -20,6 +20,8 @@ export interface NodeAddresses {
   readonly commit: string | undefined
   readonly kafka: ServedAddress | undefined
   readonly redis: ServedAddress | undefined
+  /** The names of its role processes that gossip does not call alive. */
+  readonly processesDown: readonly string[]
   /** Only for a node that has joined. MemberList has these of the others. */
   readonly joined: { readonly name: string; readonly clientUrls: readonly string[] } | undefined
 }
@@ -79,6 +81,7 @@ export function nodeAddressesOf({ header, members }: MembersViewResponse): NodeA
         commit: told.get('commit'),
         kafka: addressOf(told.get('kafka')),
         redis: addressOf(told.get('redis')),
+        processesDown: told.get('processes')?.match(/[\w-]+(?==(?!alive))/g) ?? [],
         joined: name === undefined ? undefined : { name, clientUrls: told.get('clients')?.split(',') ?? [] },
       }
     })
