@@ -171,6 +171,7 @@ stage_simulation() {
   npm run simulate -- --brief --seeds 200 --from "$seed"
   npm run simulate -- --brief --seeds 100 --from $((seed + 200)) --options '{"dataNodes":3}'
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
+  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/processes/processes.test.ts
 }
 
 stage_groups() { npm run bench -- groups; }
