@@ -21,10 +21,10 @@ async function reasonsOf(driver: TestDriver): Promise<unknown[]> {
 }
 
 /** Counts by key in windows of a minute. */
-function counting(options?: typeof deadLetters, partitions = 1): TestDriver {
+function counting(options?: typeof deadLetters, partitions = 1, closeByClock = false): TestDriver {
   const shop = program('shop', options)
   shop
-    .stream('in', { delayMs: 1_000 })
+    .stream('in', { delayMs: 1_000, closeByClock })
     .groupBy()
     .window({ sizeMs: 60_000 })
     .count()
@@ -101,8 +101,8 @@ test('a window closes at its watermark, and later records for it go to the late 
   assert.deepEqual(await driver.read('shop.late'), [{ key: 'k', value: 1, timeMs: nowMs, headers }])
 })
 
-test('a silent partition holds windows only until it is idle, and the last window closes by the clock', async () => {
-  const driver = counting(undefined, 2)
+test('a silent partition holds windows only until it is idle, and closeByClock closes the last window', async () => {
+  const driver = counting(undefined, 2, true)
   const publish = (timeMs: number): Promise<void> =>
     driver.publish('in', 0, { key: 'k', partition: 0, timeMs })
   await publish(0)
@@ -127,7 +127,7 @@ test('old data that is loaded into an idle program is not late because one parti
 
 test('an idle input with an open window is not left out beyond that window', async () => {
   const shop = program('shop')
-  const counts = shop.stream('quiet').groupBy().window({ sizeMs: 60_000 }).count()
+  const counts = shop.stream('quiet', { closeByClock: true }).groupBy().window({ sizeMs: 60_000 }).count()
   const busy = shop.stream('busy', { idleMs: Number.POSITIVE_INFINITY })
   const all = counts.merge(busy).groupBy().window({ sizeMs: 60_000 }).count()
   all.map(({ startMs, value }) => [startMs, value]).to('out')

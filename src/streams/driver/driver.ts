@@ -40,7 +40,7 @@ export interface TestDriver {
   readonly nowMs: number
   /** Encodes the value in the format of the source. Undefined is a tombstone, and bytes stay as they are. */
   publish(topic: string, value: unknown, options?: RecordOptions): Promise<void>
-  /** Moves the clock: partitions become idle, their watermarks follow, and timers of the clock fire, each at its time. */
+  /** Moves the clock: partitions become idle, and timers of the clock fire, each at its time. */
   advance(durationMs: number): Promise<void>
   /** Ends the input, which closes all windows and fires all timers of event time. */
   end(): Promise<void>

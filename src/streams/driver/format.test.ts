@@ -14,19 +14,28 @@ function jobOf(): MemoryJob {
   return new MemoryJob(planOf(shop), () => 1, false, 1_000)
 }
 
+/** The shuffle records and the state of the stages with these names. Default: of all. */
+function shown(job: MemoryJob, names?: readonly string[]): string {
+  const lines = job.slots
+    .filter(({ stage }) => names?.includes(stage.name) ?? true)
+    .flatMap(({ stage, store }) => [
+      `# ${stage.name}`,
+      ...(stage.kind === 'source' ? [] : job.recordsOf(stage.topic)).map(
+        ({ value }) => value && utf8Decode(value),
+      ),
+      ...store.entries
+        .toArray()
+        .map(({ key, value }) => `${utf8Decode(key)} = ${value && utf8Decode(value)}`),
+    ])
+  return lines.join('\n').replaceAll('\t', '|')
+}
+
 test('shuffle records and state have the documented format', async () => {
   const job = jobOf()
   for (const timestamp of [16, 18]) job.append({ topic: 'in', key: utf8Encode('k'), value: '7', timestamp })
   await job.settle()
-  const shown = job.slots.flatMap(({ stage, store }) => [
-    `# ${stage.name}`,
-    ...(stage.kind === 'source' ? [] : job.recordsOf(stage.topic)).map(
-      ({ value }) => value && utf8Decode(value),
-    ),
-    ...store.entries.toArray().map(({ key, value }) => `${utf8Decode(key)} = ${value && utf8Decode(value)}`),
-  ])
   assert.equal(
-    shown.join('\n').replaceAll('\t', '|'),
+    shown(job),
     String.raw`# from-in
 p = [1,[0,17,17,17],[18,1000,false]]
 # count-1
@@ -56,10 +65,44 @@ rk = 18|7|0
 1|18|"k"|7
 e00000000000120000000000000000000000000001 = 0|18|"k"|7
 e00000000000120100000000000010000000000002 = 1|18|"k"|7
-e0000000000019100000000000000k = 0
-j00000000000000k = u7
-p = [1,[],[17,3,["17\t\t","17\t\t"]]]
-q0k = 0|1`,
+j00000000000000k = u|16|16|7
+p = [2,[],[17,3,["17\t\t","17\t\t"]]]
+q0k = 0|1|0|16
+t0000000000019100000000000000k = 0
+u000000000001000000000000000k = 0`,
+  )
+})
+
+test('only a record behind the watermark or without a key needs version 2', async () => {
+  const shop = program('shop')
+  const options = { delayMs: 1 }
+  shop.stream('in', options).groupBy().leftJoin(shop.table('rows', options), String)
+  const job = new MemoryJob(planOf(shop), () => 1, false, 1_000)
+  const key = utf8Encode('k')
+  job.append({ topic: 'rows', key, value: '1', timestamp: 5 })
+  job.append({ topic: 'in', key, value: '7', timestamp: 16 })
+  await job.settle()
+  job.append({ topic: 'in', key, value: '8', timestamp: 12 })
+  job.append({ topic: 'in', value: '9', timestamp: 16 })
+  await job.settle()
+  assert.equal(
+    shown(job, ['rows', 'join-1']),
+    String.raw`# rows
+1|0|4||
+0|5|"k"|1
+e00000000000050000000000000000000000000000 = 0|5|"k"|1
+o0000000000000k = 5
+p = [1,[4],[4,1,["4\t\t"]]]
+# join-1
+1|0|15||
+1|16|"k"|7
+1|1|4||
+2|0
+1|12/15|"k"|8
+1|16|null|9
+e000000000000f0100000000000000000000000001 = 1|12/15|"k"|8
+e00000000000100100000000000000000000000000 = 1|16|"k"|7
+p = [2,[],[4,2,["15\t\t","4\t\t"]]]`,
   )
 })
 
@@ -68,7 +111,8 @@ test('a shuffle record of another writer or a newer version is refused', async (
     hello: 'data-damaged',
     '1\t1': 'data-damaged',
     '1\t0\nx': 'data-damaged',
-    '2\t0': 'format-unsupported',
+    '1\t0\n0\t1/2\t"k"\t7': 'data-damaged',
+    '3\t0': 'format-unsupported',
   }
   for (const [value, code] of Object.entries(codes)) {
     const job = jobOf()

@@ -4,11 +4,12 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { SeededRandom, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import { type Program, planOf, program, type Stream } from '../program/index.ts'
+import { planOf, program, type Stream, type Table } from '../program/index.ts'
 import { MemoryJob } from './memory-job.ts'
 
 const delayMs = 20
 const idleMs = 5_000
+const withinMs = 12
 const startMs = 1_000_000
 
 interface Event {
@@ -33,20 +34,35 @@ interface Input {
   readonly prices: Change[][]
 }
 
+/** With the watermark that its partition had before it, and its place in the order of time. */
+type Placed<Item> = Item & { readonly watermarkMs: number; readonly positionMs: number }
+
+/** What the operators get: the good events in the order of their positions, and the partitions of the table. */
+interface Seen {
+  readonly left: Placed<Event>[]
+  readonly right: Placed<Event>[]
+  readonly prices: Placed<Change>[][]
+}
+
+/** A stream ends by the clock, or it falls silent and is then ended. */
+type Mode = 'clock' | 'silence' | 'batch'
 type Output = Record<string, unknown[]>
+
+interface Others {
+  right(): Stream<Event>
+  prices(): Table<number>
+}
 
 interface Case {
   /** Streams go to the topics `out` and `late`, a table to `table`. */
-  build(left: Stream<Event>, shop: Program): void
-  expect(input: Input): Output
+  build(left: Stream<Event>, others: Others): void
+  expect(seen: Seen): Output
   readonly isBatchOnly?: boolean
 }
 
-const source = { time: (event: Event) => event.timeMs, delayMs, idleMs }
 const byKey = (event: Event): string => event.key
 const sumOf = (events: readonly Event[]): number => events.reduce((sum, { amount }) => sum + amount, 0)
 const idsOf = (events: readonly Event[]): number[] => events.map(({ id }) => id)
-const rightOf = (shop: Program): Stream<Event> => shop.stream<Event>('right', source).filter(healthy)
 const lateTo = ({ late }: { late(): Stream<Event> }): void =>
   late()
     .map(({ id }) => id)
@@ -57,21 +73,23 @@ function healthy(event: Event): true {
   return true
 }
 
-/** The good events in the order of time, each with the watermark that its partition had before it. */
-function read(...topics: Event[][][]): (Event & { watermarkMs: number })[] {
-  const events = topics.flat().flatMap((partition) => {
-    const good = partition.filter(({ isPoison }) => !isPoison)
-    return good.map((event, i) => ({
-      ...event,
-      watermarkMs: Math.max(...good.slice(0, i).map(({ timeMs }) => timeMs)) - delayMs,
-    }))
-  })
-  return events.sort((a, b) => a.timeMs - b.timeMs)
+function seenOf({ left, right, prices }: Input, mode: Mode): Seen {
+  const placed = <Item extends { timeMs: number }>(partition: Item[]): Placed<Item>[] =>
+    partition.map((item, i) => {
+      const before = mode === 'batch' ? [] : partition.slice(0, i)
+      const watermarkMs = Math.max(...before.map(({ timeMs }) => timeMs)) - delayMs
+      return { ...item, watermarkMs, positionMs: Math.max(item.timeMs, watermarkMs) }
+    })
+  const read = (topic: Event[][]): Placed<Event>[] =>
+    topic
+      .flatMap((partition) => placed(partition.filter(({ isPoison }) => !isPoison)))
+      .sort((a, b) => a.positionMs - b.positionMs)
+  return { left: read(left), right: read(right), prices: prices.map(placed) }
 }
 
-function onTime(...topics: Event[][][]): { events: Event[]; late: number[] } {
-  const all = read(...topics)
-  const events = all.filter(({ timeMs, watermarkMs }) => timeMs >= watermarkMs)
+/** Separates the events that are more than `slackMs` behind their watermark. */
+function onTime(all: Placed<Event>[], slackMs = 0): { events: Placed<Event>[]; late: number[] } {
+  const events = all.filter(({ timeMs, watermarkMs }) => timeMs + slackMs >= watermarkMs)
   return { events, late: idsOf(all.filter((event) => !events.includes(event))) }
 }
 
@@ -79,13 +97,13 @@ function groups<Item>(items: readonly Item[], keyOf: (item: Item) => string): [s
   return [...Map.groupBy(items, keyOf)]
 }
 
-function windowsOf(all: ReturnType<typeof read>, sizeMs: number, stepMs: number, offsetMs = 0) {
-  const startsOf = ({ timeMs }: Event): number[] =>
-    Array.from({ length: sizeMs }, (_, i) => timeMs - i).filter((ms) => (ms - offsetMs) % stepMs === 0)
-  const late = all.filter((event) => startsOf(event).some((ms) => ms + sizeMs <= event.watermarkMs))
-  const members = all
-    .filter((event) => !late.includes(event))
-    .flatMap((event) => startsOf(event).map((ms) => ({ ms, event })))
+function windowsOf(all: Placed<Event>[], sizeMs: number, stepMs: number, offsetMs = 0) {
+  const openStartsOf = ({ timeMs, watermarkMs }: Placed<Event>): number[] =>
+    Array.from({ length: sizeMs }, (_, i) => timeMs - i).filter(
+      (ms) => (ms - offsetMs) % stepMs === 0 && ms + sizeMs > watermarkMs,
+    )
+  const late = all.filter((event) => openStartsOf(event).length === 0)
+  const members = all.flatMap((event) => openStartsOf(event).map((ms) => ({ ms, event })))
   const out = groups(members, ({ ms, event }) => `${ms} ${event.key}`).map(([, own]) => {
     const { ms, event } = own[0] ?? assert.fail()
     return { key: event.key, startMs: ms, endMs: ms + sizeMs, value: sumOf(own.map((each) => each.event)) }
@@ -94,29 +112,47 @@ function windowsOf(all: ReturnType<typeof read>, sizeMs: number, stepMs: number,
 }
 
 /** The price of a key at a time. Within a partition the order counts, and between partitions the time. */
-function priceAt({ prices }: Input, key: string, timeMs: number): number | undefined {
+function priceAt({ prices }: Seen, key: string, timeMs: number): number | undefined {
   const changes = prices.flatMap((partition) =>
-    partition.map((change, i) => ({
-      ...change,
-      timeMs: Math.max(...partition.slice(0, i + 1).map((each) => each.timeMs)),
-    })),
+    partition
+      .filter((change) => change.key === key)
+      .map(({ amount }, i, own) => ({
+        amount,
+        timeMs: Math.max(...own.slice(0, i + 1).map(({ positionMs }) => positionMs)),
+      })),
   )
-  const known = changes.filter((change) => change.key === key && change.timeMs <= timeMs)
+  const known = changes.filter((change) => change.timeMs <= timeMs)
   return known.sort((a, b) => a.timeMs - b.timeMs).at(-1)?.amount
+}
+
+/** A record is alone if no partner has come by the time that the watermark is `withinMs` beyond it. */
+function joinOf(seen: Seen) {
+  const [left, right] = [onTime(seen.left, withinMs), onTime(seen.right, withinMs)]
+  const near = (event: Event, others: Placed<Event>[]): Placed<Event>[] =>
+    others.filter(({ key, timeMs }) => key === event.key && Math.abs(timeMs - event.timeMs) <= withinMs)
+  const aloneOf = (own: Placed<Event>[], others: Placed<Event>[]): Placed<Event>[] =>
+    own.filter((event) =>
+      near(event, others).every(({ positionMs }) => positionMs > event.positionMs + withinMs),
+    )
+  return {
+    pairs: left.events.flatMap((a) => near(a, right.events).map((b) => [a, b] as const)),
+    alone: { left: aloneOf(left.events, right.events), right: aloneOf(right.events, left.events) },
+    late: [...left.late, ...right.late],
+  }
 }
 
 const cases: Record<string, Case> = {
   'tumbling windows over merged topics': {
-    build(left, shop) {
+    build(left, { right }) {
       const sums = left
-        .merge(rightOf(shop))
+        .merge(right())
         .groupBy(byKey)
         .window({ sizeMs: 50 })
         .sum(async ({ amount }) => amount)
       sums.to('out')
       lateTo(sums)
     },
-    expect: ({ left, right }) => windowsOf(read(left, right), 50, 50),
+    expect: ({ left, right }) => windowsOf([...left, ...right], 50, 50),
   },
   'hopping windows with an offset': {
     build(left) {
@@ -127,7 +163,7 @@ const cases: Record<string, Case> = {
       sums.to('out')
       lateTo(sums)
     },
-    expect: ({ left }) => windowsOf(read(left), 50, 20, 7),
+    expect: ({ left }) => windowsOf(left, 50, 20, 7),
   },
   'windows of windows, of which the first are not combined': {
     build(left) {
@@ -145,7 +181,7 @@ const cases: Record<string, Case> = {
         .to('out')
     },
     expect: ({ left }) => ({
-      out: groups(windowsOf(read(left), 25, 25).out, ({ startMs }) => String(startMs - (startMs % 100))).map(
+      out: groups(windowsOf(left, 25, 25).out, ({ startMs }) => String(startMs - (startMs % 100))).map(
         ([ms, own]) => [Number(ms), own.reduce((sum, { value }) => sum + value, 0)],
       ),
     }),
@@ -160,13 +196,16 @@ const cases: Record<string, Case> = {
       lateTo(sessions)
     },
     expect({ left }) {
-      const { events, late } = onTime(left)
-      const out = groups(events, byKey).flatMap(([key, own]) => {
+      const late: number[] = []
+      const out = groups(left, byKey).flatMap(([key, own]) => {
         const sessions: { key: string; startMs: number; endMs: number; value: number[] }[] = []
-        for (const { id, timeMs } of own) {
-          const last = sessions.at(-1)
-          if (last && timeMs < last.endMs)
-            Object.assign(last, { endMs: timeMs + 15, value: [...last.value, id] })
+        for (const { id, timeMs, positionMs } of own) {
+          const open = sessions.find(({ endMs }) => endMs > positionMs)
+          if (open && timeMs + 15 > open.startMs) {
+            open.startMs = Math.min(open.startMs, timeMs)
+            open.endMs = Math.max(open.endMs, timeMs + 15)
+            open.value.push(id)
+          } else if (timeMs + 15 <= positionMs) late.push(id)
           else sessions.push({ key, startMs: timeMs, endMs: timeMs + 15, value: [id] })
         }
         return sessions
@@ -217,7 +256,7 @@ const cases: Record<string, Case> = {
         .to('out')
     },
     expect({ left }) {
-      const endMs = read(left).at(-1)?.timeMs ?? 0
+      const endMs = left.at(-1)?.timeMs ?? 0
       const out = groups(onTime(left).events, byKey).map(([key, [first = assert.fail()]]) => {
         const count = Math.max(1, Math.ceil((endMs - first.timeMs) / 40))
         return `${key} ${first.timeMs + 40 * count}`
@@ -226,9 +265,9 @@ const cases: Record<string, Case> = {
     },
   },
   'a stream joined with a table': {
-    build(left, shop) {
-      const prices = shop.table<number>('prices', { idleMs }).filter((price) => price !== 3)
-      const priced = left.groupBy(byKey).leftJoin(prices, ({ id }, price) => `${id} ${price}`)
+    build(left, { prices }) {
+      const table = prices().filter((price) => price !== 3)
+      const priced = left.groupBy(byKey).leftJoin(table, ({ id }, price) => `${id} ${price}`)
       priced.to('out')
       lateTo(priced)
     },
@@ -239,33 +278,30 @@ const cases: Record<string, Case> = {
     },
   },
   'a stream joined with a join of a count and a table': {
-    build(left, shop) {
-      const counts = rightOf(shop).groupBy(byKey).count()
-      const totals = counts.join(shop.table<number>('prices', { idleMs }), (count, price) => count * price)
+    build(left, { right, prices }) {
+      const counts = right().groupBy(byKey).count()
+      const totals = counts.join(prices(), (count, price) => count * price)
       left
         .groupBy(byKey)
         .join(totals, ({ id }, total) => [id, total])
         .to('out')
     },
     expect(input) {
-      const counted = read(input.right)
-      const out = onTime(input.left).events.flatMap(({ id, key, timeMs }) => {
-        const count = counted.filter(
-          (each) => each.key === key && Math.max(each.timeMs, each.watermarkMs) <= timeMs,
-        ).length
-        const price = priceAt(input, key, timeMs)
+      const out = input.left.flatMap(({ id, key, positionMs }) => {
+        const count = input.right.filter((each) => each.key === key && each.positionMs <= positionMs).length
+        const price = priceAt(input, key, positionMs)
         return count === 0 || price === undefined ? [] : [[id, count * price]]
       })
       return { out }
     },
   },
   'a sum joined with a table': {
-    build(left, shop) {
+    build(left, { prices }) {
       const sums = left.groupBy(byKey).sum(({ amount }) => amount)
-      sums.outerJoin(shop.table<number>('prices', { idleMs }), (sum, price) => `${sum} ${price}`).to('table')
+      sums.outerJoin(prices(), (sum, price) => `${sum} ${price}`).to('table')
     },
     expect(input) {
-      const sums = new Map(groups(read(input.left), byKey).map(([key, own]) => [key, sumOf(own)]))
+      const sums = new Map(groups(input.left, byKey).map(([key, own]) => [key, sumOf(own)]))
       const rows = keys.map((key) => [
         key,
         `${sums.get(key)} ${priceAt(input, key, Number.POSITIVE_INFINITY)}`,
@@ -274,8 +310,8 @@ const cases: Record<string, Case> = {
     },
   },
   'a table grouped by its values': {
-    build(_, shop) {
-      const groups = shop.table<number>('prices', { idleMs }).groupBy(async (price) => price % 3)
+    build(_, { prices }) {
+      const groups = prices().groupBy(async (price) => price % 3)
       groups
         .count()
         .outerJoin(
@@ -291,9 +327,8 @@ const cases: Record<string, Case> = {
     },
   },
   'a stream joined with a grouped table': {
-    build(left, shop) {
-      const counts = shop
-        .table<number>('prices', { idleMs })
+    build(left, { prices }) {
+      const counts = prices()
         .groupBy((price) => price)
         .count()
       left
@@ -302,9 +337,9 @@ const cases: Record<string, Case> = {
         .to('out')
     },
     expect: (input) => ({
-      out: onTime(input.left).events.map(({ id, amount, timeMs }) => [
+      out: input.left.map(({ id, amount, positionMs }) => [
         id,
-        keys.filter((key) => priceAt(input, key, timeMs) === amount).length,
+        keys.filter((key) => priceAt(input, key, positionMs) === amount).length,
       ]),
     }),
   },
@@ -321,30 +356,50 @@ const cases: Record<string, Case> = {
       totals.map(({ startMs, value }) => [startMs, value]).to('out')
     },
     expect({ left }) {
-      const rows = groups(read(left), byKey).map(([, own]) => own)
+      const rows = groups(left, byKey).map(([, own]) => own)
       const windows = groups(rows, (own) => String(Math.floor((own.at(-1)?.timeMs ?? 0) / 10) * 10))
       return { out: windows.map(([ms, own]) => [Number(ms), own.flat().length]) }
     },
   },
   'an outer join of two streams': {
-    build(left, shop) {
+    build(left, { right }) {
       const pairs = left
         .groupBy(byKey)
-        .within(12)
-        .outerJoin(rightOf(shop).groupBy(byKey), (a, b) => `${a?.id} ${b?.id}`)
+        .within(withinMs)
+        .outerJoin(right().groupBy(byKey), (a, b) => `${a?.id} ${b?.id}`)
       pairs.to('out')
       lateTo(pairs)
     },
     expect(input) {
-      const [left, right] = [onTime(input.left), onTime(input.right)]
-      const near = (event: Event, others: Event[]): Event[] =>
-        others.filter(({ key, timeMs }) => key === event.key && Math.abs(timeMs - event.timeMs) <= 12)
+      const { pairs, alone, late } = joinOf(input)
       const out = [
-        ...left.events.flatMap((a) => near(a, right.events).map((b) => `${a.id} ${b.id}`)),
-        ...left.events.filter((a) => near(a, right.events).length === 0).map((a) => `${a.id} undefined`),
-        ...right.events.filter((b) => near(b, left.events).length === 0).map((b) => `undefined ${b.id}`),
+        ...pairs.map(([a, b]) => `${a.id} ${b.id}`),
+        ...alone.left.map(({ id }) => `${id} undefined`),
+        ...alone.right.map(({ id }) => `undefined ${id}`),
       ]
-      return { out, late: [...left.late, ...right.late] }
+      return { out, late }
+    },
+  },
+  'windows of a left join': {
+    build(left, { right }) {
+      const sums = left
+        .groupBy(byKey)
+        .within(withinMs)
+        .leftJoin(right().groupBy(byKey), (event) => event)
+        .groupBy(byKey)
+        .window({ sizeMs: 10 })
+        .sum(({ amount }) => amount)
+      sums.to('out')
+      lateTo(sums)
+    },
+    expect(input) {
+      const { pairs, alone } = joinOf(input)
+      const results = pairs.map(([a, b]) => ({
+        ...a,
+        timeMs: Math.max(a.timeMs, b.timeMs),
+        watermarkMs: Math.max(a.positionMs, b.positionMs),
+      }))
+      return { out: windowsOf([...results, ...alone.left], 10, 10).out }
     },
   },
 }
@@ -372,10 +427,15 @@ function inputOf(random: SeededRandom): Input {
   return { left: topic((event) => event), right: topic((event) => event), prices: topic(change) }
 }
 
-function jobOf(build: Case['build'], input: Input, isBatch: boolean, random: SeededRandom): MemoryJob {
+function jobOf(build: Case['build'], input: Input, mode: Mode, random: SeededRandom): MemoryJob {
   const shop = program('shop', { onError: 'dead-letter' })
+  const options = { delayMs, idleMs, closeByClock: mode === 'clock' }
+  const source = { ...options, time: (event: Event) => event.timeMs }
   const left = shop.stream<Event>('left', source)
-  build(left, shop)
+  build(left, {
+    right: () => shop.stream<Event>('right', source).filter(healthy),
+    prices: () => shop.table<number>('prices', options),
+  })
   // It throws after the record has gone through everything else.
   left.filter(healthy)
   const counts = new Map<string, number>(Object.entries(input).map(([topic, all]) => [topic, all.length]))
@@ -383,7 +443,7 @@ function jobOf(build: Case['build'], input: Input, isBatch: boolean, random: See
     if (!counts.has(topic)) counts.set(topic, random.between(1, 4))
     return counts.get(topic) ?? 1
   }
-  return new MemoryJob(planOf(shop), countOf, isBatch, startMs)
+  return new MemoryJob(planOf(shop), countOf, mode === 'batch', startMs)
 }
 
 /** Publishes the input while tasks read, commit and crash in any order. `stepMsMax` lets the clock run meanwhile. */
@@ -420,15 +480,20 @@ async function shake(
   await job.settle()
 }
 
-async function finish(job: MemoryJob, isBatch: boolean): Promise<void> {
-  if (isBatch) for (const { task } of job.slots) task.end()
-  else job.nowMs += idleMs
+async function finish(job: MemoryJob, mode: Mode): Promise<void> {
+  if (mode !== 'batch') {
+    job.nowMs += idleMs
+    await job.settle()
+    job.nowMs += 2 * 3_600_000
+    for (const slot of job.slots) job.crash(slot)
+    await job.settle()
+    job.nowMs += idleMs
+    await job.settle()
+  }
+  if (mode === 'clock') return
+  for (const { task } of job.slots) task.end()
   await job.settle()
-  if (!isBatch) job.nowMs += 2 * 3_600_000
   for (const slot of job.slots) job.crash(slot)
-  await job.settle()
-  job.nowMs += idleMs
-  await job.settle()
 }
 
 function outputOf(job: MemoryJob, topic: string, isBatch = false): unknown[] {
@@ -447,21 +512,25 @@ const sorted = (values: readonly unknown[]): string[] => values.map((value) => J
 async function compare(name: string, { build, expect, isBatchOnly }: Case, seed: number): Promise<number> {
   const random = new SeededRandom(seed)
   const input = inputOf(random)
-  const expected = expect(input)
-  for (const isBatch of isBatchOnly ? [true] : [false, true]) {
-    const job = jobOf(build, input, isBatch, random)
+  const modes: Mode[] = isBatchOnly ? ['batch'] : ['clock', 'silence', 'batch']
+  const counts: number[] = []
+  for (const mode of modes) {
+    const isBatch = mode === 'batch'
+    const expected = expect(seenOf(input, mode))
+    counts.push(Math.min(...Object.values(expected).map((values) => values.length)))
+    const job = jobOf(build, input, mode, random)
     await shake(job, input, random, isBatch)
-    await finish(job, isBatch)
-    const label = `${name}, seed ${seed}, ${isBatch ? 'batch' : 'stream'}`
+    await finish(job, mode)
+    const label = `${name}, seed ${seed}, ${mode}`
     for (const [topic, values] of Object.entries(expected))
       assert.deepEqual(sorted(outputOf(job, topic, isBatch)), sorted(values), `${label}: ${topic}`)
     for (const { task, store } of job.slots) {
-      assert.equal(task.isFinished, isBatch, label)
-      const waiting = store.entries.toArray().filter(({ key }) => /^[ejq]/.test(utf8Decode(key) ?? ''))
+      assert.equal(task.isFinished, mode !== 'clock', label)
+      const waiting = store.entries.toArray().filter(({ key }) => /^[ejoqtu]/.test(utf8Decode(key) ?? ''))
       assert.deepEqual(waiting, [], label)
     }
   }
-  return Math.min(...Object.values(expected).map((values) => values.length))
+  return Math.max(...counts)
 }
 
 for (const [name, each] of Object.entries(cases))
@@ -492,17 +561,14 @@ test('when partitions fall idle and wake at random, each record is in one window
       windows.map(({ key, startMs }) => `${key} ${startMs}`).to('windows')
       lateTo(windows)
     }
-    const job = jobOf(build, input, false, random)
+    const job = jobOf(build, input, 'clock', random)
     await shake(job, input, random, false, 400)
-    await finish(job, false)
+    await finish(job, 'clock')
+    const { left } = seenOf(input, 'clock')
     const [late, windows] = [outputOf(job, 'late'), outputOf(job, 'windows')]
-    assert.deepEqual(
-      sorted([...outputOf(job, 'out'), ...late]),
-      sorted(idsOf(read(input.left))),
-      `seed ${seed}`,
-    )
+    assert.deepEqual(sorted([...outputOf(job, 'out'), ...late]), sorted(idsOf(left)), `seed ${seed}`)
     assert.equal(new Set(windows).size, windows.length, `seed ${seed}`)
-    woken += late.length - windowsOf(read(input.left), 50, 50).late.length
+    woken += late.length - windowsOf(left, 50, 50).late.length
   }
   assert.ok(woken > 0, 'no record was late because its partition had been idle')
 })

@@ -130,6 +130,8 @@ export interface SourceNode extends Encoding {
   readonly time: Handler | undefined
   readonly delayMs: number
   readonly idleMs: number
+  /** The watermark of an idle partition moves at the speed of the clock. */
+  readonly closeByClock: boolean
   readonly aheadMsMax: number
   readonly next: Outlet
 }

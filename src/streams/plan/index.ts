@@ -36,5 +36,14 @@ export {
   outlineOf,
   swapBetween,
 } from './outline.ts'
-export { compile, type Plan, type ShuffleStage, type SourceStage, type Stage, stageTopicsOf } from './plan.ts'
-export { firstEndOf, floorTo, type Windows } from './windows.ts'
+export {
+  compile,
+  emitsChanges,
+  type Plan,
+  type ShuffleStage,
+  type SourceStage,
+  type Stage,
+  setsTime,
+  stageTopicsOf,
+} from './plan.ts'
+export { firstEndOf, floorTo, lastEndOf, type Windows } from './windows.ts'

@@ -104,12 +104,19 @@ export function stageTopicsOf(signature: string, name: string): string[] {
   })
 }
 
+/** Whether a sender's records can move the watermark of a receiver. The table of a lookup can only hold it back. */
+export function setsTime(sender: Stage, { node }: ShuffleStage): boolean {
+  const outlet = sender.kind === 'source' ? sender.node.next : [...sender.node.next, ...sender.node.late]
+  const isOfStream = (step: Step): boolean => step.kind === 'send' && step.to === node && step.port === 1
+  return node.operator.kind !== 'lookup' || stepsOf(outlet).some(isOfStream)
+}
+
 /** A table takes every change, however old. */
 function canBeLate(node: KeyedNode): boolean {
   return node.operator.kind === 'window' || (node.isOrdered && !emitsChanges(node))
 }
 
-function emitsChanges({ operator: { kind } }: KeyedNode): boolean {
+export function emitsChanges({ operator: { kind } }: KeyedNode): boolean {
   return kind === 'table' || kind === 'aggregate' || kind === 'table-join'
 }
 

@@ -19,6 +19,11 @@ export function firstEndOf(windows: Windows, timeMs: number): number {
   return floorTo(windows, timeMs - windows.sizeMs) + windows.stepMs + windows.sizeMs
 }
 
+/** The end of the last window that contains the time. */
+export function lastEndOf(windows: Windows, timeMs: number): number {
+  return floorTo(windows, timeMs) + windows.sizeMs
+}
+
 /** The coarsest grid with all starts and ends. The records between two of its times, a pane, are in the same windows. */
 export function panesOf({ sizeMs, stepMs, offsetMs }: Windows): Grid {
   const divisor = (a: number, b: number): number => (b === 0 ? a : divisor(b, a % b))

@@ -24,16 +24,20 @@ export interface FormatOptions<Value> {
 export interface SourceOptions<Value> extends FormatOptions<Value> {
   /** The event time: milliseconds since 1970, a date, or an ISO text with a zone. Default: the timestamp of the record. */
   readonly time?: Handler<Value, number | bigint | Date | string> | undefined
+  /** The watermark of a partition is its greatest event time minus this. Default: 5,000. */
+  readonly delayMs?: number | undefined
   /** A partition that is read to its end and silent for this long no longer holds the watermark back. Default: 10,000. */
   readonly idleMs?: number | undefined
+  /**
+   * While all input is idle, the watermark moves at the speed of the clock, so the last window closes without another record.
+   * Records that end such a pause can be late. Default: only records move the watermark.
+   */
+  readonly closeByClock?: boolean | undefined
   /** A record that is further ahead of the clock is an error. Default: 600,000. */
   readonly aheadMsMax?: number | undefined
 }
 
-export interface StreamOptions<Value> extends SourceOptions<Value> {
-  /** The watermark of a partition is its greatest event time minus this. Default: 5,000. */
-  readonly delayMs?: number | undefined
-}
+export type StreamOptions<Value> = SourceOptions<Value>
 
 export interface SinkOptions<Value> extends FormatOptions<Value> {
   /** Default: the key that the record has. */
@@ -94,15 +98,15 @@ export interface Stream<Value> {
     tests: Record<Name, Handler<Value, unknown>>,
   ): Record<Name | 'rest', Stream<Value>>
   merge<Other>(other: Stream<Other>, ...more: Stream<Other>[]): Stream<Value | Other>
-  /** Default: by the key of the record. */
-  groupBy(key?: Handler<Value, Key>): Grouped<Value>
+  /** Default: by the key of the record. A record without a key is an error, except in a join that keeps unmatched records. */
+  groupBy(key?: Handler<Value, Key | null | undefined>): Grouped<Value>
   /** Publishes each record with its event time. The value undefined is a tombstone. */
   to(topic: string, options?: SinkOptions<Value>): void
 }
 
 /** The results of an operator that waits for the watermark. */
 export interface TimedStream<Value, Late> extends Stream<Value> {
-  /** The records that came too late for it. Unless this stream is used, they go to the topic `NAME.late`. */
+  /** The records that are in none of its results, because they came too late. Unless this stream is used, they go to the topic `NAME.late`. */
   late(): Stream<Late>
 }
 
@@ -125,6 +129,7 @@ export interface Grouped<Value> {
     join: (value: Value, row: Row, key: string) => Awaitable<Result>,
     options?: NameOptions,
   ): TimedStream<Result, Value>
+  /** A record without a key has no row, and `join` gets the empty string as its key. */
   leftJoin<Row, Result>(
     table: Table<Row>,
     join: (value: Value, row: Row | undefined, key: string) => Awaitable<Result>,
@@ -145,7 +150,7 @@ export interface Windowed<Value> {
   aggregate<Total>(aggregation: Aggregation<Value, Total>): TimedStream<WindowResult<Total>, Value>
 }
 
-/** A record without a partner has its result when none can come any more. */
+/** A record without a partner has its result, with its own time, when the watermark is `distanceMs` beyond it. */
 export interface Within<Left> {
   join<Right, Result>(
     other: Grouped<Right>,

@@ -1,4 +1,12 @@
-import { describe, integer, invalid, optional, type Reader, readFields } from '../../sdk/arguments/index.ts'
+import {
+  booleanValue,
+  describe,
+  integer,
+  invalid,
+  optional,
+  type Reader,
+  readFields,
+} from '../../sdk/arguments/index.ts'
 import { readFormat, readSchema } from '../../sdk/topics/index.ts'
 import type { Encoding, Fold, Handler, SourceNode, ValueCodec, Windows, Wrapper } from '../plan/index.ts'
 import { plus, plusAmount, rounded, type Sum } from './sums.ts'
@@ -97,7 +105,6 @@ function checkedField(this: Record<string, unknown>, name: string, field: unknow
   return field
 }
 
-/** A table has no delay: its records count in the order of their partition. */
 export function readSource(
   topic: unknown,
   options: unknown,
@@ -107,12 +114,14 @@ export function readSource(
   const common = {
     ...encodingFields,
     time: optional(callable),
+    delayMs: duration(0, 5_000),
     idleMs: durationOrNever(1, 10_000),
+    closeByClock: booleanValue,
     aheadMsMax: durationOrNever(0, 600_000),
   }
   const { format, schema, ...fields } = isTable
-    ? { ...readFields(what, options, { ...common, ...nameField }), delayMs: 0 }
-    : { ...readFields(what, options, { ...common, delayMs: duration(0, 5_000) }), name: undefined }
+    ? readFields(what, options, { ...common, ...nameField })
+    : { ...readFields(what, options, common), name: undefined }
   return { ...fields, ...readEncoding(what, topic, options), isTable, next: [] }
 }
 

@@ -345,5 +345,5 @@ function joins(
 
 function joinedBy(given: unknown): Handler {
   const join = callable(given, 'the second argument of a join')
-  return wrapping([join], (pair, { key }) => join((pair as unknown[])[0], (pair as unknown[])[1], key))
+  return wrapping([join], (pair, { key }) => join((pair as unknown[])[0], (pair as unknown[])[1], key ?? ''))
 }

@@ -30,7 +30,7 @@ export interface TaskOptions {
   readonly schemas: Schemas
   /** The task only reads it. */
   readonly store: Store
-  /** In a batch job no partition is idle, timers of the clock do not fire, and tables emit only their final values. */
+  /** In a batch job no partition is idle, no record is late, timers of the clock do not fire, and tables emit only their final values. */
   readonly isBatch: boolean
 }
 

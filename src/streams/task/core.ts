@@ -9,7 +9,6 @@ import { freeze, thaw } from './values.ts'
 import type { Mark } from './watermarks.ts'
 
 const progressKey = 'p'
-const progressVersion = 1
 const errorLengthMax = 1_000
 /** The heap that a pending record or row takes besides its bytes. For a small one, that is ten times its size. */
 const pendingCostBytes = 256
@@ -23,22 +22,24 @@ export class Core<Progress> {
   readonly restored: Progress | undefined
   readonly #options: TaskOptions
   #saved: string | undefined
+  #version: number
 
   constructor(options: TaskOptions) {
     const { stage, partition, partitionCountOf } = options
     this.#options = options
     this.state = new State(options.store)
     this.#saved = this.state.get(progressKey)
-    const [version = progressVersion, promised, progress] = (thaw(this.#saved ?? '') ?? []) as [
+    const [version = 1, promised, progress] = (thaw(this.#saved ?? '') ?? []) as [
       number?,
       number[]?,
       Progress?,
     ]
-    if (version !== progressVersion)
+    if (version !== 1 && version !== 2)
       throw new QuorateError(
         'format-unsupported',
         `${stage.changelog} was written by a newer version of quorate/streams`,
       )
+    this.#version = version
     this.restored = progress
     this.outbox = new Outbox(
       stage.receivers.map((receiver, i) => ({
@@ -58,6 +59,11 @@ export class Core<Progress> {
     return (
       state.pendingBytes + outbox.pendingBytes + pendingCostBytes * (state.pendingCount + outbox.pendingCount)
     )
+  }
+
+  /** Call it before the state gets something that version 1 lacks. Until then, a worker of an older release can take the task. */
+  useVersion2(): void {
+    this.#version = 2
   }
 
   /** Takes back the output of the record in hand, and makes it a dead letter or throws. `place` says where it comes from. */
@@ -85,7 +91,7 @@ export class Core<Progress> {
   drain(mark: Mark, progress: Progress | undefined): TaskOutput {
     const records = this.outbox.drain(mark)
     const text =
-      progress && freeze([progressVersion, this.outbox.routes.map(({ promisedMs }) => promisedMs), progress])
+      progress && freeze([this.#version, this.outbox.routes.map(({ promisedMs }) => promisedMs), progress])
     if (text && text !== this.#saved) {
       this.state.set(progressKey, text)
       this.#saved = text
@@ -98,12 +104,12 @@ export function headersOf(texts: Readonly<Record<string, string>>): RecordHeader
   return Object.entries(texts).map(([key, text]) => ({ key, value: utf8Encode(text) }))
 }
 
-/** The number of tasks that send to `receiver` from stages before `stage`. Without it, from all. */
-export function sendersBefore(
+/** The number of tasks that send to `receiver` from stages before `stage`. */
+function sendersBefore(
   { senders }: ShuffleStage,
-  stage: Stage | undefined,
+  stage: Stage,
   partitionCountOf: (topic: string) => number,
 ): number {
-  const before = stage === undefined ? senders : senders.slice(0, senders.indexOf(stage))
+  const before = senders.slice(0, senders.indexOf(stage))
   return before.reduce((sum, { topic }) => sum + partitionCountOf(topic), 0)
 }

@@ -7,15 +7,15 @@
  * 2. Watermarks travel in the shuffle topics, behind the records that they cover and in the same transaction. A task waits for
  *    the slowest sender, so results do not depend on which partition is read first, or on when tasks commit.
  * 3. Sessions, joins of streams and `process` hold their records until the watermark has passed, and take them in the order of
- *    time.
+ *    time. A record that is behind the watermark takes its place at the watermark, and keeps its own time.
  * 4. A record that fails leaves nothing in the state, the output or the watermark. State is kept as text for that reason: a
  *    handler gets a copy, and sees the same value before and after a restore.
  * 5. An idle sender names the time up to which it may be left out. So it knows which of its later records can be late, and
  *    combines only the others.
  *
- * Files in reading order: `contract`, `create`, `source-task`, `watermarks`, `steps`, `outbox`, `packs`, `shuffle-task`,
- * `agenda`; `operator` with `tables`, `windows`, `joins` and `process`; `core`, `state`, `values`, `element`, `pending`,
- * `failures`.
+ * Files in reading order: `contract`, `create`, `source-task`, `watermarks`, `steps`, `lateness`, `outbox`, `packs`,
+ * `shuffle-task`, `timeline`, `agenda`; `operator` with `tables`, `windows`, `lookup`, `stream-join` and `process`; `core`,
+ * `state`, `values`, `element`, `pending`, `failures`.
  */
 export { codecOf } from './codecs.ts'
 export type {

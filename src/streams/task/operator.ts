@@ -16,18 +16,30 @@ export interface Scope {
   /** An item is due when the watermark is beyond its time. */
   readonly agenda: Agenda
   readonly clockAgenda: Agenda
+  /** Its items wait for the watermark while idle input lets those of `agenda` go ahead. */
+  readonly expiries: Agenda
+  /** The positions of values that the operator may still emit. They hold back the watermark of its receivers. */
+  readonly pending: Agenda
   readonly isOrdered: boolean
   readonly isBatch: boolean
   nowMs(): number
   /** The input of a batch job has ended, and has no record after this time. */
   isInputOver(timeMs: number): boolean
-  /** The value goes through the next steps when the operator has returned. */
-  emit(key: string, timeMs: number, value: unknown): void
+  /** The value goes through the next steps when the operator has returned. `positionMs` defaults to `timeMs`. */
+  emit(key: string | undefined, timeMs: number, value: unknown, positionMs?: number): void
+}
+
+export interface KeyedEntry extends Entry {
+  readonly key: string
 }
 
 /** It calls the handlers of the program before it changes or emits anything, so one that throws leaves no trace. */
 export interface KeyedOperator {
-  onEntry(entry: Entry): Pending
+  onEntry(entry: KeyedEntry): Pending
+  /** For an entry behind its position, before `onEntry`: the state shows that it comes too late for any result. */
+  isTooLate?(entry: KeyedEntry): boolean
+  /** Before an entry waits for its position: the position that it needs instead. */
+  onHold?(entry: KeyedEntry): number
   /** For one of its items, which has left the agenda. */
   onDue(item: Item, isOfClock: boolean): Pending
   /** Emits what it has kept for the end of a commit. */
@@ -35,7 +47,7 @@ export interface KeyedOperator {
 }
 
 /** The total with the entry, or a promise of it. Each call has its own copy of the old total, which it may change. */
-export function folded(fold: Fold, old: string | undefined, entry: Entry): unknown {
+export function folded(fold: Fold, old: string | undefined, entry: KeyedEntry): unknown {
   const value = thaw(entry.text)
   if (entry.kind === 'p') return old === undefined ? value : fold.merge?.(thaw(old), value)
   return fold.add(

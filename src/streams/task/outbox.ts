@@ -2,7 +2,7 @@ import { partitionOfKey } from '../../kafka/codec/index.ts'
 import { floorTo, type ShuffleStage } from '../plan/index.ts'
 import type { Schemas } from './codecs.ts'
 import type { OutputRecord } from './contract.ts'
-import { type EntryKind, entryLine, markText, writePacks } from './packs.ts'
+import { entryLine, type Line, markText, needsVersion2, writePacks } from './packs.ts'
 import { bytesOf, overheadBytes } from './state.ts'
 import { checkCausedSize, checkedKey, freeze, invalid } from './values.ts'
 import type { Mark } from './watermarks.ts'
@@ -31,8 +31,9 @@ export interface Route {
 
 interface Shuffled {
   readonly route: Route
-  readonly key: string
+  readonly key: string | undefined
   readonly line: string
+  readonly isVersion2: boolean
 }
 
 /** The output of a task since its last drain. All that one record has caused can be taken back. */
@@ -76,10 +77,9 @@ export class Outbox {
       throw invalid(`it causes more than ${expansionsMax} results of flatMap`)
   }
 
-  shuffle(route: Route, kind: EntryKind, timeMs: number, key: string | undefined, value: unknown): void {
-    const checked = checkedKey(key)
-    const line = entryLine(kind, timeMs, checked, freeze(value))
-    this.#shuffled.push({ route, key: checked, line })
+  shuffle(route: Route, entry: Line): void {
+    const line = entryLine(entry)
+    this.#shuffled.push({ route, key: entry.key, line, isVersion2: needsVersion2(entry) })
     this.#add(line.length)
   }
 
@@ -145,9 +145,10 @@ export class Outbox {
       const isNew = markText(mark) !== route.lastMark
       route.lastMark = markText(mark)
       route.promisedMs = Math.max(route.promisedMs, mark.idleUntilMs ?? mark.watermarkMs)
+      const version = this.#shuffled.some((each) => each.isVersion2 && each.route === route) ? 2 : 1
       for (const [partition, lines] of this.#linesOf(route).entries()) {
         if (lines.length === 0 && !isNew) continue
-        for (const value of writePacks(route.sender, lines, isNew ? mark : undefined))
+        for (const value of writePacks(version, route.sender, lines, isNew ? mark : undefined))
           records.push({ topic, partition, value })
       }
       route.cells.clear()
@@ -167,12 +168,15 @@ export class Outbox {
 
   #linesOf(route: Route): string[][] {
     const lines = Array.from({ length: route.partitionCount }, (): string[] => [])
-    const add = (key: string, line: string): unknown => lines[partitionOfRow(key, lines.length)]?.push(line)
+    const add = (key: string | undefined, line: string): unknown =>
+      lines[key === undefined ? route.sender % lines.length : partitionOfRow(key, lines.length)]?.push(line)
     for (const each of this.#shuffled) if (each.route === route) add(each.key, each.line)
     for (const cells of route.cells.values())
-      for (const [key, { total, timeMs }] of cells)
-        if (total !== undefined)
-          add(key, entryLine('p', timeMs, key, typeof total === 'string' ? total : freeze(total)))
+      for (const [key, { total, timeMs }] of cells) {
+        if (total === undefined) continue
+        const text = typeof total === 'string' ? total : freeze(total)
+        add(key, entryLine({ kind: 'p', timeMs, positionMs: timeMs, key, text }))
+      }
     return lines
   }
 }

@@ -1,23 +1,33 @@
 // A pack is a record of a shuffle topic: what one commit of a task sends to one partition, as lines of fields between tabs.
 //
 //     pack  = head ('\n' entry)*
-//     head  = '1' sender [watermark idle-until input-end]   the mark holds after the entries; its last two fields may be empty
-//     entry = kind time key value                           the key is a JSON string, and the value is frozen
+//     head  = version sender [watermark idle-until input-end]   the mark holds after the entries; its last two fields may be empty
+//     entry = kind time['/' position] key value                 the key is JSON, and the value is frozen
+//
+// Only version 2 has positions and the key null. Other packs keep version 1, so workers of older releases can read them.
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import type { Mark } from './watermarks.ts'
 
-const version = '1'
+const entryPatterns: Readonly<Record<string, RegExp>> = {
+  1: /^[01pl]\t\d+\t"/,
+  2: /^[01pl]\t\d+(?:\/\d+)?\t(?:"|null\t)/,
+}
 /** In characters. A longer entry is a pack of its own. */
 const packLengthMax = 64 * 1024
 
 /** A record for port 0 or 1; a partial aggregate; a record that was late in its source partition. */
 export type EntryKind = '0' | '1' | 'p' | 'l'
 
-export interface Entry {
+export interface Line {
   readonly kind: EntryKind
   readonly timeMs: number
-  readonly key: string
+  /** Its place in the order of time: its own time, or the watermark if it was behind that. */
+  readonly positionMs: number
+  readonly key: string | undefined
   readonly text: string
+}
+
+export interface Entry extends Line {
   /** Counts through the partitions of all stages that send to this one. */
   readonly sender: number
 }
@@ -28,18 +38,26 @@ export interface Pack {
   readonly entries: readonly Entry[]
 }
 
-export function entryLine(kind: EntryKind, timeMs: number, key: string, text: string): string {
-  return `${kind}\t${timeMs}\t${JSON.stringify(key)}\t${text}`
+export function needsVersion2({ timeMs, positionMs, key }: Line): boolean {
+  return positionMs !== timeMs || key === undefined
+}
+
+export function entryLine({ kind, timeMs, positionMs, key, text }: Line): string {
+  const times = positionMs === timeMs ? timeMs : `${timeMs}/${positionMs}`
+  return `${kind}\t${times}\t${JSON.stringify(key ?? null)}\t${text}`
 }
 
 export function readEntry(line: string, sender: number): Entry {
   const keyAt = line.indexOf('\t', 2) + 1
   const textAt = line.indexOf('\t', keyAt) + 1
-  const key = JSON.parse(line.slice(keyAt, textAt - 1)) as string
+  const times = line.slice(2, keyAt - 1)
+  const slashAt = times.indexOf('/')
+  const positionMs = Number(times.slice(slashAt + 1))
   return {
     kind: line[0] as EntryKind,
-    timeMs: Number(line.slice(2, keyAt - 1)),
-    key,
+    timeMs: slashAt < 0 ? positionMs : Number(times.slice(0, slashAt)),
+    positionMs,
+    key: (JSON.parse(line.slice(keyAt, textAt - 1)) as string | null) ?? undefined,
     text: line.slice(textAt),
     sender,
   }
@@ -57,7 +75,12 @@ export function readMark(text: string): Mark {
 }
 
 /** At least one pack. The last has the mark. */
-export function writePacks(sender: number, lines: readonly string[], mark: Mark | undefined): string[] {
+export function writePacks(
+  version: 1 | 2,
+  sender: number,
+  lines: readonly string[],
+  mark: Mark | undefined,
+): string[] {
   const head = `${version}\t${sender}`
   const packs: string[] = []
   let body = ''
@@ -75,14 +98,15 @@ export function writePacks(sender: number, lines: readonly string[], mark: Mark 
 /** `place` names the record in errors. Errors: `format-unsupported`, `data-damaged`. */
 export function readPack(bytes: Uint8Array | undefined, senderCount: number, place: () => string): Pack {
   const [head = '', ...lines] = ((bytes && utf8Decode(bytes)) ?? '').split('\n')
-  const [, given, from, mark] = /^(\d+)\t(\d+)(?:\t(.+))?$/.exec(head) ?? []
-  if (given !== undefined && given !== version)
+  const [, version = '1', from, mark] = /^(\d+)\t(\d+)(?:\t(.+))?$/.exec(head) ?? []
+  const pattern = entryPatterns[version]
+  if (pattern === undefined)
     throw new QuorateError(
       'format-unsupported',
       `${place()} was written by a newer version of quorate/streams`,
     )
   const sender = Number(from)
-  if (!(sender < senderCount) || !lines.every((line) => /^[01pl]\t\d+\t"/.test(line)))
+  if (!(sender < senderCount) || !lines.every((line) => pattern.test(line)))
     throw new QuorateError(
       'data-damaged',
       `${place()} was not written by this program with these partition counts`,

@@ -1,18 +1,31 @@
 import { assert, present } from '../../base/util/index.ts'
 import type { KafkaRecord } from '../../kafka/codec/index.ts'
-import type { KeyedNode, Operator, ShuffleStage } from '../plan/index.ts'
+import { type KeyedNode, type Operator, type ShuffleStage, setsTime } from '../plan/index.ts'
 import { Agenda, type Item } from './agenda.ts'
 import type { Task, TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
-import { Core, headersOf, sendersBefore } from './core.ts'
+import { Core, headersOf } from './core.ts'
 import { Element } from './element.ts'
-import { lookupOperator, streamJoinOperator } from './joins.ts'
-import { itemKinds, type KeyedOperator, type Scope } from './operator.ts'
-import { type Entry, entryLine, markText, type Pack, readEntry, readMark, readPack } from './packs.ts'
+import { behind, isChangeOfTable } from './lateness.ts'
+import { lookupOperator } from './lookup.ts'
+import { itemKinds, type KeyedEntry, type KeyedOperator, type Scope } from './operator.ts'
+import {
+  type Entry,
+  entryLine,
+  type Line,
+  markText,
+  needsVersion2,
+  type Pack,
+  readEntry,
+  readMark,
+  readPack,
+} from './packs.ts'
 import { after, each, type Pending } from './pending.ts'
 import { processOperator } from './process.ts'
 import { bytesOf, fromStored, sortable, sortableLength } from './state.ts'
-import { deadlineOf, type Run, runOf } from './steps.ts'
+import { type Run, runOf } from './steps.ts'
+import { streamJoinOperator } from './stream-join.ts'
 import { aggregateOperator, latestOperator, tableJoinOperator } from './tables.ts'
+import { Timeline } from './timeline.ts'
 import { freeze, thaw } from './values.ts'
 import { type Mark, noMark, ShuffleTime } from './watermarks.ts'
 import { sessionOperator, windowOperator } from './windows.ts'
@@ -21,14 +34,21 @@ import { sessionOperator, windowOperator } from './windows.ts'
 const itemsMax = 500
 const workBytesMax = 1024 * 1024
 
-type Progress = [watermarkMs: number, heldCount: number, marks: string[], rest?: Rest]
+type Progress = [
+  watermarkMs: number,
+  heldCount: number,
+  marks: string[],
+  rest?: Rest | undefined,
+  heldMs?: number,
+]
 /** The part of a pack that `feed` has left undone. */
 type Rest = [sender: number, mark: string, ...entries: string[]]
 
 interface Emitted {
   readonly run: Run
-  readonly key: string
+  readonly key: string | undefined
   readonly timeMs: number
+  readonly positionMs: number
   readonly value: unknown
 }
 
@@ -39,7 +59,7 @@ export class ShuffleTask implements Task {
   readonly #node: KeyedNode
   readonly #core: Core<Progress>
   readonly #time: ShuffleTime
-  readonly #agenda: Agenda
+  readonly #timeline: Timeline
   readonly #clockAgenda: Agenda
   /** Emitted values that did not fit into their call. All other work, and the watermark of receivers, wait for them. */
   readonly #backlog: Agenda
@@ -47,7 +67,7 @@ export class ShuffleTask implements Task {
   readonly #run: Run
   readonly #late: Run | undefined
   #emitted: Emitted[] = []
-  readonly #origin = { nowMs: 0, latestMs: Number.NEGATIVE_INFINITY, watermarkMs: Number.NEGATIVE_INFINITY }
+  readonly #origin = { nowMs: 0, watermarkMs: Number.NEGATIVE_INFINITY }
   /** Of all records that were ever held. It keeps those of one sender and millisecond in their order. */
   #heldCount = 0
   #rest: Rest | undefined
@@ -57,29 +77,38 @@ export class ShuffleTask implements Task {
     this.#options = options
     this.#node = node
     this.#core = new Core(options)
-    this.#time = new ShuffleTime(sendersBefore(stage, undefined, options.partitionCountOf))
+    this.#time = new ShuffleTime(
+      stage.senders.flatMap((sender) =>
+        Array<boolean>(options.partitionCountOf(sender.topic)).fill(setsTime(sender, stage)),
+      ),
+    )
     const { state, outbox, restored } = this.#core
+    this.#timeline = new Timeline(node, state, this.#time)
     if (restored !== undefined) {
-      const [watermarkMs, heldCount, marks, rest] = restored
+      const [watermarkMs, heldCount, marks, rest, heldMs] = restored
+      this.#timeline.heldMs = heldMs
       this.#rest = rest
       this.#time.watermarkMs = watermarkMs
       this.#heldCount = heldCount
       for (const [sender, text] of marks.entries()) this.#time.marks[sender] = readMark(text)
     }
-    this.#agenda = new Agenda(state, 'e')
+    if (node.operator.kind === 'stream-join') this.#core.useVersion2()
     this.#clockAgenda = new Agenda(state, 'c')
     this.#backlog = new Agenda(state, 'b')
     this.#run = runOf(node.next, outbox, this.#origin)
     this.#late = node.late.length === 0 ? undefined : runOf(node.late, outbox, this.#origin)
     this.#operator = operatorOf(node.operator, {
       state,
-      agenda: this.#agenda,
+      agenda: this.#timeline.agenda,
+      expiries: this.#timeline.expiries,
+      pending: this.#timeline.pending,
       clockAgenda: this.#clockAgenda,
       isOrdered: node.isOrdered,
       isBatch: options.isBatch,
       nowMs: () => this.#origin.nowMs,
       isInputOver: (timeMs) => timeMs >= (this.#time.inputEndMs ?? Number.POSITIVE_INFINITY),
-      emit: (key, timeMs, value) => void this.#emitted.push({ run: this.#run, key, timeMs, value }),
+      emit: (key, timeMs, value, positionMs = timeMs) =>
+        void this.#emitted.push({ run: this.#run, key, timeMs, positionMs, value }),
     })
     this.isFinished = this.#mark().watermarkMs === Number.POSITIVE_INFINITY
   }
@@ -131,7 +160,7 @@ export class ShuffleTask implements Task {
     this.#time.onClock(nowMs)
     const bytesEnd = this.#workBytes() + workBytesMax
     for (let count = 0; count < itemsMax && this.#hasRoom(bytesEnd); count++) {
-      const due = this.#agenda.takeBefore(this.watermarkMs)
+      const due = this.#timeline.takeDue()
       const item = due ?? (this.#options.isBatch ? undefined : this.#clockAgenda.takeBefore(nowMs + 1))
       if (item === undefined) return false
       const pending = this.#onDue(item, due === undefined)
@@ -149,9 +178,11 @@ export class ShuffleTask implements Task {
     const mark = this.#mark()
     const marks = this.#time.marks.map(markText)
     const progress: Progress = [this.watermarkMs, this.#heldCount, marks]
-    if (this.#rest !== undefined) progress.push(this.#rest)
+    const { heldMs } = this.#timeline
+    if (heldMs !== undefined) progress.push(this.#rest, heldMs)
+    else if (this.#rest !== undefined) progress.push(this.#rest)
     const output = this.#core.drain(mark, progress)
-    this.#agenda.reset()
+    this.#timeline.reset()
     this.#clockAgenda.reset()
     this.#backlog.reset()
     this.isFinished = mark.watermarkMs === Number.POSITIVE_INFINITY
@@ -175,8 +206,8 @@ export class ShuffleTask implements Task {
     for (let count = 0; count < itemsMax && this.#workBytes() < bytesEnd; count++) {
       const item = this.#backlog.takeBefore(1)
       if (item === undefined) return
-      const { key, timeMs, text } = readEntry(item.value, 0)
-      await this.#runEmitted({ run: this.#run, key, timeMs, value: thaw(text) })
+      const { key, timeMs, positionMs, text } = readEntry(item.value, 0)
+      await this.#runEmitted({ run: this.#run, key, timeMs, positionMs, value: thaw(text) })
     }
   }
 
@@ -185,9 +216,7 @@ export class ShuffleTask implements Task {
     const bytesEnd = this.#workBytes() + workBytesMax
     const left: string[] = []
     const taking = each(entries, (entry) =>
-      this.#hasRoom(bytesEnd)
-        ? this.#onEntry(entry)
-        : void left.push(entryLine(entry.kind, entry.timeMs, entry.key, entry.text)),
+      this.#hasRoom(bytesEnd) ? this.#onEntry(entry) : void left.push(this.#storedLine(entry)),
     )
     return after(taking, (): undefined => {
       this.#rest = left.length === 0 ? undefined : [sender, mark ? markText(mark) : '', ...left]
@@ -195,34 +224,52 @@ export class ShuffleTask implements Task {
     })
   }
 
-  /** Time has passed for the receivers only as far as this task has done what was due. */
   #mark(): Mark {
     if (this.#hasBacklog()) return noMark
-    const firstMs = this.#agenda.firstMs()
-    const watermarkMs = Math.min(this.watermarkMs, firstMs)
+    const mark = this.#timeline.mark()
     const { operator, isOrdered } = this.#node
     // The final values of a table have times from all of the job.
     const emitsAtEnd =
       this.#options.isBatch && !isOrdered && operator.kind !== 'window' && operator.kind !== 'process'
-    if (emitsAtEnd && watermarkMs < Number.POSITIVE_INFINITY) return noMark
-    const { idleUntilMs, inputEndMs } = this.#time
-    if (idleUntilMs === undefined) return { watermarkMs, inputEndMs }
-    return { watermarkMs, idleUntilMs: Math.max(watermarkMs, Math.min(idleUntilMs, firstMs)) }
+    return emitsAtEnd && mark.watermarkMs < Number.POSITIVE_INFINITY ? noMark : mark
   }
 
-  readonly #onEntry = (entry: Entry): Pending => {
-    const { kind, timeMs, key, text, sender } = entry
-    // A record that was on time in its partition is late here only if that partition was left out as idle.
-    if (kind === 'l' || deadlineOf(this.#node, Number(kind), timeMs) < this.watermarkMs)
-      return this.#onLate(entry)
-    if (!this.#node.isOrdered) return this.#operate(key, text, () => this.#operator.onEntry(entry))
-    const id = itemKinds.record + kind + sortable(sender) + sortable(this.#heldCount++)
-    return void this.#agenda.set(timeMs, id, entryLine(kind, timeMs, key, text), true)
+  #storedLine(line: Line): string {
+    if (needsVersion2(line)) this.#core.useVersion2()
+    return entryLine(line)
   }
 
-  #onLate({ key, timeMs, text }: Entry): Pending {
-    this.#core.counts.late++
-    if (this.#late !== undefined) return this.#runEmitted({ run: this.#late, key, timeMs, value: thaw(text) })
+  #onEntry(sent: Entry): Pending {
+    const node = this.#node
+    const waitsForTime = node.isOrdered || node.operator.kind === 'window'
+    const isBehind = waitsForTime && sent.kind !== 'l' && sent.positionMs < this.watermarkMs
+    const entry = isBehind ? behind(node, sent, this.watermarkMs) : sent
+    if (!isKeyed(entry)) return this.#onKeyless(entry)
+    // The rows of a table with a fixed time are behind the watermark of a join by design.
+    const judged = isChangeOfTable(node, sent) ? sent : entry
+    if (judged.kind === 'l' || judged.timeMs < judged.positionMs) this.#core.counts.late++
+    if (entry.kind === 'l') return this.#onTooLate(entry)
+    if (node.isOrdered) return void this.#hold(entry)
+    return this.#operate(entry.key, entry.text, () => this.#operator.onEntry(entry))
+  }
+
+  #hold(entry: KeyedEntry): void {
+    const positionMs = this.#operator.onHold?.(entry) ?? entry.positionMs
+    const timeMs = isChangeOfTable(this.#node, entry) ? positionMs : entry.timeMs
+    const id = itemKinds.record + entry.kind + sortable(entry.sender) + sortable(this.#heldCount++)
+    this.#timeline.hold(positionMs, id, this.#storedLine({ ...entry, timeMs, positionMs }))
+  }
+
+  /** Only a join that keeps unmatched records gets one. It has no partner to wait for. */
+  #onKeyless({ kind, timeMs, positionMs, text }: Entry): Pending {
+    const isLeft = kind === '0' || this.#node.operator.kind === 'lookup'
+    const value = isLeft ? [thaw(text), undefined] : [undefined, thaw(text)]
+    return this.#runEmitted({ run: this.#run, key: undefined, timeMs, positionMs, value })
+  }
+
+  #onTooLate({ key, timeMs, text }: KeyedEntry): Pending {
+    if (this.#late !== undefined)
+      return this.#runEmitted({ run: this.#late, key, timeMs, positionMs: timeMs, value: thaw(text) })
     const { plan, stage } = this.#options
     const topic = present(plan.lateTopic, 'a plan with late records has a topic for them')
     const headers = headersOf({ 'stream.stage': stage.name, 'stream.time': String(timeMs) })
@@ -234,6 +281,8 @@ export class ShuffleTask implements Task {
     if (id[0] !== itemKinds.record)
       return this.#operate(fromStored(id.slice(1)), undefined, () => this.#operator.onDue(item, isOfClock))
     const entry = readEntry(value, Number.parseInt(id.slice(2, 2 + sortableLength), 16))
+    assert(isKeyed(entry), 'a record without a key is not held')
+    if (entry.timeMs < entry.positionMs && this.#operator.isTooLate?.(entry)) return this.#onTooLate(entry)
     return this.#operate(entry.key, entry.text, () => this.#operator.onEntry(entry))
   }
 
@@ -262,23 +311,28 @@ export class ShuffleTask implements Task {
   readonly #putOff = (_: unknown, left: readonly Emitted[]): Pending => {
     const texts = left.map(({ value }) => frozenIfPossible(value))
     if (texts.includes(undefined)) return each(left, this.#runEmitted)
-    for (const [i, { key, timeMs }] of left.entries())
-      this.#backlog.set(0, sortable(this.#heldCount++), entryLine('0', timeMs, key, texts[i] as string), true)
+    for (const [i, { key, timeMs, positionMs }] of left.entries()) {
+      const line = this.#storedLine({ kind: '0', timeMs, positionMs, key, text: texts[i] as string })
+      this.#backlog.set(0, sortable(this.#heldCount++), line, true)
+    }
     return undefined
   }
 
   /** A step that throws fails this value alone. The operator's state stays, because nothing is wrong with it. */
-  readonly #runEmitted = ({ run, key, timeMs, value }: Emitted): Pending =>
-    this.#attempt(
+  readonly #runEmitted = ({ run, key, timeMs, positionMs, value }: Emitted): Pending => {
+    this.#origin.watermarkMs = positionMs
+    return this.#attempt(
       key,
       () => frozenIfPossible(value),
       () => run(value, new Element(key, timeMs)),
     )
+  }
 
-  #attempt(key: string, textOf: () => string | undefined, work: () => Pending): Pending {
+  #attempt(key: string | undefined, textOf: () => string | undefined, work: () => Pending): Pending {
     const fail = (error: unknown): undefined => {
-      const place = `the key ${JSON.stringify(key)} of ${this.#node.name}`
-      return this.#core.fail(error, place, { key: bytesOf(key), value: textOf() })
+      const what = key === undefined ? 'a record without a key' : `the key ${JSON.stringify(key)}`
+      const record = { key: key === undefined ? key : bytesOf(key), value: textOf() }
+      return this.#core.fail(error, `${what} of ${this.#node.name}`, record)
     }
     this.#core.outbox.keep()
     try {
@@ -306,8 +360,12 @@ function operatorOf(operator: Operator, scope: Scope): KeyedOperator {
     case 'table-join':
       return tableJoinOperator(scope, operator.join)
     case 'stream-join':
-      return streamJoinOperator(scope, operator.join, operator.withinMs)
+      return streamJoinOperator(scope, operator)
   }
+}
+
+function isKeyed(entry: Entry): entry is KeyedEntry {
+  return entry.key !== undefined
 }
 
 function frozenIfPossible(value: unknown): string | undefined {

@@ -26,7 +26,7 @@ export class SourceTask implements Task {
     this.#options = options
     this.#node = node
     this.#core = new Core(options)
-    this.#time = new SourceTime(node)
+    this.#time = new SourceTime(node, options.isBatch)
     const { restored } = this.#core
     if (restored !== undefined) [this.#time.latestMs, this.#time.readMs, this.#time.hasEnded] = restored
     this.#codec = codecOf(node, options.schemas)
@@ -67,7 +67,7 @@ export class SourceTask implements Task {
   }
 
   async advance(nowMs: number, isAtEnd: boolean): Promise<boolean> {
-    if (!this.#options.isBatch) this.#time.onClock(nowMs, isAtEnd)
+    this.#time.onClock(nowMs, isAtEnd)
     return false
   }
 

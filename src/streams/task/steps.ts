@@ -3,9 +3,11 @@ import { type Fold, firstEndOf, floorTo, type KeyedNode, type Outlet, type Step 
 import { codecOf, inheritedHeaders } from './codecs.ts'
 import { Element } from './element.ts'
 import { ofCodec } from './failures.ts'
+import { behind, keepsUnmatched } from './lateness.ts'
 import type { Cell, Outbox } from './outbox.ts'
+import type { Line } from './packs.ts'
 import { after, each, type Pending } from './pending.ts'
-import { copyOf, freeze, invalid, isSameFrozen, keyOf, kindOf, thaw } from './values.ts'
+import { checkedKey, copyOf, freeze, invalid, isSameFrozen, keyOf, kindOf, thaw } from './values.ts'
 
 /** The end of a batch job closes windows that end in the future, and brokers may refuse such a timestamp. */
 const timestampAheadMsMax = 600_000
@@ -13,11 +15,10 @@ const timestampAheadMsMax = 600_000
 /** Takes a value through steps, up to the outbox. */
 export type Run = (value: unknown, element: Element) => Pending
 
-/** The times of a task. Behind a shuffle, the two event times are -Infinity, and only receivers decide what is late. */
+/** The times of a task. */
 export interface Origin {
   readonly nowMs: number
-  /** Of the source partition, before the record in hand. */
-  readonly latestMs: number
+  /** Of the source partition before the record in hand. Behind a shuffle: the position of the value in hand. */
   readonly watermarkMs: number
 }
 
@@ -32,20 +33,6 @@ export function runOf(outlet: Outlet, outbox: Outbox, origin: Origin): Run {
   if (runs.length === 1) return runs[0] as Run
   const call = (run: Run, value: unknown, element: Element): Pending => run(value, element)
   return (value, element) => each(runs, call, value, element)
-}
-
-/** A record is late when the watermark is beyond this time. So it is either in all of its windows, or late. */
-export function deadlineOf({ operator, isOrdered }: KeyedNode, port: number, timeMs: number): number {
-  switch (operator.kind) {
-    case 'window':
-      return firstEndOf(operator.windows, timeMs) - 1
-    case 'table':
-    case 'aggregate':
-    case 'table-join':
-      return Number.POSITIVE_INFINITY
-    default:
-      return isOrdered && (operator.kind !== 'lookup' || port === 1) ? timeMs : Number.POSITIVE_INFINITY
-  }
 }
 
 /** Returns the result of `add` or `merge`. */
@@ -98,8 +85,13 @@ function runOfStep(step: Step, outbox: Outbox, origin: Origin): Run {
       return (value, element) => after(handler(value, element), spread, element)
     }
     case 'key': {
+      const isOptional = step.next.some(
+        (each) => each.kind === 'send' && keepsUnmatched(each.to.operator, each.port),
+      )
       const rekey = (key: unknown, value: unknown, { timeMs, source }: Element): Pending =>
-        next(value, new Element(keyOf(key), timeMs, source))
+        isOptional && (key === undefined || key === null)
+          ? next(value, new Element(undefined, timeMs, source && { ...source, key: undefined }))
+          : next(value, new Element(keyOf(key), timeMs, source))
       return (value, element) => after(handler(value, element), rekey, value, element)
     }
   }
@@ -112,14 +104,12 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
   )
   const { operator, isOrdered } = node
   const kind = port === 0 ? '0' : '1'
-  // The order of a partition decides between the records of a key, as in a compacted topic.
-  if (operator.kind === 'table')
-    return (value, { key, timeMs }) =>
-      void outbox.shuffle(route, kind, Math.max(timeMs, origin.latestMs), key, value)
-
-  const send: Run = (value, { key, timeMs }): undefined => {
-    if (deadlineOf(node, port, timeMs) < origin.watermarkMs) outbox.shuffle(route, 'l', timeMs, key, value)
-    else outbox.shuffle(route, kind, isOrdered ? Math.max(timeMs, origin.watermarkMs) : timeMs, key, value)
+  const isKeyOptional = keepsUnmatched(operator, port)
+  const send: Run = (value, element): undefined => {
+    const key = element.key === undefined && isKeyOptional ? undefined : checkedKey(element.key)
+    const { timeMs } = element
+    const line: Line = { kind, timeMs, positionMs: timeMs, key, text: freeze(value) }
+    outbox.shuffle(route, timeMs < origin.watermarkMs ? behind(node, line, origin.watermarkMs) : line)
   }
   if (!('fold' in operator) || operator.fold.merge === undefined || isOrdered) return send
 

@@ -1,9 +1,16 @@
 import type { Fold, JoinKind } from '../plan/index.ts'
 import type { Item } from './agenda.ts'
 import type { Store } from './contract.ts'
-import { folded, frozenTotal, itemKinds, type KeyedOperator, type Scope } from './operator.ts'
+import {
+  folded,
+  frozenTotal,
+  itemKinds,
+  type KeyedEntry,
+  type KeyedOperator,
+  type Scope,
+} from './operator.ts'
 import { after } from './pending.ts'
-import { fromStored, State, toStored } from './state.ts'
+import { fromStored, State, sortable, toStored } from './state.ts'
 import { checkStoredSize, freeze, thaw, timeMsMax } from './values.ts'
 
 /** In a batch job, each row has an item at this time, which only the end of the input makes due. */
@@ -22,22 +29,38 @@ export function readRow(store: Store, key: string): string | undefined {
   return rowOf(new State(store), key)?.value || undefined
 }
 
-/** The last value of each key. Between partitions the later time wins, so a tombstone stays until the watermark has passed it. */
+/**
+ * The last value of each key. Within a partition the order decides, as in a compacted topic, so the time of a key never goes back.
+ * Between partitions the later time wins, so a tombstone stays until the watermark has passed it.
+ */
 export function latestOperator(scope: Scope): KeyedOperator {
+  const { state, isOrdered } = scope
   const rows = new Rows(scope, ({ value }) => thaw(value))
+  /** Has the position of the last record of a key and sender that waits. */
+  const keyOfHeld = ({ key, sender }: KeyedEntry): string => `o${sortable(sender)}${toStored(key)}`
   return {
-    onEntry({ key, timeMs, text, sender }): undefined {
-      const old = rowOf(scope.state, key)
+    onHold(entry) {
+      const held = state.get(keyOfHeld(entry))
+      const positionMs = Math.max(entry.positionMs, Number(held ?? 0))
+      state.set(keyOfHeld(entry), String(positionMs), held === undefined)
+      return positionMs
+    },
+    onEntry(entry): undefined {
+      const { key, text, sender } = entry
+      if (isOrdered && state.get(keyOfHeld(entry)) === String(entry.timeMs)) state.delete(keyOfHeld(entry))
+      const old = rowOf(state, key)
       const oldSender = Number(old?.other)
-      if (old !== undefined && oldSender !== sender && (old.timeMs - timeMs || oldSender - sender) > 0) return
+      if (old !== undefined && oldSender !== sender && (old.timeMs - entry.timeMs || oldSender - sender) > 0)
+        return
+      const timeMs = Math.max(entry.timeMs, old?.timeMs ?? 0)
       rows.change(key, old, { timeMs, value: text, other: String(sender) })
       if (text === '') scope.agenda.set(timeMs, itemKinds.timer + toStored(key), '0')
     },
     onDue(item): undefined {
       if (item.timeMs === finalMs) return rows.onFinal(item)
       const key = fromStored(item.id.slice(1))
-      const row = rowOf(scope.state, key)
-      if (row?.value === '' && row.timeMs <= item.timeMs) scope.state.delete(keyOfRow(key))
+      const row = rowOf(state, key)
+      if (row?.value === '' && row.timeMs <= item.timeMs) state.delete(keyOfRow(key))
     },
     onDrain: () => rows.onDrain(),
   }

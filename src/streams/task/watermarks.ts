@@ -16,7 +16,9 @@ export interface Mark {
 
 export const noMark: Mark = { watermarkMs: Number.NEGATIVE_INFINITY }
 
-/** The time of a source partition. It is a function of the records alone, until the partition is idle. */
+type TimeOptions = Pick<SourceNode, 'isTable' | 'delayMs' | 'idleMs' | 'closeByClock'>
+
+/** The time of a source partition. Its watermark is a function of the records alone, unless it follows the clock. */
 export class SourceTime {
   /** The greatest event time. */
   latestMs: number = Number.NEGATIVE_INFINITY
@@ -24,18 +26,21 @@ export class SourceTime {
   /** The clock at the last record. */
   readMs = 0
   hasEnded = false
-  readonly #node: Pick<SourceNode, 'delayMs' | 'idleMs'>
+  readonly #node: TimeOptions
+  readonly #isBatch: boolean
   /** Only time at the end of the partition counts. While a broker is away, producers hold records that are about to arrive. */
   #silenceMs = 0
   #atEndMs: number | undefined
   #idle: (Mark & { readonly nowMs: number }) | undefined
 
-  constructor(node: Pick<SourceNode, 'delayMs' | 'idleMs'>) {
+  constructor(node: TimeOptions, isBatch: boolean) {
     this.#node = node
+    this.#isBatch = isBatch
   }
 
+  /** A batch job has its whole input, so none of it is late. */
   get watermarkMs(): number {
-    return this.latestMs - this.#node.delayMs
+    return this.#isBatch ? Number.NEGATIVE_INFINITY : this.latestMs - this.#node.delayMs
   }
 
   get mark(): Mark {
@@ -44,6 +49,8 @@ export class SourceTime {
   }
 
   onRecord(timeMs: number): void {
+    // A table whose rows change while its time stands still would hold back its joins for ever.
+    if (this.#node.isTable && timeMs <= this.latestMs) return
     this.readMs = this.nowMs
     if (timeMs > this.latestMs) this.latestMs = timeMs
     this.#silenceMs = 0
@@ -51,18 +58,16 @@ export class SourceTime {
     this.#idle = undefined
   }
 
-  /** An idle watermark moves at the speed of the clock, and does not jump to it, so a pause in old data closes few windows. */
+  /** A watermark that follows the clock does not jump to it, so a pause in old data closes few windows. */
   onClock(nowMs: number, isAtEnd: boolean): void {
+    if (this.#isBatch) return
     if (isAtEnd) this.#silenceMs += Math.max(0, nowMs - (this.#atEndMs ?? nowMs))
     this.#atEndMs = isAtEnd ? nowMs : undefined
     if (!isAtEnd || this.#silenceMs < this.#node.idleMs) return
     if (this.#idle !== undefined && Math.abs(nowMs - this.#idle.nowMs) < idleStepMs) return
     const idleUntilMs = Math.max(this.watermarkMs, nowMs - this.#node.delayMs)
-    this.#idle = {
-      watermarkMs: Math.min(this.watermarkMs + Math.max(0, nowMs - this.readMs), idleUntilMs),
-      idleUntilMs,
-      nowMs,
-    }
+    const elapsedMs = this.#node.closeByClock ? Math.max(0, nowMs - this.readMs) : 0
+    this.#idle = { watermarkMs: Math.min(this.watermarkMs + elapsedMs, idleUntilMs), idleUntilMs, nowMs }
   }
 }
 
@@ -70,12 +75,17 @@ export class SourceTime {
 export class ShuffleTime {
   /** It never decreases. */
   watermarkMs: number = Number.NEGATIVE_INFINITY
+  /** No active sender has a record before this time to send. It is beyond the watermark while the input is idle. */
+  quietUntilMs: number = Number.NEGATIVE_INFINITY
   /** The last of each sender. */
   readonly marks: Mark[]
+  readonly #setsTime: readonly boolean[]
   #heldUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(senderCount: number) {
-    this.marks = new Array<Mark>(senderCount).fill(noMark)
+  /** `setsTime` says for each sender whether it can move the watermark, or only hold it back. */
+  constructor(setsTime: readonly boolean[]) {
+    this.#setsTime = setsTime
+    this.marks = setsTime.map(() => noMark)
   }
 
   /** Undefined unless all senders are idle. */
@@ -107,11 +117,12 @@ export class ShuffleTime {
   onClock(nowMs: number): void {
     let leastMs = Number.POSITIVE_INFINITY
     let greatestMs = Number.NEGATIVE_INFINITY
-    for (const { watermarkMs, idleUntilMs } of this.marks) {
+    for (const [sender, { watermarkMs, idleUntilMs }] of this.marks.entries()) {
       const isLeftOut = idleUntilMs !== undefined && nowMs >= this.#heldUntilMs
       leastMs = Math.min(leastMs, isLeftOut ? idleUntilMs : watermarkMs)
-      greatestMs = Math.max(greatestMs, watermarkMs)
+      if (this.#setsTime[sender]) greatestMs = Math.max(greatestMs, watermarkMs)
     }
+    this.quietUntilMs = leastMs
     this.watermarkMs = Math.max(this.watermarkMs, Math.min(leastMs, greatestMs))
   }
 }

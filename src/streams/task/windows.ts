@@ -11,7 +11,7 @@ export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Win
     onEntry(entry) {
       const id = itemKinds.timer + toStored(entry.key)
       const open: { lastMs: number; isNew: boolean; total: string }[] = []
-      for (let endMs = firstEndOf(windows, entry.timeMs); endMs - sizeMs <= entry.timeMs; endMs += stepMs)
+      for (let endMs = firstEndOf(windows, entry.positionMs); endMs - sizeMs <= entry.timeMs; endMs += stepMs)
         open.push({ lastMs: endMs - 1, isNew: false, total: '' })
       let bytes = 0
       const adding = each(open, (window) => {
@@ -39,21 +39,27 @@ export function windowOperator({ agenda, emit }: Scope, fold: Fold, windows: Win
   }
 }
 
-/** Records come in the order of their times, so a key has one open session, and sessions never have to be merged. */
+/** Records come in the order of their positions, so a key has one open session, and sessions never have to be merged. */
 export function sessionOperator({ state, agenda, emit }: Scope, fold: Fold, gapMs: number): KeyedOperator {
+  const sessionOf = (stored: string): string[] => state.get(`s${stored}`)?.split('\t') ?? []
   return {
+    isTooLate({ key, timeMs, positionMs }) {
+      const [start = positionMs] = sessionOf(toStored(key))
+      return timeMs + gapMs <= Math.min(Number(start), positionMs)
+    },
     onEntry(entry) {
       const stored = toStored(entry.key)
-      const [startMs = entry.timeMs, , old] = state.get(`s${stored}`)?.split('\t') ?? []
+      const [start = entry.timeMs, end = 0, old] = sessionOf(stored)
       return after(folded(fold, old, entry), (total): undefined => {
-        const endMs = entry.timeMs + gapMs
+        const startMs = Math.min(Number(start), entry.timeMs)
+        const endMs = Math.max(Number(end), entry.timeMs + gapMs)
         state.set(`s${stored}`, `${startMs}\t${endMs}\t${frozenTotal(total)}`, old === undefined)
         if (old === undefined) agenda.set(endMs - 1, itemKinds.timer + stored, '0', true)
       })
     },
     onDue({ timeMs, id }): undefined {
       const stored = id.slice(1)
-      const [start, end, total = ''] = state.get(`s${stored}`)?.split('\t') ?? []
+      const [start, end, total = ''] = sessionOf(stored)
       const endMs = Number(end)
       if (endMs - 1 > timeMs) return void agenda.set(endMs - 1, id, '0', true)
       state.delete(`s${stored}`)

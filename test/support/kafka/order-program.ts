@@ -24,6 +24,7 @@ export function orderProgram(idleMs: number, numbered: (order: Order) => unknown
     time: ({ atMs }) => atMs,
     delayMs,
     idleMs,
+    closeByClock: true,
     aheadMsMax: Infinity,
   })
   const customers = orders.groupBy(({ customer }) => customer)

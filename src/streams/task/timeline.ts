@@ -1,0 +1,74 @@
+import { emitsChanges, type KeyedNode } from '../plan/index.ts'
+import { Agenda, type Item } from './agenda.ts'
+import type { State } from './state.ts'
+import type { Mark, ShuffleTime } from './watermarks.ts'
+
+/**
+ * Decides what is due in a task behind a shuffle, and how far time has passed for its receivers.
+ *
+ * An item is due when the watermark is beyond it. Idle input moves no watermark, so the last records before a pause would wait for
+ * the next one. They are released instead, except into sessions, which emit nothing before their end.
+ */
+export class Timeline {
+  readonly agenda: Agenda
+  readonly expiries: Agenda
+  readonly pending: Agenda
+  /** Of `process` in time order: the greatest position that it has held. Later timers are not released. */
+  heldMs: number | undefined
+  readonly #node: KeyedNode
+  readonly #time: ShuffleTime
+
+  constructor(node: KeyedNode, state: State, time: ShuffleTime) {
+    this.#node = node
+    this.#time = time
+    this.agenda = new Agenda(state, 'e')
+    this.expiries = new Agenda(state, 't')
+    this.pending = new Agenda(state, 'u')
+  }
+
+  hold(positionMs: number, id: string, line: string): void {
+    this.agenda.set(positionMs, id, line, true)
+    if (this.#node.operator.kind === 'process') this.heldMs = Math.max(positionMs, this.heldMs ?? 0)
+  }
+
+  takeDue(): Item | undefined {
+    const time = this.#time
+    const { operator, isOrdered } = this.#node
+    if (
+      operator.kind === 'stream-join' &&
+      this.expiries.firstMs() < Math.min(this.agenda.firstMs(), time.watermarkMs)
+    )
+      return this.expiries.takeBefore(time.watermarkMs)
+    const item = this.agenda.takeBefore(Math.max(time.watermarkMs, this.#releaseEndMs()))
+    // A join tolerates records that are older than those it has taken. The others rely on the order of time.
+    const keepsOrder = isOrdered && operator.kind !== 'lookup' && operator.kind !== 'stream-join'
+    if (item !== undefined && keepsOrder) time.watermarkMs = Math.max(time.watermarkMs, item.timeMs)
+    return item
+  }
+
+  /** Time has passed for the receivers only as far as this task has done what was due. */
+  mark(): Mark {
+    const { idleUntilMs, inputEndMs } = this.#time
+    const isJoin = this.#node.operator.kind === 'stream-join'
+    const outputMs = Math.min(
+      this.agenda.firstMs(),
+      isJoin ? this.pending.firstMs() : Number.POSITIVE_INFINITY,
+    )
+    const expiryMs = isJoin ? this.expiries.firstMs() : Number.POSITIVE_INFINITY
+    const watermarkMs = Math.min(this.#time.watermarkMs, outputMs, expiryMs)
+    if (idleUntilMs === undefined) return { watermarkMs, inputEndMs }
+    return { watermarkMs, idleUntilMs: Math.max(watermarkMs, Math.min(idleUntilMs, outputMs)) }
+  }
+
+  /** Call it with each drain of the state. */
+  reset(): void {
+    for (const agenda of [this.agenda, this.expiries, this.pending]) agenda.reset()
+  }
+
+  #releaseEndMs(): number {
+    const { quietUntilMs } = this.#time
+    const { kind } = this.#node.operator
+    if (kind === 'lookup' || kind === 'stream-join' || emitsChanges(this.#node)) return quietUntilMs
+    return this.heldMs === undefined ? Number.NEGATIVE_INFINITY : Math.min(quietUntilMs, this.heldMs + 1)
+  }
+}

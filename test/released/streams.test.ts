@@ -1,0 +1,93 @@
+// Stream workers of a release and of the present package, in one group.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import type { Program } from '../../src/streams.ts'
+import { startTestCluster } from '../../src/testing.ts'
+import { eventually } from '../processes/harness.ts'
+import { releases } from '../processes/released.ts'
+import { isLeftOut } from '../support/slow.ts'
+import { type Library, presentLibrary, releasedLibrary } from './library.ts'
+
+const deadlineMs = 120_000
+const minute = 60_000
+
+/** All operators that wait for time. No partition becomes idle, so the results depend only on the records. */
+function timedProgram({ program }: Library): Program {
+  const shop = program('shop')
+  const options = { idleMs: Number.POSITIVE_INFINITY }
+  const orders = shop.stream<string>('orders', options).groupBy()
+  const payments = shop.stream<string>('payments', options).groupBy()
+  orders
+    .within(minute)
+    .leftJoin(payments, (order, payment) => `paid: ${order} ${payment}`)
+    .to('out')
+  orders.join(shop.table<string>('towns', options), (order, town) => `town: ${order} ${town}`).to('out')
+  for (const [name, windowed] of [
+    ['session', orders.session({ gapMs: minute })],
+    ['window', orders.window({ sizeMs: 2 * minute, stepMs: minute })],
+  ] as const)
+    windowed
+      .count()
+      .map(({ key, startMs, value }) => `${name}: ${key} ${startMs / 1_000} ${value}`)
+      .to('out')
+  return shop
+}
+
+for (const release of releases.filter(({ features }) => features.includes('streams')))
+  test(`a stream program of ${release.commit} is upgraded worker by worker, with open windows and joins`, async (t) => {
+    if (isLeftOut(t)) return
+    const released = await releasedLibrary(t, release)
+    const cluster = await startTestCluster({ nodes: 1 })
+    const [oldClient, client] = [
+      released.connect(cluster.endpoints),
+      presentLibrary.connect(cluster.endpoints),
+    ]
+    t.after(async () => {
+      await Promise.all([oldClient.close(), client.close()])
+      await cluster.close()
+    })
+    const options = { stateDirectory: false, partitions: 2 } as const
+    const publish = (topic: string, key: string, second: number, value = `${key}@${second}`) =>
+      client.topic<string>(topic).publish(value, { key, timeMs: second * 1_000 })
+    const caughtUp = (worker: { status(): Promise<{ lag: number }> }) =>
+      eventually('no lag', async () => (await worker.status()).lag === 0 || undefined, deadlineMs)
+    for (const topic of ['orders', 'payments', 'towns'])
+      await client.topic(topic).create({ partitions: 1, settings: { 'retention.ms': '-1' } })
+
+    await publish('towns', 'ada', 1, 'Oslo')
+    await publish('towns', 'cy', 100, 'Rome')
+    for (const [key, second] of [
+      ['ada', 70],
+      ['bob', 80],
+      ['ada', 100],
+    ] as const)
+      await publish('orders', key, second)
+    await publish('payments', 'cy', 100)
+    const old = await released.startWorker(oldClient, timedProgram(released), options)
+    await caughtUp(old)
+
+    const present = await presentLibrary.startWorker(client, timedProgram(presentLibrary), options)
+    await publish('payments', 'ada', 110)
+    await caughtUp(present)
+    await old.stop()
+    // It is behind the watermark, but one of its windows, its session and its distance to the payment are open.
+    await publish('orders', 'ada', 140)
+    await publish('orders', 'ada', 90)
+    for (const topic of ['orders', 'payments', 'towns']) await publish(topic, 'end', 1_000)
+
+    const expected = [
+      ...[70, 90, 100, 140].flatMap((second) => [`paid: ada@${second} ada@110`, `town: ada@${second} Oslo`]),
+      'paid: bob@80 undefined',
+      ...['session: ada 70 4', 'session: bob 80 1'],
+      ...['window: ada 0 2', 'window: ada 60 4', 'window: ada 120 1', 'window: bob 0 1', 'window: bob 60 1'],
+    ]
+    const results: string[] = []
+    for await (const { value } of client.topic<string>('out').consume({ from: 'start' }))
+      if (results.push(value) === expected.length) break
+    assert.deepEqual(results.sort(), expected.sort())
+    await caughtUp(present)
+    await present.stop()
+
+    const again = await released.startWorker(oldClient, timedProgram(released), options)
+    await assert.rejects(again.done, { code: 'format-unsupported' })
+  })
