@@ -24,6 +24,7 @@ export interface WorkerParts extends CommitterParts {
   readonly client: KafkaClient
   readonly state: LocalState
   warn(text: string): void
+  sawLate(place: TaskPlace): void
 }
 
 /** A handler has not ended in time. `call` settles if it ever does. */

@@ -34,6 +34,8 @@ export interface RunnerHost {
   }
   /** The runner has finished a batch of its queue. */
   progressed(runner: Runner): void
+  /** The runner's task has counted late records. */
+  sawLate(place: TaskPlace): void
 }
 
 /** What one task adds to a transaction. */
@@ -257,6 +259,7 @@ export class Runner {
     await this.#advance()
     if (this.#phase === 'dropped') return
     const output = await this.#wait(task.drain())
+    if (task.counts.late > 0) this.#host.sawLate(this.place)
     const { layout, workerId } = this.#host
     const before = this.#drained?.checkpoint ?? this.#last
     const hasMoved = before?.offset !== this.offset || before.isFinished !== task.isFinished

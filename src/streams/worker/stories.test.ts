@@ -70,6 +70,20 @@ story(
   },
 )
 
+story('a worker warns of the first late record, and counts all', 1, async (s) => {
+  const orders = s.user.topic<Order>('orders')
+  await s.do(orders.create({ partitions: 1 }))
+  const warnings: string[] = []
+  const host = s.start(orderProgram(Infinity), { warn: (text) => void warnings.push(text) })
+  for (const [id, atMs] of [100_000, 0, 1].entries()) {
+    await s.do(orders.publish({ id, customer: 'ada', atMs }))
+    await s.catchUp(host)
+    assert.equal(warnings.length, Math.min(id, 1))
+  }
+  assert.match(warnings.join(), /^program shop: count-1 has got a late record/)
+  assert.equal((await s.status(host)).lateRecords, 2)
+})
+
 story('a task that stays, or returns to a state directory, reads no changelog again', 2, async (s) => {
   const words = Array.from({ length: 400 }, (_, i) => `${i}`.padEnd(900, '.'))
   await s.publish(words.join(' '))

@@ -55,6 +55,7 @@ export class ProgramWorker {
   #cutOffMs: number | undefined
   #failure: { readonly error: unknown } | undefined
   #isEnding = false
+  #hasSeenLate = false
   #deadline: Timer | undefined
   /** Those who wait in `#unlessEnding`. */
   readonly #waiting = new Set<(result: undefined) => void>()
@@ -96,6 +97,7 @@ export class ProgramWorker {
       }),
       pace: { share: 1 },
       warn: (text) => warn(`program ${plan.name}: ${text}`),
+      sawLate: (place) => this.#sawLate(place),
     }
     this.#queries = new Queries(this.#parts, () => this.#processing)
     this.#member = this.#newMember()
@@ -185,6 +187,13 @@ export class ProgramWorker {
       stopServing()
       this.#processing = undefined
     }
+  }
+
+  #sawLate({ stage }: TaskPlace): void {
+    if (this.#hasSeenLate) return
+    this.#hasSeenLate = true
+    const remedy = 'lateRecords of status() counts them, and a greater delayMs waits for them'
+    this.#parts.warn(`${stage.name} has got a late record, so its results may be incomplete; ${remedy}`)
   }
 
   /** Leaves the tasks to the others until the cause has passed, but not for ever: this may be the only worker. */
