@@ -237,6 +237,28 @@ groups:
           summary: "The share group {{ $labels.consumergroup }} gives up records of {{ $labels.topic }}."
           description: >-
             Read them in the dead-letter topic of the group, fix the consumer, and publish them again.
+      - alert: QuorateDeadJobs
+        expr: max by (job, queue) (quorate_jobs_dead_letters) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The job queue {{ $labels.queue }} has {{ $value }} dead letters."
+          description: >-
+            deadLetters() of the queue lists them with their errors. Fix the cause, and call retryDeadLetters() or
+            deleteDeadLetters().
+      - alert: QuorateStreamRecordsLate
+        expr: sum by (job, program) (increase(quorate_stream_late_records_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The stream program {{ $labels.program }} gets records behind its watermark."
+          description: >-
+            Its results may lack them. Look for a producer that lags or has a wrong clock, or raise delayMs of the source.
+      - alert: QuorateStreamDeadLetters
+        expr: sum by (job, program) (increase(quorate_stream_dead_letters_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The stream program {{ $labels.program }} gives up records."
+          description: >-
+            They are in the topic {{ $labels.program }}.dead, with the cause in the header stream.error.
       - alert: QuorateWebhookFails
         expr: |-
           sum by (job, webhook) (rate(quorate_webhook_failures_total[10m])) > 0

@@ -5,6 +5,7 @@ import { createServer } from 'node:http'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { connect } from '../../src/index.ts'
+import { program, startWorker } from '../../src/streams.ts'
 import { connectKafkajs } from '../clients/kafka/kafkajs.ts'
 import { freePorts } from '../support/ports.ts'
 import { RedisClient } from '../support/redis-client.ts'
@@ -77,6 +78,16 @@ export async function startMonitoredCluster(t: TestContext): Promise<MonitoredCl
   )
   for (const reader of ['--group=billing', '--queue=workers'])
     await command('consume', 'orders', reader, '--count=1', brokers)
+  await keys.jobs('mails').create()
+  const copy = program('copy')
+  copy.stream('orders', { format: 'text' }).to('copies')
+  const worker = await startWorker(keys, copy, { stateDirectory: false })
+  await eventually(
+    'a commit of the stream',
+    async () => (await worker.status()).lag === 0 || undefined,
+    deadlineMs,
+  )
+  await worker.stop()
   assert.equal((await runToEnd(['topic', 'describe', 'missing', brokers])).code, 1)
   const fillStore = async (): Promise<void> => {
     const isFull = () =>

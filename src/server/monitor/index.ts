@@ -4,8 +4,8 @@
  *
  * Files in reading order:
  * - `monitor`, `status`, `status-http`, `probes`, `http-listener`: the data, its HTTP routes, and their ports.
- * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `placement-metrics`, `damage`: the metric families, in the
- *   format of `metric-text`.
+ * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `library-metrics`, `placement-metrics`, `damage`: the metric
+ *   families, in the format of `metric-text`.
  * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
  * - `process-reports`: the RPC with which a main process collects the metrics and the status of its role processes.

@@ -11,6 +11,7 @@ import { damageFamilies, damageOf, damageProblems } from './damage.ts'
 import { History } from './history.ts'
 import { readingOf } from './history-reading.ts'
 import { addressText, type Instruments } from './instruments.ts'
+import { libraryFamilies } from './library-metrics.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { type Family, metricText, withoutNames } from './metric-text.ts'
 import { nodeFamilies } from './metrics.ts'
@@ -152,8 +153,10 @@ export class ServerMonitor implements StatusSource {
   async #families(isForOperators: boolean): Promise<readonly Family[]> {
     const { instruments, wired } = this.#parts
     const { redis, webhooks } = wired.served ?? {}
+    const measured = await this.#topics.read()
     const ofTopics = [
-      ...topicFamilies(await this.#topics.read()),
+      ...topicFamilies(measured),
+      ...libraryFamilies(measured),
       ...webhookFamilies(webhooks?.counts ?? new Map()),
     ]
     const ofSecurity = await securityFamilies(wired)

@@ -25,6 +25,8 @@ export interface ConsumerLag {
   readonly records: number
   /** Records that consumers of a share group work on. Undefined for a consumer group. */
   readonly held?: number
+  /** What a consumer group has committed with the offset. */
+  readonly metadata?: string
 }
 
 /** The input of the metrics for topics. */
@@ -123,11 +125,12 @@ export class TopicMeasures {
     let left = sliceSize
     for (const { log } of [...this.#broker.coordinators.led()]) {
       for (const group of [...log.groupsWithOffsets()]) {
-        for (const { partition: name, offset: committed } of [...log.committedOffsets(group)]) {
+        for (const { partition: name, offset: committed, metadata } of [...log.committedOffsets(group)]) {
           const [id = '', partition] = name.split('-')
           const topic = byId.get(id)?.name
           const ofPartition = offsets.get(name) ?? []
-          if (topic !== undefined) ofPartition.push({ group, topic, partition: Number(partition), committed })
+          if (topic !== undefined)
+            ofPartition.push({ group, topic, partition: Number(partition), committed, metadata })
           offsets.set(name, ofPartition)
           left = await this.#endSlice(left)
         }

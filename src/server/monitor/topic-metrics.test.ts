@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { libraryFamilies } from './library-metrics.ts'
 import { metricText } from './metric-text.ts'
 import type { MeasuredTopics } from './topic-measures.ts'
 import { topicFamilies } from './topic-metrics.ts'
@@ -61,6 +62,28 @@ test('the metrics for topics have the names and labels that dashboards for Kafka
     'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 7',
   ])
   assert.deepEqual(samplesOf(measured, 'duplicate'), ['quorate_topic_duplicate_batches_total 4'])
+})
+
+test('the topics of queues and the checkpoints of streams have metrics of their own', () => {
+  const checkpoint = (late: number): string =>
+    `{"quorateStreams":1,"program":"p","late":${late},"deadLetters":1}`
+  const offsets = [0, 1].map((partition) => ({ topic: 'mails.jobs.dead', partition, start: 2, end: 5 }))
+  const lags = [checkpoint(3), checkpoint(4), '"late":9,"deadLetters":9'].map((metadata) => ({
+    ...place,
+    group: 'shop',
+    committed: 0,
+    records: 0,
+    metadata,
+  }))
+  const families = libraryFamilies({
+    offsets: [...measured.offsets, ...offsets],
+    lags: [...measured.lags, ...lags],
+  })
+  assert.deepEqual(metricText(families).match(/^q.*/gm), [
+    'quorate_jobs_dead_letters{queue="mails"} 6',
+    'quorate_stream_late_records_total{program="shop"} 7',
+    'quorate_stream_dead_letters_total{program="shop"} 2',
+  ])
 })
 
 test('a share group has the same lag as a consumer group, and counts what its consumers answer', () => {

@@ -185,15 +185,15 @@ function lagSums(lags: readonly ConsumerLag[], numberOf: (lag: ConsumerLag) => n
   return [...sums.values()]
 }
 
-function bounded<Item>(items: readonly Item[]): readonly Item[] {
+export function bounded<Item>(items: readonly Item[]): readonly Item[] {
   return items.length > samplesMax ? [] : items
 }
 
-function gauge(name: string, help: string, samples: readonly Sample[]): Family {
+export function gauge(name: string, help: string, samples: readonly Sample[]): Family {
   return { name, help, type: 'gauge', samples }
 }
 
-function counter(name: string, help: string, samples: readonly Sample[]): Family {
+export function counter(name: string, help: string, samples: readonly Sample[]): Family {
   return { name, help, type: 'counter', samples }
 }
 

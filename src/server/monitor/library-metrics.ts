@@ -1,0 +1,52 @@
+// The metrics of job queues and stream programs. Both are libraries, so a node knows only their topics and offsets.
+import type { Family } from './metric-text.ts'
+import type { ConsumerLag, MeasuredTopics } from './topic-measures.ts'
+import { bounded, counter, gauge } from './topic-metrics.ts'
+
+const deadSuffix = '.jobs.dead'
+/** The metadata of an offset that a stream worker has committed: see docs/internals/formats/streams.md. */
+const checkpointPattern = /^\{"quorateStreams":1,.*"late":(\d+),"deadLetters":(\d+)/
+
+export function libraryFamilies({
+  offsets,
+  lags,
+}: Pick<MeasuredTopics, 'offsets' | 'lags'>): readonly Family[] {
+  const deadJobs = new Map<string, number>()
+  for (const { topic, start, end } of offsets) {
+    if (!topic.endsWith(deadSuffix)) continue
+    const queue = topic.slice(0, -deadSuffix.length)
+    deadJobs.set(queue, (deadJobs.get(queue) ?? 0) + end - start)
+  }
+  const programs = bounded([...countsOfPrograms(lags)])
+  return [
+    gauge(
+      'quorate_jobs_dead_letters',
+      'Dead letters of a job queue, on the member that leads their topic.',
+      bounded([...deadJobs]).map(([queue, value]) => ({ labels: { queue }, value })),
+    ),
+    counter(
+      'quorate_stream_late_records_total',
+      'Late records of a stream program, on its coordinator.',
+      programs.map(([program, { late }]) => ({ labels: { program }, value: late })),
+    ),
+    counter(
+      'quorate_stream_dead_letters_total',
+      'Dead letters of a stream program, on its coordinator.',
+      programs.map(([program, { deadLetters }]) => ({ labels: { program }, value: deadLetters })),
+    ),
+  ]
+}
+
+function countsOfPrograms(lags: readonly ConsumerLag[]): Map<string, { late: number; deadLetters: number }> {
+  const programs = new Map<string, { late: number; deadLetters: number }>()
+  for (const { group, metadata = '' } of lags) {
+    const [, late, deadLetters] = checkpointPattern.exec(metadata) ?? []
+    if (late === undefined) continue
+    const sums = programs.get(group) ?? { late: 0, deadLetters: 0 }
+    programs.set(group, {
+      late: sums.late + Number(late),
+      deadLetters: sums.deadLetters + Number(deadLetters),
+    })
+  }
+  return programs
+}
