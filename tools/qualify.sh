@@ -24,7 +24,7 @@ engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of
 streams-packages shared  1300  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
 sdk              shared  1300  the client of the package at Quorate, etcd and Kafka
-streams          shared   900  stream workers at Quorate and Kafka while workers and brokers are killed; more runs in virtual time
+streams          shared   900  stream workers at Quorate and Kafka while workers and brokers are killed; more runs in virtual time; random programs beside Kafka Streams
 run-command      shared   900  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
 redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 redis-apps       shared   900  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
@@ -96,6 +96,7 @@ stage_browser() {
 stage_test_runners() { suite test/clients/test-runners.ts; }
 stage_streams() {
   suite test/clients/streams.ts
+  SEED=$seed suite test/clients/streams-compare/main.ts
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite src/streams/worker/faults.test.ts
 }
 
