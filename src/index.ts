@@ -89,14 +89,21 @@ export {
   type Versions,
 } from './sdk/embedded/index.ts'
 export type {
+  AddedJob,
   AddJobOptions,
   DeadLetter,
   DeadLetterOptions,
   Job,
   JobCounts,
+  JobStatus,
   Jobs,
   JobsOptions,
   JobWorker,
+  NewJob,
+  QueueSettings,
+  RateLimit,
+  Schedule,
+  ScheduleOptions,
   WorkOptions,
 } from './sdk/jobs/index.ts'
 export type { Messaging, SaslMechanism } from './sdk/messaging/index.ts'

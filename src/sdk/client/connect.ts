@@ -90,8 +90,9 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const hosts = endpoints.flatMap(({ at }) => ('host' in at ? at.host : []))
   const channel: Client['channel'] = (name, given) =>
     openChannel({ recipes, closing: closing.signal, hosts }, name, given)
-  const messaging = lazyMessaging({ route, registry, calls, time }, holdings)
-  return Object.assign(store, recipes, redisCalls, { ...messaging, channel })
+  const keys = Object.assign(store, recipes)
+  const messaging = lazyMessaging({ route, registry, calls, time, keys }, holdings)
+  return Object.assign(keys, redisCalls, { ...messaging, channel })
 }
 
 function connectToBrokers(settings: Settings): BrokerClient {

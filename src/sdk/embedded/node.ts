@@ -77,9 +77,10 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
       entropy: environment.entropy,
       closing: closing.signal,
     })
+    const keys = Object.assign(node, recipes)
     const channel: Quorate['channel'] = (name, given) =>
       openChannel({ recipes, closing: closing.signal, hosts: ownHosts(settings) }, name, given)
-    return Object.assign(node, recipes, EmbeddedNode.messagingOf(node), { channel })
+    return Object.assign(keys, EmbeddedNode.messagingOf(keys), { channel })
   } catch (error) {
     calls.release()
     throw error
@@ -124,9 +125,9 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     server.node.group.waitApplied(never, { timeoutMs: Infinity }).catch(() => this.failed(undefined))
   }
 
-  static messagingOf(node: EmbeddedNode): Messaging {
+  static messagingOf(node: EmbeddedNode & Coordination): Messaging {
     const owner = { route: node.#server.openKafkaRoute, calls: node.#calls, time: node.#environment.time }
-    return lazyMessaging({ ...owner, registry: node.#server.schemaRegistry.call }, node.#holdings)
+    return lazyMessaging({ ...owner, keys: node, registry: node.#server.schemaRegistry.call }, node.#holdings)
   }
 
   get clientUrl(): string | undefined {

@@ -17,8 +17,31 @@ export interface Jobs<Data> {
   readonly topic: string
   /** Creates the topics if they are missing. Only programs that write to `topic` themselves need it. */
   create(options?: Pick<CallOptions, 'signal'>): Promise<void>
-  /** Resolves when the job is durable. After `timeout`, `outcome-unknown` and `cancelled`, it may have been added. */
-  add(data: Data, options?: AddJobOptions): Promise<{ readonly id: string }>
+  /**
+   * Resolves when the job is durable. After `timeout`, `outcome-unknown` and `cancelled`, it may have been added. With an `id`,
+   * the call can then be repeated.
+   */
+  add(data: Data, options?: AddJobOptions): Promise<AddedJob>
+  /** A mistake in one job adds none. After any other error, some may have been added. */
+  addAll(jobs: readonly NewJob<Data>[], options?: Pick<CallOptions, 'signal'>): Promise<AddedJob[]>
+  /** The status of a job that was added with this `id`. Undefined for all other jobs, and `keepMs` after its end. */
+  get(id: string, options?: Pick<CallOptions, 'signal'>): Promise<JobStatus | undefined>
+  /**
+   * A job that was added with this `id` does not start any more, and the signal of a running one is aborted. False: there is no
+   * such job that waits or runs.
+   */
+  cancel(id: string, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
+  /** Creates or replaces a recurring job. Workers add one job for each occurrence. */
+  schedule(name: string, data: Data, options: ScheduleOptions): Promise<Schedule<Data>>
+  /** Jobs that the schedule has added stay. False: there was none. */
+  unschedule(name: string, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
+  schedules(options?: Pick<CallOptions, 'signal'>): Promise<Schedule<Data>[]>
+  /** Workers start no more jobs as soon as they learn of it. Running ones go on. */
+  pause(options?: Pick<CallOptions, 'signal'>): Promise<void>
+  resume(options?: Pick<CallOptions, 'signal'>): Promise<void>
+  /** Limits the starts of handlers in all workers together. Undefined removes the limit. */
+  setRateLimit(limit: RateLimit | undefined, options?: Pick<CallOptions, 'signal'>): Promise<void>
+  settings(options?: Pick<CallOptions, 'signal'>): Promise<QueueSettings>
   /**
    * Calls `handler` for jobs until the worker is stopped. A job is finished when the handler resolves, and fails when it throws.
    * Resolves when the worker has joined the others.
@@ -35,23 +58,87 @@ export interface Jobs<Data> {
 }
 
 export interface AddJobOptions extends Pick<CallOptions, 'signal'> {
+  /** While the queue has a job with this id that is not cancelled, no other is added. Up to 256 characters. */
+  readonly id?: string | undefined
+  /** With `id`: how long the status stays after the job has finished or was cancelled. Default: a day. */
+  readonly keepMs?: number | undefined
   /** The job does not run before this time has passed, by the wall clocks of this program and the workers. */
   readonly delayMs?: number | undefined
 }
 
+export interface NewJob<Data> extends Omit<AddJobOptions, 'signal'> {
+  readonly data: Data
+}
+
+export interface AddedJob {
+  readonly id: string
+  /** False: the queue already has a job with this id, which stays as it is. */
+  readonly isNew: boolean
+}
+
+export interface JobStatus {
+  readonly id: string
+  /** The job of a worker that has died is `running` until another worker gets it. */
+  readonly state: 'waiting' | 'running' | 'finished' | 'cancelled' | 'dead'
+  /** The number of runs that have thrown. */
+  readonly attempts: number
+  /** The message of the last error. */
+  readonly error?: string | undefined
+  /** Of a job that waits for its delay or its next attempt, in milliseconds since 1970. */
+  readonly dueMs?: number | undefined
+  /** When it got this state. */
+  readonly timeMs: number
+}
+
+/** It needs either `cron` or `everyMs`. */
+export interface ScheduleOptions extends Pick<CallOptions, 'signal'> {
+  /** Five fields, six with seconds first, or a name such as `@daily`. */
+  readonly cron?: string | undefined
+  /** Of `cron`, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined
+  /** The occurrences are the multiples of this time since 1970. At least 100. */
+  readonly everyMs?: number | undefined
+  /** Which of the occurrences that no worker was there for get a job. Default: `last`. */
+  readonly missed?: 'last' | 'all' | undefined
+}
+
+export interface Schedule<Data> extends Omit<ScheduleOptions, 'signal'> {
+  readonly name: string
+  /** Undefined if it cannot be decoded. */
+  readonly data: Data | undefined
+  /** The first occurrence without a job, and the last with one, in milliseconds since 1970. */
+  readonly nextMs: number | undefined
+  readonly lastMs: number | undefined
+}
+
+/** At most `count` handlers start in any `perMs` milliseconds. */
+export interface RateLimit {
+  readonly count: number
+  readonly perMs: number
+}
+
+export interface QueueSettings {
+  readonly isPaused: boolean
+  readonly rateLimit: RateLimit | undefined
+}
+
 export interface Job<Data> {
-  /** The same in each run, and no other job of any queue has it. Use it to make the handler idempotent. */
+  /** The same in each run. Unless the caller has chosen it, no other job of any queue has it. Use it for idempotence. */
   readonly id: string
   readonly data: Data
   /** 1, plus the number of runs that have thrown. */
   readonly attempt: number
-  /** Aborted when another worker may get the job: its lock was lost, or `stop` waits no longer. */
+  /** Aborted when the handler should end: its lock was lost, its time is over, it was cancelled, or `stop` waits no longer. */
   readonly signal: AbortSignal
+  /** Of a recurring job: the time of its occurrence, in milliseconds since 1970. */
+  readonly scheduledMs?: number | undefined
 }
 
 export interface WorkOptions<Data> {
   /** Handlers that run at the same time, up to 10,000. Default: 1. */
   readonly concurrency?: number | undefined
+  /** After this time a run counts as thrown, its signal is aborted, and its slot is free. Default: no limit. */
+  readonly timeoutMs?: number | undefined
   /** A job that has thrown this often is a dead letter. Default: 5. */
   readonly attempts?: number | undefined
   /** The wait after the first failure. It doubles each time, and gets up to a quarter more at random. Default: 1,000. */
@@ -66,8 +153,8 @@ export interface WorkOptions<Data> {
    */
   readonly interruptions?: number | undefined
   /**
-   * Gets what a handler has thrown, with its job. Without a job, it is a dead letter or a lasting problem of the worker, which
-   * keeps trying. Default: a warning for those without a job.
+   * Gets what a handler has thrown, with its job. Without a job, it is a dead letter, a lost lock, or a lasting problem of the
+   * worker, which keeps trying. Default: a warning for those without a job.
    */
   readonly onError?: ((error: unknown, job: Job<Data> | undefined) => void) | undefined
 }
@@ -96,6 +183,8 @@ export interface DeadLetter<Data> {
   readonly bytes: Uint8Array
   /** The message of the last error, or another reason. */
   readonly error: string
+  /** The stack of that error, followed by those of its causes. Empty if nothing was thrown. */
+  readonly stack: string
   /** The number of runs that have thrown. */
   readonly attempts: number
   /** When it became a dead letter, in milliseconds since 1970. */

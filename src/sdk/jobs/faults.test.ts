@@ -4,7 +4,7 @@ import test from 'node:test'
 import { JobProgram } from '../../../test/support/kafka/job-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
+import { isQuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
 import type { Job, JobWorker } from './index.ts'
 
 interface Plan {
@@ -18,6 +18,9 @@ interface Plan {
 const attempts = 3
 const concurrency = 4
 const chaosMs = 30_000
+const everyMs = 700
+/** The share of transactions whose response is lost. */
+const lossRate = 0.1
 /** The clocks of the machines drift apart. */
 const earlyMsMax = 100
 
@@ -29,7 +32,13 @@ async function run(seed: number): Promise<void> {
   ])
   const { scheduler, network } = cluster
   const adder = new JobProgram<Plan>(cluster, 'adder', seed)
-  await scheduler.complete(adder.jobs.create())
+  const recurring = { number: -1, failures: 0, dueMs: 0 }
+  const schedule = await scheduler.complete(
+    adder.jobs.schedule('tick', recurring, { everyMs, missed: 'all' }),
+  )
+  adder.keys.lossRate = lossRate
+  const programs = [adder]
+  const occurrences = new Set<number>()
   const added = new Map<number, Plan & { readonly id: string }>()
   const finished = new Map<number, string>()
   const violations: string[] = []
@@ -37,21 +46,32 @@ async function run(seed: number): Promise<void> {
   let workerCount = 0
   const startWorker = (): { program: JobProgram<Plan>; started: Promise<JobWorker | undefined> } => {
     const program = new JobProgram<Plan>(cluster, `w${workerCount++}`, seed)
+    program.keys.lossRate = lossRate
+    programs.push(program)
     let running = 0
-    const handler = async ({ id, data, attempt }: Job<Plan>): Promise<void> => {
+    const handler = async ({ id, data, attempt, scheduledMs }: Job<Plan>): Promise<void> => {
       if (scheduler.now < data.dueMs - earlyMsMax) violations.push(`${data.number} ran early`)
       if (attempt > attempts) violations.push(`${data.number} had attempt ${attempt}`)
       if (++running > concurrency) violations.push(`${running} jobs ran at once`)
       await program.sleep(random.pick([0, 10, 300, 1_500]))
       running--
       if (attempt <= data.failures) throw new Error('planned')
-      finished.set(data.number, id)
+      if (scheduledMs === undefined) finished.set(data.number, id)
+      else occurrences.add(scheduledMs)
     }
     const started = program.jobs.work(handler, { concurrency, attempts, backoffMs: 300, interruptions: 100 })
     return { program, started: started.catch(expected) }
   }
   const workers = [startWorker(), startWorker(), startWorker()]
 
+  /** A job with an id of the caller is added again until that has succeeded. */
+  const addUnique = async (plan: Plan, delayMs: number): Promise<{ readonly id: string }> => {
+    for (;;) {
+      const result = await adder.jobs.add(plan, { delayMs, id: `unique ${plan.number}` }).catch(expected)
+      if (result !== undefined) return result
+      await adder.sleep(200)
+    }
+  }
   const adds: Promise<unknown>[] = []
   const endMs = scheduler.now + chaosMs
   for (let number = 0; scheduler.now < endMs; ) {
@@ -90,11 +110,8 @@ async function run(seed: number): Promise<void> {
           failures: random.pick([0, 0, 1, 2, 3]),
           dueMs: scheduler.now + delayMs,
         }
-        adds.push(
-          adder.jobs
-            .add(plan, { delayMs })
-            .then(({ id }) => added.set(plan.number, { ...plan, id }), expected),
-        )
+        const adding = random.chance(0.3) ? addUnique(plan, delayMs) : adder.jobs.add(plan, { delayMs })
+        adds.push(adding.then(({ id }) => added.set(plan.number, { ...plan, id }), expected))
       }
     }
     if (fault === 'pause') program.machine.resume()
@@ -105,6 +122,15 @@ async function run(seed: number): Promise<void> {
   // A worker may have failed to start during a fault.
   startWorker()
   await scheduler.complete(Promise.all(adds), 120_000)
+  adder.keys.lossRate = 0
+  const lastMs = adder.link.time.wallMs()
+  const hasCaughtUp = async (): Promise<boolean> => {
+    await cluster.pass(1_000)
+    const [{ nextMs = 0 } = {}] = await scheduler.complete(adder.jobs.schedules())
+    return nextMs > lastMs
+  }
+  await cluster.eventually(hasCaughtUp, 'the schedule has caught up', 60_000)
+  await scheduler.complete(adder.jobs.unschedule('tick'))
   const isEmpty = async (): Promise<boolean> => {
     await cluster.pass(1_000)
     const { pending, delayed } = await scheduler.complete(adder.jobs.counts())
@@ -120,7 +146,17 @@ async function run(seed: number): Promise<void> {
     const [wanted, other] = failures >= attempts ? [dead, finished] : [finished, dead]
     if (wanted.get(number) !== id) violations.push(`${number} was lost`)
     if (other.has(number)) violations.push(`${number} has the wrong end`)
+    const state = id.startsWith('unique') && (await scheduler.complete(adder.jobs.get(id)))?.state
+    if (state !== false && state !== (wanted === dead ? 'dead' : 'finished'))
+      violations.push(`${id} is ${state}`)
   }
+  for (let timeMs = schedule.nextMs ?? 0; timeMs <= lastMs; timeMs += everyMs)
+    if (!occurrences.has(timeMs)) violations.push(`the occurrence ${timeMs} has not run`)
+  const appended = programs.flatMap(({ keys }) => keys.appended)
+  for (const [id, all] of Map.groupBy(appended, ({ headers }) =>
+    utf8Decode(headers?.['job.id'] as Uint8Array),
+  ))
+    if (all.length > 1) violations.push(`${id} was added ${all.length} times`)
   assert.deepEqual(violations, [])
   assert.ok(added.size > 100, `only ${added.size} jobs`)
 }
@@ -130,7 +166,7 @@ function expected(error: unknown): undefined {
 }
 
 for (const seed of process.env.SIMULATION_SEED?.split(',').map(Number) ?? [2]) {
-  test(`each added job is finished or a dead letter, and none runs early: seed ${seed}`, async (t) => {
+  test(`each added job is finished or a dead letter, and none runs early or is added twice: seed ${seed}`, async (t) => {
     if (isLeftOut(t)) return
     await run(seed)
   })

@@ -1,38 +1,67 @@
 import { copyBytes, emptyBytes, hexFromBytes, QuorateError } from '../../base/util/index.ts'
 import { deleteRecords } from '../../kafka/client/index.ts'
-import {
-  abortSignal,
-  bytes,
-  describe,
-  invalid,
-  optional,
-  type Reader,
-  readFields,
-} from '../arguments/index.ts'
+import { bytes, describe, invalid, optional, readFields } from '../arguments/index.ts'
 import { type Codec, type KafkaLink, OpenTopic } from '../topics/index.ts'
 import type {
+  AddedJob,
   AddJobOptions,
   DeadLetter,
   DeadLetterOptions,
   Job,
   JobCounts,
+  JobStatus,
   Jobs,
   JobsOptions,
   JobWorker,
+  NewJob,
+  QueueSettings,
+  RateLimit,
+  Schedule,
+  ScheduleOptions,
   WorkOptions,
 } from './contract.ts'
-import { type Move, moveOf, newState, withId } from './rules.ts'
+import { defaultSettings } from './control.ts'
+import type { JobKeys } from './keys.ts'
+import {
+  callable,
+  count,
+  duration,
+  jobFields,
+  readRateLimit,
+  readSchedule,
+  readSignal,
+  shortText,
+  signalField,
+  timeout,
+  timerMsMax,
+  within,
+} from './options.ts'
+import { moveOf, newState, revived, withId } from './rules.ts'
+import { dataOf, type StoredSchedule } from './schedules.ts'
 import { type DeadJob, JobStore } from './store.ts'
 import { Worker } from './worker.ts'
 
 /** With its headers and an error, a job still fits into a record of 1 MB. */
 const dataBytesMax = 512 * 1024
+/** Each worker holds the data of all schedules. */
+const scheduleBytesMax = 16 * 1024
+/** Of one call of `addAll`, at the same time. */
+const writesMax = { records: 2_000, transactions: 64 } as const
 /** The longest name of a topic, without ".jobs.delayed". */
 const nameLengthMax = 236
 const concurrencyMax = 10_000
-const stopMs = { byDefault: 30_000, atClose: 2_000, max: 2 ** 31 - 1 } as const
+const stopMs = { byDefault: 30_000, atClose: 2_000 } as const
 const hourMs = 3_600_000
-const signalField = { signal: optional(abortSignal) }
+
+type SignalOption = Pick<AddJobOptions, 'signal'>
+
+/** A job whose arguments are checked. */
+interface CheckedJob {
+  readonly value: Uint8Array
+  readonly id: string | undefined
+  readonly delayMs: number
+  readonly keepMs: number
+}
 
 /** Checks the arguments of each call. */
 export class OpenJobs<Data> implements Jobs<Data> {
@@ -42,7 +71,7 @@ export class OpenJobs<Data> implements Jobs<Data> {
   readonly #codec: Codec<Data>
 
   /** It does no I/O. Error `invalid-argument`. */
-  constructor(link: KafkaLink, name: string, options?: JobsOptions<Data>) {
+  constructor(link: KafkaLink, name: string, options?: JobsOptions<Data>, keys?: JobKeys) {
     if (typeof name !== 'string' || !/^[\w.-]+$/.test(name) || name.length > nameLengthMax) {
       const found = typeof name === 'string' ? JSON.stringify(name) : describe(name)
       throw invalid(
@@ -50,30 +79,86 @@ export class OpenJobs<Data> implements Jobs<Data> {
       )
     }
     this.name = name
-    this.#store = new JobStore(link, name)
+    this.#store = new JobStore(link, name, keys)
     this.topic = this.#store.topics.ready
     readFields('jobs', options, { format: () => undefined })
     this.#codec = new OpenTopic(link, this.topic, options).codec
   }
 
-  async create(options?: Pick<AddJobOptions, 'signal'>): Promise<void> {
-    await this.#store.run(readFields('create', options, signalField).signal, async () => undefined)
+  async create(options?: SignalOption): Promise<void> {
+    await this.#store.run(readSignal('create', options), async () => undefined)
   }
 
-  async add(data: Data, options?: AddJobOptions): Promise<{ readonly id: string }> {
-    const { delayMs = 0, signal } = readFields('add', options, { delayMs: optional(delay), ...signalField })
-    const value = bytes(this.#codec.encode(data), 'add: the data')
-    if (value.length > dataBytesMax)
-      throw new QuorateError(
-        'request-too-large',
-        `a job has ${value.length} bytes, and ${dataBytesMax} is the limit`,
-      )
+  async add(data: Data, options?: AddJobOptions): Promise<AddedJob> {
+    const { signal, ...fields } = readFields('add', options, { ...jobFields, ...signalField })
+    const job = { ...fields, value: this.#encode('add', data, dataBytesMax) }
+    return await this.#store.run(signal, () => this.#add(job))
+  }
+
+  async addAll(given: readonly NewJob<Data>[], options?: SignalOption): Promise<AddedJob[]> {
+    const signal = readSignal('addAll', options)
+    if (!Array.isArray(given)) throw invalid(`addAll needs an array of jobs, not ${describe(given)}`)
+    const jobs = Array.from(given, (job, i): CheckedJob => {
+      const { data, ...fields } = readFields(`addAll: job ${i}`, job, {
+        ...jobFields,
+        data: (each) => each as Data,
+      })
+      return { ...fields, value: this.#encode(`addAll: job ${i}`, data, dataBytesMax) }
+    })
+    const laneCount = jobs.some(({ id }) => id !== undefined) ? writesMax.transactions : writesMax.records
+    return await this.#store.run(signal, async () => {
+      const { publisher } = this.#store.link
+      const added: AddedJob[] = []
+      // All lanes share it, and the first that fails or is cancelled ends it for the others.
+      const left = (function* () {
+        yield* jobs.entries()
+      })()
+      const lane = async (): Promise<void> => {
+        for (const [i, job] of left) {
+          while (publisher.isFull) await publisher.hasRoom()
+          if (signal?.aborted === true) return
+          added[i] = await this.#add(job)
+        }
+      }
+      await Promise.all(Array.from({ length: Math.min(laneCount, jobs.length) }, lane))
+      return added
+    })
+  }
+
+  async #add({ value, id, delayMs, keepMs }: CheckedJob): Promise<AddedJob> {
     const { time, entropy } = this.#store.link
     const random = new Uint8Array(16)
     entropy.fill(random)
-    const state = newState(hexFromBytes(random), delayMs > 0 ? Math.ceil(time.wallMs() + delayMs) : 0)
-    await this.#store.run(signal, () => this.#store.write(moveOf({ value }, state, time.wallMs())))
-    return { id: state.id }
+    const token = hexFromBytes(random)
+    const dueMs = delayMs > 0 ? Math.ceil(time.wallMs() + delayMs) : 0
+    const state = id === undefined ? newState(token, dueMs) : { ...newState(id, dueMs), token }
+    const move = moveOf({ value }, state, time.wallMs())
+    if (id !== undefined) return { id, isNew: await this.#store.statuses.add(state, move, keepMs) }
+    await this.#store.write(move)
+    return { id: state.id, isNew: true }
+  }
+
+  #encode(call: string, data: Data, bytesMax: number): Uint8Array {
+    const value = bytes(this.#codec.encode(data), `${call}: the data`)
+    if (value.length <= bytesMax) return value
+    throw new QuorateError(
+      'request-too-large',
+      `a job has ${value.length} bytes, and ${bytesMax} is the limit`,
+    )
+  }
+
+  async get(id: string, options?: SignalOption): Promise<JobStatus | undefined> {
+    shortText(id, 'get: the id')
+    return await this.#onKeys('get', options, () => this.#store.statuses.get(id))
+  }
+
+  async cancel(id: string, options?: SignalOption): Promise<boolean> {
+    shortText(id, 'cancel: the id')
+    return await this.#onKeys('cancel', options, () => this.#store.statuses.cancel(id))
+  }
+
+  #onKeys<Result>(call: string, options: unknown, work: () => Promise<Result>): Promise<Result> {
+    return this.#store.link.calls.run(readSignal(call, options), work)
   }
 
   async work(handler: (job: Job<Data>) => unknown, options?: WorkOptions<Data>): Promise<JobWorker> {
@@ -82,13 +167,15 @@ export class OpenJobs<Data> implements Jobs<Data> {
       concurrency: count(1, concurrencyMax),
       attempts: count(5, Number.POSITIVE_INFINITY),
       interruptions: count(6, Number.POSITIVE_INFINITY),
+      timeoutMs: (ms, name) =>
+        ms === undefined || ms === Number.POSITIVE_INFINITY ? undefined : within(1, timerMsMax)(ms, name),
       backoffMs: optional(duration),
       backoffMsMax: optional(duration),
       retryIf: optional(callable<NonNullable<WorkOptions<Data>['retryIf']>>),
       onError: optional(callable<NonNullable<WorkOptions<Data>['onError']>>),
     })
     const { backoffMs = 1_000, backoffMsMax = Math.max(backoffMs, hourMs) } = given
-    const settings = { ...given, backoffMs, backoffMsMax, handler, name: this.name, codec: this.#codec }
+    const settings = { ...given, backoffMs, backoffMsMax, handler, codec: this.#codec }
     const { link } = this.#store
     return await this.#store.run(undefined, async (client) => {
       const worker = new Worker(this.#store, client, settings)
@@ -97,21 +184,72 @@ export class OpenJobs<Data> implements Jobs<Data> {
       await worker.start()
       const stop: JobWorker['stop'] = async (stopOptions) => {
         const fields = readFields('stop', stopOptions, { timeoutMs: optional(timeout) })
-        await worker.stop(Math.min(fields.timeoutMs ?? stopMs.byDefault, stopMs.max))
+        await worker.stop(Math.min(fields.timeoutMs ?? stopMs.byDefault, timerMsMax))
       }
       return { stop, [Symbol.asyncDispose]: () => stop() }
     })
   }
 
-  async counts(options?: Pick<AddJobOptions, 'signal'>): Promise<JobCounts> {
-    const { signal } = readFields('counts', options, signalField)
-    return await this.#store.run(signal, (client) => this.#store.counts(client))
+  async counts(options?: SignalOption): Promise<JobCounts> {
+    return await this.#store.run(readSignal('counts', options), (client) => this.#store.counts(client))
+  }
+
+  // ---- settings and schedules -------------------------------------------------------------------------------------
+
+  async settings(options?: SignalOption): Promise<QueueSettings> {
+    const { keys } = this.#store
+    const stored = await this.#onKeys('settings', options, () => keys.get<QueueSettings>(keys.settings))
+    return { ...defaultSettings, ...stored }
+  }
+
+  async pause(options?: SignalOption): Promise<void> {
+    await this.#set('pause', options, { isPaused: true })
+  }
+
+  async resume(options?: SignalOption): Promise<void> {
+    await this.#set('resume', options, { isPaused: false })
+  }
+
+  async setRateLimit(limit: RateLimit | undefined, options?: SignalOption): Promise<void> {
+    await this.#set('setRateLimit', options, { rateLimit: readRateLimit(limit) })
+  }
+
+  #set(call: string, options: unknown, changes: Partial<QueueSettings>): Promise<void> {
+    const { keys } = this.#store
+    return this.#onKeys(call, options, () =>
+      keys.change<QueueSettings, void>(keys.settings, (old, { put }) =>
+        put({ ...defaultSettings, ...old, ...changes }),
+      ),
+    )
+  }
+
+  async schedule(name: string, data: Data, options: ScheduleOptions): Promise<Schedule<Data>> {
+    shortText(name, 'schedule: the name')
+    const { timing, missed, signal } = readSchedule(options)
+    const value = this.#encode('schedule', data, scheduleBytesMax)
+    const stored = await this.#store.run(signal, () => this.#store.schedules.put(name, timing, missed, value))
+    return this.#scheduleOf(name, stored)
+  }
+
+  async unschedule(name: string, options?: SignalOption): Promise<boolean> {
+    shortText(name, 'unschedule: the name')
+    return await this.#onKeys('unschedule', options, () => this.#store.schedules.delete(name))
+  }
+
+  async schedules(options?: SignalOption): Promise<Schedule<Data>[]> {
+    const all = await this.#onKeys('schedules', options, () => this.#store.schedules.list())
+    return all.map(([name, stored]) => this.#scheduleOf(name, stored))
+  }
+
+  #scheduleOf(name: string, stored: StoredSchedule): Schedule<Data> {
+    const { timing, missed, nextMs, lastMs } = stored
+    return { name, data: this.#decoded(dataOf(stored)), ...timing, missed, nextMs, lastMs }
   }
 
   // ---- dead letters -----------------------------------------------------------------------------------------------
 
-  async *deadLetters(options?: Pick<AddJobOptions, 'signal'>): AsyncGenerator<DeadLetter<Data>, undefined> {
-    const { signal } = readFields('deadLetters', options, signalField)
+  async *deadLetters(options?: SignalOption): AsyncGenerator<DeadLetter<Data>, undefined> {
+    const signal = readSignal('deadLetters', options)
     const pages = await this.#store.run(signal, async (client) => this.#store.deadPages(client))
     for (;;) {
       const { value: page } = await this.#store.run(signal, () => pages.next())
@@ -121,21 +259,26 @@ export class OpenJobs<Data> implements Jobs<Data> {
   }
 
   retryDeadLetters(options?: DeadLetterOptions<Data>): Promise<number> {
-    const { time } = this.#store.link
-    return this.#removeDeadLetters('retryDeadLetters', options, ({ record, state }) => [
-      moveOf(record, newState(state.id, 0), time.wallMs()),
-    ])
+    const { link, statuses } = this.#store
+    return this.#removeDeadLetters('retryDeadLetters', options, async ({ record, state }) => {
+      const next = revived(state)
+      // A letter without its key runs as a plain job, since the caller asks for it.
+      const hasKey = state.token !== '' && (await statuses.move(next, undefined))
+      await this.#store.write(moveOf(record, hasKey ? next : { ...next, token: '' }, link.time.wallMs()))
+    })
   }
 
   deleteDeadLetters(options?: DeadLetterOptions<Data>): Promise<number> {
-    return this.#removeDeadLetters('deleteDeadLetters', options, () => [])
+    return this.#removeDeadLetters('deleteDeadLetters', options, async ({ state }) => {
+      if (state.token !== '') await this.#store.statuses.forget(state)
+    })
   }
 
   /** Only the start of a topic can be deleted. So the letters that stay are written to its end first. */
   async #removeDeadLetters(
     call: string,
     options: DeadLetterOptions<Data> | undefined,
-    movesOf: (job: DeadJob) => readonly Move[],
+    remove: (job: DeadJob) => Promise<void>,
   ): Promise<number> {
     const { where, signal } = readFields(call, options, {
       where: optional(callable<(letter: DeadLetter<Data>) => boolean>),
@@ -145,13 +288,13 @@ export class OpenJobs<Data> implements Jobs<Data> {
       let removedCount = 0
       for await (const { jobs, topic, partition, end } of this.#store.deadPages(client)) {
         if (signal?.aborted === true) break
-        const moves = jobs.flatMap((job): readonly Move[] => {
-          if (where !== undefined && !isSelected(call, where(this.#letterOf(job))))
-            return [{ to: 'dead', record: withId(job.record, job.state.id) }]
-          removedCount++
-          return movesOf(job)
-        })
-        await Promise.all(moves.map((move) => this.#store.write(move)))
+        const selected = new Set(
+          jobs.filter((job) => where === undefined || isSelected(call, where(this.#letterOf(job)))),
+        )
+        const keep = ({ record, state }: DeadJob): Promise<void> =>
+          this.#store.write({ to: 'dead', record: withId(record, state.id) })
+        await Promise.all(jobs.map((job) => (selected.has(job) ? remove(job) : keep(job))))
+        removedCount += selected.size
         await deleteRecords(client, [{ topic, partition, offset: end }])
       }
       return removedCount
@@ -159,18 +302,16 @@ export class OpenJobs<Data> implements Jobs<Data> {
   }
 
   #letterOf({ record, state }: DeadJob): DeadLetter<Data> {
-    const { id, error, failures: attempts } = state
-    const letter = {
-      id,
-      bytes: copyBytes(record.value ?? emptyBytes),
-      error,
-      attempts,
-      timeMs: record.timestamp,
-    }
+    const { id, error, stack, failures: attempts } = state
+    const value = copyBytes(record.value ?? emptyBytes)
+    return { id, data: this.#decoded(value), bytes: value, error, stack, attempts, timeMs: record.timestamp }
+  }
+
+  #decoded(value: Uint8Array): Data | undefined {
     try {
-      return { ...letter, data: this.#codec.decode(letter.bytes) }
+      return this.#codec.decode(value)
     } catch {
-      return { ...letter, data: undefined }
+      return undefined
     }
   }
 }
@@ -179,32 +320,4 @@ export class OpenJobs<Data> implements Jobs<Data> {
 function isSelected(call: string, result: unknown): boolean {
   if (result instanceof Promise) throw invalid(`${call}: where must not be asynchronous`)
   return Boolean(result)
-}
-
-function callable<Callable>(given: unknown, name: string): Callable {
-  if (typeof given === 'function') return given as Callable
-  throw invalid(`${name} must be a function, not ${describe(given)}`)
-}
-
-function count(byDefault: number, max: number): Reader<number> {
-  return (given = byDefault, name) => {
-    const isWhole = Number.isInteger(given) || given === Number.POSITIVE_INFINITY
-    if (isWhole && Number(given) >= 1 && Number(given) <= max) return Number(given)
-    const range = max === Number.POSITIVE_INFINITY ? 'from 1 on' : `from 1 to ${max}`
-    throw invalid(`${name} must be a whole number ${range}, not ${describe(given)}`)
-  }
-}
-
-/** The difference to a time that has passed is no delay. */
-function delay(given: unknown, name: string): number {
-  return duration(typeof given === 'number' ? Math.max(given, 0) : given, name)
-}
-
-function timeout(given: unknown, name: string): number {
-  return given === Number.POSITIVE_INFINITY ? given : duration(given, name)
-}
-
-function duration(given: unknown, name: string): number {
-  if (typeof given === 'number' && given >= 0 && given <= Number.MAX_SAFE_INTEGER) return given
-  throw invalid(`${name} must be a number of milliseconds, 0 or above, not ${describe(given)}`)
 }

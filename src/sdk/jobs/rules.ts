@@ -8,6 +8,7 @@ const firstLevelMs = 125
 /** A timestamp further ahead comes from a wrong clock. */
 const clockOffsetMsMax = 1_000
 const errorLengthMax = 1_000
+const stackLengthMax = 16_000
 /** Runs without other jobs before a job is blamed for the end of its workers. */
 const runsAlone = 2
 
@@ -19,6 +20,9 @@ const names = {
   failures: 'job.failures',
   interruptions: 'job.interruptions',
   error: 'job.error',
+  stack: 'job.stack',
+  token: 'job.token',
+  scheduledMs: 'job.scheduled',
 } as const
 /** The server's headers on a record that it has given up. */
 const serverPrefix = '__dlq.errors.'
@@ -31,6 +35,11 @@ export interface JobState {
   readonly interruptions: number
   /** Empty unless it is a dead letter. */
   readonly error: string
+  readonly stack: string
+  /** Empty unless the job has a key with its status. */
+  readonly token: string
+  /** 0 unless a schedule has added it. */
+  readonly scheduledMs: number
 }
 
 /** A record and its destination. */
@@ -49,7 +58,12 @@ export interface JobTopic {
 export type StoredJob = KafkaRecord & JobTopic & { readonly partition: number }
 
 export function newState(id: string, dueMs: number): JobState {
-  return { id, dueMs, failures: 0, interruptions: 0, error: '' }
+  return { id, dueMs, failures: 0, interruptions: 0, error: '', stack: '', token: '', scheduledMs: 0 }
+}
+
+/** Of a dead letter that gets all its attempts again. */
+export function revived({ id, token, scheduledMs }: JobState): JobState {
+  return { ...newState(id, 0), token, scheduledMs }
 }
 
 /** `queue` is the topic of the ready jobs. It is needed for dead letters that the server has copied from there. */
@@ -65,6 +79,9 @@ export function stateOf(record: StoredJob, queue: JobTopic = record): JobState {
     failures: number(names.failures),
     interruptions: number(names.interruptions),
     error: text(names.error) ?? text(`${serverPrefix}message`) ?? '',
+    stack: text(names.stack) ?? '',
+    token: text(names.token) ?? '',
+    scheduledMs: number(names.scheduledMs),
   }
 }
 
@@ -95,7 +112,12 @@ export function moveOf({ key, value, headers = [] }: NewRecord, state: JobState,
   const leftMs = state.dueMs - nowMs
   const to = state.error !== '' ? 'dead' : leftMs > 0 ? 'delayed' : 'ready'
   // A job that was due once stays so, also for a worker whose clock is behind.
-  const values = { ...state, dueMs: to === 'delayed' ? state.dueMs : 0, error: shortened(state.error) }
+  const values = {
+    ...state,
+    dueMs: to === 'delayed' ? state.dueMs : 0,
+    error: shortened(state.error),
+    stack: shortened(state.stack, stackLengthMax),
+  }
   const own = (Object.keys(names) as (keyof JobState)[])
     .filter((field) => values[field] !== 0 && values[field] !== '')
     .map((field) => ({ key: names[field], value: utf8Encode(String(values[field])) }))
@@ -165,6 +187,6 @@ export function runsOnItsOwn({ interruptions }: JobState, policy: RetryPolicy): 
   return interruptions > 0 && interruptions >= policy.interruptions - runsAlone
 }
 
-function shortened(text: string): string {
-  return text.slice(0, errorLengthMax).toWellFormed()
+export function shortened(text: string, lengthMax: number = errorLengthMax): string {
+  return text.slice(0, lengthMax).toWellFormed()
 }

@@ -17,7 +17,10 @@ import {
 import { compressionCodec } from '../../kafka/codec/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
 import type { JobCounts } from './contract.ts'
+import { type JobKeys, QueueKeys } from './keys.ts'
 import { type JobState, levelCount, type Move, type StoredJob, stateOf } from './rules.ts'
+import { Schedules } from './schedules.ts'
+import { Statuses } from './statuses.ts'
 
 /** A worker gets the whole batch with each of its jobs. */
 const batchBytesMax = 16 * 1024
@@ -50,15 +53,23 @@ export interface DeadPage extends TopicPartition, Pick<Page, 'end'> {
   readonly jobs: readonly DeadJob[]
 }
 
-/** The three topics of a queue, and the share groups of the same names that read two of them. */
+/** The three topics of a queue, the share groups of the same names that read two of them, and its keys. */
 export class JobStore {
+  readonly name: string
   readonly link: KafkaLink
   readonly topics: Readonly<Record<Move['to'], string>>
+  readonly keys: QueueKeys
+  readonly statuses: Statuses
+  readonly schedules: Schedules
   #prepared: Promise<KafkaClient> | undefined
 
-  constructor(link: KafkaLink, name: string) {
+  constructor(link: KafkaLink, name: string, keys: JobKeys | undefined) {
+    this.name = name
     this.link = link
     this.topics = { ready: `${name}.jobs`, delayed: `${name}.jobs.delayed`, dead: `${name}.jobs.dead` }
+    this.keys = new QueueKeys(keys, this.topics)
+    this.statuses = new Statuses(this.keys, () => link.time.wallMs())
+    this.schedules = new Schedules(this.keys, link.time)
   }
 
   /** Returns the shared client when the topics exist. */

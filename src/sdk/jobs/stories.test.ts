@@ -1,70 +1,14 @@
 // Job queues on whole nodes, in virtual time.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { JobProgram } from '../../../test/support/kafka/job-programs.ts'
-import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
+import { Story } from '../../../test/support/kafka/job-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { emptyBytes, present } from '../../base/util/index.ts'
 import { findOffsets, offsetAt, ShareConsumer, setPartitionCount } from '../../kafka/client/index.ts'
-import { type DeadLetter, type Job, type JobCounts, type Jobs, OpenJobs } from './index.ts'
+import { type Job, OpenJobs } from './index.ts'
 
 const dayMs = 86_400_000
 const forever = new Promise<never>(() => undefined)
-/** Ticks would take most of the time. */
-const slowTicks = (): string[] => ['--heartbeat-interval=500', '--election-timeout=2500']
-
-class Story<Data> {
-  readonly cluster: WiredBrokers
-  readonly adder: JobProgram<Data>
-
-  static async start<Data>(nodes: number, dataNodes = 0): Promise<Story<Data>> {
-    return new Story(await WiredBrokers.start(nodes, dataNodes, slowTicks))
-  }
-
-  constructor(cluster: WiredBrokers) {
-    this.cluster = cluster
-    this.adder = this.program('adder')
-  }
-
-  get nowMs(): number {
-    return this.cluster.scheduler.now
-  }
-
-  program(name: string): JobProgram<Data> {
-    return new JobProgram(this.cluster, name)
-  }
-
-  complete<T>(work: Promise<T>): Promise<T> {
-    return this.cluster.scheduler.complete(work)
-  }
-
-  add(items: readonly Data[], delayMs = 0): Promise<{ readonly id: string }[]> {
-    return this.complete(Promise.all(items.map((item) => this.adder.jobs.add(item, { delayMs }))))
-  }
-
-  async worker(name: string, ...given: Parameters<Jobs<Data>['work']>) {
-    const program = this.program(name)
-    return { program, worker: await this.complete(program.jobs.work(...given)) }
-  }
-
-  async untilCounts(expected: JobCounts, limitMs = 60_000): Promise<void> {
-    let counts: JobCounts | undefined
-    for (const endMs = this.nowMs + limitMs; this.nowMs < endMs; await this.cluster.pass(500)) {
-      counts = await this.complete(this.adder.jobs.counts())
-      if (JSON.stringify(counts) === JSON.stringify(expected)) return
-    }
-    assert.deepEqual(counts, expected)
-  }
-
-  deadLetters(): Promise<DeadLetter<Data>[]> {
-    const read = async (): Promise<DeadLetter<Data>[]> => {
-      const letters: DeadLetter<Data>[] = []
-      for await (const letter of this.adder.jobs.deadLetters()) letters.push(letter)
-      return letters
-    }
-    return this.complete(read())
-  }
-}
 
 test('workers share the jobs of several leaders, run each once within their concurrency, and delete what is done', async (t) => {
   if (isLeftOut(t)) return
@@ -502,7 +446,7 @@ test('a worker whose cluster is gone warns once, goes on when it is back, and ca
   await story.add(['later'], 20_000)
   story.cluster.crash(node)
   await story.cluster.pass(120_000)
-  assert.equal(program.warnings.length, 2, 'one for each of its two groups')
+  assert.equal(program.warnings.length, 3, 'one for each of its two groups, and one for its keys')
   await story.cluster.startAll()
   await story.cluster.until(() => ran.length === 1, 'the job runs')
   story.cluster.crash(node)

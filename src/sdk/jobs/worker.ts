@@ -1,46 +1,29 @@
-import { randomU32 } from '../../base/io/index.ts'
-import { emptyBytes, isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
-import type { Codec } from '../topics/index.ts'
-import type { Job, WorkOptions } from './contract.ts'
+import type { Job } from './contract.ts'
+import { Control } from './control.ts'
+import { textOf } from './errors.ts'
 import { Failures, Member, pause } from './member.ts'
 import { moveDelayedJobs } from './mover.ts'
-import {
-  afterFailure,
-  afterInterruption,
-  type JobState,
-  moveOf,
-  type RetryPolicy,
-  runsOnItsOwn,
-  stateOf,
-} from './rules.ts'
+import { runsOnItsOwn, stateOf } from './rules.ts'
+import { Runner, type WorkerSettings } from './runner.ts'
 import { type JobStore, redeliveryMs } from './store.ts'
 
 const trimEveryMs = 30_000
 /** After the handlers, `stop` gives this time to the last writes and acknowledgements. Then the locks are left to expire. */
 const leaveMsMax = 5_000
 
-export interface WorkerSettings<Data> extends RetryPolicy, Pick<WorkOptions<Data>, 'retryIf' | 'onError'> {
-  readonly name: string
-  readonly concurrency: number
-  readonly codec: Codec<Data>
-  handler(job: Job<Data>): unknown
-}
-
-type Outcome = 'finished' | 'abandoned' | { readonly error: unknown }
-
-/** Takes as many jobs as it has free slots, runs them, and records each outcome. */
+/** Takes as many jobs as it has free slots, gives them to its runner, and acknowledges them. */
 export class Worker<Data> {
   readonly #store: JobStore
   readonly #settings: WorkerSettings<Data>
   readonly #ready: Member
   readonly #delayed: Member
-  readonly #writeFailures: Failures
+  readonly #control: Control
+  readonly #runner: Runner<Data>
   readonly #stopping = new AbortController()
   readonly #over = new AbortController()
   readonly #ended = Promise.withResolvers<void>()
-  /** The outcomes of the running handlers, each with the function that gives up the wait for it. */
-  readonly #handlers = new Map<Promise<Outcome>, () => void>()
   /** A job has a slot until its outcome is written, and a task until that is acknowledged. */
   readonly #tasks = new Set<Promise<unknown>>()
   #slotsTaken = 0
@@ -48,12 +31,15 @@ export class Worker<Data> {
   #needsTrim = true
 
   constructor(store: JobStore, client: KafkaClient, settings: WorkerSettings<Data>) {
-    const report = (error: unknown): void => this.#report(error, undefined)
+    const report = (error: unknown, job?: Job<Data>): void => this.#report(error, job)
+    const { signal: stopping } = this.#stopping
     this.#store = store
     this.#settings = settings
     this.#ready = new Member(store.link, client, store.topics.ready, report, redeliveryMs)
     this.#delayed = new Member(store.link, client, store.topics.delayed, report)
-    this.#writeFailures = new Failures(client, report)
+    this.#control = new Control(store, client, { report, stopping, onChange: () => this.#wake() })
+    const guarded = this.#guarded.bind(this)
+    this.#runner = new Runner({ store, client, settings, control: this.#control, stopping, report, guarded })
   }
 
   /** Resolves when the worker has stopped. */
@@ -78,6 +64,7 @@ export class Worker<Data> {
       throw error
     }
     const moving = moveDelayedJobs(this.#store, this.#delayed, this.#stopping.signal)
+    this.#control.start()
     void this.#trim()
     const left = [this.#work().then(() => this.#ready.leave()), moving.then(() => this.#delayed.leave())]
     void Promise.all(left).then(() => this.#end())
@@ -88,11 +75,7 @@ export class Worker<Data> {
     const { time } = this.#store.link
     this.#stopping.abort()
     this.#wake()
-    const timer = time.startTimer(timeoutMs, () => {
-      for (const abandon of this.#handlers.values()) abandon()
-    })
-    await Promise.all(this.#handlers.keys())
-    timer.cancel()
+    await this.#runner.finish(timeoutMs)
     await pause(time, leaveMsMax, this.#over.signal)
     this.#end()
   }
@@ -110,7 +93,11 @@ export class Worker<Data> {
     const { signal } = this.#stopping
     while (!signal.aborted) {
       const room = this.#settings.concurrency - this.#slotsTaken
-      if (room <= 0) {
+      if (this.#control.isPaused && this.#ready.consumer.isFetching) {
+        await this.#finishFetches()
+        continue
+      }
+      if (room <= 0 || this.#control.isPaused) {
         await new Promise<void>((resolve) => {
           this.#wake = resolve
         })
@@ -129,9 +116,13 @@ export class Worker<Data> {
 
   /** Afterwards the worker holds no job that it has begun, and no more are on their way. */
   async #finishAll(): Promise<void> {
+    await this.#finishFetches()
+    await Promise.all(this.#tasks)
+  }
+
+  async #finishFetches(): Promise<void> {
     while (this.#ready.consumer.isFetching)
       for (const record of await this.#ready.poll(0, this.#stopping.signal)) this.#begin(record, false)
-    await Promise.all(this.#tasks)
   }
 
   #isSuspect(record: HeldRecord): boolean {
@@ -140,81 +131,21 @@ export class Worker<Data> {
 
   #begin(record: HeldRecord, isAlone: boolean): void {
     this.#slotsTaken++
-    const task = this.#process(record, isAlone).then(async (type) => {
+    const task = this.#runner.process(record, isAlone).then(async ({ type, hasRun }) => {
       const acknowledged = record.acknowledge(type)
       this.#slotsTaken--
       this.#needsTrim = true
       this.#wake()
-      await acknowledged
+      const isLost = !(await acknowledged) || (type === 'release' && record.lost.aborted)
+      if (hasRun && isLost && !this.#over.signal.aborted) this.#reportLostLock(record)
       this.#tasks.delete(task)
     })
     this.#tasks.add(task)
   }
 
-  /** A job that is not finished gets a new record first. The old one is accepted only after that is durable. */
-  async #process(record: HeldRecord, isAlone: boolean): Promise<'accept' | 'release'> {
-    const next = await this.#nextState(record, isAlone)
-    if (next === undefined) return 'accept'
-    if (record.lost.aborted) return 'release'
-    try {
-      await this.#store.write(moveOf(record, next, this.#store.link.time.wallMs()))
-    } catch (error) {
-      await this.#writeFailures.failed(error, record.lost)
-      return 'release'
-    }
-    this.#writeFailures.succeeded()
-    if (next.error !== '')
-      this.#report(new Error(`job ${next.id} is a dead letter: ${next.error}`), undefined)
-    return 'accept'
-  }
-
-  /** Undefined: the job is finished. */
-  async #nextState(record: HeldRecord, isAlone: boolean): Promise<JobState | undefined> {
-    const { time, entropy } = this.#store.link
-    const settings = this.#settings
-    const state = { ...stateOf(record), error: '' }
-    // So a record runs at most once, and the count of interruptions stays with the job through its retries.
-    if (record.deliveryCount > 1) return afterInterruption(state, settings)
-    const mustWait = state.dueMs > time.wallMs() || (runsOnItsOwn(state, settings) && !isAlone)
-    if (mustWait || this.#stopping.signal.aborted || record.lost.aborted) return state
-    const ended = new AbortController()
-    let job: Job<Data>
-    try {
-      const data = settings.codec.decode(record.value ?? emptyBytes)
-      job = { id: state.id, data, attempt: state.failures + 1, signal: ended.signal }
-    } catch (error) {
-      return { ...state, error: `its data cannot be decoded: ${textOf(error)}` }
-    }
-    const outcome = await this.#runHandler(job, record.lost, ended)
-    if (outcome === 'finished') return undefined
-    if (outcome === 'abandoned' || record.lost.aborted) return state
-    const { error } = outcome
-    this.#report(error, job)
-    const isPermanent = this.#guarded('retryIf', () => settings.retryIf?.(error, job)) === false
-    const random = randomU32(entropy) / 2 ** 32
-    return afterFailure(
-      state,
-      { message: textOf(error), isPermanent, nowMs: time.wallMs(), random },
-      settings,
-    )
-  }
-
-  /** A handler that has lost its lock keeps its slot until it returns, so that no more run than the user allows. */
-  async #runHandler(job: Job<Data>, lost: AbortSignal, ended: AbortController): Promise<Outcome> {
-    const { promise, resolve } = Promise.withResolvers<Outcome>()
-    lost.addEventListener('abort', () => ended.abort(lost.reason))
-    this.#handlers.set(promise, () => {
-      resolve('abandoned')
-      ended.abort(new QuorateError('stopped', 'the worker has stopped, and the job returns to its queue'))
-    })
-    const run = async (): Promise<unknown> => await this.#settings.handler(job)
-    run().then(
-      () => resolve('finished'),
-      (error: unknown) => resolve({ error }),
-    )
-    const outcome = await promise
-    this.#handlers.delete(promise)
-    return outcome
+  #reportLostLock(record: HeldRecord): void {
+    const text = `job ${stateOf(record).id} can run again, because its worker has lost the lock`
+    this.#report(new Error(text, { cause: record.lost.reason }), undefined)
   }
 
   // ---- beside the jobs --------------------------------------------------------------------------------------------
@@ -240,10 +171,10 @@ export class Worker<Data> {
   }
 
   #report(error: unknown, job: Job<Data> | undefined): void {
-    const { name, onError } = this.#settings
+    const { onError } = this.#settings
     if (job === undefined && isQuorateError(error, 'stopped') && this.#stopping.signal.aborted) return
     if (onError !== undefined) this.#guarded('onError', () => onError(error, job))
-    else if (job === undefined) this.#store.link.warn(`jobs ${name}: ${textOf(error)}`)
+    else if (job === undefined) this.#store.link.warn(`jobs ${this.#store.name}: ${textOf(error)}`)
   }
 
   /** An error in a function of the user must not end the worker. */
@@ -251,17 +182,8 @@ export class Worker<Data> {
     try {
       return call()
     } catch (error) {
-      this.#store.link.warn(`jobs ${this.#settings.name}: ${what} has thrown: ${textOf(error)}`)
+      this.#store.link.warn(`jobs ${this.#store.name}: ${what} has thrown: ${textOf(error)}`)
       return undefined
     }
-  }
-}
-
-/** A program can throw anything, also what has no text. */
-function textOf(error: unknown): string {
-  try {
-    return String(messageOf(error))
-  } catch {
-    return ''
   }
 }

@@ -2,7 +2,7 @@ import type { Time } from '../../base/io/index.ts'
 import { createNodeEntropy } from '../../base/platform/index.ts'
 import { callOverHttp, type RegistryCall, type RemoteRegistry } from '../../schemas/client/index.ts'
 import { recordCompression } from '../../server/main/index.ts'
-import { type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
+import { type JobKeys, type Jobs, type JobsOptions, OpenJobs } from '../jobs/index.ts'
 import {
   type BrokerRoute,
   KafkaLink,
@@ -39,6 +39,8 @@ export interface MessagingOwner {
   route(): Promise<BrokerRoute>
   readonly registry?: RegistryCall | RemoteRegistry | undefined
   readonly calls: PendingCalls
+  /** Undefined for a client of brokers. */
+  readonly keys?: JobKeys | undefined
   /** Its timers do not keep the program alive. */
   readonly time: Time
 }
@@ -59,7 +61,7 @@ export function openMessaging(owner: MessagingOwner): {
   const messaging: Messaging = {
     topicTransaction: (work, options) => transactions.run(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => new OpenTopic(link, name, options),
-    jobs: (name, options) => new OpenJobs(link, name, options),
+    jobs: (name, options) => new OpenJobs(link, name, options, owner.keys),
   }
   return { messaging, link }
 }

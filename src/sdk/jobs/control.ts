@@ -1,0 +1,179 @@
+import type { KafkaClient } from '../../kafka/client/index.ts'
+import type { QueueSettings } from './contract.ts'
+import { type Followed, lacksKeys } from './keys.ts'
+import { Failures, pause } from './member.ts'
+import { grantPermits, type Taken } from './permits.ts'
+import type { StoredSchedule } from './schedules.ts'
+import type { JobStore } from './store.ts'
+
+/** The wall clock may jump, and a permission may be granted. */
+const sleepMsMax = 60_000
+/** Schedules whose jobs a worker adds at the same time. */
+const schedulesMax = 32
+
+export const defaultSettings: QueueSettings = { isPaused: false, rateLimit: undefined }
+
+/** What a worker does for the keys of its queue: it follows the pause and the rate limit, and runs the schedules. */
+export class Control {
+  readonly #store: JobStore
+  readonly #client: KafkaClient
+  readonly #report: (error: unknown) => void
+  readonly #stopping: AbortSignal
+  readonly #onChange: () => void
+  /** Undefined until they are known. */
+  #settings: QueueSettings | undefined
+  #followed: Followed<QueueSettings | StoredSchedule> | undefined
+  /** Each is aborted at the next change: of any key, and of the settings. */
+  #changed = new AbortController()
+  #settingsChanged = new AbortController()
+  /** The jobs that wait for a permit, in their order. */
+  readonly #waiting = new Set<() => void>()
+  #isGranting = false
+
+  constructor(
+    store: JobStore,
+    client: KafkaClient,
+    worker: { report(error: unknown): void; onChange(): void; readonly stopping: AbortSignal },
+  ) {
+    this.#store = store
+    this.#client = client
+    this.#report = worker.report
+    this.#onChange = worker.onChange
+    this.#stopping = worker.stopping
+  }
+
+  /** Also until the settings are known. */
+  get isPaused(): boolean {
+    return this.#settings?.isPaused ?? true
+  }
+
+  start(): void {
+    void this.#follow()
+    void this.#runSchedules()
+  }
+
+  /** Undefined: there is no rate limit. Otherwise it resolves with a permit, or when the job has to return to its queue. */
+  permit(lost: AbortSignal): Promise<void> | undefined {
+    if (this.#settings?.rateLimit === undefined) return undefined
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#waiting.delete(end)
+        resolve()
+      }
+      lost.addEventListener('abort', end)
+      this.#waiting.add(end)
+      if (!this.#isGranting) void this.#grant()
+    })
+  }
+
+  async #grant(): Promise<void> {
+    const { keys, link } = this.#store
+    const failures = new Failures(this.#client, this.#report)
+    this.#isGranting = true
+    while (this.#waiting.size > 0) {
+      const { signal: changed } = this.#settingsChanged
+      const limit = this.#settings?.rateLimit
+      if (limit === undefined || this.isPaused || this.#stopping.aborted) break
+      try {
+        const { count, waitMs } = await keys.change<{ taken: Taken }, { count: number; waitMs: number }>(
+          keys.permits,
+          (stored, change) => {
+            const grant = grantPermits(stored?.taken ?? [], limit, this.#waiting.size, link.time.wallMs())
+            if (grant.count > 0) change.put({ taken: grant.taken })
+            return grant
+          },
+        )
+        failures.succeeded()
+        for (const end of [...this.#waiting].slice(0, count)) end()
+        if (waitMs > 0) await pause(link.time, Math.min(waitMs, sleepMsMax), changed, this.#stopping)
+      } catch (error) {
+        await failures.failed(error, changed, this.#stopping)
+      }
+    }
+    for (const end of this.#waiting) end()
+    this.#isGranting = false
+  }
+
+  async #follow(): Promise<void> {
+    const { keys, link, name } = this.#store
+    const failures = new Failures(this.#client, this.#report)
+    while (!this.#stopping.aborted) {
+      try {
+        const followed = await keys.follow<QueueSettings | StoredSchedule>(keys.control)
+        failures.succeeded()
+        this.#followed = followed
+        followed.onChange(() => this.#take(followed))
+        this.#take(followed)
+        for (const problem of followed.problems.values()) this.#report(problem)
+        while (!followed.signal.aborted && !this.#stopping.aborted)
+          await pause(link.time, sleepMsMax, followed.signal, this.#stopping)
+        followed.close()
+        if (!this.#stopping.aborted) throw followed.signal.reason
+      } catch (error) {
+        if (!lacksKeys(error)) await failures.failed(error, this.#stopping)
+        else {
+          // Programs of earlier releases need no keys, so this must not stop a worker.
+          if (this.#settings === undefined)
+            link.warn(
+              `jobs ${name}: without the keys ${keys.prefix}*, this worker ignores pauses, rate limits and schedules: ${error.message}`,
+            )
+          this.#setSettings(this.#settings ?? defaultSettings)
+          await pause(link.time, sleepMsMax, this.#stopping)
+        }
+      }
+    }
+  }
+
+  #take(followed: Followed<QueueSettings | StoredSchedule>): void {
+    const { settings } = this.#store.keys
+    // Settings that cannot be read may be a pause.
+    const fallback = followed.problems.has(settings)
+      ? { ...defaultSettings, isPaused: true }
+      : defaultSettings
+    this.#setSettings((followed.get(settings) as QueueSettings | undefined) ?? fallback)
+    this.#changed.abort()
+    this.#changed = new AbortController()
+  }
+
+  #setSettings(settings: QueueSettings): void {
+    if (settings === this.#settings) return
+    this.#settings = settings
+    this.#settingsChanged.abort()
+    this.#settingsChanged = new AbortController()
+    this.#onChange()
+  }
+
+  async #runSchedules(): Promise<void> {
+    const { keys, schedules, link } = this.#store
+    const failures = new Failures(this.#client, this.#report)
+    // A transaction tells the next occurrence before the watch does.
+    const advanced = new WeakMap<object, number>()
+    while (!this.#stopping.aborted) {
+      const { signal: changed } = this.#changed
+      const all = [...(this.#followed ?? [])]
+        .filter(([key]) => key.startsWith(keys.schedules))
+        .map(([key, stored]) => {
+          const { nextMs = Number.POSITIVE_INFINITY } = stored as StoredSchedule
+          return { key, stored, nextMs: advanced.get(stored) ?? nextMs }
+        })
+        .sort((a, b) => a.nextMs - b.nextMs)
+      const nowMs = link.time.wallMs()
+      const due = all.filter(({ nextMs }) => nextMs <= nowMs).slice(0, schedulesMax)
+      if (due.length === 0) {
+        const waitMs = Math.min((all[0]?.nextMs ?? Number.POSITIVE_INFINITY) - nowMs, sleepMsMax)
+        await pause(link.time, Math.ceil(waitMs), changed, this.#stopping)
+        continue
+      }
+      const results = await Promise.allSettled(
+        due.map(async ({ key, stored }) => {
+          // One that fails goes behind the others.
+          advanced.set(stored, nowMs)
+          advanced.set(stored, (await schedules.addDueJobs(key)) ?? Number.POSITIVE_INFINITY)
+        }),
+      )
+      const failure = results.find((result) => result.status === 'rejected')
+      if (failure === undefined) failures.succeeded()
+      else await failures.failed(failure.reason, this.#stopping)
+    }
+  }
+}

@@ -1,0 +1,33 @@
+/** What a handler has thrown, as text. A program can throw anything, also what has no text. */
+import { messageOf } from '../../base/util/index.ts'
+
+const causesMax = 8
+
+export function textOf(error: unknown): string {
+  try {
+    return String(messageOf(error))
+  } catch {
+    return ''
+  }
+}
+
+/**
+ * The stack of an error, followed by those of its causes and of the parts of an `AggregateError`. Of their other fields it has
+ * only `code`, because those of HTTP clients hold credentials.
+ */
+export function stackOf(error: unknown): string {
+  const stacks: string[] = []
+  const errors = new Set([error])
+  try {
+    for (const each of errors) {
+      const { stack, code, cause, errors: parts } = Object(each)
+      const text = typeof stack === 'string' ? stack : textOf(each)
+      stacks.push(typeof code === 'string' || typeof code === 'number' ? `${text}\n    code: ${code}` : text)
+      for (const next of [cause, ...(Array.isArray(parts) ? parts.slice(0, causesMax) : [])])
+        if (next !== undefined && errors.size <= causesMax) errors.add(next)
+    }
+  } catch {
+    // A getter has thrown.
+  }
+  return stacks.join('\nCaused by: ')
+}

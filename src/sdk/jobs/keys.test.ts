@@ -1,0 +1,289 @@
+// The features of a queue that use its keys, on whole nodes and in virtual time.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { Story } from '../../../test/support/kafka/job-story.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
+import { type Job, type JobStatus, type NewJob, OpenJobs } from './index.ts'
+
+const none = { pending: 0, delayed: 0, dead: 0 }
+const forever = new Promise<never>(() => undefined)
+const quiet = { onError: () => undefined }
+
+function story(name: string, tell: (story: Story<string>) => Promise<void>): void {
+  test(name, async (t) => {
+    if (!isLeftOut(t)) await tell(await Story.start<string>(1))
+  })
+}
+
+async function statusOf(s: Story<string>, id: string): Promise<Partial<JobStatus> | undefined> {
+  const status = await s.complete(s.adder.jobs.get(id))
+  return (
+    status &&
+    JSON.parse(JSON.stringify({ state: status.state, attempts: status.attempts, error: status.error }))
+  )
+}
+
+story('an id is in use until keepMs after its job has finished', async (s) => {
+  const { jobs } = s.adder
+  const add = (data: string) => jobs.add(data, { id: 'order "1"/ü', keepMs: 20_000 })
+  const added = await s.complete(Promise.all([add('first'), add('first'), add('first')]))
+  assert.deepEqual(added.map(({ isNew }) => isNew).sort(), [false, false, true])
+  assert.deepEqual(await statusOf(s, 'order "1"/ü'), { state: 'waiting', attempts: 0 })
+  const ran: string[] = []
+  const { promise: held, resolve } = Promise.withResolvers<void>()
+  await s.worker('w', ({ id, data }) => ran.push(`${id} ${data}`) && held)
+  await s.cluster.until(() => ran.length > 0, 'the job runs')
+  assert.equal((await statusOf(s, 'order "1"/ü'))?.state, 'running')
+  resolve()
+  await s.untilCounts(none)
+  assert.equal((await statusOf(s, 'order "1"/ü'))?.state, 'finished')
+  assert.equal((await s.complete(add('second'))).isNew, false)
+  await s.cluster.pass(25_000)
+  assert.equal(await statusOf(s, 'order "1"/ü'), undefined)
+  assert.equal((await s.complete(add('third'))).isNew, true)
+  await s.untilCounts(none)
+  assert.deepEqual(ran, ['order "1"/ü first', 'order "1"/ü third'])
+})
+
+story(
+  'a cancelled job does not run, also after its id was used again or its status has expired',
+  async (s) => {
+    const { jobs } = s.adder
+    const ran: string[] = []
+    await s.worker('w', ({ data }) => ran.push(data))
+    for (const id of ['moved', 'dropped']) {
+      await s.complete(jobs.add('old', { id, delayMs: 10_000, keepMs: 1_000 }))
+      assert.deepEqual([await s.complete(jobs.cancel(id)), await s.complete(jobs.cancel(id))], [true, false])
+    }
+    assert.equal((await statusOf(s, 'moved'))?.state, 'cancelled')
+    assert.equal((await s.complete(jobs.add('new', { id: 'moved', delayMs: 20_000 }))).isNew, true)
+    await s.untilCounts(none)
+    assert.deepEqual(ran, ['new'])
+    assert.deepEqual(
+      [await s.complete(jobs.cancel('moved')), await s.complete(jobs.cancel('unknown'))],
+      [false, false],
+    )
+  },
+)
+
+story('a running job learns of its cancellation, and gets no retry', async (s) => {
+  const runs: Job<string>[] = []
+  const handler = (job: Job<string>): Promise<never> =>
+    new Promise((_, reject) => {
+      runs.push(job)
+      job.signal.addEventListener('abort', () => reject(job.signal.reason))
+    })
+  await s.worker('w', handler, { ...quiet, concurrency: 2 })
+  for (const id of ['1', '10']) await s.complete(s.adder.jobs.add('long', { id }))
+  await s.cluster.pass(2_000)
+  assert.equal(await s.complete(s.adder.jobs.cancel('1')), true)
+  await s.untilCounts({ ...none, pending: 1 })
+  await s.cluster.pass(5_000)
+  assert.deepEqual(
+    runs.map(({ id, signal }) => `${id} ${signal.reason?.code}`),
+    ['1 cancelled', '10 undefined'],
+  )
+  assert.equal((await statusOf(s, '1'))?.state, 'cancelled')
+})
+
+story(
+  'the status follows a job through retries and dead letters, which keep the causes of the error',
+  async (s) => {
+    const { jobs } = s.adder
+    let isBroken = true
+    const handler = (): void => {
+      if (isBroken) throw new Error('fetch failed', { cause: new Error('connect ECONNREFUSED') })
+    }
+    await s.worker('w', handler, { ...quiet, attempts: 2, backoffMs: 5_000 })
+    await s.complete(jobs.addAll(['a', 'b'].map((id) => ({ id, data: id }))))
+    await s.untilCounts({ ...none, delayed: 2 })
+    assert.deepEqual(await statusOf(s, 'a'), { state: 'waiting', attempts: 1, error: 'fetch failed' })
+    await s.untilCounts({ ...none, dead: 2 })
+    assert.deepEqual(await statusOf(s, 'a'), { state: 'dead', attempts: 2, error: 'fetch failed' })
+    assert.match(
+      (await s.deadLetters())[0]?.stack ?? '',
+      /^Error: fetch failed\n.*keys\.test\.ts.*Caused by: .*ECONNREFUSED/s,
+    )
+    assert.equal((await s.complete(jobs.add('again', { id: 'a' }))).isNew, false)
+    isBroken = false
+    await s.complete(jobs.retryDeadLetters({ where: ({ id }) => id === 'a' }))
+    await s.complete(jobs.deleteDeadLetters())
+    await s.untilCounts(none)
+    assert.deepEqual([(await statusOf(s, 'a'))?.state, await statusOf(s, 'b')], ['finished', undefined])
+  },
+)
+
+story('a handler that takes too long fails, and frees its slot', async (s) => {
+  const runs: Job<string>[] = []
+  await s.worker('w', (job) => (runs.push(job) && job.data === 'hangs' ? forever : undefined), {
+    ...quiet,
+    timeoutMs: 2_000,
+    attempts: 2,
+  })
+  await s.add(['hangs', 'quick'])
+  await s.untilCounts({ ...none, dead: 1 })
+  assert.deepEqual(
+    runs.map(({ data, signal }) => `${data} ${signal.reason?.code}`),
+    ['hangs timeout', 'quick undefined', 'hangs timeout'],
+  )
+  assert.equal((await s.deadLetters())[0]?.error, 'the handler has taken more than 2000 ms')
+})
+
+story('a worker reports a lost lock, and an error that is thrown after it', async (s) => {
+  for (const throws of [false, true]) {
+    const told: string[] = []
+    const { promise: held, resolve } = Promise.withResolvers<void>()
+    let runCount = 0
+    const handler = async (): Promise<void> => {
+      if (++runCount > 1) return
+      await held
+      if (throws) throw new Error('too late')
+    }
+    const { program, worker } = await s.worker(`w${throws}`, handler, {
+      onError: (error) => told.push(messageOf(error)),
+    })
+    const [added] = await s.add(['report'])
+    await s.cluster.until(() => runCount === 1, 'the job runs')
+    program.machine.pause()
+    await s.cluster.pass(35_000)
+    program.machine.resume()
+    await s.cluster.pass(1_000)
+    resolve()
+    await s.untilCounts(none)
+    const lost = `job ${added?.id} can run again, because its worker has lost the lock`
+    assert.deepEqual([runCount, told], [2, throws ? ['too late', lost] : [lost]])
+    await s.complete(worker.stop())
+  }
+})
+
+story('a pause holds for running and new workers, and uses up no attempt', async (s) => {
+  const { jobs } = s.adder
+  const attempts: number[] = []
+  await s.worker('early', ({ attempt }) => attempts.push(attempt), { concurrency: 5, interruptions: 1 })
+  await s.complete(jobs.pause())
+  await s.cluster.pass(50)
+  await s.add(['a', 'b', 'c'])
+  await s.worker('late', ({ attempt }) => attempts.push(attempt), { interruptions: 1 })
+  await s.cluster.pass(60_000)
+  assert.deepEqual(
+    [attempts, await s.complete(jobs.settings())],
+    [[], { isPaused: true, rateLimit: undefined }],
+  )
+  await s.untilCounts({ ...none, pending: 3 })
+  await s.complete(jobs.resume())
+  await s.untilCounts(none)
+  assert.deepEqual(attempts, [1, 1, 1])
+})
+
+story('a rate limit holds for all workers together, and ends at once when it is removed', async (s) => {
+  const { jobs } = s.adder
+  const starts: number[] = []
+  await s.complete(jobs.setRateLimit({ count: 10, perMs: 2_000 }))
+  for (const name of ['a', 'b', 'c']) await s.worker(name, () => starts.push(s.nowMs), { concurrency: 7 })
+  await s.add(Array<string>(100).fill('mail'))
+  await s.cluster.until(() => starts.length >= 50, 'half of the jobs run')
+  const distances = starts.slice(10).map((startMs, i) => startMs - (starts[i] ?? 0))
+  assert.ok(Math.min(...distances) > 1_950 && Math.max(...distances) < 2_300, String(distances))
+  await s.complete(jobs.setRateLimit({ count: 1, perMs: 3_600_000 }))
+  await s.cluster.pass(1_000)
+  await s.complete(jobs.setRateLimit(undefined))
+  await s.untilCounts(none, 3_000)
+  assert.equal(starts.length, 100)
+})
+
+story(
+  'a schedule adds one job for each occurrence, and after a gap the last or all that it missed',
+  async (s) => {
+    const { jobs } = s.adder
+    const times: Record<string, number[]> = { last: [], all: [] }
+    const handler = ({ data, scheduledMs = 0 }: Job<string>): unknown =>
+      times[data]?.push(scheduledMs / 10_000)
+    const schedule = () =>
+      s.complete(
+        Promise.all([
+          jobs.schedule('a', 'last', { cron: '*/10 * * * * *' }),
+          jobs.schedule('b', 'all', { everyMs: 10_000, missed: 'all' }),
+        ]),
+      )
+    const [{ nextMs = 0 }] = await schedule()
+    const until = (count: number) => s.cluster.pass(nextMs + 10_000 * count - s.adder.link.time.wallMs())
+    const workers = [await s.worker('a', handler), await s.worker('b', handler), await s.worker('c', handler)]
+    await until(1.5)
+    for (const { worker } of workers) await s.complete(worker.stop())
+    await until(4.5)
+    await schedule()
+    await s.worker('d', handler)
+    await until(5.5)
+    const listed = await s.complete(jobs.schedules())
+    assert.deepEqual(listed[0], {
+      ...{ name: 'a', data: 'last', cron: '*/10 * * * * *', timeZone: 'UTC', missed: 'last' },
+      ...{ lastMs: nextMs + 50_000, nextMs: nextMs + 60_000 },
+    })
+    assert.deepEqual(
+      [await s.complete(jobs.unschedule('b')), await s.complete(jobs.unschedule('b'))],
+      [true, false],
+    )
+    await until(6.5)
+    const numbered = (all: number[] = []): number[] => all.map((time) => time - nextMs / 10_000)
+    assert.deepEqual(
+      [numbered(times.last), numbered(times.all)],
+      [
+        [0, 1, 4, 5, 6],
+        [0, 1, 2, 3, 4, 5],
+      ],
+    )
+  },
+)
+
+story(
+  'a worker without the keys warns once, runs plain jobs, and gives up those that may be cancelled',
+  async (s) => {
+    const program = s.program('denied')
+    program.keys.refusal = new QuorateError('permission-denied', 'no role allows it')
+    for (const jobs of [program.jobs, new OpenJobs<string>(program.link, 'mail')]) {
+      const ran: string[] = []
+      const worker = await s.complete(jobs.work(({ data }) => ran.push(data), quiet))
+      await s.complete(s.adder.jobs.addAll([{ data: 'plain' }, { data: 'tracked', id: 'a' }]))
+      await s.cluster.pass(130_000)
+      assert.deepEqual(ran, ['plain'])
+      assert.match(
+        program.warnings.splice(0).join('\n'),
+        /^jobs mail: without the keys mail\.jobs\/\*, this worker ignores .*$/,
+      )
+      assert.match((await s.deadLetters())[0]?.error ?? '', /^its worker cannot tell whether it is cancelled/)
+      await assert.rejects(s.complete(jobs.pause()), ({ code }: QuorateError) =>
+        /permission-denied|unimplemented/.test(code),
+      )
+      await s.complete(worker.stop().then(() => s.adder.jobs.deleteDeadLetters()))
+    }
+  },
+)
+
+story('addAll keeps the order of its results, and a mistake in any argument adds nothing', async (s) => {
+  const { jobs } = s.adder
+  const mistakes: [() => Promise<unknown>, RegExp][] = [
+    [
+      () => jobs.addAll([{ data: 'a' }, { data: 'b', delay: 1 } as NewJob<string>]),
+      /job 1 has no field "delay"/,
+    ],
+    [() => jobs.addAll([{ data: 'a' }, { data: '.'.repeat(600_000) }]), /524288 is the limit/],
+    [() => jobs.add('a', { id: '' }), /add: id must be a string of 1 to 256/],
+    [() => jobs.schedule('a', '', { cron: '0 0 31 2 *' }), /cron matches no time/],
+    [() => jobs.schedule('a', '', { cron: '@daily', everyMs: 100 }), /either cron or everyMs/],
+    [() => jobs.schedule('a', '', { everyMs: 99 }), /everyMs must be a whole number from 100/],
+    [() => jobs.schedule('a', '', { everyMs: 100, timeZone: 'UTC' }), /timeZone applies only to cron/],
+    [() => jobs.setRateLimit({ count: 0, perMs: 1 }), /count must be a whole number from 1/],
+    [() => jobs.work(String, { timeoutMs: 0 }), /timeoutMs must be a whole number from 1/],
+  ]
+  for (const [call, message] of mistakes) await assert.rejects(s.complete(call()), message)
+  assert.deepEqual([await s.complete(jobs.counts()), await s.complete(jobs.schedules())], [none, []])
+  const many = Array.from({ length: 300 }, (_, i) => ({
+    data: '',
+    id: i % 3 === 0 ? `${i % 150}` : undefined,
+  }))
+  const added = await s.complete(jobs.addAll(many))
+  assert.ok(many.every(({ id }, i) => id === undefined || added[i]?.id === id))
+  assert.equal(added.filter(({ isNew }) => isNew).length, 250)
+  await s.untilCounts({ ...none, pending: 250 })
+})

@@ -1,0 +1,130 @@
+/** The keys of a queue. Their values are JSON: see docs/internals/formats/jobs.md. */
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import type { RecordInput } from '../api/index.ts'
+import type { Move } from './rules.ts'
+
+const format = 1
+
+/** The calls of a node or client that jobs use. */
+export interface JobKeys {
+  count(prefix: string): Promise<number>
+  runTransaction<T>(work: (keys: Transaction) => Promise<T>): Promise<T>
+  follow<Value>(prefix: string, read: (text: string) => Value): Promise<Followed<Value>>
+}
+
+interface Transaction {
+  getText(key: string): Promise<string | undefined>
+  put(key: string, value: string, options?: { readonly ttlSeconds?: number }): void
+  delete(key: string): void
+  append(record: RecordInput): void
+}
+
+export interface Followed<Value> extends ReadonlyMap<string, Value> {
+  readonly problems: ReadonlyMap<string, unknown>
+  readonly signal: AbortSignal
+  onChange(listener: () => void): unknown
+  close(): void
+}
+
+/** What `QueueKeys.change` does with a key. */
+export interface Change<Value> {
+  /** Without `keepMs` it stays. 0 deletes the key. */
+  put(value: Value, keepMs?: number): void
+  delete(): void
+  /** Adds a job in the same transaction. */
+  append(move: Move): void
+}
+
+export class QueueKeys {
+  readonly prefix: string
+  /** Workers follow the keys with this prefix. */
+  readonly control: string
+  readonly settings: string
+  readonly schedules: string
+  readonly permits: string
+  readonly #keys: JobKeys | undefined
+  readonly #topics: Readonly<Record<Move['to'], string>>
+
+  /** Without `keys`, each call fails with `unimplemented`. */
+  constructor(keys: JobKeys | undefined, topics: Readonly<Record<Move['to'], string>>) {
+    this.#keys = keys
+    this.#topics = topics
+    this.prefix = `${topics.ready}/`
+    this.control = `${this.prefix}control/`
+    this.settings = `${this.control}settings`
+    this.schedules = `${this.control}schedules/`
+    this.permits = `${this.prefix}permits`
+  }
+
+  /** With its quotes, the key of one job is no prefix of another's. */
+  ofJob(id: string): string {
+    return `${this.prefix}ids/${JSON.stringify(id)}`
+  }
+
+  async count(prefix: string): Promise<number> {
+    return await this.#required().count(prefix)
+  }
+
+  async follow<Value>(prefix: string): Promise<Followed<Value>> {
+    return await this.#required().follow(prefix, (text) => parsed<Value>(`a key under ${prefix}`, text))
+  }
+
+  get<Value extends object>(key: string): Promise<Value | undefined> {
+    return this.change(key, (value: Value | undefined) => value)
+  }
+
+  /** Reads a key and changes it in one transaction. `work` runs again after a conflict. */
+  async change<Value extends object, Result>(
+    key: string,
+    work: (value: Value | undefined, change: Change<Value>) => Result,
+  ): Promise<Result> {
+    let result: Result | undefined
+    try {
+      await this.#required().runTransaction(async (keys) => {
+        const text = await keys.getText(key)
+        result = work(text === undefined ? undefined : parsed(key, text), {
+          put(value, keepMs) {
+            const options = keepMs === undefined ? {} : { ttlSeconds: keepMs / 1_000 }
+            if (keepMs === 0) keys.delete(key)
+            else keys.put(key, JSON.stringify({ format, ...value }), options)
+          },
+          delete: () => keys.delete(key),
+          append: (move) => keys.append(this.#recordOf(move)),
+        })
+      })
+    } catch (error) {
+      if (!isQuorateError(error, 'records-pending')) throw error
+    }
+    return result as Result
+  }
+
+  #recordOf({ to, partition, record: { value, headers = [] } }: Move): RecordInput {
+    const named = Object.fromEntries(headers.map(({ key, value: text }) => [key, text ?? '']))
+    return { topic: this.#topics[to], partition, value, headers: named }
+  }
+
+  #required(): JobKeys {
+    if (this.#keys !== undefined) return this.#keys
+    throw new QuorateError('unimplemented', 'a client of brokers has no keys; connect to the members instead')
+  }
+}
+
+/** The program cannot use the keys of its queue, and a retry will not change that. */
+export function lacksKeys(error: unknown): error is QuorateError {
+  return isQuorateError(error, 'unimplemented', 'permission-denied', 'user-name-empty')
+}
+
+function parsed<Value>(key: string, text: string): Value {
+  const { format: found, ...value } = objectOf(text)
+  if (found === format) return value as Value
+  if (found === undefined) throw new QuorateError('data-damaged', `no job queue has written ${key}`)
+  throw new QuorateError('format-unsupported', `a newer version of quorate has written ${key}`)
+}
+
+function objectOf(text: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(text))
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { calendarOf, dueOccurrences, type Timing } from './occurrences.ts'
+
+const msOf = (text: string): number => Date.parse(`2026-${text}Z`)
+const inBerlin = (cron: string): Timing => ({ cron, timeZone: 'Europe/Berlin' })
+
+/** The next occurrences, in UTC. */
+function after(timing: Timing, start: string, count: number): string[] {
+  const next = calendarOf(timing)
+  let timeMs = msOf(start)
+  return Array.from({ length: count }, () => {
+    timeMs = next(timeMs) ?? assert.fail()
+    return new Date(timeMs).toISOString().slice(5, 16)
+  })
+}
+
+test('a time that the change to summer skips comes at the change, and one that winter repeats comes once', () => {
+  assert.deepEqual(after(inBerlin('30 2 * * *'), '03-27T12:00', 3), [
+    '03-28T01:30',
+    '03-29T01:00',
+    '03-30T00:30',
+  ])
+  assert.deepEqual(after(inBerlin('30 2 * * *'), '10-24T12:00', 2), ['10-25T00:30', '10-26T01:30'])
+  assert.deepEqual(after(inBerlin('30 2 * * *'), '10-25T01:10', 1), ['10-26T01:30'])
+})
+
+test('an expression for every hour keeps its distance through both changes', () => {
+  assert.deepEqual(after(inBerlin('30 * * * *'), '03-29T00:00', 3), [
+    '03-29T00:30',
+    '03-29T01:30',
+    '03-29T02:30',
+  ])
+  assert.deepEqual(after(inBerlin('30 * * * *'), '10-25T00:00', 3), [
+    '10-25T00:30',
+    '10-25T01:30',
+    '10-25T02:30',
+  ])
+})
+
+test('names work in any letter case, and an interval counts from 1970', () => {
+  for (const cron of ['0 9 * jan-DEC Mon', '0  9 * * 1', '0 0 9 * * 1'])
+    assert.deepEqual(after({ cron, timeZone: 'europe/berlin' }, '01-01T00:00', 1), ['01-05T08:00'], cron)
+  assert.deepEqual(after({ everyMs: 900_000 }, '01-01T00:15', 2), ['01-01T00:30', '01-01T00:45'])
+})
+
+test('a bad expression or time zone is refused with its name', () => {
+  for (const cron of ['* * *', '61 * * * *', 'daily', '2027-01-01T00:00:00'])
+    assert.throws(() => calendarOf(inBerlin(cron)), {
+      code: 'invalid-argument',
+      message: /^schedule: cron ".*" is not valid: ./,
+    })
+  assert.throws(
+    () => calendarOf({ cron: '@daily', timeZone: 'Europe/Berln' }),
+    /timeZone "Europe\/Berln" is not valid/,
+  )
+})
+
+test('missed occurrences come in batches, or only the last one does', () => {
+  const due = (missed: 'last' | 'all', nowMs: number): number[] =>
+    dueOccurrences(calendarOf({ everyMs: 100 }), { firstMs: 200, nowMs, missed, countMax: 3 })
+  assert.deepEqual(
+    [due('all', 200), due('all', 399.5), due('all', 9_000)],
+    [[200], [200, 300], [200, 300, 400]],
+  )
+  for (let nowMs = 200; nowMs < 2_000; nowMs += 33.3)
+    assert.deepEqual(due('last', nowMs), [nowMs - (nowMs % 100)])
+})
+
+test('the last of a year of missed seconds is found in few steps', () => {
+  const calendar = calendarOf(inBerlin('* * 9 * * *'))
+  let callCount = 0
+  const counted = (afterMs: number): number | undefined =>
+    ++callCount > 100 ? assert.fail() : calendar(afterMs)
+  const range = { firstMs: msOf('01-01T08:00'), nowMs: msOf('12-31T12:00') }
+  assert.deepEqual(dueOccurrences(counted, { ...range, missed: 'last', countMax: 1 }), [
+    msOf('12-31T08:59:59'),
+  ])
+})

@@ -1,0 +1,62 @@
+/** The times of a schedule. No I/O: the present time is an argument. */
+import { Cron } from 'croner'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
+
+export type Timing = { readonly cron: string; readonly timeZone: string } | { readonly everyMs: number }
+
+/** Returns the first occurrence after a time, or undefined if there is none. */
+export type Calendar = (afterMs: number) => number | undefined
+
+/** Error `invalid-argument`, for the expression or the time zone. */
+export function calendarOf(timing: Timing): Calendar {
+  if ('everyMs' in timing) return (afterMs) => (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
+  const { cron, timeZone } = timing
+  checked(`timeZone ${JSON.stringify(timeZone)}`, () => new Intl.DateTimeFormat('en', { timeZone }))
+  const parsed = checked(`cron ${JSON.stringify(cron)}`, () => {
+    // The library would take it for a single date.
+    if (cron.includes(':')) throw new Error('it has a colon')
+    return new Cron(cron, { timezone: timeZone })
+  })
+  return (afterMs) => parsed.nextRun(new Date(afterMs))?.getTime()
+}
+
+function checked<Result>(what: string, parse: () => Result): Result {
+  try {
+    return parse()
+  } catch (cause) {
+    const reason = messageOf(cause).replace(/^CronPattern: /, '')
+    throw new QuorateError('invalid-argument', `schedule: ${what} is not valid: ${reason}`, { cause })
+  }
+}
+
+/** The occurrences to run now, if the one at `firstMs` is due: up to `countMax` from there on, or only the last that is due. */
+export function dueOccurrences(
+  next: Calendar,
+  {
+    firstMs,
+    nowMs,
+    missed,
+    countMax,
+  }: { firstMs: number; nowMs: number; missed: 'last' | 'all'; countMax: number },
+): number[] {
+  const isDue = (timeMs: number | undefined): timeMs is number => timeMs !== undefined && timeMs <= nowMs
+  const times: number[] = []
+  if (missed === 'all') {
+    for (
+      let timeMs: number | undefined = firstMs;
+      isDue(timeMs) && times.length < countMax;
+      timeMs = next(timeMs)
+    )
+      times.push(timeMs)
+    return times
+  }
+  // A bisection, because years can have been missed. `lastMs` is an occurrence, and none in (endMs, nowMs] is.
+  let [lastMs, endMs] = [firstMs, Math.floor(nowMs)]
+  while (isDue(next(lastMs))) {
+    const middleMs = Math.floor((lastMs + endMs) / 2)
+    const foundMs = next(middleMs)
+    if (isDue(foundMs)) lastMs = foundMs
+    else endMs = middleMs
+  }
+  return [lastMs]
+}

@@ -1,0 +1,95 @@
+/** Readers of the arguments of a queue's calls. Error `invalid-argument`. */
+import {
+  abortSignal,
+  describe,
+  invalid,
+  oneOf,
+  optional,
+  type Reader,
+  readFields,
+} from '../arguments/index.ts'
+import type { RateLimit } from './contract.ts'
+import type { Timing } from './occurrences.ts'
+
+const textLengthMax = 256
+const everyMsMin = 100
+const dayMs = 86_400_000
+const keepMsMax = 3_650 * dayMs
+/** The longest time of a timer. */
+export const timerMsMax: number = 2 ** 31 - 1
+
+export const signalField: { readonly signal: Reader<AbortSignal | undefined> } = {
+  signal: optional(abortSignal),
+}
+
+export function readSignal(call: string, options: unknown): AbortSignal | undefined {
+  return readFields(call, options, signalField).signal
+}
+
+export const jobFields: {
+  readonly id: Reader<string | undefined>
+  readonly delayMs: Reader<number>
+  readonly keepMs: Reader<number>
+} = {
+  id: optional(shortText),
+  // The difference to a time that has passed is no delay.
+  delayMs: (given = 0, name) => duration(typeof given === 'number' ? Math.max(given, 0) : given, name),
+  keepMs: (given = dayMs, name) => within(0, keepMsMax)(given, name),
+}
+
+export function readSchedule(options: unknown): {
+  timing: Timing
+  missed: 'last' | 'all'
+  signal: AbortSignal | undefined
+} {
+  const { cron, timeZone, everyMs, ...others } = readFields('schedule', options, {
+    cron: optional(shortText),
+    timeZone: optional(shortText),
+    everyMs: optional(within(everyMsMin, keepMsMax)),
+    missed: oneOf(['last', 'all']),
+    ...signalField,
+  })
+  if (cron !== undefined && everyMs === undefined)
+    return { timing: { cron: cron.trim(), timeZone: timeZone ?? 'UTC' }, ...others }
+  if (cron !== undefined || everyMs === undefined) throw invalid('schedule needs either cron or everyMs')
+  if (timeZone !== undefined) throw invalid('schedule: timeZone applies only to cron')
+  return { timing: { everyMs }, ...others }
+}
+
+export function readRateLimit(given: unknown): RateLimit | undefined {
+  if (given === undefined) return undefined
+  return readFields('setRateLimit', given, { count: within(1, 1e9), perMs: within(1, keepMsMax) })
+}
+
+export function shortText(given: unknown, name: string): string {
+  if (typeof given === 'string' && given !== '' && given.length <= textLengthMax && given.isWellFormed())
+    return given
+  throw invalid(`${name} must be a string of 1 to ${textLengthMax} characters, not ${describe(given)}`)
+}
+
+export function callable<Callable>(given: unknown, name: string): Callable {
+  if (typeof given === 'function') return given as Callable
+  throw invalid(`${name} must be a function, not ${describe(given)}`)
+}
+
+export function count(byDefault: number, max: number): Reader<number> {
+  return (given = byDefault, name) => within(1, max)(given, name)
+}
+
+export function within(min: number, max: number): Reader<number> {
+  return (given, name) => {
+    const isWhole = Number.isInteger(given) || given === Number.POSITIVE_INFINITY
+    if (isWhole && Number(given) >= min && Number(given) <= max) return Number(given)
+    const range = max === Number.POSITIVE_INFINITY ? `from ${min} on` : `from ${min} to ${max}`
+    throw invalid(`${name} must be a whole number ${range}, not ${describe(given)}`)
+  }
+}
+
+export function timeout(given: unknown, name: string): number {
+  return given === Number.POSITIVE_INFINITY ? given : duration(given, name)
+}
+
+export function duration(given: unknown, name: string): number {
+  if (typeof given === 'number' && given >= 0 && given <= Number.MAX_SAFE_INTEGER) return given
+  throw invalid(`${name} must be a number of milliseconds, 0 or above, not ${describe(given)}`)
+}

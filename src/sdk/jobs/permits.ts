@@ -1,0 +1,35 @@
+/** The rule of a rate limit: a sliding window over the permits that all workers have taken. No I/O: the time is an argument. */
+import type { RateLimit } from './contract.ts'
+
+/** The permits of one slice count as taken at its last, so the list is short and the limit holds. */
+const slicesPerWindow = 50
+
+export type Taken = readonly (readonly [timeMs: number, count: number])[]
+
+export interface Grant {
+  readonly count: number
+  /** With the new permits, and without those that no longer count. */
+  readonly taken: Taken
+  /** How long it takes until there are more, if all are in use. */
+  readonly waitMs: number
+}
+
+export function grantPermits(
+  before: Taken,
+  { count: limit, perMs }: RateLimit,
+  wanted: number,
+  nowMs: number,
+): Grant {
+  const taken = before.filter(([timeMs]) => timeMs + perMs > nowMs)
+  const free = limit - taken.reduce((sum, [, each]) => sum + each, 0)
+  const count = Math.max(0, Math.min(wanted, free))
+  if (count > 0) {
+    const [lastMs = 0, lastCount = 0] = taken.at(-1) ?? []
+    const timeMs = Math.max(Math.ceil(nowMs), lastMs)
+    const sliceOf = (ms: number): number => Math.floor((ms * slicesPerWindow) / perMs)
+    if (lastCount > 0 && sliceOf(lastMs) === sliceOf(timeMs))
+      taken[taken.length - 1] = [timeMs, lastCount + count]
+    else taken.push([timeMs, count])
+  }
+  return { count, taken, waitMs: count < free ? 0 : (taken[0]?.[0] ?? nowMs) + perMs - nowMs }
+}

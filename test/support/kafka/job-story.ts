@@ -1,0 +1,64 @@
+// The steps of a story about a job queue, on whole nodes and in virtual time.
+import assert from 'node:assert/strict'
+import type { DeadLetter, JobCounts, Jobs, JobWorker } from '../../../src/sdk/jobs/index.ts'
+import { JobProgram } from './job-programs.ts'
+import { WiredBrokers } from './wired-brokers.ts'
+
+/** Ticks would take most of the time. */
+const slowTicks = (): string[] => ['--heartbeat-interval=500', '--election-timeout=2500']
+
+export class Story<Data> {
+  readonly cluster: WiredBrokers
+  readonly adder: JobProgram<Data>
+
+  static async start<Data>(nodes: number, dataNodes = 0): Promise<Story<Data>> {
+    return new Story(await WiredBrokers.start(nodes, dataNodes, slowTicks))
+  }
+
+  constructor(cluster: WiredBrokers) {
+    this.cluster = cluster
+    this.adder = this.program('adder')
+  }
+
+  get nowMs(): number {
+    return this.cluster.scheduler.now
+  }
+
+  program(name: string): JobProgram<Data> {
+    return new JobProgram(this.cluster, name)
+  }
+
+  complete<T>(work: Promise<T>): Promise<T> {
+    return this.cluster.scheduler.complete(work)
+  }
+
+  add(items: readonly Data[], delayMs = 0): Promise<{ readonly id: string }[]> {
+    return this.complete(Promise.all(items.map((item) => this.adder.jobs.add(item, { delayMs }))))
+  }
+
+  async worker(
+    name: string,
+    ...given: Parameters<Jobs<Data>['work']>
+  ): Promise<{ program: JobProgram<Data>; worker: JobWorker }> {
+    const program = this.program(name)
+    return { program, worker: await this.complete(program.jobs.work(...given)) }
+  }
+
+  async untilCounts(expected: JobCounts, limitMs = 60_000): Promise<void> {
+    let counts: JobCounts | undefined
+    for (const endMs = this.nowMs + limitMs; this.nowMs < endMs; await this.cluster.pass(500)) {
+      counts = await this.complete(this.adder.jobs.counts())
+      if (JSON.stringify(counts) === JSON.stringify(expected)) return
+    }
+    assert.deepEqual(counts, expected)
+  }
+
+  deadLetters(): Promise<DeadLetter<Data>[]> {
+    const read = async (): Promise<DeadLetter<Data>[]> => {
+      const letters: DeadLetter<Data>[] = []
+      for await (const letter of this.adder.jobs.deadLetters()) letters.push(letter)
+      return letters
+    }
+    return this.complete(read())
+  }
+}
