@@ -57,9 +57,9 @@ test('to a client of a consistent database, the connections and records of all n
     )
   }
 
-  // The marker of `run` must not get into the log.
-  admin.send('CONFIG SET slowlog-log-slower-than 0\r\n')
-  await admin.read('+OK\r\n')
+  // The marker of `run` must not be in the log. On a busy machine, an earlier one can have been slow.
+  admin.send('CONFIG SET slowlog-log-slower-than 0\r\nSLOWLOG RESET\r\n')
+  await admin.read('+OK\r\n+OK\r\n')
   worker.send('GET slow\r\nCLIENT GETNAME\r\n')
   await worker.read('worker\r\n')
   assert.match(await admin.run('SLOWLOG GET'), /\$7 GETNAME \S+ \S+ \$6 worker /)
