@@ -34,6 +34,7 @@ const common = {
   target: `node${oldestNode}`,
   plugins: [
     { name: 'version and commit as constants', setup: replaceOwnBuild },
+    { name: 'modules of Node without require', setup: replaceNodeModules },
     { name: 'lmdb when it is needed', setup: replaceLmdb },
     { name: 'packages when they are needed', setup: replaceLazyPackages },
     { name: 'schema languages when they are needed', setup: replaceSchemaLanguages },
@@ -235,6 +236,17 @@ function endWithoutTools() {
     `quorate: not built yet, and the tools for it are missing: run "npm install --include=dev" in ${process.cwd()}`,
   )
   process.exit(1)
+}
+
+/** A program that is bundled as an ES module has no `require`. */
+function replaceNodeModules({ onResolve, onLoad, initialOptions }) {
+  const namespace = 'node-module'
+  // The parts of the library are linked as ES modules, which needs their imports.
+  if (initialOptions.splitting) return
+  onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace, sideEffects: false }))
+  onLoad({ filter: /./, namespace }, ({ path }) => ({
+    contents: `module.exports = process.getBuiltinModule('${path}')`,
+  }))
 }
 
 function replaceLmdb({ onResolve }) {

@@ -94,6 +94,22 @@ await import('quorate')
 createRequire(import.meta.url)('quorate')
 `
 
+/** Its argument is the flag with the endpoint of a node. */
+const clientProgram = `
+import { connect } from 'quorate'
+
+const client = connect(process.argv[2].split('=')[1])
+await client.put('greeting', 'hello')
+const orders = client.topic('orders', { compression: 'gzip' })
+await orders.create()
+await orders.publish(await client.getText('greeting'))
+const mails = client.jobs('mails')
+await mails.schedule('nightly', '', { cron: '@daily' })
+for await (const { value } of orders.consume({ from: 'start' })) if (await mails.add(value)) break
+console.log(await new Promise((done) => mails.work(({ data }) => done(data))))
+await client.close()
+`
+
 const typedProgram = `
 import { isQuorateError, type KeyValue, openQuorate, type Quorate } from 'quorate'
 import { simulate, type SimulationResult } from 'quorate/testing'
@@ -116,6 +132,39 @@ test('the package works from a tarball without install scripts', async (t) => {
   checkDependencies(project)
   compile(project)
   await serve(project)
+})
+
+test('the client works in a bundle of esbuild or webpack, as CommonJS and as an ES module', async (t) => {
+  if (isLeftOut(t)) return
+  const project = createProject('bundled')
+  install(project, packed(), '--ignore-scripts', 'webpack@5', 'webpack-cli@6')
+  const [imports, ...body] = clientProgram.trim().split('\n')
+  writeFileSync(join(project, 'client.mjs'), `${imports}\n(async () => {${body.join('\n')}})()`)
+  // No node_modules is above this folder.
+  const bundles = join(work, 'bundles')
+  for (const [format, name] of [
+    ['cjs', 'esbuild.cjs'],
+    ['esm', 'esbuild.mjs'],
+  ] as const)
+    buildSync({
+      entryPoints: [join(project, 'client.mjs')],
+      outfile: join(bundles, name),
+      bundle: true,
+      platform: 'node',
+      format,
+    })
+  const webpack = ['--mode=production', '--no-optimization-minimize', '--target=node', '--entry=./client.mjs']
+  run(
+    project,
+    'node_modules/.bin/webpack',
+    ...webpack,
+    `--output-path=${bundles}`,
+    '--output-filename=webpack.cjs',
+  )
+  await serve(project, process.execPath, ({ keys }) => {
+    for (const name of ['esbuild.cjs', 'esbuild.mjs', 'webpack.cjs'])
+      assert.equal(run(bundles, process.execPath, name, keys), 'hello\n', name)
+  })
 })
 
 test('the package is built during installation from a git URL', (t) => {
