@@ -113,10 +113,9 @@ export class Control {
         if (!lacksKeys(error)) await failures.failed(error, this.#stopping)
         else {
           // Programs of earlier releases need no keys, so this must not stop a worker.
+          const ignored = 'this worker ignores pauses, rate limits and schedules'
           if (this.#settings === undefined)
-            link.warn(
-              `jobs ${name}: without the keys ${keys.prefix}*, this worker ignores pauses, rate limits and schedules: ${error.message}`,
-            )
+            link.warn(`jobs ${name}: without the keys ${keys.prefix}*, ${ignored}: ${error.message}`)
           this.#setSettings(this.#settings ?? defaultSettings)
           await pause(link.time, sleepMsMax, this.#stopping)
         }

@@ -9,7 +9,7 @@
  * 3. A change of the leader interrupts no job. The groups delay a redelivery, and meanwhile the worker renews its locks.
  *    If it cannot, it aborts the signal of the job before that delay is over.
  * 4. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
- * 5. A plain job uses no key. One with the caller's id, or of a schedule, is added in a transaction with its key, so exactly once.
+ * 5. A plain job uses no key. One with the caller's id, or of a schedule, is added once: in a transaction with its key.
  *
  * Delays: a partition can be read only in order, so one topic for all delays would make a job wait behind a later one. Each
  * partition of NAME.jobs.delayed is therefore a level that keeps every record equally long, twice as long as the one below. A job
@@ -18,8 +18,8 @@
  * limit of open records would stop the queue).
  *
  * Files in reading order: `contract` (the types that programs use), `rules` (headers, levels, back-off), `store` (the topics),
- * `jobs` and `options` (the calls), `worker`, `runner`, `mover`, `member` (a share consumer that never gives up), `errors`; `keys`
- * with `statuses`, `schedules` and `occurrences`, `control` and `permits`.
+ * `jobs` and `options` (the calls), `worker`, `runner`, `mover`, `member` (a share consumer that never gives up), `errors`;
+ * `keys` with `statuses`, `schedules` and `occurrences`, `control` and `permits`.
  *
  * Sources: KIP-932 (share groups), KIP-1191 (dead letters).
  */

@@ -106,7 +106,7 @@ export interface Stream<Value> {
 
 /** The results of an operator that waits for the watermark. */
 export interface TimedStream<Value, Late> extends Stream<Value> {
-  /** The records that are in none of its results, because they came too late. Unless this stream is used, they go to the topic `NAME.late`. */
+  /** The late records that it has rejected. Unless this stream is used, they go to the topic `NAME.late`. */
   late(): Stream<Late>
 }
 

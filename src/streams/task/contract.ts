@@ -30,7 +30,7 @@ export interface TaskOptions {
   readonly schemas: Schemas
   /** The task only reads it. */
   readonly store: Store
-  /** In a batch job no partition is idle, no record is late, timers of the clock do not fire, and tables emit only their final values. */
+  /** A batch job has no watermark before its end, fires no timers of the clock, and emits only the final values of tables. */
   readonly isBatch: boolean
 }
 

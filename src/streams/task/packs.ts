@@ -1,7 +1,7 @@
 // A pack is a record of a shuffle topic: what one commit of a task sends to one partition, as lines of fields between tabs.
 //
 //     pack  = head ('\n' entry)*
-//     head  = version sender [watermark idle-until input-end]   the mark holds after the entries; its last two fields may be empty
+//     head  = version sender [watermark idle-until input-end]   the mark holds after the entries; its last two may be empty
 //     entry = kind time['/' position] key value                 the key is JSON, and the value is frozen
 //
 // Only version 2 has positions and the key null. Other packs keep version 1, so workers of older releases can read them.

@@ -30,7 +30,7 @@ export function readRow(store: Store, key: string): string | undefined {
 }
 
 /**
- * The last value of each key. Within a partition the order decides, as in a compacted topic, so the time of a key never goes back.
+ * The last value of each key. Within a partition the order decides, as in a compacted topic, and a key's time never falls.
  * Between partitions the later time wins, so a tombstone stays until the watermark has passed it.
  */
 export function latestOperator(scope: Scope): KeyedOperator {

@@ -6,8 +6,8 @@ import type { Mark, ShuffleTime } from './watermarks.ts'
 /**
  * Decides what is due in a task behind a shuffle, and how far time has passed for its receivers.
  *
- * An item is due when the watermark is beyond it. Idle input moves no watermark, so the last records before a pause would wait for
- * the next one. They are released instead, except into sessions, which emit nothing before their end.
+ * An item is due when the watermark is beyond it. Idle input moves no watermark, so the last records before a pause would wait
+ * for the next one. They are released instead, except into sessions, which emit nothing before their end.
  */
 export class Timeline {
   readonly agenda: Agenda
