@@ -243,8 +243,7 @@ groups:
         annotations:
           summary: "The job queue {{ $labels.queue }} has {{ $value }} dead letters."
           description: >-
-            deadLetters() of the queue lists them with their errors. Fix the cause, and call retryDeadLetters() or
-            deleteDeadLetters().
+            "quorate jobs dead" lists them with their errors. Fix the cause, and run "quorate jobs retry" or "quorate jobs delete".
       - alert: QuorateStreamRecordsLate
         expr: sum by (job, program) (increase(quorate_stream_late_records_total[10m])) > 0
         labels: { severity: warning }

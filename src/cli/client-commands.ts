@@ -13,6 +13,7 @@ import { contextHelp, runContext } from './context/context-commands.ts'
 import { clusterHelpText, helpText } from './help.ts'
 import { importHelp } from './import/help.ts'
 import { runImport } from './import/import.ts'
+import { jobsHelp } from './jobs/help.ts'
 import { keyCommands, runKeyCommand } from './keys/command-table.ts'
 import {
   completionHelp,
@@ -124,6 +125,7 @@ const helpTexts: ReadonlyMap<string, string> = new Map([
   ['produce', produceHelp],
   ['consume', consumeHelp],
   ['run', runHelp],
+  ['jobs', jobsHelp],
   ['get', keysHelp],
   ['put', keysHelp],
   ['del', keysHelp],

@@ -16,6 +16,7 @@ Usage:
   quorate lock, elect        run a command on one machine at a time; see quorate lock --help
   quorate topic, group       show and change topics and consumer groups of a cluster; see quorate topic --help
   quorate webhook            deliver the records of a topic to an HTTP endpoint; see quorate webhook --help
+  quorate jobs               show job queues, and retry their dead letters; see quorate jobs --help
   quorate redis              run commands of Redis; see quorate redis --help
   quorate user, role, auth   manage users, permissions and access control; see quorate user --help
   quorate acl                manage the ACLs of topics and groups; see quorate acl --help

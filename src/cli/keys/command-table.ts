@@ -7,6 +7,7 @@ import { runLog } from '../inspect/log-commands.ts'
 import { membersFlags, runMembers } from '../inspect/member-commands.ts'
 import { runCancel, runPause, runSettings, settingFlags } from '../inspect/placement-commands.ts'
 import { runStatus } from '../inspect/status.ts'
+import * as jobs from '../jobs/jobs.ts'
 import type { Flags } from '../shared/client-arguments.ts'
 import { KeyArguments } from '../shared/key-arguments.ts'
 import * as keys from './key-commands.ts'
@@ -31,7 +32,7 @@ const logFlags: Flags = {
   values: isSet,
 }
 
-/** The commands for keys, leases, locks, members and users, by name. */
+/** The commands for keys, leases, locks, jobs, members and users, by name. */
 export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyCommand>([
   ['get', withClient({ prefix: isSet, revision: text, keys: isSet, limit: text }, keys.runGet)],
   ['put', withClient({ lease: text, 'if-absent': isSet }, keys.runPut)],
@@ -44,6 +45,15 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lease revoke', withClient({}, leases.runRevoke)],
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
+  ['jobs list', withClient({}, jobs.runList)],
+  ['jobs describe', withClient({}, jobs.runDescribe)],
+  ['jobs dead', withClient({ stacks: isSet }, jobs.runDead)],
+  ['jobs retry', withClient({ all: isSet }, jobs.runRetry)],
+  ['jobs delete', withClient({ all: isSet }, jobs.runDelete)],
+  ['jobs pause', withClient({}, (client, args) => jobs.runPause(client, args, true))],
+  ['jobs resume', withClient({}, (client, args) => jobs.runPause(client, args, false))],
+  ['jobs get', withClient({}, jobs.runGet)],
+  ['jobs cancel', withClient({}, jobs.runCancel)],
   ['status', { flags: {}, run: runStatus }],
   ['doctor', { flags: {}, run: runDoctor }],
   ['members', { flags: membersFlags, run: runMembers }],

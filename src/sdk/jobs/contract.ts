@@ -49,6 +49,8 @@ export interface Jobs<Data> {
   work(handler: (job: Job<Data>) => unknown, options?: WorkOptions<Data>): Promise<JobWorker>
   /** A job on its way from one state to another may count twice, but none is left out. */
   counts(options?: Pick<CallOptions, 'signal'>): Promise<JobCounts>
+  /** Since when the oldest job that waits for a worker or runs is due, in milliseconds since 1970. Undefined: there is none. */
+  oldestPendingMs(options?: Pick<CallOptions, 'signal'>): Promise<number | undefined>
   /** The dead letters at the time of the call. Removing some meanwhile can end it with the error `offset-out-of-range`. */
   deadLetters(options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<DeadLetter<Data>>
   /** Adds dead letters to the queue again, with their ids and all attempts. Resolves with their number. */

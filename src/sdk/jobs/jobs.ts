@@ -194,6 +194,12 @@ export class OpenJobs<Data> implements Jobs<Data> {
     return await this.#store.run(readSignal('counts', options), (client) => this.#store.counts(client))
   }
 
+  async oldestPendingMs(options?: SignalOption): Promise<number | undefined> {
+    return await this.#store.run(readSignal('oldestPendingMs', options), (client) =>
+      this.#store.oldestPendingMs(client),
+    )
+  }
+
   // ---- settings and schedules -------------------------------------------------------------------------------------
 
   async settings(options?: SignalOption): Promise<QueueSettings> {

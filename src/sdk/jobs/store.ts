@@ -219,6 +219,26 @@ export class JobStore {
     )
   }
 
+  /** The timestamp of the first record that is not done. One that is deleted during the call was done. */
+  async oldestPendingMs(client: KafkaClient): Promise<number | undefined> {
+    const { ready } = this.topics
+    const places = await partitionsOf(client, ready)
+    const shared = (await describeShareGroup(client, ready))?.partitions ?? []
+    const starts = await findOffsets(client, places, offsetAt.start)
+    const ends = await findOffsets(client, places, offsetAt.end, true)
+    const times: number[] = []
+    for (const [i, place] of places.entries()) {
+      const done = shared.find(({ topic, partition }) => topic === ready && partition === place.partition)
+      const offset = Math.max(done?.start ?? 0, starts[i] ?? 0)
+      if (offset >= (ends[i] ?? 0)) continue
+      const page = await this.read(client, { ...place, offset }).catch((error: unknown) => {
+        if (!isQuorateError(error, 'offset-out-of-range')) throw error
+      })
+      if (page?.records[0] !== undefined) times.push(page.records[0].timestamp)
+    }
+    return times.length === 0 ? undefined : Math.min(...times)
+  }
+
   /** A job is written to its next place before it leaves the last. So none is missed if the ends are read after all else. */
   async counts(client: KafkaClient): Promise<JobCounts> {
     const { ready, delayed, dead } = this.topics

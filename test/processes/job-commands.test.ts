@@ -1,0 +1,65 @@
+// `quorate jobs` through a follower of three nodes, of which one is down.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { startTestCluster } from '../../src/testing.ts'
+import { isLeftOut } from '../support/slow.ts'
+import { eventually, runToEnd } from './harness.ts'
+
+test('the commands show a queue, and repair its dead letters', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await startTestCluster({ nodes: 3 })
+  t.after(() => cluster.close())
+  const leader = await cluster.leader()
+  const [follower = assert.fail(), other = assert.fail()] = cluster.nodes.filter((node) => node !== leader)
+  const mails = follower.client.jobs<string>('mails')
+  await mails.create()
+  await cluster.crash(other)
+  const run = (...args: string[]) => runToEnd(['jobs', ...args, `--endpoints=${follower.endpoint}`])
+  const output = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await run(...args)
+    assert.equal(code, 0, stderr)
+    return stdout.replaceAll(/\d{4}-\S+Z/g, 'TIME').replaceAll(/ +/g, ' ')
+  }
+  const refusal = async (...args: string[]): Promise<string> => {
+    const { code, stderr } = await run(...args)
+    return `${code} ${stderr.trim()}`
+  }
+
+  const fail = (): never => assert.fail(new Error('no \u001b[2Jserver', { cause: new Error('refused') }))
+  const worker = await mails.work(fail, { attempts: 1, onError: () => undefined })
+  for (const id of ['a', 'b', 'c']) await mails.add(id, { id })
+  await eventually('dead letters', async () => {
+    assert.deepEqual(await mails.counts(), { pending: 0, delayed: 0, dead: 3 })
+    return true
+  })
+  await worker.stop()
+  await mails.schedule('nightly', 'report', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' })
+  await mails.setRateLimit({ count: 5, perMs: 1_000 })
+
+  assert.equal(await output('pause', 'mails'), 'queue mails: paused\n')
+  assert.equal(
+    await output('describe', 'mails'),
+    `QUEUE STATE PENDING DELAYED DEAD OLDEST (S)
+mails paused 0 0 3 -
+rate limit: 5 in 1000 ms
+SCHEDULE WHEN MISSED LAST NEXT
+nightly 30 2 * * * in Europe/Berlin last - TIME
+`,
+  )
+  const letters = await output('dead', 'mails', '--stacks')
+  assert.match(
+    letters,
+    /^TIME a no \\u\{1b\}\[2Jserver\n data: "a"\n Error: no .*\n Caused by: Error: refused\n/s,
+  )
+  assert.ok(!letters.includes('\u001b'))
+
+  const retriedMs = Date.now()
+  assert.equal(await output('retry', 'mails', 'a'), 'dead letters retried: 1\n')
+  assert.equal(await refusal('delete', 'mails', 'b', 'x'), '1 quorate: there is no dead letter x')
+  assert.match(await refusal('delete', 'mails'), /^2 .* either the ids of dead letters or --all/)
+  const { pending, dead, oldestMs } = JSON.parse(await output('list', '--json'))
+  assert.deepEqual([pending, dead, oldestMs >= retriedMs && oldestMs <= Date.now()], [1, 1, true])
+  assert.equal(await output('cancel', 'mails', 'a'), 'cancelled job a\n')
+  assert.match(await output('get', 'mails', 'a'), /^cancelled TIME 0 - no /m)
+  assert.equal(await refusal('describe', 'mail'), '1 quorate: there is no queue mail')
+})
