@@ -17,7 +17,7 @@ export interface WorkerOptions {
   readonly commitIntervalMs?: number | undefined
   /** After this time the others take the tasks of a dead or paused worker. At least 6,000. Default: 10,000. */
   readonly sessionMs?: number | undefined
-  /** If a handler takes this long, the worker gives up its tasks for a while, and the record comes again. Default: 60,000. */
+  /** If a handler takes this long or commits fail for this long, the worker gives up its tasks for a while. Default: 60,000. */
   readonly handlerTimeoutMs?: number | undefined
 }
 

@@ -9,6 +9,8 @@ export interface CommitterParts {
   readonly producer: TransactionalProducer
   /** The part of the largest size that a transaction may have. A failure halves it, or a slow network would fail them all. */
   readonly pace: { share: number }
+  /** When the first of the commits began that have failed since the last success. */
+  readonly commits: { failingSinceMs: number | undefined }
 }
 
 const commitIntervalMsDefault = 100
@@ -26,6 +28,7 @@ export class Committer {
   readonly #settings: WorkerSettings
   readonly #producer: TransactionalProducer
   readonly #pace: CommitterParts['pace']
+  readonly #commits: CommitterParts['commits']
   readonly #generation: Generation
   readonly #runners: ReadonlyMap<string, Runner>
   readonly #deliveries = new Map<string, Delivery>()
@@ -39,6 +42,7 @@ export class Committer {
     this.#settings = parts.settings
     this.#producer = parts.producer
     this.#pace = parts.pace
+    this.#commits = parts.commits
     this.#generation = generation
     this.#runners = runners
   }
@@ -91,12 +95,15 @@ export class Committer {
     const contributions = runners.flatMap((runner) => runner.take() ?? [])
     for (const runner of this.#runners.values()) runner.wake()
     if (contributions.length === 0) return
+    const beganMs = this.#settings.link.time.monotonicMs()
     this.#transaction = this.#transact(contributions)
     const pace = this.#pace
     await this.#transaction.catch((error: unknown) => {
       pace.share = Math.max(shareMin, pace.share / 2)
+      this.#commits.failingSinceMs ??= beganMs
       throw error
     })
+    this.#commits.failingSinceMs = undefined
     pace.share = Math.min(1, 1.1 * pace.share)
     await contributions[0]?.runner.store.hasRoom()
   }

@@ -20,7 +20,7 @@ export interface WorkerSettings {
   readonly commitIntervalMs?: number | undefined
   /** After this time, the others take the tasks of a silent worker, and its open transaction is aborted. */
   readonly sessionMs?: number | undefined
-  /** A worker gives up its tasks if a handler takes this long. */
+  /** A worker gives up its tasks if a handler takes this long, or its commits fail for this long. */
   readonly handlerTimeoutMs?: number | undefined
   /** Shuffle records stay for one or two of these intervals after they were processed. */
   readonly purgeIntervalMs?: number | undefined

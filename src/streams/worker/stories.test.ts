@@ -129,6 +129,37 @@ story(
   },
 )
 
+test('a worker that cannot commit leaves its tasks to others, and takes them again when it is the last', async (t) => {
+  if (isLeftOut(t)) return
+  const s = new Story(await WiredBrokers.start(1, 2))
+  const { cluster } = s
+  const near = await s.admin((client) => client.coordinator('copy'))
+  const far = near === 2 ? 3 : 2
+  const copy = program('copy')
+  copy.stream<string>('words').to('copies')
+  const on = (id: number): string =>
+    `numPartitions: -1, replicationFactor: -1, assignments: [{partitionIndex: 0, brokerIds: [${id}]}]`
+  const compacted = `${on(near)}, configs: [{name: cleanup.policy, value: compact}]`
+  assert.equal(await cluster.create('words', on(near)), 'none')
+  assert.equal(await cluster.create('copies', on(far)), 'none')
+  assert.equal(await cluster.create(planOf(copy).stages[0]?.changelog ?? '', compacted), 'none')
+  const hosts = [0, 1].map(() => s.start(copy, { handlerTimeoutMs: 20_000 }))
+  await cluster.pass(5_000)
+  if ((await s.status(hosts[0] ?? assert.fail())).tasks[0]?.here === undefined) hosts.reverse()
+  const [owner = assert.fail(), other = assert.fail()] = hosts
+  const copies = async (): Promise<string> => (await s.user.read('copies')).map(({ value }) => value).join()
+
+  cluster.network.partition([cluster.nodeOf(far).name], [owner.machine.name], 'both')
+  await s.publish('a')
+  await cluster.eventually(async () => (await copies()) === 'a', 'the other worker commits', 60_000)
+  assert.match(owner.warnings.join('\n'), /gives up its tasks for a while: it cannot commit/)
+
+  cluster.network.heal()
+  await s.do(other.worker?.stop() ?? assert.fail())
+  await s.publish('b')
+  await cluster.eventually(async () => (await copies()) === 'a,b', 'the first worker is back', 15_000)
+})
+
 test('a worker that cannot reach a leader leaves its tasks to others, unless they can do no better', async (t) => {
   if (isLeftOut(t)) return
   const s = new Story(await WiredBrokers.start(1, 2))

@@ -32,11 +32,15 @@ const watchIntervalMs = 1_000
 const purgeIntervalMsDefault = 600_000
 /** The time that running handlers get before a rebalance, and before a stop. Their records come again after that. */
 const handlersMs = { rebalance: 1_000, stop: 5_000 } as const
+/** A worker that could not commit for `handlerTimeoutMs` stays away this many times as long. */
+const absenceFactor = 5
 /** After this time, a worker that stops closes its connections. */
 const stopMsMax = 10_000
 
 /** This worker cannot reach a leader of its input. */
 class CutOff extends Stall {}
+/** Its commits keep failing, although it is a member of its group. */
+class CannotCommit extends Stall {}
 
 /** A member of a program's consumer group. It runs its share of the tasks, through all failures that can pass. */
 export class ProgramWorker {
@@ -96,6 +100,7 @@ export class ProgramWorker {
         transactionMs: sessionMs,
       }),
       pace: { share: 1 },
+      commits: { failingSinceMs: undefined },
       warn: (text) => warn(`program ${plan.name}: ${text}`),
       sawLate: (place) => this.#sawLate(place),
     }
@@ -164,8 +169,9 @@ export class ProgramWorker {
         const mayBeNew = error.code === 'topic-not-found' && failures < unknownTopicFailuresMax
         if (!isFenced && !mayBeNew && !isPassing(error)) throw error
         if (this.#isEnding) return
-        if (isFenced || error instanceof Stall) membership = undefined
-        if (error instanceof Stall) await this.#standBack(error)
+        const stall = error instanceof Stall ? error : await this.#unlessEnding(this.#stallOfCommits(error))
+        if (isFenced || stall !== undefined) membership = undefined
+        if (stall !== undefined) await this.#standBack(stall)
         else if (!isFenced) this.#parts.warn(`it goes on from its last commit: ${error.message}`)
         await this.#unlessEnding(sleep(this.#time, Math.min(retryMs.min * 2 ** failures++, retryMs.max)))
       }
@@ -196,23 +202,37 @@ export class ProgramWorker {
     this.#parts.warn(`${stage.name} has got a late record, so its results may be incomplete; ${remedy}`)
   }
 
+  /** Undefined while the failures are recent, or no other worker could do better. */
+  async #stallOfCommits(error: QuorateError): Promise<Stall | undefined> {
+    const { commits, settings } = this.#parts
+    const { handlerTimeoutMs = handlerTimeoutMsDefault } = settings
+    const failingMs = this.#time.monotonicMs() - (commits.failingSinceMs ?? Number.POSITIVE_INFINITY)
+    if (failingMs < handlerTimeoutMs || (await this.#memberCount()) <= 1) return undefined
+    commits.failingSinceMs = undefined
+    return new CannotCommit('timeout', `it cannot commit: ${error.message}`)
+  }
+
   /** Leaves the tasks to the others until the cause has passed, but not for ever: this may be the only worker. */
   async #standBack(stall: Stall): Promise<void> {
     const { handlerTimeoutMs = handlerTimeoutMsDefault } = this.#parts.settings
     this.#parts.warn(`this worker gives up its tasks for a while: ${stall.message}`)
     await this.#member.leave().catch(() => undefined)
-    await this.#unlessEnding(
-      stall instanceof CutOff
-        ? this.#whileCutOff()
-        : Promise.race([Promise.allSettled([stall.call]), sleep(this.#time, handlerTimeoutMs)]),
-    )
+    if (stall instanceof CutOff) {
+      await this.#unlessEnding(this.#whileOthersWork(() => this.#cutOffMs !== undefined))
+      this.#cutOffMs = undefined
+    } else if (stall instanceof CannotCommit) {
+      // Only a commit shows that the cause has passed, and each failed try holds up some tasks.
+      const endMs = this.#time.monotonicMs() + absenceFactor * handlerTimeoutMs
+      await this.#unlessEnding(this.#whileOthersWork(() => this.#time.monotonicMs() < endMs))
+    } else
+      await this.#unlessEnding(
+        Promise.race([Promise.allSettled([stall.call]), sleep(this.#time, handlerTimeoutMs)]),
+      )
     this.#member = this.#newMember()
   }
 
-  async #whileCutOff(): Promise<void> {
-    while (this.#cutOffMs !== undefined && (await this.#memberCount()) > 0)
-      await sleep(this.#time, watchIntervalMs)
-    this.#cutOffMs = undefined
+  async #whileOthersWork(isAway: () => boolean): Promise<void> {
+    while (isAway() && (await this.#memberCount()) > 0) await sleep(this.#time, watchIntervalMs)
   }
 
   /**
