@@ -138,6 +138,49 @@ function testSchemas(visitor: Visitor): void {
     await tab.until(`${rows}.join() === '{"id":7,"note":""}'`)
     await tab.sees('Some values were searched as they are stored')
   })
+
+  test('a subject shows its versions, their references and their differences, all as text', async () => {
+    const subject = '<img src=x>/?#ü-value'
+    const register = async (
+      name: string,
+      fields: readonly object[],
+      references?: readonly object[],
+    ): Promise<void> => {
+      const schema = JSON.stringify({ type: 'record', name: name === subject ? 'User' : 'Town', fields })
+      const url = `${sample.url}/schema-registry/subjects/${encodeURIComponent(name)}/versions`
+      const response = await fetch(url, { method: 'POST', body: JSON.stringify({ schema, references }) })
+      assert.ok(response.ok, await response.text())
+    }
+    const fields = [
+      { name: 'id', type: 'long' },
+      { name: 'note', type: 'string', default: '<b>bold</b>' },
+      { name: 'town', type: ['null', 'Town'], default: null },
+    ]
+    await register('town', [])
+    for (const count of [1, 2]) await register(subject, fields.slice(0, count))
+    await register(subject, fields, [{ name: 'Town', subject: 'town', version: 1 }])
+    const added = "[...document.querySelectorAll('.diff .added')].map((line) => line.textContent).join()"
+
+    await visitor.visit('#schemas')
+    await visitor.fill('Filter subjects', 'IMG')
+    await visitor.shows('[aria-label=Subjects] table', /^Subject <img src=x>\S+$/)
+    await visitor.click('<img')
+    await visitor.shows('.facts', /Type AVRO Compatibility BACKWARD/i)
+    await visitor.shows('[aria-label=Schema]', /"default": "<b>bold<.b>"/)
+    await tab.until(`/town/.test(${added}) && !/note/.test(${added})`)
+    await visitor.choose('Compared version', '1')
+    await tab.until(`/note/.test(${added})`)
+    await visitor.visit(await tab.read('location.hash'))
+    await tab.until(`/note.*town/.test(${added})`)
+    await visitor.picture('schema')
+    assert.equal(await tab.read("document.querySelectorAll('main :is(img, b)').length"), 0)
+    await visitor.click('town')
+    await visitor.shows('[aria-label=Schema]', /"name": "Town"/)
+    await visitor.visit('#schema/town?version=9')
+    await tab.sees('The subject has no such version.')
+    await visitor.visit('#schema/none')
+    await tab.sees('There is no such subject.')
+  })
 }
 
 function testRecords(visitor: Visitor): void {
@@ -358,6 +401,10 @@ function testTrouble(visitor: Visitor): void {
     await tab.read("location.hash = '#groups'")
     await visitor.shows('tbody', /^ ?billing 20 no members 0 consumer group orders ?$/)
     await tab.read("location.hash = '#group/order-mailers'")
+    await tab.sees('This user may not read this')
+    await tab.read("location.hash = '#schemas'")
+    await tab.sees('There are no subjects that you may see')
+    await tab.read("location.hash = '#schema/town'")
     await tab.sees('This user may not read this')
     await tab.read("location.hash = '#topic/orders'")
     await tab.sees('20 records behind')

@@ -1,7 +1,7 @@
 /**
- * console: the web console at `/` that shows the cluster, its replicas, log, keys, locks, topics, groups and Redis data in a
- * browser. This module serves the console and its data over HTTP/1. The program of the console is in the folder `page`, runs in
- * the browser, and has its own tsconfig.json.
+ * console: the web console at `/` that shows the cluster, its replicas, log, keys, locks, topics, groups, schemas and Redis data
+ * in a browser. This module serves the console and its data over HTTP/1. The program of the console is in the folder `page`,
+ * runs in the browser, and has its own tsconfig.json.
  *
  * Terms
  * - A *report* is what a member says about itself: its role, its log, its disk.
@@ -19,9 +19,9 @@
  *
  * Files in reading order: page-server (routes), page-rules, page-files; page-data (what the browser gets); own-calls (the
  * services of etcd); key-level, level-reader (the tree), key-search; lock-finder; topic-data, kafka-routes, partial-reads,
- * topic-reader, group-reader, group-changes; record-scan, record-lane, record-match; history-data; redis-data, redis-routes,
- * redis-reader, redis-names, redis-visitor. In the browser: page/main, which draws with Preact, and page/screens. The page at
- * /patterns is built from testing/playground/page.
+ * topic-reader, group-reader, group-changes; record-scan, record-lane, record-match; schema-data, schema-reader; history-data;
+ * redis-data, redis-routes, redis-reader, redis-names, redis-visitor. In the browser: page/main, which draws with Preact, and
+ * page/screens. The page at /patterns is built from testing/playground/page.
  */
 export type { Counter, Gauge, HistoryReport, Measure, NodeHistory } from './history-data.ts'
 export type { TopicSource } from './kafka-routes.ts'

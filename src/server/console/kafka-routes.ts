@@ -13,6 +13,7 @@ import { groupNames, type ListQuestion, pageOf, readGroup, readGroups } from './
 import { searchedParts } from './record-match.ts'
 import { parsePlaces, type ScanQuestion, scanRecords } from './record-scan.ts'
 import { RecordSchemas } from './record-schemas.ts'
+import { readSubject, subjectNames } from './schema-reader.ts'
 import { searchedLengthMax } from './text-pattern.ts'
 import { mergedPartitionsMax, type NamesReport, type RecordsReport } from './topic-data.ts'
 import { readTopics, userTopics } from './topic-reader.ts'
@@ -71,6 +72,16 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
     },
   ],
   ['/page/records', readPartition],
+  ['/page/schemas/names', async (_, query, __, registry) => namesOf(await subjectNames(registry), query)],
+  [
+    '/page/schema',
+    (_, query, __, registry) =>
+      readSubject(registry, {
+        subject: query.get('subject') ?? '',
+        version: numberOf(query, 'version'),
+        other: numberOf(query, 'other'),
+      }),
+  ],
   [
     '/page/groups/move',
     (client, query) =>

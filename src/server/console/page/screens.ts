@@ -9,6 +9,7 @@ import { LogBrowser } from './log-browser.ts'
 import { logView } from './log-view.ts'
 import { RedisScreen } from './redis-screen.ts'
 import { ReplicaList, replicasView } from './replicas-view.ts'
+import { schemasScreen } from './schemas-screen.ts'
 import type { Screen, Shell } from './screen.ts'
 import { topicsScreen } from './topics-view.ts'
 
@@ -29,6 +30,7 @@ export function createScreens(shell: Shell, watch: ClusterWatch): readonly [Scre
     polledScreen('Locks', 2_000, new LockList(render), (locks) => locksView(locks, shell.tools())),
     topicsScreen(shell),
     groupsScreen(shell),
+    schemasScreen(shell),
     new RedisScreen(shell, watch.history),
   ]
 }

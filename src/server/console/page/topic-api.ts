@@ -1,9 +1,10 @@
+import type { SubjectReport } from '../schema-data.ts'
 import type { GroupReport, GroupsReport, NamesReport, ScanReport, TopicsReport } from '../topic-data.ts'
 import { addressText } from './address.ts'
 import { get } from './api.ts'
 import type { Finder } from './screen.ts'
 
-/** The requests that read topics and groups. */
+/** The requests that read topics, groups and schemas. */
 
 type Query = Readonly<Record<string, string>>
 
@@ -21,11 +22,19 @@ export function readGroup(group: string, signal: AbortSignal): Promise<GroupRepo
   return ask('group', { group }, signal)
 }
 
+export function readSubjects(query: Query, signal: AbortSignal): Promise<NamesReport> {
+  return ask('schemas/names', query, signal)
+}
+
+export function readSubject(query: Query, signal: AbortSignal): Promise<SubjectReport> {
+  return ask('schema', query, signal)
+}
+
 export function scanRecords(query: Query, signal: AbortSignal): Promise<ScanReport> {
   return ask('scan', query, signal)
 }
 
-export function nameFinder(title: string, word: 'topic' | 'group'): Finder {
+export function nameFinder(title: string, word: 'topic' | 'group' | 'schema'): Finder {
   return {
     title,
     async find(filter, from, signal) {
