@@ -348,7 +348,10 @@ function replaceLazyModules({ onResolve, onLoad }) {
 }
 
 function shareErrors({ onResolve }) {
-  onResolve({ filter: /\/errors\.ts$/ }, () => ({ path: './index.cjs', external: true }))
+  const shared = resolve('src/base/util/errors.ts')
+  onResolve({ filter: /\/errors\.ts$/ }, ({ path, resolveDir }) =>
+    resolve(resolveDir, path) === shared ? { path: './index.cjs', external: true } : undefined,
+  )
 }
 
 /** No module of src/ does anything when it is loaded, so one without a used export can be left out. */

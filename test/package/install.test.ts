@@ -30,7 +30,9 @@ after(() => rmSync(work, { recursive: true, force: true }))
 
 const program = `
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { createRequire } from 'node:module'
+import { connect } from 'node:net'
 import { openQuorate, QuorateError } from 'quorate'
 import { simulate, startTestCluster } from 'quorate/testing'
 
@@ -61,6 +63,16 @@ const ticker = await cluster.client.channel('ticks').publisher()
 assert.throws(() => ticker.publish(undefined), QuorateError)
 ticker.publish(1)
 assert.equal((await ticks[Symbol.asyncIterator]().next()).value.value, 1)
+
+const redis = connect(new URL(cluster.redisUrls[0]).port, '127.0.0.1')
+redis.write('CLIENT REPLY x\\r\\n')
+assert.equal(String(await once(redis, 'data')), '-ERR syntax error\\r\\n')
+redis.destroy()
+const mails = cluster.client.jobs('mails')
+await mails.add('hello')
+const fail = () => assert.fail('no server')
+const dead = await new Promise((told) => mails.work(fail, { attempts: 1, onError: (error, job) => job ?? told(error) }))
+assert.match(dead.message, /is a dead letter: no server/)
 await cluster.close()
 `
 
