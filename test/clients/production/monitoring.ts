@@ -6,9 +6,16 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { stringify } from 'yaml'
-import { eventually, type ProcessCluster, Program, temporaryDirectory } from '../../processes/harness.ts'
+import {
+  eventually,
+  type ProcessCluster,
+  Program,
+  planCluster,
+  temporaryDirectory,
+} from '../../processes/harness.ts'
 import { scrape, startMonitoredCluster } from '../../processes/monitored-cluster.ts'
-import { freePorts } from '../../support/ports.ts'
+import { serveAllProtocols } from '../../processes/released.ts'
+import { freePorts, freeStep } from '../../support/ports.ts'
 import { folder, missingFor, panelQueries, read, ruleQueries, rules } from './promql.ts'
 
 type Query = (expression: string) => Promise<{ metric: Record<string, string>; value: [number, string] }[]>
@@ -97,6 +104,16 @@ test('promtool accepts the rules, and each fires for its cause', (t) => {
   execFileSync('promtool', ['test', 'rules', file], { stdio: 'inherit' })
 })
 
+/** Only such a node has the label `process`. */
+async function metricsOfRoleProcesses(t: TestContext): Promise<string> {
+  const node = (await planCluster(t, 1, ['--redis-mode=consistent', '--processes=kafka=1,redis=1'])).node(0)
+  const { kafkaPort, shardPort } = await serveAllProtocols(node, undefined, true)
+  const step = await freeStep([node.peerPort, kafkaPort, shardPort], 3)
+  node.flags = [...node.flags, `--process-port-step=${step}`]
+  await node.startReady()
+  return await scrape([node])
+}
+
 test('the dashboard shows a real cluster, and alerts fire when it fails', async (t) => {
   const { cluster, load, fillStore } = await startMonitoredCluster(t)
   const query = await startPrometheus(t, cluster)
@@ -132,7 +149,7 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
 
   await fillStore()
   await expectAlerts(raised.atQuota)
-  const metrics = await scrape(cluster.nodes)
+  const metrics = (await scrape(cluster.nodes)) + (await metricsOfRoleProcesses(t))
   assert.deepEqual(
     [...ruleQueries, ...panelQueries].flatMap((each) => missingFor(each, metrics)),
     [],
