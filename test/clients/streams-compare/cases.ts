@@ -96,7 +96,10 @@ function shapeWithLateRecords(random: SeededRandom): Shape {
   const withinMs = random.pick([4_000, 20_000])
   if (random.chance(0.25))
     return { partitions: 1, steps: [['join', 'inner', withinMs]], ending: ['records'], lateMsMax: withinMs }
-  const ending = random.chance(0.6) ? windowOf(random) : sessionOf(random)
+  // The store of Kafka Streams forgets a session a millisecond before it closes. With these gaps, no record comes just then.
+  const ending: Ending = random.chance(0.6)
+    ? windowOf(random)
+    : ['session', random.pick([1_250, 4_250, 15_250])]
   return { partitions: 1, steps: [], ending, lateMsMax: 40_000 }
 }
 
@@ -120,15 +123,12 @@ function recordsOf({ partitions, steps, ending, lateMsMax }: Shape, random: Seed
     nowMs += stepMs
     const topic = random.pick(topics)
     const isTable = topic === 't' || topic === 'u'
-    const key = !isTable && random.chance(0.07) ? undefined : `k${random.between(0, 4)}`
-    // The grace period of a lookup ends a millisecond before our delay does, so rows stay below it.
-    const behindMs = upTo(!isTable && random.chance(0.2) ? delayMs + lateMsMax : delayMs - 500)
+    // A record without a key reaches no operator, so it would move only our time.
+    const key = !isTable && lateMsMax === 0 && random.chance(0.07) ? undefined : `k${random.between(0, 4)}`
+    // The buffers and stores of Kafka Streams end a millisecond before our delay does, so no record is exactly that far behind.
+    const behindMs = upTo(delayMs - 500 + (random.chance(0.2) ? lateMsMax : 0))
     // The time of a key in a table does not go back, because a versioned store would then keep the earlier record.
-    const timeMs = Math.max(
-      key === undefined ? nowMs - delayMs : nowMs - behindMs,
-      floorMs,
-      rowTimes.get(topic + key) ?? 0,
-    )
+    const timeMs = Math.max(nowMs - behindMs, floorMs, rowTimes.get(topic + key) ?? 0)
     if (isTable) rowTimes.set(topic + key, timeMs)
     return {
       topic,
