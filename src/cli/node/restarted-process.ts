@@ -16,7 +16,7 @@ interface RestartedProcessOptions {
   readonly output: 'pipe' | 'inherit'
   /** Called for each run. */
   started(child: ChildProcess): void
-  /** Called when it has ended without a request. Returns whether to restart it. */
+  /** Called when the process has exited unexpectedly. Returns whether to restart it. */
   ended(end: ProcessEnd): boolean
 }
 
@@ -66,7 +66,7 @@ export class RestartedProcess {
     this.#child?.kill('SIGKILL')
   }
 
-  /** Resolves when it has ended for good. */
+  /** Resolves when the process has exited and will not be restarted. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
