@@ -106,7 +106,7 @@ p = [2,[],[4,2,["15\t\t","4\t\t"]]]`,
   )
 })
 
-test('only a source that has gained partitions needs version 3', async () => {
+test('a source that has gained partitions needs version 3', async () => {
   const shop = program('shop')
   const rows = shop.table('rows', { delayMs: 1, time: () => 5 })
   shop.stream('in', { delayMs: 1 }).groupBy().leftJoin(rows, String)
@@ -131,6 +131,26 @@ p = !["a",3,["a",["n","-Infinity"]],["a",["n","-Infinity"],1,["a","-Infinity\t\t
 3|4/3|-Infinity||
 p = !["a",3,["a"],["a",["n","-Infinity"],0,["a","-Infinity\t\t","-Infinity\t\t","-Infinity\t\t","","-Infinity\t\t"]]]`,
   )
+})
+
+test('a table with its own times needs version 3 if it has several partitions and no state of version 1', async () => {
+  async function versionsOf(count: number, time?: () => number, progress?: string): Promise<string[]> {
+    const shop = program('shop')
+    shop.table('rows', { delayMs: 1, time })
+    const job = new MemoryJob(planOf(shop), (topic) => (topic === 'rows' ? count : 1), false, 1_000)
+    for (const slot of job.slots.slice(0, count)) {
+      if (progress) slot.store.apply([{ key: utf8Encode('p'), value: utf8Encode(progress) }])
+      job.crash(slot)
+      job.append({ topic: 'rows', partition: slot.partition, key: utf8Encode('k'), value: '1', timestamp: 5 })
+    }
+    await job.settle()
+    return [...new Set(shown(job).match(/^p = \[\d|^[123]\|0[/\d]*|@\d+/gm))]
+  }
+  const first = ['p = [1', '1|0']
+  assert.deepEqual(await versionsOf(2, () => 5), ['p = [3', '3|0/2', '@5'])
+  assert.deepEqual(await versionsOf(2, () => 5, '[1,[4],[5,1000,false]]'), first)
+  assert.deepEqual(await versionsOf(1, () => 5), first)
+  assert.deepEqual(await versionsOf(2), first)
 })
 
 test('a shuffle record of another writer or a newer version is refused', async () => {

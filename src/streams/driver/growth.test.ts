@@ -8,10 +8,10 @@ import { MemoryJob, type Slot } from './memory-job.ts'
 
 const key = utf8Encode('k')
 
-function jobOf(build: (shop: Program) => unknown): MemoryJob {
+function jobOf(build: (shop: Program) => unknown, isBatch = false): MemoryJob {
   const shop = program('shop')
   build(shop)
-  return new MemoryJob(planOf(shop), (topic) => (topic === 'rows' ? 2 : 1), false, 1_000_000)
+  return new MemoryJob(planOf(shop), (topic) => (topic === 'rows' ? 2 : 1), isBatch, 1_000_000)
 }
 
 function windowsOf(...topics: string[]): MemoryJob {
@@ -143,4 +143,47 @@ test('such a table forgets a tombstone when the watermark has passed its timesta
   for (const partition of [0, 1, 2]) publish(job, 'rows', partition, 4_000_000)
   await job.settle()
   assert.equal(store.get(utf8Encode('rgone')), undefined)
+})
+
+for (const isBatch of [false, true])
+  for (const last of ['"new"', undefined])
+    test(`${last ? 'a tie' : 'a tombstone'} of a key that moved before a ${isBatch ? 'batch job' : 'stream'} began`, async () => {
+      for (const isJoined of [false, true])
+        for (const timeMs of [7, 5_000])
+          for (const from of [0, 1])
+            for (const slow of [0, 1]) {
+              const job = jobOf((shop) => {
+                const rows = shop.table('rows', { time: () => timeMs, delayMs: 0 })
+                rows.to('copy')
+                if (isJoined) shop.stream('in').groupBy().join(rows, String).to('out')
+              }, isBatch)
+              await runWithout(job, slow)
+              job.append({ topic: 'rows', partition: from, key, value: '"old"', timestamp: 100 })
+              job.append({ topic: 'rows', partition: 1 - from, key, value: last, timestamp: 200 })
+              await runWithout(job, slow)
+              await fallIdle(job)
+              if (isBatch) for (const { task } of job.slots) task.end()
+              await job.settle()
+              const copied = job.recordsOf('copy').at(-1)?.value
+              assert.equal(
+                copied && utf8Decode(copied),
+                last,
+                JSON.stringify({ isJoined, timeMs, from, slow }),
+              )
+            }
+    })
+
+test('a table with a fixed time forgets its tombstones when all partitions have been read beyond them', async () => {
+  const job = jobOf((shop) => shop.table('rows', { time: () => 0 }))
+  const { store } = job.slots.at(-1) ?? assert.fail()
+  const storedKeys = () => store.entries.toArray().map((entry) => utf8Decode(entry.key))
+  for (const partition of [0, 1]) publish(job, 'rows', partition, 100)
+  await fallIdle(job)
+  job.append({ topic: 'rows', partition: 1, key, value: '"old"', timestamp: job.nowMs - 1 })
+  job.append({ topic: 'rows', partition: 0, key, value: undefined })
+  job.nowMs += 3_600_000
+  await runWithout(job, 1)
+  assert.ok(storedKeys().includes('rk'))
+  await fallIdle(job)
+  assert.deepEqual(storedKeys(), ['p'])
 })

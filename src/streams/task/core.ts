@@ -1,5 +1,6 @@
 import { messageOf, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { RecordHeader, RecordParts } from '../../kafka/codec/index.ts'
+import { isTimedTable } from '../plan/index.ts'
 import type { TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
 import { isOutage } from './failures.ts'
 import { Outbox } from './outbox.ts'
@@ -39,13 +40,17 @@ export class Core<Progress> {
         'format-unsupported',
         `${stage.changelog} was written by a newer version of quorate/streams`,
       )
-    this.#version = version
+    const firstCount = partitionCountOf(stage.topic)
+    const mayHaveMovedKeys = stage.kind === 'source' && isTimedTable(stage.node) && firstCount > 1
+    // A task that an older release has begun keeps its version, because workers of that release may still read its packs.
+    this.#version = mayHaveMovedKeys && this.#saved === undefined ? 3 : version
+    const sourceCount = grownCount ?? (mayHaveMovedKeys && this.#version === 3 ? firstCount : undefined)
     this.restored = progress
     this.outbox = new Outbox(
       stage.receivers.map((receiver, i) => ({
         stage: receiver,
         sender: new Senders(receiver, partitionCountOf).numberOf(stage, partition),
-        grownCount,
+        sourceCount,
         partitionCount: partitionCountOf(receiver.topic),
         cells: new Map(),
         promisedMs: promised?.[i] ?? Number.NEGATIVE_INFINITY,

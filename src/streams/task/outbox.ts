@@ -21,8 +21,8 @@ export interface Cell {
 export interface Route {
   readonly stage: ShuffleStage
   readonly sender: number
-  /** Of the sender's source. */
-  readonly grownCount: number | undefined
+  /** The partitions of the sender's source, if it writes packs of version 3. */
+  readonly sourceCount: number | undefined
   readonly partitionCount: number
   /** By the start of their pane, and by key. */
   readonly cells: Map<number, Map<string, Cell>>

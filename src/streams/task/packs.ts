@@ -4,8 +4,8 @@
 //     head  = version sender['/' count] [watermark idle-until input-end]   the mark holds after the entries
 //     entry = kind time['/' position]['@' written] key value               the key is JSON, and the value is frozen
 //
-// Version 2 adds positions and the key null. Version 3 is for a source that has gained partitions: it adds their count, and
-// `written`. A pack has the least version that it needs, so workers of older releases can read it.
+// Version 2 adds positions and the key null. Version 3 is for a source that has gained partitions, or may have: it adds their
+// count, and `written`. A pack has the least version that it needs, so workers of older releases can read it.
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import type { Mark } from './watermarks.ts'
 
@@ -39,8 +39,8 @@ export interface Entry extends Line {
 
 export interface Pack {
   readonly sender: number
-  /** The partitions of the sender's source, if that has grown. */
-  readonly grownCount?: number | undefined
+  /** The partitions of the sender's source. Only version 3 has it. */
+  readonly sourceCount?: number | undefined
   readonly mark: Mark | undefined
   readonly entries: readonly Entry[]
 }
@@ -94,11 +94,11 @@ export function readMark(text: string): Mark {
 /** At least one pack. The last has the mark. */
 export function writePacks(
   versionMin: 1 | 2,
-  { sender, grownCount }: Pick<Pack, 'sender' | 'grownCount'>,
+  { sender, sourceCount }: Pick<Pack, 'sender' | 'sourceCount'>,
   lines: readonly string[],
   mark: Mark | undefined,
 ): string[] {
-  const head = grownCount === undefined ? `${versionMin}\t${sender}` : `3\t${sender}/${grownCount}`
+  const head = sourceCount === undefined ? `${versionMin}\t${sender}` : `3\t${sender}/${sourceCount}`
   const packs: string[] = []
   let body = ''
   for (const line of lines) {
@@ -127,7 +127,7 @@ export function readPack(bytes: Uint8Array | undefined, place: () => string): Pa
   if (!isHeadRight || !lines.every((line) => pattern.test(line))) throw foreignPack(place())
   return {
     sender,
-    grownCount: count === undefined ? undefined : Number(count),
+    sourceCount: count === undefined ? undefined : Number(count),
     mark: mark === undefined ? undefined : readMark(mark),
     entries: lines.map((line) => readEntry(line, sender)),
   }

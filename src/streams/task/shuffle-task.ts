@@ -150,7 +150,7 @@ export class ShuffleTask implements Task {
     const place = (): string => `offset ${offset} of partition ${partition} of ${stage.topic}`
     assert(!this.hasRest, 'a task finishes a pack before the next')
     const pack = readPack(value, place)
-    if (pack.grownCount !== undefined) this.#onGrowth(pack.sender, pack.grownCount)
+    if (pack.sourceCount !== undefined) this.#onSourceCount(pack.sender, pack.sourceCount)
     if (!this.#time.has(pack.sender)) throw foreignPack(place())
     return this.#take(pack)
   }
@@ -205,7 +205,7 @@ export class ShuffleTask implements Task {
   }
 
   /** Every task of a source tells its count, so this one waits for a new partition before it has heard from that. */
-  #onGrowth(teller: number, count: number): void {
+  #onSourceCount(teller: number, count: number): void {
     const source = this.#senders.stageOf(teller)
     this.#core.useVersion(3)
     for (let partition = count - 1; partition >= 0; partition--) {

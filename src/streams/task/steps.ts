@@ -124,7 +124,7 @@ function sendOf(node: KeyedNode, port: 0 | 1, outbox: Outbox, origin: Origin): R
   const kind = port === 0 ? '0' : '1'
   const isKeyOptional = keepsUnmatched(operator, port)
   const tellsWritten =
-    route.grownCount !== undefined &&
+    route.sourceCount !== undefined &&
     route.stage.senders.some((sender) => sender.kind === 'source' && isTimedTable(sender.node))
   const send: Run = (value, element): undefined => {
     const key = element.key === undefined && isKeyOptional ? undefined : checkedKey(element.key)

@@ -79,7 +79,7 @@ function replaces({ sender, timeMs, writtenMs = -1, text }: KeyedEntry, old: Row
   return ((hasTombstone ? byWriting || byTime : byTime || byWriting) || bySender) > 0
 }
 
-/** -1: it is from before the topic grew. */
+/** -1: its sender told no timestamp, which all do once the topic has grown. */
 function writtenMsOf({ other }: Row): number {
   return Number(other.split('@')[1] ?? -1)
 }

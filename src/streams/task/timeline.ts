@@ -35,9 +35,13 @@ export class Timeline {
     const time = this.#time
     const { operator, isOrdered } = this.#node
     const expiryMs = this.expiries.firstMs()
-    if (expiryMs < time.watermarkMs && expiryMs < this.agenda.firstMs())
+    const isTable = operator.kind === 'table'
+    if (!isTable && expiryMs < time.watermarkMs && expiryMs < this.agenda.firstMs())
       return this.expiries.takeBefore(time.watermarkMs)
-    const item = this.agenda.takeBefore(Math.max(time.watermarkMs, this.#releaseEndMs()))
+    const endMs = Math.max(time.watermarkMs, this.#releaseEndMs())
+    const item = this.agenda.takeBefore(endMs)
+    // A tombstone outlasts the rows that are due. Idle input ends it too, because a table's own time may stand still.
+    if (isTable && item === undefined) return this.expiries.takeBefore(endMs)
     // A join tolerates records that are older than those it has taken. The others rely on the order of time.
     const keepsOrder = isOrdered && operator.kind !== 'lookup' && operator.kind !== 'stream-join'
     if (item !== undefined && keepsOrder) time.watermarkMs = Math.max(time.watermarkMs, item.timeMs)
