@@ -7,6 +7,8 @@ import type { ClusterSource } from '../../server/wiring/index.ts'
 import { openBackupStore } from './open-store.ts'
 import { saveInStore } from './save.ts'
 
+let streamCount = 0
+
 const source: ClusterSource = {
   keys: () => pull({ method: 'keys' }),
   open: () => pull({ method: 'open' }),
@@ -25,15 +27,16 @@ async function run(order: SaveOrder): Promise<SaveMessage> {
 }
 
 async function* pull<Part>(call: SourceCall): AsyncGenerator<Part, void, void> {
+  const stream = ++streamCount
   try {
     for (;;) {
-      const { part, problem } = await ask({ kind: 'next', call })
+      const { part, problem } = await ask({ kind: 'next', stream, call })
       if (problem !== undefined) throw new QuorateError('cancelled', problem)
       if (part === undefined) return
       yield part as Part
     }
   } finally {
-    await ask({ kind: 'close', call })
+    await ask({ kind: 'close', stream, call })
   }
 }
 

@@ -60,11 +60,12 @@ export function sourceOf(client: Pick<MemberClient, 'responses'>): ClusterSource
  * topics: they must fail if it is lost, because the member compacts again then.
  */
 function connectingSource(connect: () => MemberClient): ClusterSource {
-  let client: MemberClient | undefined
+  let newest: MemberClient | undefined
   async function* part<Item>(
     read: (source: ClusterSource) => AsyncIterable<Item>,
   ): AsyncGenerator<Item, void, void> {
-    client = connect()
+    const client = connect()
+    newest = client
     try {
       yield* read(sourceOf(client))
     } catch (error) {
@@ -76,7 +77,7 @@ function connectingSource(connect: () => MemberClient): ClusterSource {
   return {
     keys: () => part((source) => source.keys()),
     open: () => part((source) => source.open()),
-    read: (...range) => readLoggedIn(present(client, 'the topics are open'), range),
+    read: (...range) => readLoggedIn(present(newest, 'the topics are open'), range),
     redis: () => part((source) => source.redis()),
   }
 }

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import type { Disk } from '../../base/io/index.ts'
 import { createNodeDisk, lockDirectory } from '../../base/platform/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { openTopicBackup, removeUnused } from '../../kafka/backup/index.ts'
+import { openTopicBackup, removeUnused, withOpenTopics } from '../../kafka/backup/index.ts'
 import type { BackupStore, SaveRequest } from '../../server/backup-store/index.ts'
 import { saveKeys } from './keys-part.ts'
 import {
@@ -96,18 +96,21 @@ async function replaceBackup(saved: SavedCluster, target: Target): Promise<Manif
 }
 
 /**
- * The order matters. The topics have all records that were published together with the saved keys. The Redis data has what
- * consumers wrote before they committed the saved offsets.
+ * The order matters. The keys have what share consumers wrote before their saved acknowledgements. The topics have all records
+ * that were published together with the saved keys. The Redis data has what consumers wrote before the saved offsets.
  */
 async function saveParts(
   { source }: SavedCluster,
   { disk, directory, number, before, keysPath }: Target,
 ): Promise<Manifest['parts']> {
   const paths = partPaths(directory, number)
-  const keys = await saveKeys(source, keysPath)
-  const topics = await addTopicsPart(source, { disk, ...paths.topics }, { revision: keys.revision, before })
+  const keysAndTopics = await withOpenTopics(source, async (beginning) => {
+    const keys = await saveKeys(source, keysPath)
+    const earlier = { beginning, revision: keys.revision, before }
+    return { keys, topics: await addTopicsPart(source, { disk, ...paths.topics }, earlier) }
+  })
   const redis = await saveRedis(source, disk, paths)
-  return { keys, topics, ...redis }
+  return { ...keysAndTopics, ...redis }
 }
 
 async function copyFile(localPath: string, disk: Disk, path: string): Promise<void> {

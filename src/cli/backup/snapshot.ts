@@ -2,6 +2,7 @@
 
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
+import { type BackupRow, withOpenTopics } from '../../kafka/backup/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
 import { viewOf } from '../inspect/status.ts'
 import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
@@ -48,21 +49,24 @@ async function runSave(args: ClientArguments): Promise<void> {
   try {
     const source = sourceOf(client)
     const lines: string[] = []
-    await saveSnapshot(source, path, async (partPath) => {
-      const { revision, totalSize, warning } = await withBackup(partPath, 'required', (backup) => ({
-        ...backupStatus(backup),
-        warning: passwordWarning(backup),
-      }))
-      // The topics come later than the keys. So they have all records that were published together with these keys.
-      const saved = topics === undefined ? noTopics : await saveTopicDirectory(source, topics, revision)
-      // etcd has no view of its members, and no data but keys.
-      const isEtcd = topics === undefined && (await viewOf(client).catch(() => 'unknown')) === undefined
-      lines.push(
-        `saved ${path}: revision ${revision}, ${totalSize} bytes`,
-        ...(isEtcd ? [] : [saved, noRedis]),
-      )
-      if (warning !== undefined) lines.push(warning)
-    })
+    const save = (beginning?: readonly BackupRow[]): Promise<unknown> =>
+      saveSnapshot(source, path, async (partPath) => {
+        const { revision, totalSize, warning } = await withBackup(partPath, 'required', (backup) => ({
+          ...backupStatus(backup),
+          warning: passwordWarning(backup),
+        }))
+        // The topics come later than the keys. So they have all records that were published together with these keys.
+        const saved =
+          topics === undefined ? noTopics : await saveTopicDirectory(source, topics, { beginning, revision })
+        // etcd has no view of its members, and no data but keys.
+        const isEtcd = topics === undefined && (await viewOf(client).catch(() => 'unknown')) === undefined
+        lines.push(
+          `saved ${path}: revision ${revision}, ${totalSize} bytes`,
+          ...(isEtcd ? [] : [saved, noRedis]),
+        )
+        if (warning !== undefined) lines.push(warning)
+      })
+    await (topics === undefined ? save() : withOpenTopics(source, save))
     print(`${lines.join('\n')}\n`)
   } finally {
     client.close()

@@ -5,6 +5,7 @@ import { createNodeDisk, lockDirectory } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   addTopics,
+  type BackupRow,
   type BackupSource,
   checkTopicBackup,
   type HeadRow,
@@ -24,13 +25,19 @@ export interface TopicsPart extends TopicBackupStatus {
   readonly directories: NonNullable<HeadRow['directories']>
 }
 
+interface SavedKeys {
+  readonly revision: number
+  /** The state of the topics before the keys were saved. */
+  readonly beginning?: readonly BackupRow[] | undefined
+}
+
 export interface SavedTopics extends TopicBackup {
   /** Has its files, and the local ones. */
   readonly disk: Disk
 }
 
 /**
- * Saves the topics with a list of their own, and keeps the files of the save `before`. The keys were saved at `revision`.
+ * Saves the topics with a list of their own, and keeps the files of the save `before`.
  *
  * Error `data-wrong-cluster`: the cluster was created anew since then. With the same flags it has the same id, and its
  * empty state would replace the only copy of the lost one.
@@ -38,10 +45,7 @@ export interface SavedTopics extends TopicBackup {
 export async function addTopicsPart(
   source: BackupSource,
   { disk, directory, list }: { readonly disk: Disk; readonly directory: string; readonly list: string },
-  {
-    revision,
-    before,
-  }: { readonly revision: number; readonly before: Pick<TopicsPart, 'directories'> | undefined },
+  { before, ...keys }: SavedKeys & { readonly before: Pick<TopicsPart, 'directories'> | undefined },
 ): Promise<TopicsPart> {
   let directories: TopicsPart['directories'] = {}
   const checkCluster = (head: HeadRow): void => {
@@ -51,24 +55,24 @@ export async function addTopicsPart(
     throw new QuorateError('data-wrong-cluster', text)
   }
   await withProgress('received', (advance) =>
-    addTopics({ disk, directory, source, revision, advance, checkCluster }, list),
+    addTopics({ disk, directory, source, ...keys, advance, checkCluster }, list),
   )
   const backup = await openTopicBackup(disk, directory, list)
   return { ...topicBackupStatus(backup), checksum: backup.checksum, directories }
 }
 
-/** Saves the topics of the member. Its keys were saved before, at `revision`. Returns a summary for the user. */
+/** Saves the topics of the member. Returns a summary for the user. */
 export async function saveTopicDirectory(
   source: BackupSource,
   directory: string,
-  revision: number,
+  keys: SavedKeys,
 ): Promise<string> {
   const disk = createNodeDisk()
   await disk.makeDirectory(directory)
   const lock = await lockDirectory(directory)
   try {
     const received = await withProgress('received', (advance) =>
-      saveTopics({ disk, directory, source, revision, advance }),
+      saveTopics({ disk, directory, source, ...keys, advance }),
     )
     const { rows } = await openTopicBackup(disk, directory)
     const partitions = rows.filter(({ kind }) => kind === 'partition').length

@@ -77,7 +77,7 @@ const grpcForms = {
   'access-changed': notApplied('invalidArgument', 'etcdserver: revision of auth store is old'),
   'access-unconfirmed': maybeApplied('failedPrecondition'),
 
-  // Clients run their transactions themselves, so no server sends it.
+  // Clients run their transactions themselves, so a server sends it only for a backup.
   conflict: notApplied('aborted'),
 
   'member-not-found': notApplied('notFound', 'etcdserver: member not found'),

@@ -9,7 +9,8 @@
  * 3. Restored records have the offsets, timestamps and leader epochs that they had.
  * 4. A transaction is in the restored topics completely, with the offsets that it has committed, or it is aborted in all of them.
  *
- * Files in reading order: `rows` (the list), `batch-files` (records), `backup-directory` (both together), `save`, `restore`.
+ * Files in reading order: `rows` (the list), `batch-files` (records), `backup-directory` (both together), `beginning`,
+ * `save`, `restore`.
  * The state of a partition group is built by `RestoredLog` of `kafka/state`. Format: docs/internals/formats/backups.md.
  */
 export {
@@ -23,4 +24,4 @@ export {
 } from './backup-directory.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'
 export { type BackupRow, encodeRows, type HeadRow, type PartitionRow } from './rows.ts'
-export { addTopics, type BackupSource, saveTopics } from './save.ts'
+export { addTopics, type BackupSource, saveTopics, withOpenTopics } from './save.ts'

@@ -2,6 +2,7 @@ import type { Disk } from '../../base/io/index.ts'
 import { assert, QuorateError } from '../../base/util/index.ts'
 import { type Advance, claimDirectory, listName, removeUnused, writeDurably } from './backup-directory.ts'
 import { BatchWriter, parseFileName, reusableFiles } from './batch-files.ts'
+import { withBeginning } from './beginning.ts'
 import {
   type BackupRow,
   type BatchFile,
@@ -13,7 +14,7 @@ import {
 
 /** A member of the cluster whose topics are saved. */
 export interface BackupSource {
-  /** The lines of the state. The member deletes no version of a record by compaction until the caller ends this. */
+  /** The lines of the state. The member pauses compaction and pins deleted records until the caller ends this. */
   open(): AsyncGenerator<Uint8Array, void, void>
   read(partition: string, offset: number, end: number): AsyncIterable<ReadPart>
 }
@@ -33,6 +34,8 @@ export interface SaveOptions {
   readonly source: BackupSource
   /** Revision of the keys that were saved before. */
   readonly revision: number
+  /** From `withOpenTopics`, before those keys were saved. */
+  readonly beginning?: readonly BackupRow[] | undefined
   readonly advance: Advance
   /** Throws if the directory is not for this cluster. Nothing is changed before. */
   readonly checkCluster?: (head: HeadRow) => void
@@ -53,17 +56,10 @@ export async function saveTopics(options: SaveOptions): Promise<void> {
 
 /** Like `saveTopics`, but the list gets the name `list`, and the files of other lists stay. Returns its rows. */
 export async function addTopics(options: SaveOptions, list: string): Promise<readonly BackupRow[]> {
-  const { disk, directory, source, revision } = options
+  const { disk, directory, source, revision, beginning } = options
   await disk.makeDirectory(directory)
-  const state = source.open()
-  try {
-    const reader = new RowReader()
-    while (!reader.isComplete) {
-      const { value: part, done: isDone } = await state.next()
-      if (isDone === true) break
-      reader.write(part)
-    }
-    const rows = reader.finish()
+  return await withOpenTopics(source, async (last) => {
+    const rows = withBeginning(beginning ?? last, last)
     const [head] = rows
     assert(head?.kind === 'head', 'the first row is the head')
     options.checkCluster?.(head)
@@ -78,6 +74,23 @@ export async function addTopics(options: SaveOptions, list: string): Promise<rea
     const present = saved.filter((row) => !isOfTopic(row, deleted))
     await writeDurably(disk, directory, list, encodeRows(present))
     return present
+  })
+}
+
+/** Calls `work` with the state of the topics. Their records can be read until it ends. */
+export async function withOpenTopics<Result>(
+  source: BackupSource,
+  work: (rows: readonly BackupRow[]) => Promise<Result>,
+): Promise<Result> {
+  const state = source.open()
+  try {
+    const reader = new RowReader()
+    while (!reader.isComplete) {
+      const { value: part, done: isDone } = await state.next()
+      if (isDone === true) break
+      reader.write(part)
+    }
+    return await work(reader.finish())
   } finally {
     await state.return()
   }

@@ -22,6 +22,8 @@ export interface BackupSourceOptions {
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly groups: GroupAccess
   replicas(): Iterable<PartitionGroup>
+  /** Whether a backup needs the records that are deleted while it runs. */
+  needsPin(name: PartitionName): boolean
   /** The compaction that runs at the moment. */
   compaction(): Promise<void> | undefined
 }
@@ -33,6 +35,7 @@ export interface BackupRange {
 }
 
 export interface BackupPart {
+  /** The backup leaves out the records before this offset. */
   readonly start: number
   readonly next: number
   readonly batches: readonly Uint8Array[]
@@ -85,6 +88,7 @@ export class BackupSource {
     this.partitions = groups.defineForPartitions('partitionRows', async (replica, question, timeoutMs) => {
       await replica.catchUp(timeoutMs)
       const group = this.#withFiles(replica)
+      for (const name of question.partitions) if (options.needsPin(name)) group.log.pin(name)
       const partitions = question.partitions.map((name) => savedPartition(group, name))
       return { pause: this.#pauseFor(question.from), partitions }
     })
@@ -165,11 +169,12 @@ export class BackupSource {
     for (const group of this.#options.replicas()) {
       const state = group.log.partition(name)
       if (state === undefined) continue
-      const { startOffset: start, endOffset } = state
-      if (end > endOffset) throw incomplete(name)
+      if (end > state.endOffset) throw incomplete(name)
+      const pinned = await group.readPinned(name, offset, bytesMax)
+      const start = pinned === undefined ? state.startOffset : 0
       const first = Math.max(offset, start)
       if (first >= end) return { start, next: end, batches: [] }
-      const batches = await group.read(name, first, bytesMax)
+      const batches = pinned ?? (await group.read(name, first, bytesMax))
       // The state is that of a new snapshot or of a split, and the files are still the old ones.
       if (batches.length === 0 || group.log.partition(name) === undefined) throw incomplete(name)
       const known = new Set(files)
@@ -197,6 +202,10 @@ function compactedFiles({ files, log }: PartitionGroup, name: PartitionName): re
 function savedPartition(group: PartitionGroup, name: PartitionName): SavedPartition {
   const { startOffset: start, endOffset: end, epochs } = group.partition(name)
   const compactedEnd = group.files.compactedEnd(name)
+  const aborted = [
+    ...(group.log.pins.get(name)?.aborted ?? []),
+    ...group.log.abortedTransactions(name, start, end),
+  ]
   const row: PartitionRow = {
     kind: 'partition',
     name,
@@ -206,9 +215,7 @@ function savedPartition(group: PartitionGroup, name: PartitionName): SavedPartit
     compactedEnd,
     isCompacted: compactedEnd > 0,
     epochs: epochs.map(({ epoch, startOffset }) => [epoch, startOffset]),
-    aborted: group.log
-      .abortedTransactions(name, start, end)
-      .map(({ producerId, firstOffset, lastOffset }) => [producerId, firstOffset, lastOffset]),
+    aborted: aborted.map(({ producerId, firstOffset, lastOffset }) => [producerId, firstOffset, lastOffset]),
   }
   const shares = Array.from(
     group.log.sharesIn(name),

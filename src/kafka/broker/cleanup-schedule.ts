@@ -9,7 +9,7 @@ interface CleanupOptions extends Omit<HousekeepingOptions & CompactorOptions, 'i
   areBackupsOpen(): boolean
 }
 
-/** Decides when housekeeping and compaction run. At most one run of each is under way. */
+/** Decides when housekeeping and compaction run, and when pins end. At most one run of each is under way. */
 export class CleanupSchedule {
   readonly #options: CleanupOptions
   readonly #compactor: Compactor
@@ -48,6 +48,8 @@ export class CleanupSchedule {
     const isRound = this.#ticks % ticksPerRound === 0
     if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()
     if (isRound) this.#compact()
+    if (!this.#options.areBackupsOpen()) this.#unpin()
+    else if (isRound) void this.#limitPins()
   }
 
   /** Tells the runs to end, and resolves when they have. */
@@ -62,6 +64,17 @@ export class CleanupSchedule {
     this.#housekeeping = runHousekeeping(options).finally(() => {
       this.#housekeeping = undefined
     })
+  }
+
+  /** Pinned records may take half of the space that would be free without them. */
+  async #limitPins(): Promise<void> {
+    const { disk, dataDirectory, groups } = this.#options
+    const bytes = [...groups()].reduce((sum, { log }) => sum + log.pins.bytes, 0)
+    if (bytes > 0 && bytes > (await disk.freeBytes(dataDirectory).catch(() => 0))) this.#unpin()
+  }
+
+  #unpin(): void {
+    for (const { log } of this.#options.groups()) log.unpinAll()
   }
 
   #compact(): void {

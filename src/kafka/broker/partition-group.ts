@@ -288,11 +288,35 @@ export class PartitionGroup {
       const text = `offset ${offset} is not in ${name}, which has ${startOffset} to ${endOffset}`
       throw new QuorateError('offset-out-of-range', text)
     }
-    const isCompacted = offset < this.#files.compactedEnd(name)
-    const recent = isCompacted ? undefined : this.#log.readRecent(name, offset, bytesMax)
+    const recent = this.#readRecent(name, offset, bytesMax)
     if (recent !== undefined) return recent
     const reading = this.#options.readAhead.read(this.#filesOf(name), offset, bytesMax)
     return await reading.finally(() => this.requireOwn(name))
+  }
+
+  /** Reads records that may be deleted. Undefined if no pin has them. Error `data-damaged`, and that of `requireOwn`. */
+  async readPinned(
+    name: PartitionName,
+    offset: number,
+    bytesMax: number,
+  ): Promise<readonly Uint8Array[] | undefined> {
+    const pin = this.#log.pins.get(name)
+    if (pin === undefined || offset < pin.startOffset) return undefined
+    const isRemoved = offset < (pin.segments.at(-1)?.endOffset ?? 0)
+    const { segments } = isRemoved ? pin : this.partition(name)
+    try {
+      return (
+        this.#readRecent(name, offset, bytesMax) ?? (await this.#files.read(name, segments, offset, bytesMax))
+      )
+    } catch (error) {
+      if (isQuorateError(error, 'offset-out-of-range')) return undefined
+      throw error
+    }
+  }
+
+  #readRecent(name: PartitionName, offset: number, bytesMax: number): readonly Uint8Array[] | undefined {
+    const isCompacted = offset < this.#files.compactedEnd(name)
+    return isCompacted ? undefined : this.#log.readRecent(name, offset, bytesMax)
   }
 
   #filesOf(name: PartitionName): ReadSource {

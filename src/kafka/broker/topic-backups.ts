@@ -22,11 +22,11 @@ import {
   pauseMs,
   type SavedPartition,
 } from './backup-source.ts'
-import { partitionName, type Topic } from './contract.ts'
-import { hasPolicy } from './topic-cleanup.ts'
+import { partitionName, type Topic, topicIdOf } from './contract.ts'
+import { hasPolicy, isNeverCleaned } from './topic-cleanup.ts'
 import { type TopicTable, topicChange } from './topic-table.ts'
 
-interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self'> {
+interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsPin'> {
   readonly node: Pick<QuorateNode<unknown>, 'raft' | 'group'>
   readonly catalog: Catalog
   readonly directory: Pick<GroupDirectory, 'locate'>
@@ -67,7 +67,8 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  *    markers before the ends of the partitions are read. The restore aborts the undecided ones everywhere.
  * 3. The replicas do not compact meanwhile. Otherwise a value could be missing because a newer one has replaced it that is not
  *    in the backup. If one is lost, the leader takes over, unless it has other compacted files. Then the backup fails.
- * 4. The schema registry is read last, so it has the schemas of all saved records.
+ * 4. In topics without retention, the replicas pin the records that clients delete meanwhile. If one is lost, the backup fails.
+ * 5. The schema registry is read last, so it has the schemas of all saved records.
  */
 export class TopicBackups {
   readonly #options: TopicBackupsOptions
@@ -80,7 +81,11 @@ export class TopicBackups {
   constructor(options: TopicBackupsOptions) {
     this.#options = options
     this.#self = options.node.group.nodeId
-    this.#source = new BackupSource({ ...options, self: this.#self })
+    this.#source = new BackupSource({
+      ...options,
+      self: this.#self,
+      needsPin: (name) => this.#pinnedTopic(name) !== undefined,
+    })
   }
 
   /** Whether a backup reads from this node, so that it must not compact. */
@@ -125,9 +130,23 @@ export class TopicBackups {
 
   /**
    * Whole batches from the one with `offset` on, without those that begin at `end` or later. Undefined if the topic was deleted.
-   * `start` is its start now; if it is after `offset`, the batches begin there. Errors: those of `BackupSource.read`.
+   * If `start` is after `offset`, the batches begin there. Errors: those of `BackupSource.read`; `conflict` if a pin was lost.
    */
   async read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
+    const part = await this.#readAnyReplica(name, range)
+    const topic = this.#pinnedTopic(name)
+    if (part === undefined || topic === undefined) return part
+    if (part.start <= range.offset) return { ...part, start: 0 }
+    const text = `records of ${topic.name} were deleted during the save, and no member could keep them`
+    throw new QuorateError('conflict', `${text}: save again`)
+  }
+
+  #pinnedTopic(name: PartitionName): Topic | undefined {
+    const topic = this.#options.table.topicById(topicIdOf(name))
+    return topic !== undefined && isNeverCleaned(topic.configuration) ? topic : undefined
+  }
+
+  async #readAnyReplica(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
     const { catalog, directory, groups, time } = this.#options
     const { node: described = this.#self, files = [] } = this.#sources.get(name) ?? {}
     let untilMs: number | undefined

@@ -29,6 +29,12 @@ export function retentionOf(configuration: TopicConfiguration): Retention {
   return { retentionMs: limit('retention.ms'), retentionBytes: limit('retention.bytes') }
 }
 
+/** Only a client deletes its records. Job queues and stream programs do that when they have passed them on. */
+export function isNeverCleaned(configuration: TopicConfiguration): boolean {
+  const { retentionMs, retentionBytes } = retentionOf(configuration)
+  return retentionMs === undefined && retentionBytes === undefined && !hasPolicy(configuration, 'compact')
+}
+
 export function compactionSettingsOf(configuration: TopicConfiguration): CompactionSettings {
   return {
     dirtyRatioMin: numberOf(configuration, 'min.cleanable.dirty.ratio'),

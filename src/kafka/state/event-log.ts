@@ -20,6 +20,7 @@ import { Deliveries, isNextDelivery } from './deliveries.ts'
 import { PendingChanges } from './file-changes.ts'
 import { advanceClock, ClockTasks } from './group-clock.ts'
 import type { Partition } from './partition.ts'
+import type { PinnedRecords } from './pinned-records.ts'
 import type { RecentBatchesOptions } from './recent-batches.ts'
 import {
   appendBatch,
@@ -314,6 +315,7 @@ export class EventLog {
   #giveAway({ child, partitions: names, slots }: SplitCommand): void {
     this.#state.snapshot = undefined
     const given = new Set(names.filter((name) => !this.hasGivenAway(name)))
+    this.#state.pins.unpin(this.#state.changes, given)
     const partitions = takeRows(this.#state.partitions, given)
     const coordinated = this.#coordinator.split(slots, {
       head: this.#state.head,
@@ -357,6 +359,20 @@ export class EventLog {
     this.#state.changes.flushed()
     // Only the batches that were taken may leave memory. Those applied since then are in no file yet.
     this.#state.recent.durable(this.#taken.batches)
+  }
+
+  get pins(): Pick<PinnedRecords, 'get' | 'bytes'> {
+    return this.#state.pins
+  }
+
+  pin(name: PartitionName): void {
+    const { pins, partitions, changes } = this.#state
+    pins.pin(name, partitions.get(name)?.startOffset ?? 0, changes)
+  }
+
+  /** The files are removed after the next entry. */
+  unpinAll(): void {
+    this.#state.pins.unpin(this.#state.changes)
   }
 
   limitRecent(bytesMax: number): void {

@@ -35,7 +35,7 @@
  * `batch-check`, `partition`, `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`,
  * `consumer-groups`, `transaction-rules`, `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`,
  * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-log` (a state from a backup),
- * `command-codec`.
+ * `pinned-records`, `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
 export { decodeEventCommand, encodeEventCommand } from './command-codec.ts'

@@ -14,6 +14,7 @@ import type { Append, AppendResult, Mark, PartitionName, Trim, TrimResult } from
 import { PendingChanges } from './file-changes.ts'
 import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
+import { PinnedRecords } from './pinned-records.ts'
 import { Producers, producersPerPartition } from './producers.ts'
 import { RecentBatches, type RecentBatchesOptions } from './recent-batches.ts'
 import { type DroppedRow, newHead, type SnapshotEncoder } from './snapshot.ts'
@@ -42,6 +43,7 @@ export interface RecordState {
   dropped: Map<PartitionName, DroppedRow>
   splits: Splits
   readonly recent: RecentBatches
+  readonly pins: PinnedRecords
   changes: PendingChanges
   /** Number of snapshots that were opened. */
   snapshots: number
@@ -58,6 +60,7 @@ export function emptyRecordState(options: RecentBatchesOptions): RecordState {
     dropped: new Map(),
     splits: new Splits(),
     recent: new RecentBatches(options),
+    pins: new PinnedRecords(),
     changes: new PendingChanges(new Map()),
     snapshots: 0,
     snapshot: undefined,
@@ -134,7 +137,7 @@ export function trimPartition(state: RecordState, { partition: name, startOffset
   if (partition === undefined || startOffset <= current)
     return { errorCode: errorCodes.none, startOffset: current }
   state.snapshot?.include(partition)
-  const removed = partition.trim(startOffset)
+  const removed = state.pins.trim(partition, startOffset)
   if (removed.length > 0) state.changes.removeSegments(name, removed)
   return { errorCode: errorCodes.none, startOffset }
 }
@@ -146,6 +149,7 @@ export function dropPartitions(state: RecordState, names: readonly PartitionName
     state.snapshot?.include(row)
     state.dropped.delete(row.name)
   }
+  state.pins.unpin(state.changes, names)
   for (const name of names) {
     const partition = state.partitions.get(name)
     if (partition !== undefined) {

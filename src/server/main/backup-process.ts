@@ -21,9 +21,15 @@ export type SourceCall =
   | { readonly method: 'keys' | 'open' | 'redis' }
   | { readonly method: 'read'; readonly range: Parameters<ClusterSource['read']> }
 
-/** From the process. It has at most one stream of each method, and awaits the `SourceReply` to each `next` and `close`. */
+interface StreamMessage {
+  readonly kind: 'next' | 'close'
+  readonly stream: number
+  readonly call: SourceCall
+}
+
+/** From the process. It awaits the `SourceReply` to each `next` and `close`. */
 export type SaveMessage =
-  | { readonly kind: 'next' | 'close'; readonly call: SourceCall }
+  | StreamMessage
   | { readonly kind: 'saved'; readonly cleanupProblem: string | undefined }
   | { readonly kind: 'failed'; readonly problem: string }
 
@@ -33,7 +39,7 @@ export interface SourceReply {
   readonly problem?: string
 }
 
-type Outcome = Exclude<SaveMessage, { call: SourceCall }>
+type Outcome = Exclude<SaveMessage, StreamMessage>
 
 /** In the data directory. */
 export const scratchName = 'backup.tmp'
@@ -85,8 +91,7 @@ async function runProcess(order: SaveOrder, streams: SourceStreams, signal: Abor
   signal.addEventListener('abort', () => end({ kind: 'failed', problem: messageOf(signal.reason) }))
   child.on('message', (message: SaveMessage) => {
     // A reply to a dead process fails, and its exit follows.
-    if ('call' in message)
-      void streams.reply(message.kind, message.call).then((reply) => child.send(reply, () => undefined))
+    if ('call' in message) void streams.reply(message).then((reply) => child.send(reply, () => undefined))
     else end(message)
   })
   const ending = await new Promise((resolve, reject) => {
@@ -106,7 +111,7 @@ function programPath(): string {
 class SourceStreams {
   readonly #source: ClusterSource
   readonly #time: Time
-  readonly #open = new Map<SourceCall['method'], AsyncIterator<unknown>>()
+  readonly #open = new Map<number, AsyncIterator<unknown>>()
   #isClosed = false
 
   constructor(source: ClusterSource, time: Time) {
@@ -114,11 +119,12 @@ class SourceStreams {
     this.#time = time
   }
 
-  async reply(kind: 'next' | 'close', call: SourceCall): Promise<SourceReply> {
+  async reply({ kind, stream, call }: StreamMessage): Promise<SourceReply> {
     await this.#time.yieldBulkTurn()
     try {
-      if (kind === 'next' && !this.#isClosed) return { part: (await this.#streamOf(call).next()).value }
-      await this.#end(call.method)
+      if (kind === 'next' && !this.#isClosed)
+        return { part: (await this.#streamOf(stream, call).next()).value }
+      await this.#end(stream)
       return {}
     } catch (error) {
       return { problem: isQuorateError(error) ? error.message : stackOf(error) }
@@ -128,21 +134,21 @@ class SourceStreams {
   /** It does not wait: a stream ends only after its current read. */
   close(): void {
     this.#isClosed = true
-    for (const method of this.#open.keys()) this.#end(method).catch(() => undefined)
+    for (const number of this.#open.keys()) this.#end(number).catch(() => undefined)
   }
 
-  #streamOf(call: SourceCall): AsyncIterator<unknown> {
-    const known = this.#open.get(call.method)
+  #streamOf(number: number, call: SourceCall): AsyncIterator<unknown> {
+    const known = this.#open.get(number)
     if (known !== undefined) return known
     const parts = call.method === 'read' ? this.#source.read(...call.range) : this.#source[call.method]()
     const stream = parts[Symbol.asyncIterator]()
-    this.#open.set(call.method, stream)
+    this.#open.set(number, stream)
     return stream
   }
 
-  async #end(method: SourceCall['method']): Promise<void> {
-    const stream = this.#open.get(method)
-    this.#open.delete(method)
+  async #end(number: number): Promise<void> {
+    const stream = this.#open.get(number)
+    this.#open.delete(number)
     await stream?.return?.()
   }
 }
