@@ -52,7 +52,7 @@ export interface AclClient {
 export const clusterName = 'kafka-cluster'
 const anything = '*'
 /** Rules for this principal are for clients without a user, as in Kafka. */
-const anonymous = 'ANONYMOUS'
+export const anonymous = 'ANONYMOUS'
 /** No rule has exactly this name. */
 const unusedName = '\0'
 

@@ -32,6 +32,7 @@ export {
   type AclFilter,
   type AclOperation,
   AclRules,
+  anonymous,
   clusterName,
   isMatch,
   type ResourceType,

@@ -1,8 +1,17 @@
 import type { Time } from '../../base/io/index.ts'
+import { anonymous, memberUser } from '../../cluster/auth/index.ts'
 import type { Broker } from '../broker/index.ts'
+import { type Caller, clientOf } from './access.ts'
 import { ipOf } from './client-address.ts'
-import { clientsOf } from './quota-entities.ts'
+import { type Candidate, candidatesOf, clientsOf } from './quota-entities.ts'
 import { QuotaRates } from './quota-rates.ts'
+
+export interface Quota {
+  /** Per second. */
+  readonly rate: number
+  /** The name under which its use is counted. */
+  readonly sharers: string
+}
 
 /** Applies the quotas of the catalog to the clients of this node. Each node counts for itself, as in Kafka. */
 export class ClientQuotas {
@@ -17,22 +26,34 @@ export class ClientQuotas {
     this.#time = time
   }
 
-  /** Bytes per second; undefined: there is no limit. */
-  byteRateOf(clientId: string, key: 'producer_byte_rate' | 'consumer_byte_rate'): number | undefined {
-    return this.#rateOf('client-id', clientId, key)
+  /** In bytes. Undefined: there is no limit. The node's own clients are no user's. */
+  byteQuotaOf(
+    call: Caller & { readonly clientId: string },
+    key: 'producer_byte_rate' | 'consumer_byte_rate',
+  ): Quota | undefined {
+    if (this.#broker.clientQuotas().size === 0) return undefined
+    const { user = anonymous } = clientOf(call)
+    return this.#firstOf(candidatesOf(user === memberUser ? undefined : user, call.clientId), key)
   }
 
   /** Before a connection is accepted. Returns the time after which this address can have a further one, 0 for now. */
   connect(remote: string): number {
-    const address = ipOf(remote)
-    const rate = this.#rateOf('ip', address, 'connection_creation_rate')
-    return rate === undefined ? 0 : this.#connected.useWithoutDebt(address, 1, rate, this.#time.monotonicMs())
+    const address = clientsOf('ip', ipOf(remote))
+    const quota = this.#firstOf(
+      [address, 'ip'].map((clients) => [clients, address]),
+      'connection_creation_rate',
+    )
+    return quota === undefined
+      ? 0
+      : this.#connected.useWithoutDebt(address, 1, quota.rate, this.#time.monotonicMs())
   }
 
-  #rateOf(type: string, name: string, key: string): number | undefined {
+  #firstOf(candidates: readonly Candidate[], key: string): Quota | undefined {
     const quotas = this.#broker.clientQuotas()
-    if (quotas.size === 0) return undefined
-    const rate = Number(quotas.get(clientsOf(type, name))?.[key] ?? quotas.get(type)?.[key])
-    return rate > 0 ? rate : undefined
+    for (const [clients, sharers] of candidates) {
+      const rate = Number(quotas.get(clients)?.[key])
+      if (rate > 0) return { rate, sharers }
+    }
+    return undefined
   }
 }

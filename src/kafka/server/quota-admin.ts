@@ -19,7 +19,7 @@ export const describeClientQuotas: Handler<DescribeClientQuotasRequest, Describe
     if (problem !== undefined) return refused(problem)
     const quotas = [...broker.clientQuotas()].filter(([clients]) => isMatch(clients, request))
     const entries = quotas.map(([clients, quota]) => ({
-      entity: [entityOf(clients)],
+      entity: entityOf(clients),
       values: Object.entries(quota).map(([key, value]) => ({ key, value: Number(value) })),
     }))
     return { throttleTimeMs: 0, errorCode: none.errorCode, errorMessage: none.text, entries }

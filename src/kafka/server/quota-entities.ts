@@ -8,47 +8,72 @@ import { type Failure, refusal } from './error-map.ts'
 
 /**
  * The entity of a quota, as a string: `client-id=reports`, or `client-id` for all client ids without a quota of their own. Names
- * are encoded like a part of a URL. The catalog has quotas under this string.
+ * are encoded like a part of a URL. A user can be combined with a client id, as in `user=ann&client-id`. The catalog has quotas
+ * under this string.
  */
 type Clients = string
 
 type Kind = 'integer' | 'unsupported'
 
+const requestKeys = new Map<string, Kind>([
+  ['producer_byte_rate', 'integer'],
+  ['consumer_byte_rate', 'integer'],
+  ['request_percentage', 'unsupported'],
+  ['controller_mutation_rate', 'unsupported'],
+])
+
 /** The rates that a quota can limit, for each kind of client. Source: QuotaConfig of Kafka 4.2. */
 const keysOf: ReadonlyMap<string, ReadonlyMap<string, Kind>> = new Map([
-  [
-    'client-id',
-    new Map<string, Kind>([
-      ['producer_byte_rate', 'integer'],
-      ['consumer_byte_rate', 'integer'],
-      ['request_percentage', 'unsupported'],
-      ['controller_mutation_rate', 'unsupported'],
-    ]),
-  ],
+  ['user', requestKeys],
+  ['client-id', requestKeys],
   ['ip', new Map<string, Kind>([['connection_creation_rate', 'integer']])],
 ])
+
+/** A quota that can apply to a connection, and the clients with whom it would share that. */
+export type Candidate = readonly [quota: Clients, sharers: Clients]
+
+/** The first one that is set applies. Source: DefaultQuotaCallback in Kafka's ClientQuotaManager. */
+export function candidatesOf(userName: string | undefined, clientId: string): readonly Candidate[] {
+  const client = clientsOf('client-id', clientId)
+  const byClient: Candidate[] = [
+    [client, client],
+    ['client-id', client],
+  ]
+  if (userName === undefined) return byClient
+  const user = clientsOf('user', userName)
+  const both = `${user}&${client}`
+  const byUser = (users: Clients): Candidate[] => [
+    [`${users}&${client}`, both],
+    [`${users}&client-id`, both],
+    [users, user],
+  ]
+  return [...byUser(user), ...byUser('user'), ...byClient]
+}
 
 export function clientsOf(type: string, name: string | undefined): Clients {
   return name === undefined ? type : `${type}=${encodeURIComponent(name)}`
 }
 
-export function entityOf(clients: Clients): QuotaEntity {
-  const [entityType = '', name] = clients.split('=')
-  return { entityType, entityName: name === undefined ? undefined : decodeURIComponent(name) }
+export function entityOf(clients: Clients): QuotaEntity[] {
+  return clients.split('&').map((part) => {
+    const [entityType = '', name] = part.split('=')
+    return { entityType, entityName: name === undefined ? undefined : decodeURIComponent(name) }
+  })
 }
 
 /** Whom an entity of AlterClientQuotas means, or why it is refused. */
 export function readEntity(entity: readonly QuotaEntity[]): Clients | Failure {
-  const [first, second] = entity
+  const parts = entity[0]?.entityType === 'user' ? entity : entity.toReversed()
+  const [first, second] = parts
   if (first === undefined) return refusal('invalidRequest', 'the quota names no clients')
   const { entityType, entityName } = first
-  if (entity.some((each) => each.entityType === 'user'))
-    return refusal('invalidRequest', 'there are no users, so a quota is for a client-id or an ip')
-  if (second !== undefined)
-    return refusal('invalidRequest', 'a quota is for one client-id or one ip, not for a combination')
+  const isPair = parts.length === 2 && entityType === 'user' && second?.entityType === 'client-id'
+  if (second !== undefined && !isPair)
+    return refusal('invalidRequest', 'a quota can only combine one user with one client-id')
   if (!keysOf.has(entityType))
-    return refusal('invalidRequest', `a quota is for a client-id or an ip, not for "${entityType}"`)
-  if (entityName === undefined || entityType !== 'ip') return clientsOf(entityType, entityName)
+    return refusal('invalidRequest', `a quota is for a user, a client-id or an ip, not for "${entityType}"`)
+  if (entityName === undefined || entityType !== 'ip')
+    return parts.map((part) => clientsOf(part.entityType, part.entityName)).join('&')
   const address = addressOf(entityName)
   if (address === undefined) return refusal('invalidRequest', `"${entityName}" is no IP address`)
   return clientsOf(entityType, address)
@@ -61,10 +86,11 @@ export function applyOperations(
   operations: readonly AlterClientQuotasRequestOperation[],
 ): Readonly<Record<string, string>> | Failure {
   const changed = new Map(Object.entries(quota))
-  const { entityType } = entityOf(clients)
+  const entityType = entityOf(clients)[0]?.entityType ?? ''
   for (const { key, value, remove } of operations) {
     const kind = keysOf.get(entityType)?.get(key)
-    if (kind === undefined) return refusal('invalidRequest', `"${key}" is no quota for an ${entityType}`)
+    if (kind === undefined)
+      return refusal('invalidRequest', `"${key}" is no quota for the type ${entityType}`)
     if (remove) {
       changed.delete(key)
       continue
@@ -82,7 +108,7 @@ const matchTypes = { exact: 0, default: 1, any: 2 } as const
 /** Why Kafka refuses a filter; undefined if it accepts it. */
 export function filterProblem({ components }: DescribeClientQuotasRequest): Failure | undefined {
   const types = components.map(({ entityType }) => entityType)
-  const unknown = types.find((type) => type !== 'user' && !keysOf.has(type))
+  const unknown = types.find((type) => !keysOf.has(type))
   if (unknown !== undefined) return refusal('unsupportedVersion', `quotas are not for "${unknown}"`)
   if (new Set(types).size < types.length)
     return refusal('invalidRequest', 'the filter has a type of clients twice')
@@ -97,14 +123,15 @@ export function filterProblem({ components }: DescribeClientQuotasRequest): Fail
     : undefined
 }
 
-/** Without `strict`, an empty filter matches all. */
+/** With `strict`, the entity has no other parts than those of the filter. */
 export function isMatch(clients: Clients, { components, strict }: DescribeClientQuotasRequest): boolean {
-  const { entityType, entityName } = entityOf(clients)
-  if (components.length === 0) return !strict
-  return components.every((component) => {
-    if (component.entityType !== entityType) return false
-    return component.matchType === matchTypes.any || component.match === entityName
-  })
+  const parts = entityOf(clients)
+  if (strict && parts.length !== components.length) return false
+  return components.every(({ entityType, matchType, match }) =>
+    parts.some(
+      (part) => part.entityType === entityType && (matchType === matchTypes.any || match === part.entityName),
+    ),
+  )
 }
 
 /** An IP address in the form in which connections have it; undefined if it is none. */

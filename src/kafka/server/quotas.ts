@@ -1,7 +1,8 @@
 import { errorCodes, type FetchResponse, type ProduceRequest, type ProduceResponse } from '../codec/index.ts'
 import type { Call, Handler } from './call.ts'
+import type { Quota } from './client-quotas.ts'
 
-/** A Fetch may get as much as its client can use in this time, so that there are few responds with little. */
+/** A Fetch may get as much as its client can use in this time, so that there are few small responses. */
 const fetchedMsMin = 100
 /**
  * Longest pause of a consumer. If its debt is larger, its next Fetch gets no records and another pause. In between there is time
@@ -15,13 +16,15 @@ export function withProducerQuota(
 ): Handler<ProduceRequest, ProduceResponse> {
   return {
     handle(call, request) {
-      const { quotas, clientId, time } = call
-      const rate = quotas.byteRateOf(clientId, 'producer_byte_rate')
-      if (rate === undefined) return handler.handle(call, request)
+      const { quotas, time } = call
+      const quota = quotas.byteQuotaOf(call, 'producer_byte_rate')
+      if (quota === undefined) return handler.handle(call, request)
       let bytes = 0
       for (const { partitionData } of request.topicData)
         for (const { records } of partitionData) bytes += sizeOf(records)
-      const throttleTimeMs = Math.ceil(quotas.produced.use(clientId, bytes, rate, time.monotonicMs()))
+      const throttleTimeMs = Math.ceil(
+        quotas.produced.use(quota.sharers, bytes, quota.rate, time.monotonicMs()),
+      )
       call.pause(throttleTimeMs)
       return handler
         .handle(call, request)
@@ -51,34 +54,34 @@ export function withConsumerQuota<
 ): Handler<Request, Response> {
   return {
     handle(call, request) {
-      const rate = call.quotas.byteRateOf(call.clientId, 'consumer_byte_rate')
-      if (rate === undefined) return handler.handle(call, request)
-      return fetchWithin(rate, handler, serveInDebt, call, request)
+      const quota = call.quotas.byteQuotaOf(call, 'consumer_byte_rate')
+      if (quota === undefined) return handler.handle(call, request)
+      return fetchWithin(quota, handler, serveInDebt, call, request)
     },
     fail: (request, failure, call) => handler.fail(request, failure, call),
   }
 }
 
 async function fetchWithin<Request extends { readonly maxBytes: number }, Response extends FetchedRecords>(
-  rate: number,
+  { rate, sharers }: Quota,
   handler: Handler<Request, Response>,
   serveInDebt: (call: Call, request: Request) => Promise<Response | undefined>,
   call: Call,
   request: Request,
 ): Promise<Response | undefined> {
-  const { clientId, time } = call
+  const { time } = call
   const { fetched } = call.quotas
-  let debtMs = fetched.waitMs(clientId, time.monotonicMs())
+  let debtMs = fetched.waitMs(sharers, time.monotonicMs())
   let response: Response | undefined
   if (debtMs > 0) response = await serveInDebt(call, request)
   else {
-    const available = fetched.available(clientId, rate, time.monotonicMs())
+    const available = fetched.available(sharers, rate, time.monotonicMs())
     const bytesMax = Math.ceil(Math.max(available, (rate * fetchedMsMin) / 1_000))
     response = await handler.handle(call, { ...request, maxBytes: Math.min(request.maxBytes, bytesMax) })
     let bytes = 0
     for (const { partitions } of response?.responses ?? [])
       for (const { records } of partitions) bytes += sizeOf(records)
-    debtMs = fetched.use(clientId, bytes, rate, time.monotonicMs())
+    debtMs = fetched.use(sharers, bytes, rate, time.monotonicMs())
   }
   const throttleTimeMs = Math.min(Math.ceil(debtMs), fetchPauseMsMax)
   call.pause(throttleTimeMs)

@@ -7,9 +7,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
+import { promisify } from 'node:util'
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import { Etcd3 } from 'etcd3'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
+import { kafkaClassPath } from '../../../bench/kafka-java.ts'
 import { nodeOfCommand, waitReady } from '../../processes/harness.ts'
 import { freePorts } from '../../support/ports.ts'
 import { program } from '../../support/program.ts'
@@ -192,6 +194,13 @@ test("Kafka's own tools", { skip: !process.env.KAFKA_CLIENTS?.includes('java') }
     run('TopicCommand', ['--list', ...configuration('ann', 'PLAIN', 'wrong')]),
     /Authentication failed: Invalid username or password/,
   )
+  const ann = ['--entity-type', 'users', '--entity-name', 'ann', ...root]
+  // This tool is a part of the broker.
+  const tool = ['-cp', kafkaClassPath(), 'kafka.admin.ConfigCommand', '--bootstrap-server', broker, ...ann]
+  const configs = (...args: string[]) =>
+    promisify(execFile)('java', [...tool, ...args], { timeout: 4 * deadlineMs })
+  await configs('--alter', '--add-config', 'producer_byte_rate=200000')
+  assert.match((await configs('--describe')).stdout, /'ann' are producer_byte_rate=200000/)
 })
 
 async function sendWithKafkajs(kafka: Kafka, topic: string): Promise<void> {
