@@ -95,7 +95,9 @@ test('the doctor checks voters and data nodes from one address, also while nodes
     const report = await askAt('d1')
     return report.triedAddresses === 16 && report.checkedNodes.length === 4 ? report : undefined
   })
-  const others = shown(report.findings).filter((line) => !/clocks|redis-one-copy|group-|replicas-/.test(line))
+  const others = shown(report.findings).filter(
+    (line) => !/clocks|redis-one-copy|group-|replicas-|last-majority/.test(line),
+  )
   assert.deepEqual(others, [
     'error address-unreachable n3',
     'warning redis-inexact n1',
@@ -113,12 +115,29 @@ test('the doctor checks voters and data nodes from one address, also while nodes
   assert.match(text, /^checked 4 of 4 nodes, tried 16 of their addresses: /m)
   t.diagnostic(text)
 
+  const canStop = async (name: string, ...flags: string[]): Promise<string> => {
+    const program = startProgram([
+      'members',
+      'can-stop',
+      name,
+      `--endpoints=${at(portsOf('d1')[0])}`,
+      '--timeout=60',
+      ...flags,
+    ])
+    return `${(await program.ended(120_000)).code} ${program.stdout}${program.stderr}`
+  }
+  assert.equal(await canStop('n3', '--wait=60s'), '0 n3 can stop: every group keeps its majority\n')
+
   await n3.stop()
   const degraded = shown((await askAt('n1')).findings)
   assert.ok(
     degraded.includes('warning node-down n3') && !degraded.join().includes('unreachable'),
     degraded.join(),
   )
+  await eventually('note on the majority', async () =>
+    shown((await askAt('n1')).findings).find((line) => /last-majority .*n1,n2$/.test(line)),
+  )
+  assert.match(await canStop('n2'), /^1 keep n2 running: /)
   await n2.stop()
   await eventually(
     'no leader',

@@ -70,7 +70,7 @@ export function reportLines({ nodeCount, checkedNodes, triedAddresses, findings 
   ]
 }
 
-async function askCluster(
+export async function askCluster(
   args: KeyArguments,
 ): Promise<{ readonly checkup: Checkup; readonly address: string }> {
   try {

@@ -16,17 +16,25 @@ import {
 } from '../shared/member-flags.ts'
 import { byName, printJson, printTable } from '../shared/output.ts'
 import { printMessage } from '../shared/terminal.ts'
+import { runCanStop } from './can-stop.ts'
 import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
 import { viewOf } from './status.ts'
 import { memberNamed, runAddVoter, runMoveLeader, runPromote, runUpdate } from './voter-commands.ts'
 
-const wordsOfFlags = { undo: 'drain', 'no-wait': 'drain', force: 'remove', learner: 'add-voter' }
+const wordsOfFlags = {
+  undo: 'drain',
+  'no-wait': 'drain',
+  force: 'remove',
+  learner: 'add-voter',
+  wait: 'can-stop',
+}
 
 /** `peer-urls` is a flag of etcdctl, and only gets advice. */
 export const membersFlags: Flags = {
   ...Object.fromEntries(Object.keys(wordsOfFlags).map((flag) => [flag, { type: 'boolean' }])),
+  wait: { type: 'string' },
   'peer-urls': { type: 'string' },
 }
 
@@ -37,6 +45,7 @@ const commands = new Map<string, (args: KeyArguments) => Promise<void>>([
   ['update', runUpdate],
   ['move-leader', runMoveLeader],
   ['drain', (args) => runDrain(args, args.exactly('drain', 'NAME')[1] ?? '')],
+  ['can-stop', runCanStop],
   ['remove', runRemove],
 ])
 const voterAdvice = 'A member with a vote needs "quorate members add-voter NAME PEER_URL"'
@@ -46,7 +55,7 @@ export async function runMembers(args: KeyArguments): Promise<void> {
   if (args.text('peer-urls') !== undefined)
     throw new QuorateError('flag-invalid', `the peer URL is an argument, not a flag. ${voterAdvice}`)
   for (const [flag, own] of Object.entries(wordsOfFlags)) {
-    if (args.has(flag) && word !== own)
+    if ((args.has(flag) || args.text(flag) !== undefined) && word !== own)
       throw new QuorateError('flag-invalid', `--${flag} is a flag of members ${own}`)
   }
   const run = word === undefined || word === 'list' ? printMembers : commands.get(word)

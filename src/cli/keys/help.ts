@@ -67,6 +67,7 @@ Usage:
   quorate status                     the role, release, addresses and problems of each node; exit code 1 if a voter or
                                      learner does not respond
   quorate members                    each node's addresses, liveness and version; with data nodes, also replicas and moves
+  quorate members can-stop NAME      whether every group keeps its majority without it; exit code 1 if not
   quorate members drain NAME         move its replicas to other nodes, and show the progress
   quorate members remove NAME        drain a member if it runs, and remove it for good
 
@@ -79,7 +80,7 @@ Members with a vote, which hold the keys and make the cluster tolerate more fail
 Nodes without a vote, which add capacity for topics and Redis data:
   quorate members add PEER_URL       let one start with --join; see quorate --help
 
-NAME may also be the id of a member.
+NAME may also be the id of a member, except for can-stop.
 
 The members of Quorate monitor each other by gossip, and "quorate members" shows the view of the one that responds. SUSPICION is
 the phi of an accrual failure detector: 1 means that heartbeats are this late in one of ten cases, 8 in one of a hundred million.
@@ -88,6 +89,10 @@ The member with the longest uptime coordinates the tasks that must run only once
 Flags of add-voter:
   --learner
         It votes only after promote. Otherwise Quorate promotes it when it has caught up, and etcd counts it at once
+
+Flags of can-stop:
+  --wait DURATION
+        Ask again for so long, until the node can stop
 
 Flags of drain:
   --no-wait

@@ -37,6 +37,7 @@ export const rpcKinds = {
   sentinelAddress: 44,
   processHealth: 45,
   processReport: 46,
+  replicaCheck: 47,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

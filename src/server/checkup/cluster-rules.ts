@@ -1,6 +1,7 @@
 // The rules that compare the nodes.
 import type { CheckedNode, Checkup, Finding, NodeFacts } from './contract.ts'
 import { isOnLoopback } from './hosts.ts'
+import { aboutStops } from './stop-rules.ts'
 
 /** TTLs, tokens and the order of always-writable Redis writes are off by as much as the clocks. */
 const clockSpreadMsMax = 1_000
@@ -9,6 +10,7 @@ export function clusterFindings(checkup: Checkup): Finding[] {
   return [
     ...aboutLiveness(checkup),
     ...aboutGroups(checkup),
+    ...aboutStops(checkup),
     ...aboutVoters(checkup),
     ...aboutDomains(checkup),
     ...aboutVersions(checkup),

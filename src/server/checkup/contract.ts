@@ -22,8 +22,23 @@ export interface CheckedNode {
   readonly advertised: readonly Advertised[]
   /** `old`: its release does not tell them, or it is still starting. */
   readonly facts: NodeFacts | 'silent' | 'old'
+  /** Undefined if it, or the responding voter, does not tell them. */
+  readonly replicas?: readonly CheckedReplica[] | undefined
   /** How far its clock is ahead of that of the responding voter. The time of the call limits the precision. */
   readonly clock?: { readonly aheadMsMin: number; readonly aheadMsMax: number }
+}
+
+/** A replica of a Raft group, as it sees itself. */
+export interface CheckedReplica {
+  readonly group: number
+  /** Of its process. */
+  readonly id: string
+  /** Each process with the name of its node. */
+  readonly voters: readonly { readonly id: string; readonly node: string }[]
+  /** No change of the voters is under way. */
+  readonly isSettled: boolean
+  /** It has just applied all that was committed, and its disk and log allow it to vote. */
+  readonly isCurrent: boolean
 }
 
 export interface Advertised {

@@ -9,8 +9,17 @@
  * 2. A risk that is normal on a developer's machine is only a note while all nodes listen on loopback addresses.
  * 3. Only advertised addresses are tried, and the loopback address of another machine never: it would lead to this one.
  *
- * Files in reading order: `contract`, `findings`, `node-rules`, `cluster-rules`, `address-rules`.
+ * Files in reading order: `contract`, `findings`, `node-rules`, `cluster-rules`, `stop-rules`, `address-rules`.
  */
 export { type AddressCheck, planAddresses, unreachableFinding } from './address-rules.ts'
-export type { Advertised, CheckedNode, Checkup, Finding, Listener, NodeFacts } from './contract.ts'
+export type {
+  Advertised,
+  CheckedNode,
+  CheckedReplica,
+  Checkup,
+  Finding,
+  Listener,
+  NodeFacts,
+} from './contract.ts'
 export { findingsOf } from './findings.ts'
+export { obstaclesToStop } from './stop-rules.ts'

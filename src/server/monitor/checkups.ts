@@ -15,6 +15,7 @@ import type { ServerConfig } from '../config/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
 import type { ServerMonitor } from './monitor.ts'
 import { nodeFactsOf } from './node-facts.ts'
+import { replicasOf, serveReplicaChecks } from './replica-checks.ts'
 
 /** The response to the RPC, as JSON. Its request is empty. */
 interface Response {
@@ -43,6 +44,7 @@ export function serveCheckups(
     }
     return utf8Encode(JSON.stringify(response))
   })
+  serveReplicaChecks(wired)
   let running: Promise<Checkup> | undefined
   return () => {
     running ??= collect(wired, monitor).finally(() => {
@@ -60,7 +62,10 @@ async function collect(wired: WiredNode, monitor: ServerMonitor): Promise<Checku
     .filter(({ partOf }) => partOf === undefined)
     .map(async ({ id, name, role, host, zone, clientUrls }): Promise<CheckedNode> => {
       const told = (key: string): string => gossiped.get(id)?.find((entry) => entry.name === key)?.value ?? ''
-      const { redisCluster, ...answer } = await askMember(wired, id)
+      const [{ redisCluster, ...answer }, replicas] = await Promise.all([
+        askMember(wired, id),
+        replicasOf(wired, id),
+      ])
       const advertised = [
         ...clientUrls.flatMap((url) => advertisedOf('etcd', url)),
         ...advertisedOf('Kafka', told('kafka')),
@@ -75,6 +80,7 @@ async function collect(wired: WiredNode, monitor: ServerMonitor): Promise<Checku
         zone: zone || told('zone'),
         version: told('version'),
         advertised,
+        replicas,
         ...answer,
       }
     })

@@ -10,7 +10,7 @@
  * - `member-reports`: the RPC with which the web console collects the status of all members.
  * - `process-reports`: the RPC with which a main process collects the metrics and the status of its role processes.
  * - `history`, `history-reading`, `history-reports`: the last hour of each node, for the charts of the web console.
- * - `checkups`, `node-facts`: the facts of all nodes, for `quorate doctor`.
+ * - `checkups`, `node-facts`, `replica-checks`: the facts of all nodes, for `quorate doctor`.
  */
 export { serveCheckups } from './checkups.ts'
 export { HistoryReports } from './history-reports.ts'

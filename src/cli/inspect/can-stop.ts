@@ -1,0 +1,42 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isQuorateError } from '../../base/util/index.ts'
+import { obstaclesToStop } from '../../server/checkup/index.ts'
+import { exitCode } from '../exit-codes.ts'
+import { invalid } from '../shared/client-arguments.ts'
+import type { KeyArguments } from '../shared/key-arguments.ts'
+import { printJson, printLine } from '../shared/output.ts'
+import { askCluster } from './doctor.ts'
+
+const pollMs = 1_000
+
+/** The exit code is 1 if a group needs the node for its majority. */
+export async function runCanStop(args: KeyArguments): Promise<void> {
+  const [, name = ''] = args.exactly('can-stop', 'NAME')
+  const obstacles = await awaitNoObstacles(args, name)
+  const canStop = obstacles.length === 0
+  if (args.isJson) printJson({ name, canStop, obstacles })
+  else if (canStop) printLine(`${name} can stop: every group keeps its majority`)
+  else for (const obstacle of obstacles) printLine(`keep ${name} running: ${obstacle}`)
+  if (!canStop) process.exitCode = exitCode.failed
+}
+
+/** Returns those that are left after --wait. */
+async function awaitNoObstacles(args: KeyArguments, name: string): Promise<readonly string[]> {
+  const endMs = performance.now() + (args.durationMs('wait', 0) ?? 0)
+  for (; ; await sleep(pollMs)) {
+    try {
+      const obstacles = await obstaclesNow(args, name)
+      if (obstacles.length === 0 || performance.now() >= endMs) return obstacles
+    } catch (error) {
+      // The endpoint may be the node that was restarted last.
+      if (!isQuorateError(error, 'connection-lost') || performance.now() >= endMs) throw error
+    }
+  }
+}
+
+async function obstaclesNow(args: KeyArguments, name: string): Promise<readonly string[]> {
+  const { checkup } = await askCluster(args)
+  const names = checkup.nodes.map((node) => node.name)
+  if (!names.includes(name)) throw invalid(`there is no member "${name}"; there are: ${names.join(', ')}`)
+  return obstaclesToStop(checkup, name)
+}

@@ -1,0 +1,83 @@
+// Whether every Raft group keeps its majority when a node stops.
+import type { CheckedReplica, Checkup, Finding } from './contract.ts'
+
+interface Quorum {
+  readonly group: number
+  readonly voters: CheckedReplica['voters']
+  /** The voters that could form a majority now. */
+  readonly current: CheckedReplica['voters']
+  readonly isSettled: boolean
+}
+
+/** Why the node must keep running. Empty: it can stop. */
+export function obstaclesToStop({ nodes }: Pick<Checkup, 'nodes'>, name: string): string[] {
+  const untold = untoldNames(nodes)
+  if (untold.length > 0)
+    return [
+      `these nodes are starting or need an upgrade, and do not tell their replicas: ${untold.join(', ')}`,
+    ]
+  const byObstacle = Map.groupBy(quorumsOf(nodes), (quorum) => obstacleIn(quorum, name))
+  return [...byObstacle].flatMap(([obstacle, quorums]) => {
+    const groups = [...new Set(quorums.map(({ group }) => group))]
+    return obstacle === undefined
+      ? []
+      : `${groups.length === 1 ? `group ${groups[0]}` : `${groups.length} groups`} ${obstacle}`
+  })
+}
+
+/** Other rules report groups that have too few voters, or no majority. */
+export function* aboutStops({ nodes }: Checkup): Iterable<Finding> {
+  if (untoldNames(nodes).length > 0) return
+  const needed = quorumsOf(nodes)
+    .filter(
+      ({ voters, current, isSettled }) =>
+        isSettled && voters.length > 2 && current.length === majorityOf(voters),
+    )
+    .flatMap(({ current }) => current.map(({ node }) => node))
+  if (needed.length > 0)
+    yield {
+      level: 'note',
+      check: 'last-majority',
+      nodes: [...new Set(needed)].sort(),
+      problem: 'A group would lose its majority if one of these nodes stopped now.',
+      remedy: 'Run "quorate members can-stop NAME" before you restart one.',
+    }
+}
+
+function obstacleIn({ voters, current, isSettled }: Quorum, name: string): string | undefined {
+  if (voters.every(({ node }) => node !== name)) return undefined
+  // A joint configuration needs two majorities, and `voters` does not tell them apart.
+  if (!isSettled) return 'must first finish a change of replicas'
+  if (current.length < majorityOf(voters)) return 'cannot confirm a majority now'
+  if (current.filter(({ node }) => node !== name).length >= majorityOf(voters)) return undefined
+  const missing = voters.filter((voter) => !current.includes(voter)).map(({ node }) => node)
+  const cause = missing.length === 0 ? 'too few replicas' : `down or behind: ${missing.sort().join(', ')}`
+  return `would lose the majority (${cause})`
+}
+
+/** One for each replica that knows its group best, because two of them can differ while the voters change. */
+function quorumsOf(nodes: Checkup['nodes']): Quorum[] {
+  const byGroup = Map.groupBy(
+    nodes.flatMap(({ replicas = [] }) => replicas),
+    ({ group }) => group,
+  )
+  return [...byGroup.values()].flatMap((replicas) => {
+    const current = replicas.filter(({ isCurrent }) => isCurrent)
+    return (current.length > 0 ? current : replicas).map(({ group, voters, isSettled }) => ({
+      group,
+      voters,
+      isSettled,
+      current: voters.filter((voter) => current.some(({ id }) => id === voter.id)),
+    }))
+  })
+}
+
+function untoldNames(nodes: Checkup['nodes']): string[] {
+  return nodes
+    .filter(({ facts, replicas }) => facts !== 'silent' && replicas === undefined)
+    .map(({ name }) => name)
+}
+
+function majorityOf({ length }: readonly unknown[]): number {
+  return Math.floor(length / 2) + 1
+}

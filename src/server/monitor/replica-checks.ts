@@ -1,0 +1,82 @@
+// Which replicas could take part in a majority now. Each proves that by a linearizable read.
+import {
+  emptyBytes,
+  formatId,
+  isQuorateError,
+  type NodeId,
+  parseShaped,
+  utf8Decode,
+  utf8Encode,
+} from '../../base/util/index.ts'
+import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import type { CheckedReplica } from '../checkup/index.ts'
+import type { WiredNode } from '../wiring/index.ts'
+
+/** The response to the RPC, as JSON. Its request is empty. */
+interface Response {
+  readonly replicas: readonly CheckedReplica[]
+}
+
+/** As for /readyz. */
+const readMsMax = 2_000
+const responseMsMax = 5_000
+
+export function serveReplicaChecks(wired: WiredNode): void {
+  wired.cluster.rpc.handle(rpcKinds.replicaCheck, async () => {
+    const first = wired.isDataMember ? [] : [{ number: 0, group: wired.node.group }]
+    const checks = [...first, ...wired.cluster.replicas.all].map(({ number, group }) =>
+      check(wired, number, group),
+    )
+    return utf8Encode(JSON.stringify({ replicas: await Promise.all(checks) } satisfies Response))
+  })
+}
+
+/** Those of all processes of the member that respond. Undefined if its main process does not. */
+export async function replicasOf(wired: WiredNode, member: NodeId): Promise<CheckedReplica[] | undefined> {
+  const responses = await Promise.all(wired.cluster.nodes.processesOf(member).map((id) => ask(wired, id)))
+  return responses[0] && responses.flatMap((response) => response?.replicas ?? [])
+}
+
+async function ask({ cluster }: WiredNode, id: NodeId): Promise<Response | undefined> {
+  try {
+    const request = requestOf(rpcKinds.replicaCheck, emptyBytes)
+    const bytes = await cluster.rpc.call(id, request, { timeoutMs: responseMsMax })
+    return parseShaped<Response>(utf8Decode(bytes), { replicas: [{ group: 'number' }] }, 'check of replicas')
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return undefined
+  }
+}
+
+async function check(
+  { node, cluster, health }: WiredNode,
+  number: number,
+  group: Group<unknown>,
+): Promise<CheckedReplica> {
+  const canVote =
+    health.condition().diskProblem === undefined && !node.damage.incompleteGroups.includes(number)
+  const isCurrent = canVote && (await canRead(group))
+  const { voters, isSettled } = group.replicas
+  const memberNameOf = (id: NodeId): string => {
+    const member = cluster.nodes.memberOf(id)
+    return cluster.nodes.get(member)?.name || formatId(member)
+  }
+  return {
+    group: number,
+    id: formatId(group.nodeId),
+    voters: voters.map((id) => ({ id: formatId(id), node: memberNameOf(id) })),
+    isSettled,
+    isCurrent,
+  }
+}
+
+async function canRead(group: Group<unknown>): Promise<boolean> {
+  try {
+    await group.readBarrier({ timeoutMs: readMsMax })
+    return true
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return false
+  }
+}
