@@ -176,7 +176,7 @@ async function run(args: readonly string[]): Promise<void> {
     return
   }
   if (first === 'completion') {
-    const servers = [['', helpText()] as const, ['cluster', clusterHelpText()] as const]
+    const servers = Object.entries({ '': helpText(), 'check-config': helpText(), cluster: clusterHelpText() })
     print(completionScript(second, new Map([...servers, ...helpTexts])))
     return
   }

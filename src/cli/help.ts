@@ -6,6 +6,7 @@ export function helpText(): string {
 Usage:
   quorate [flags]            run one node; by default a cluster of one on 127.0.0.1:2379
   quorate cluster [flags]    run three nodes on this machine and restart them when they die; see quorate cluster --help
+  quorate check-config       check the flags of a node, its variables and its certificates, without starting it
   quorate context            save the address and the login of a cluster for the commands below; see quorate context --help
   quorate status, members    show the health of a cluster, add and remove members; see quorate status --help
   quorate doctor             find unsafe settings and addresses that clients cannot reach; see quorate doctor --help

@@ -4,6 +4,7 @@ import { clientCommands } from '../server/main/index.ts'
 import { trialCommand } from './backup/trial.ts'
 import { runTrialNode } from './backup/trial-node.ts'
 import { clusterHelpText, helpText, versionText } from './help.ts'
+import { runCheckConfig } from './node/check-config.ts'
 import { runCluster } from './node/cluster.ts'
 import { childCommand } from './node/process-messages.ts'
 import { runServe } from './node/serve.ts'
@@ -26,6 +27,7 @@ async function run(args: readonly string[]): Promise<void> {
   ) {
     print(versionText())
   } else if (first === 'cluster') await runCluster(rest)
+  else if (first === 'check-config') await runCheckConfig(rest)
   else if (first === childCommand) await runSupervisedProcess(rest[0] ?? '')
   else if (first === trialCommand) await runTrialNode(rest)
   else await runServe(first === 'serve' ? rest : args)

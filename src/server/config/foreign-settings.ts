@@ -9,7 +9,7 @@ export const clientCommands: readonly string[] = [
   ...['topic', 'group', 'webhook', 'acl', 'produce', 'consume', 'backup', 'snapshot', 'import', 'completion'],
   ...['certificates', 'run', 'jobs', 'schemas'],
 ]
-const commands: readonly string[] = ['cluster', 'serve', 'help', 'version', ...clientCommands]
+const commands: readonly string[] = ['cluster', 'serve', 'check-config', 'help', 'version', ...clientCommands]
 /** Commands of etcdctl, which users type after `quorate` by mistake. */
 const etcdctlCommands: readonly string[] = ['txn', 'compaction', 'endpoint', 'alarm', 'defrag', 'check']
 

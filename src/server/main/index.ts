@@ -4,6 +4,7 @@
  *
  * Files in reading order:
  * - `server`: the start and the stop. `reserved-ports` holds the ports of a data member while it joins.
+ * - `check-files`: reads certificates and keys without a start.
  * - `environment`: the I/O that callers may replace. `platform` adds TLS, cryptography and measurements.
  * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
  *   `snapshot-download`.
@@ -42,11 +43,13 @@ export type { ServerStatus } from '../monitor/index.ts'
 export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
 export { etcdVersion } from '../wiring/index.ts'
 export type { SaveMessage, SaveOrder, SourceCall, SourceReply } from './backup-process.ts'
+export { checkFiles } from './check-files.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { ownBuild } from './own-build.ts'
 export {
   deleteLeftOvers,
   deleteProcessDirectory,
+  refuseStoredProcesses,
   storedIdOf,
   storedProcesses,
 } from './process-directories.ts'
