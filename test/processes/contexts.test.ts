@@ -147,6 +147,6 @@ test('a voter is added, promoted, readdressed, made the leader, and the old one 
   assert.match(await members('list'), /\n\w+ +n1 .*\n\w+ +n2 .*http:\/\/localhost/)
   assert.equal(await members('move-leader n2'), 'n2 is the leader\n')
   assert.equal((await next.status()).group.role, 'leader')
-  assert.equal(await members('remove n1'), '')
+  assert.equal(await members('remove n1'), 'n1 is removed\n')
   assert.equal((await old.ended()).code, 5)
 })

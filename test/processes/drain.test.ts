@@ -71,7 +71,8 @@ test('one command drains the topics and the sharded Redis data of a node, and on
     /d1: \d+ replicas and \d+ MiB left\n(.*\n)*d1 is drained\n$/,
   )
   assert.match(await quorate(`members drain ${voter.name}`, 1), /too few nodes/)
-  await quorate('members remove d1')
+  assert.match(await quorate('members'), new RegExp(` d1 +no +http://${added.endpoint} `))
+  assert.match(await quorate('members remove d1'), /d1 is removed\n$/)
   assert.equal(await atRedis(1, 'DBSIZE'), await atRedis(2, 'DBSIZE'))
   for (const key of keys) assert.match(await atRedis(1, `GET ${key}`), new RegExp(key))
   assert.doesNotMatch(await quorate('members'), /\bd1\b/)

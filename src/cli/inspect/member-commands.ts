@@ -14,7 +14,7 @@ import {
   findEndpointBeside,
   memberList,
 } from '../shared/member-flags.ts'
-import { byName, printJson, printTable } from '../shared/output.ts'
+import { byName, printJson, printLine, printTable } from '../shared/output.ts'
 import { printMessage } from '../shared/terminal.ts'
 import { runCanStop } from './can-stop.ts'
 import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
@@ -92,6 +92,7 @@ async function runRemove(args: KeyArguments): Promise<void> {
   // Send the change to one member, and never retry it: its outcome can be unknown.
   const endpoint = await findEndpointBeside(args, id)
   await callMember(args, endpoint, '/etcdserverpb.Cluster/MemberRemove', encodeMemberIdRequest({ id }))
+  if (!args.isJson) printLine(`${name} is removed`)
 }
 
 /** Lists the members, with their liveness as one of them sees it. etcd has no such failure detector. */
@@ -135,7 +136,8 @@ function dataMembersIn(view: MembersViewResponse | undefined): readonly Member[]
     const told = new Map(entries.map(({ name, value }) => [name, value]))
     const [name, peers] = [told.get('name'), told.get('peers')]
     if (name === undefined || peers === undefined) return []
-    return [{ id, name, isLearner: true, clientUrls: [], peerUrls: peers.split(',') }]
+    const clientUrls = told.get('clients')?.split(',') ?? []
+    return [{ id, name, isLearner: true, clientUrls, peerUrls: peers.split(',') }]
   })
 }
 
