@@ -496,7 +496,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 
   #openSnapshots(group: number): Promise<SnapshotStore> {
-    const { disk, time, logger, dataDirectory } = this.#options
+    const { disk, time, dataDirectory } = this.#options
+    const logger = group === 0 ? this.#options.logger : groupLogger(this.#options.logger, group)
     const directory = `${dataDirectory}/snapshots`
     return openSnapshotStore({ disk, time, logger, directory, clusterId: this.#identity.clusterId, group })
   }
