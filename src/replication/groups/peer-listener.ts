@@ -235,7 +235,9 @@ class IncomingPeer {
     const { clusterId, nodeId } = this.#options
     if (hello.clusterId !== clusterId) {
       const text = `this is cluster ${formatId(clusterId)}, but the peer belongs to ${formatId(hello.clusterId)}`
-      return { reason: 'cluster', text }
+      const cause =
+        'they were restored from different backups, or first started with different --initial-cluster flags'
+      return { reason: 'cluster', text: `${text}; probably ${cause}` }
     }
     if (hello.to !== nodeId) {
       return {
