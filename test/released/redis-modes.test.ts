@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
-import { eventually, planCluster } from '../processes/harness.ts'
+import { eventually, planCluster, runToEnd } from '../processes/harness.ts'
 import { releasedBuild, releases, serveAllProtocols } from '../processes/released.ts'
 import { withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
@@ -51,6 +51,14 @@ test('consistent databases wait for the last upgrade, which can be rolled back u
   for (const server of servers) await run(server, 'INCR visits')
   for (const server of servers) await restart(server, undefined)
   await restart(last, released)
+
+  const asOld = ['placement', 'settings', `--endpoints=${last.node.endpoint}`]
+  await eventually(
+    'advice',
+    async () => /may need an upgrade.*: n3 \(runs 0\.1\.0\)$/m.exec((await runToEnd(asOld)).stderr)?.[0],
+  )
+  const { stdout } = await runToEnd(['members', 'can-stop', 'n1', `--endpoints=${first.node.endpoint}`])
+  assert.match(stdout, /^keep n1 running: .*need an upgrade.*n3/)
 
   await restart(first, undefined, consistent)
   await assert.rejects(run(second, 'SELECT 1', 'GET a'), /need this release on all members: .*n3/)

@@ -2,6 +2,7 @@
 import { isStoreUrl, parseStoreUrl } from '../../base/io/index.ts'
 import { QuorateError, readDurationMs } from '../../base/util/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
@@ -67,8 +68,9 @@ async function runSave(args: ClientArguments, place: string): Promise<void> {
   const manifest = isStoreUrl(place)
     ? await saveAtUrl(args, place)
     : await saveInDirectory(await findCluster(args), place)
-  if (args.isJson) printJson(manifest)
-  else printLines([`saved cluster ${manifest.cluster} in ${place}`, ...contentLines(manifest)])
+  if (args.isJson) return printJson(manifest)
+  const absent = await describeMembers(args, manifest.parts.redis.absentMembers)
+  printLines([`saved cluster ${manifest.cluster} in ${place}`, ...contentLines(manifest, absent)])
 }
 
 async function saveAtUrl(args: ClientArguments, url: string): Promise<Manifest> {

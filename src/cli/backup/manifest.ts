@@ -134,8 +134,11 @@ export async function removeOtherSaves(disk: Disk, directory: string, kept: numb
 }
 
 /** What the backup holds, for people. */
-export function contentLines({ parts: { keys, topics, redis, consistent } }: Manifest): readonly string[] {
-  const absent = redis.absentMembers.join(', ')
+export function contentLines(
+  { parts: { keys, topics, redis, consistent } }: Manifest,
+  absentNames: readonly string[] = redis.absentMembers,
+): readonly string[] {
+  const absent = absentNames.join(', ')
   return [
     `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
       `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
@@ -145,7 +148,9 @@ export function contentLines({ parts: { keys, topics, redis, consistent } }: Man
     `  Redis   ${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, ${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
     ...(absent === ''
       ? []
-      : [`Redis writes that only these members had are left out, because they did not answer: ${absent}`]),
+      : [
+          `Redis writes that only these members had are left out, because they are down or need an upgrade: ${absent}`,
+        ]),
   ]
 }
 

@@ -5,6 +5,7 @@ import * as users from '../access/user-commands.ts'
 import { runDoctor } from '../inspect/doctor.ts'
 import { runLog } from '../inspect/log-commands.ts'
 import { membersFlags, runMembers } from '../inspect/member-commands.ts'
+import { withUpgradeAdvice } from '../inspect/mixed-releases.ts'
 import { runCancel, runPause, runSettings, settingFlags } from '../inspect/placement-commands.ts'
 import { runStatus } from '../inspect/status.ts'
 import * as jobs from '../jobs/jobs.ts'
@@ -105,5 +106,10 @@ function withClient(flags: Flags, run: (client: Client, args: KeyArguments) => P
 
 /** `args` are those after the command's name. */
 export async function runKeyCommand(command: KeyCommand, args: readonly string[]): Promise<void> {
-  await command.run(new KeyArguments(args, command.flags))
+  const parsed = new KeyArguments(args, command.flags)
+  try {
+    await command.run(parsed)
+  } catch (error) {
+    throw await withUpgradeAdvice(parsed, error)
+  }
 }
