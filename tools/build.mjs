@@ -11,7 +11,7 @@ const oldestNode = JSON.parse(readFileSync('package.json', 'utf8')).engines.node
 const [part, executable = 'dist/quorate.cjs'] = process.argv.slice(2)
 
 /** Few nodes use these packages. Each is a file of its own, which is loaded when one of its exports is first used. */
-const lazyPackages = ['croner', 're2js']
+const lazyPackages = ['aws-jwt-verify', 'croner', 're2js']
 /** Likewise, each with the packages that it needs. */
 const schemaLanguages = ['avro', 'protobuf', 'json-schema']
 

@@ -34,6 +34,7 @@ redis-compare    shared   900  commands and scripts with the replies of Redis
 redis-split      shared   600  Redis clients on both sides of a network partition
 etcd-compare     shared  2100  the same JSON as etcd 3.6, and the same responses for 3,000 packages
 kafka-logins     shared   900  Kafka clients that authenticate
+oidc             shared   900  tokens of an OpenID Connect provider in all protocols, while they expire and its keys rotate
 snapshots        shared  1300  snapshots from Quorate to etcd and back, and an import
 backup-s3        shared   900  backups in SeaweedFS, by command and on a schedule, with faults of the store and a kill
 order-flow       shared   600  orders while everything is killed
@@ -147,12 +148,22 @@ stage_redis_failover() {
 stage_tls() { suite test/clients/tls.ts; }
 stage_kafka_logins() { KAFKA_CLIENTS=java suite test/clients/kafka/logins.ts; }
 
-stage_schemas() {
+stage_oidc() {
+  need_confluent_python
+  suite test/clients/oidc/acceptance.ts
+}
+
+need_confluent_python() {
   cached confluent-kafka-2.16.2 pip install -q --root-user-action=ignore \
     'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2' grpcio-tools==1.86.0 --target
+  export PYTHONPATH=$tools/confluent-kafka-2.16.2
+}
+
+stage_schemas() {
+  need_confluent_python
   cached schema-clients-1.10.1-4.1.0 npm install --no-audit --no-fund --ignore-scripts \
     @confluentinc/schemaregistry@1.10.1 @kafkajs/confluent-schema-registry@4.1.0 --prefix
-  export PYTHONPATH=$tools/confluent-kafka-2.16.2 NODE_PATH=$tools/schema-clients-1.10.1-4.1.0/node_modules
+  export NODE_PATH=$tools/schema-clients-1.10.1-4.1.0/node_modules
   suite test/clients/schemas/acceptance.ts
   suite test/clients/schemas/values/acceptance.ts
 }

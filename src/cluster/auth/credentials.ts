@@ -1,4 +1,5 @@
 import { bytesFromLatin1, equalBytes, latin1FromBytes, QuorateError } from '../../base/util/index.ts'
+import type { ProviderTokens } from './provider-tokens.ts'
 
 /**
  * Stored in place of a password: SCRAM verifiers (RFC 5802, section 3). They serve clients that send their
@@ -30,6 +31,8 @@ export const memberUser = '\0member'
 
 /** Hashes and checks passwords, and issues and checks tokens. `authenticator` implements it with Node's cryptography. */
 export interface Authenticator {
+  /** With OpenID Connect. `userOfToken` and `tokenLifeMs` know its tokens too. */
+  readonly provider?: ProviderTokens | undefined
   /** Takes up to a second outside the event loop. Error: `overloaded` if too many passwords wait. */
   hashPassword(password: string): Promise<Credentials>
   /**

@@ -18,7 +18,7 @@
  *
  * Files in reading order: entries and redis-rules (the values in the catalog), key-ranges (unions of permissions),
  * access-control (the checks), administration (changes), credentials, acls and acls-catalog (Kafka's ACLs), authorizer (the
- * one place that applies them).
+ * one place that applies them), provider-tokens (OpenID Connect).
  *
  * Not included: hashing and tokens (`authenticator`), and the choice of checks for a request (`etcd/server`, `kafka/server`).
  *
@@ -68,4 +68,11 @@ export {
   withOnlyPassword,
 } from './entries.ts'
 export type { KeyInterval } from './key-operation.ts'
+export {
+  type ProviderTokens,
+  providerFor,
+  stillProves,
+  tokenLoginName,
+  usersOfClaims,
+} from './provider-tokens.ts'
 export type { RedisKeyRule, RedisRules, RedisSelector } from './redis-rules.ts'

@@ -6,6 +6,7 @@ import {
   type Credentials,
   memberUser,
   type PasswordLogin,
+  type ProviderTokens,
   type SaltedPassword,
   type ScramMechanism,
   type ScramProof,
@@ -35,6 +36,7 @@ export interface AuthenticatorOptions {
    * JSON Web Tokens.
    */
   readonly tokens: 'own' | 'none' | WebTokenKeys
+  readonly provider?: ProviderTokens | undefined
   /** Stores verifiers for a user who has only etcd's bcrypt hash, unless the user has another password by now. */
   keepVerifiers(user: string, credentials: Credentials): Promise<void>
 }
@@ -69,6 +71,7 @@ export function createAuthenticator(options: AuthenticatorOptions): Authenticato
 }
 
 class NodeAuthenticator implements Authenticator {
+  readonly provider: ProviderTokens | undefined
   readonly #options: AuthenticatorOptions
   readonly #passwords: Passwords
   /** The oldest token comes first. */
@@ -77,6 +80,7 @@ class NodeAuthenticator implements Authenticator {
   readonly #converted = new Set<string>()
 
   constructor(options: AuthenticatorOptions) {
+    this.provider = options.provider
     this.#options = options
     this.#passwords = new Passwords(options.iterations)
   }
@@ -139,6 +143,7 @@ class NodeAuthenticator implements Authenticator {
   }
 
   userOfToken(token: string): string {
+    if (this.provider?.owns(token) === true) return this.provider.userOf(token)
     const nowMs = this.#options.time.monotonicMs()
     const known = this.#knownToken(token, nowMs)
     // Members have tokens of the same kind for their own clients, also when those of users are JSON Web Tokens.
@@ -148,6 +153,7 @@ class NodeAuthenticator implements Authenticator {
   }
 
   tokenLifeMs(token: string): number {
+    if (this.provider?.owns(token) === true) return this.provider.lifeMs(token)
     const nowMs = this.#options.time.monotonicMs()
     return this.#knownToken(token, nowMs).expiryMs - nowMs
   }

@@ -65,14 +65,14 @@ export async function signWebToken(
 /** Returns the claims of a token with a valid signature. The caller checks the times. */
 export function readWebToken({ method, verifyKey }: WebTokenKeys, token: string): WebTokenClaims | undefined {
   const [header = '', payload = '', signature = '', ...others] = token.split('.')
-  const { alg, crit } = decode(header) ?? {}
+  const { alg, crit } = decodePart(header) ?? {}
   // The method comes from the configuration. A token must not choose it.
   if (others.length > 0 || alg !== method.name) return undefined
   // It lists extensions that the reader must understand, and this one knows none (RFC 7515, section 4.1.11).
   if (crit !== undefined) return undefined
   const signed = Buffer.from(`${header}.${payload}`)
   if (!isSigned(method, verifyKey, signed, Buffer.from(signature, 'base64url'))) return undefined
-  const { username, revision, login, exp, nbf } = decode(payload) ?? {}
+  const { username, revision, login, exp, nbf } = decodePart(payload) ?? {}
   if (typeof username !== 'string' || typeof revision !== 'number') return undefined
   if (login !== undefined && typeof login !== 'string') return undefined
   return isTime(exp) && isTime(nbf) ? { username, revision, login, exp, nbf } : undefined
@@ -107,7 +107,8 @@ function encode(value: object): string {
   return Buffer.from(JSON.stringify(value)).toString('base64url')
 }
 
-function decode(part: string): Record<string, unknown> | undefined {
+/** The header or the payload, unverified. */
+export function decodePart(part: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString())
     return typeof value === 'object' && value !== null ? { ...value } : undefined

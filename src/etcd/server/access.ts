@@ -4,7 +4,7 @@
  */
 
 import { emptyBytes } from '../../base/util/index.ts'
-import { type Credentials, isSamePassword, type LeaseKeys } from '../../cluster/auth/index.ts'
+import { type Credentials, isSamePassword, type LeaseKeys, stillProves } from '../../cluster/auth/index.ts'
 import { type GrpcCall, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import {
   type Applied,
@@ -24,10 +24,13 @@ type Client = Pick<GrpcCall, 'metadata' | 'clientName'>
  * The user of a call: from its token, else from the client's certificate. Undefined: it has neither. Error:
  * `auth-token-invalid`.
  */
-function userOf({ authenticator }: NodeAccess, { metadata, clientName }: Client): string | undefined {
-  const token = metadata.get('token') ?? metadata.get('authorization')
-  if (token !== undefined) return authenticator.userOfToken(token.replace(/^Bearer +/i, ''))
-  return clientName
+function userOf({ authenticator }: NodeAccess, call: Client): string | undefined {
+  const token = tokenOf(call)
+  return token === undefined ? call.clientName : authenticator.userOfToken(token)
+}
+
+function tokenOf({ metadata }: Client): string | undefined {
+  return (metadata.get('token') ?? metadata.get('authorization'))?.replace(/^Bearer +/i, '')
 }
 
 /**
@@ -118,6 +121,8 @@ export function leaseKeysOf({ core }: EtcdNode): LeaseKeys {
 /**
  * The user of a stream. Its token is checked when it is first needed. A stream can last longer than its token, but it must be
  * opened again after the password has changed, and after access control was switched on.
+ *
+ * A provider's token does end the stream, because its expiry is the only way in which the provider can lock somebody out.
  */
 export class StreamUser {
   readonly #access: NodeAccess
@@ -128,6 +133,7 @@ export class StreamUser {
   #version: number | undefined
   #name: string | undefined
   #credentials: Credentials | undefined
+  #providerToken: string | undefined
 
   constructor(access: NodeAccess, call: Client) {
     this.#access = access
@@ -137,16 +143,27 @@ export class StreamUser {
 
   /** Errors: `auth-token-invalid`; Unavailable, after which clients open the stream again. */
   get name(): string | undefined {
-    const { control } = this.#access
+    const { control, authenticator } = this.#access
     const { version } = control
+    this.requireUnexpired()
     if (this.#version === version) return this.#name
     if (this.#version === undefined) {
       this.#name = userOf(this.#access, this.#call)
       if (this.#name === undefined && !this.#couldHaveToken) throw streamOutdated()
       this.#credentials = this.#current
+      const token = tokenOf(this.#call)
+      if (token !== undefined && authenticator.provider?.owns(token) === true) this.#providerToken = token
     } else if (!isSamePassword(this.#credentials, this.#current)) throw streamOutdated()
     this.#version = version
     return this.#name
+  }
+
+  /** Error: Unavailable, after which clients open the stream again. */
+  requireUnexpired(): void {
+    const { provider } = this.#access.authenticator
+    if (provider === undefined || this.#providerToken === undefined) return
+    if (!stillProves(provider, this.#providerToken, this.#name ?? ''))
+      throw new GrpcError(grpcStatus.unavailable, 'quorate: the token has ended: open the stream again')
   }
 
   get #current(): Credentials | undefined {

@@ -7,6 +7,7 @@ import {
   type Permission,
   permissionTypes,
   planAccessChange,
+  providerFor,
 } from '../../cluster/auth/index.ts'
 import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import {
@@ -198,6 +199,15 @@ async function tokenFor(
   { name, password }: { readonly name: string; readonly password: string },
 ): Promise<string> {
   if (!control.isEnabled) throw new QuorateError('auth-not-enabled', 'access control is off')
+  const provider = providerFor(authenticator, name, password)
+  if (provider !== undefined) {
+    await provider.logIn(password).catch((error: unknown) => {
+      if (!isQuorateError(error, 'auth-token-invalid')) throw error
+      // etcd's texts have no place for the cause.
+      throw new QuorateError('invalid-argument', error.message)
+    })
+    return password
+  }
   const credentials = control.user(name)?.credentials
   const isRight = await authenticator.verifyPassword(credentials, { user: name, password })
   if (credentials === undefined || !isRight) throw new QuorateError('auth-failed', '')

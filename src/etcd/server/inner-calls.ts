@@ -69,8 +69,8 @@ export function withInnerCalls(methods: InnerMethods, handle: Handle): GrpcMetho
 
 /**
  * The calls that a service makes on behalf of its client. They go through the public methods with the user of the client, so they
- * are checked like its own calls. As for a stream, a token needs to be valid only at the beginning: a client may wait for longer
- * than its token lives.
+ * are checked like its own calls. As for a stream, a member's token needs to be valid only at the beginning: a client may wait
+ * for longer than it lives.
  *
  * A deadline of the client cancels them through `cancel`, and does not shorten them: a service that knows whether its write was
  * applied can undo it.

@@ -155,7 +155,7 @@ export async function requireRoot(node: EtcdNode, call: GrpcCall, isLocal = fals
   checkUser(node, call, (control, user) => control.checkAdmin(user))
 }
 
-/** For long streams: the result throws when the client has lost the role root. The end of its token does not count. */
+/** For long streams: the result throws when the client has lost the role root. See `StreamUser` for its token. */
 export function rootCheck({ access }: EtcdNode, call: GrpcCall): () => void {
   if (access === undefined) return () => undefined
   const user = new StreamUser(access, call)

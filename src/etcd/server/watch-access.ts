@@ -75,6 +75,7 @@ export class WatchAccess {
   #isPermitted(watchId: number): boolean {
     const { control } = this.#access
     if (!control.isEnabled) return true
+    this.#user.requireUnexpired()
     const watched = this.#watched.get(watchId)
     if (watched === undefined) throw streamOutdated()
     if (watched.version === control.version) return true

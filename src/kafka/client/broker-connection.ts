@@ -1,5 +1,5 @@
 import type { Address, Connection, Network, Time, Timer } from '../../base/io/index.ts'
-import { assert, concatBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { assert, concatBytes, emptyBytes, messageOf, QuorateError } from '../../base/util/index.ts'
 import {
   apiKeys,
   errorCodes,
@@ -26,6 +26,8 @@ export interface ConnectionOptions {
 /** A Fetch response may exceed what was asked for by one batch, and a batch has at most 100 MiB in any configuration seen. */
 const responseBytesMax = 256 * 1024 * 1024
 const sizeBytes = 4
+/** A login is renewed after this share of its lifetime. */
+const renewalShare = 0.5
 
 /** Every server understands this version, so the client can learn which others there are. */
 const versionsCall: KafkaCall<undefined, ReadonlyMap<number, VersionRange>> = {
@@ -45,6 +47,13 @@ const versionsCall: KafkaCall<undefined, ReadonlyMap<number, VersionRange>> = {
 interface VersionRange {
   readonly minVersion: number
   readonly maxVersion: number
+}
+
+interface Renewal {
+  readonly login: ClientLogin
+  readonly dueMs: number
+  /** Resolves with the next one. */
+  running?: Promise<Renewal | undefined>
 }
 
 interface Waiting {
@@ -70,6 +79,7 @@ export class BrokerConnection {
   /** Received bytes that complete what is read next: the size of a response, or the response with its size. */
   #wantedBytes = sizeBytes
   #closed: QuorateError | undefined
+  #renewal: Renewal | undefined
 
   /** Errors: `connect-failed`, `auth-failed`, `frame-malformed` if it is no Kafka server. */
   static async open(
@@ -82,7 +92,7 @@ export class BrokerConnection {
     try {
       opened.#versions = await opened.#send(versionsCall, 0, undefined, timeoutMs)
       const login = options.login?.()
-      if (login !== undefined) await logIn(opened, login, timeoutMs)
+      if (login !== undefined) opened.#renewal = await opened.#logIn(login, timeoutMs)
     } catch (error) {
       opened.close()
       throw error
@@ -111,6 +121,20 @@ export class BrokerConnection {
     request: Request,
     timeoutMs: number,
   ): Promise<Response> {
+    const renewal = this.#renewal
+    if (renewal !== undefined && renewal.dueMs <= this.#options.time.monotonicMs()) {
+      renewal.running ??= this.#renew(renewal.login, timeoutMs)
+      // Only the calls that have waited replace it, so that no later one overtakes them.
+      this.#renewal = await renewal.running
+    }
+    return await this.#send(call, this.#versionOf(call), request, timeoutMs)
+  }
+
+  close(): void {
+    this.#fail(new QuorateError('stopped', `the connection to ${this.#address} was closed`))
+  }
+
+  #versionOf<Request, Response>(call: KafkaCall<Request, Response>): number {
     const served = this.#versions?.get(call.key)
     const version = Math.min(call.versionMax, served?.maxVersion ?? -1)
     if (served === undefined || version < Math.max(call.versionMin, served.minVersion))
@@ -118,11 +142,26 @@ export class BrokerConnection {
         'unimplemented',
         `${this.#address} does not serve ${call.name} in a known version`,
       )
-    return await this.#send(call, version, request, timeoutMs)
+    return version
   }
 
-  close(): void {
-    this.#fail(new QuorateError('stopped', `the connection to ${this.#address} was closed`))
+  /** Errors: `auth-failed`, those of `call`. */
+  async #logIn(login: ClientLogin, timeoutMs: number): Promise<Renewal | undefined> {
+    const send: BrokerConnection['call'] = async (call, request) =>
+      await this.#send(call, this.#versionOf(call), request, timeoutMs)
+    const lifeMs = await logIn({ call: send }, login, timeoutMs)
+    const dueMs = this.#options.time.monotonicMs() + renewalShare * lifeMs
+    return login.isRenewed === true && lifeMs > 0 ? { login, dueMs } : undefined
+  }
+
+  /** After a failure, the next connection reports whether it lasts. */
+  async #renew(login: ClientLogin, timeoutMs: number): Promise<Renewal | undefined> {
+    try {
+      return await this.#logIn(login, timeoutMs)
+    } catch (cause) {
+      this.#fail(new QuorateError('connection-lost', `${this.#address}: ${messageOf(cause)}`, { cause }))
+      return undefined
+    }
   }
 
   #send<Request, Response>(
@@ -211,8 +250,12 @@ export class BrokerConnection {
   }
 }
 
-/** Errors: `auth-failed`, those of `BrokerConnection.call`. */
-async function logIn(connection: BrokerConnection, login: ClientLogin, timeoutMs: number): Promise<void> {
+/** Returns the lifetime of the login, or 0 if it has no end. */
+async function logIn(
+  connection: Pick<BrokerConnection, 'call'>,
+  login: ClientLogin,
+  timeoutMs: number,
+): Promise<number> {
   const { mechanism } = login
   const { errorCode, mechanisms } = await connection.call(calls.saslHandshake, { mechanism }, timeoutMs)
   check(
@@ -221,9 +264,12 @@ async function logIn(connection: BrokerConnection, login: ClientLogin, timeoutMs
     `the server has no ${mechanism}, but ${mechanisms.join(', ') || 'no other mechanism'}`,
   )
   const next = login.begin()
+  let lifeMs = 0
   for (let message = await next(emptyBytes); message !== undefined; ) {
     const response = await connection.call(calls.saslAuthenticate, { authBytes: message }, timeoutMs)
     check(response.errorCode, 'login', response.errorMessage)
+    lifeMs = response.sessionLifetimeMs
     message = await next(response.authBytes)
   }
+  return lifeMs
 }

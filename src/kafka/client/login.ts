@@ -4,6 +4,8 @@ import { utf8Encode } from '../../base/util/index.ts'
 export interface ClientLogin {
   /** Kafka's name, such as PLAIN. */
   readonly mechanism: string
+  /** The connection logs in again before the login ends (KIP-368). A new connection would end a share session. */
+  readonly isRenewed?: boolean
   /**
    * Begins an exchange. The function gets what the server has sent, first nothing, and returns the next message. Undefined: the
    * exchange is complete. It throws if this is not the server that knows the user.

@@ -91,7 +91,9 @@ test('SCRAM refuses what does not belong together', async () => {
 test('PLAIN needs a user, the right password, and no other identity', async () => {
   const ask = (message: string): Promise<string> =>
     run(
-      plainExchange(async (user, password) => (user === 'ann' && password === 'pencil' ? {} : undefined)),
+      plainExchange(async (user, password) =>
+        user === 'ann' && password === 'pencil' ? { user, by: {} } : undefined,
+      ),
       message,
     )
   assert.equal(await ask('\0ann\0pencil'), 'ann ')
@@ -107,7 +109,7 @@ test('PLAIN needs a user, the right password, and no other identity', async () =
     '\0ann\0brush',
   ])
     assert.equal(await ask(wrong), 'refused', JSON.stringify(wrong))
-  const step = await plainExchange(async () => ({})).next(Uint8Array.of(0, 0xff, 0, 0x61))
+  const step = await plainExchange(async (user) => ({ user, by: {} })).next(Uint8Array.of(0, 0xff, 0, 0x61))
   assert.ok('errorCode' in step, 'a name that is not UTF-8')
 })
 

@@ -49,20 +49,19 @@ const otherIdentity = refused('the authorization id must be the user name or emp
 // ---- PLAIN --------------------------------------------------------------------------------------------------
 
 /**
- * RFC 4616. Message: authorization id | 0 | user | 0 | password. `verify` returns the credentials of the user if this is the
- * password.
+ * RFC 4616. Message: authorization id | 0 | user | 0 | password. `verify` returns undefined for a wrong password.
  */
 export function plainExchange(
-  verify: (user: string, password: string) => Promise<Credentials | undefined>,
+  verify: (user: string, password: string) => Promise<Proved | undefined>,
 ): SaslExchange {
   return {
     async next(message) {
       const [identity, user = '', password = '', ...rest] = utf8Decode(message)?.split('\0') ?? []
       if (user === '' || password === '' || rest.length > 0) return malformed
-      const by = await verify(user, password)
-      if (by === undefined) return refused('Authentication failed: Invalid username or password')
+      const proved = await verify(user, password)
+      if (proved === undefined) return refused('Authentication failed: Invalid username or password')
       if (identity !== '' && identity !== user) return otherIdentity
-      return { response: emptyBytes, proved: { user, by } }
+      return { response: emptyBytes, proved }
     },
   }
 }
@@ -74,21 +73,21 @@ export function plainExchange(
  *
  * A member that connects for a user adds the field `quorateorigin=` address of the user | " " | token of the member.
  */
-export function tokenExchange(userOf: (token: string) => string | undefined): SaslExchange {
+export function tokenExchange(userOf: (token: string) => string | undefined | Promise<string>): SaslExchange {
   return {
     async next(message) {
       const [header = '', ...fields] = (utf8Decode(message) ?? '').split('\u0001')
       const identity = /^n,(?:a=([^,]*))?,$/.exec(header)
       const token = fields.flatMap((field) => /^auth=Bearer +(\S+)$/i.exec(field)?.[1] ?? [])[0]
       if (identity === null || token === undefined) return malformed
-      const user = userOf(token)
+      const user = await userOf(token)
       if (user === undefined) return refused('the token is not valid')
       const wanted = nameFrom(identity[1] ?? '')
       if (wanted !== '' && wanted !== user) return otherIdentity
       const origin = fields.find((field) => field.startsWith(originField))
       if (origin === undefined) return { response: emptyBytes, proved: { user, by: token } }
       const [host = '', memberToken = ''] = origin.slice(originField.length).split(' ')
-      if (userOf(memberToken) !== memberUser) return refused('only a member may name another address')
+      if ((await userOf(memberToken)) !== memberUser) return refused('only a member may name another address')
       return { response: emptyBytes, proved: { user, by: token, host } }
     },
   }

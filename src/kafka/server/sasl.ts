@@ -4,6 +4,7 @@ import {
   type Credentials,
   isSamePassword,
   memberUser,
+  providerFor,
   type ScramMechanism,
   type ScramVerifier,
 } from '../../cluster/auth/index.ts'
@@ -40,8 +41,10 @@ const mechanisms: ReadonlyMap<string, BeginExchange> = new Map<string, BeginExch
 
 function plain({ users, authenticator }: KafkaAccess): SaslExchange {
   return plainExchange(async (user, password) => {
-    const credentials = credentialsOf(users, user)
-    return (await authenticator.verifyPassword(credentials, { user, password })) ? credentials : undefined
+    const provider = providerFor(authenticator, user, password)
+    if (provider !== undefined) return { user: await provider.logIn(password), by: password }
+    const by = credentialsOf(users, user)
+    return (await authenticator.verifyPassword(by, { user, password })) ? by && { user, by } : undefined
   })
 }
 
@@ -51,7 +54,10 @@ function credentialsOf(users: KafkaUsers, user: string): Credentials | undefined
 }
 
 function bearer({ authenticator }: KafkaAccess): SaslExchange {
-  return tokenExchange((token) => userOfToken(authenticator, token))
+  const { provider } = authenticator
+  return tokenExchange((token) =>
+    provider?.owns(token) === true ? provider.logIn(token) : userOfToken(authenticator, token),
+  )
 }
 
 function userOfToken(authenticator: KafkaAccess['authenticator'], token: string): string | undefined {
@@ -153,7 +159,10 @@ async function proceed(
   const { exchange } = session
   if (access === undefined || exchange === undefined)
     return refusal('illegalSaslState', 'SaslHandshake comes before SaslAuthenticate')
-  const step = await exchange.next(message)
+  const step = await exchange.next(message).catch((error: unknown) => {
+    if (!isQuorateError(error, 'auth-token-invalid')) throw error
+    return refusal('saslAuthenticationFailed', error.message)
+  })
   const isOver = 'errorCode' in step || step.proved !== undefined
   if (isOver) {
     session.exchange = undefined

@@ -16,6 +16,9 @@ import {
   type Credentials,
   isSamePassword,
   memberUser,
+  type ProviderTokens,
+  providerFor,
+  stillProves,
   type UserEntry,
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
@@ -31,7 +34,7 @@ export interface RedisAccess {
     AccessControl,
     'isEnabled' | 'changeCount' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
   >
-  readonly authenticator: Pick<Authenticator, 'verifyPassword' | 'hashForRedis'>
+  readonly authenticator: Pick<Authenticator, 'verifyPassword' | 'hashForRedis' | 'provider'>
   /** A login is enough for every request. */
   readonly allowsAll?: boolean
   /** Default: this node is the only one. */
@@ -59,6 +62,8 @@ interface Proof {
   readonly credentials?: Credentials | undefined
   readonly hashes?: readonly string[] | undefined
   readonly isNopass?: boolean | undefined
+  /** For the token of a provider. */
+  readonly isValid?: () => boolean
 }
 
 /** Clients that send only a password mean this user. */
@@ -101,7 +106,7 @@ export class Login {
     return login
   }
 
-  /** Undefined without a login. A login expires when its user is deleted, is switched off, or loses the password. */
+  /** Undefined without a login. A login ends with its token or password, and when its user is deleted or switched off. */
   get user(): string | undefined {
     const control = this.access?.control
     const proof = this.#proved
@@ -170,6 +175,8 @@ export class Login {
   async prove(name: string | undefined, sentPassword: string): Promise<Reply | undefined> {
     const user = name === undefined ? defaultUser : utf8Decode(bytesFromLatin1(name))
     if (user === undefined) return wrongPassword
+    const provider = this.access && providerFor(this.access.authenticator, user, sentPassword)
+    if (provider !== undefined) return await this.#proveToken(provider, sentPassword)
     // The user that nodes use among themselves has no password.
     const found = user === memberUser ? undefined : this.access?.control.user(user)
     if (found === undefined && this.access?.control.isEnabled !== true) {
@@ -226,6 +233,19 @@ export class Login {
     return { reason: step.value.of === 'keys' ? 'key' : 'channel', object: step.value.name }
   }
 
+  async #proveToken(provider: ProviderTokens, token: string): Promise<Reply | undefined> {
+    try {
+      const name = await provider.logIn(token)
+      const proof = { name, isValid: () => stillProves(provider, token, name) }
+      if (!holds(proof, this.access?.control.user(name))) return wrongPassword
+      this.#proved = proof
+      return undefined
+    } catch (error) {
+      if (!isQuorateError(error, 'auth-token-invalid')) throw error
+      return { error: `WRONGPASS ${error.message}` }
+    }
+  }
+
   /** Undefined for a wrong password. Error: `overloaded`. */
   async #proofOf(name: string, user: UserEntry | undefined, sent: Uint8Array): Promise<Proof | undefined> {
     const { authenticator } = present(this.access, 'there are users')
@@ -240,8 +260,8 @@ export class Login {
   }
 }
 
-function holds({ credentials, hashes, isNopass }: Proof, user: UserEntry | undefined): boolean {
-  if (user === undefined || user.redis?.isOn === false) return false
+function holds({ credentials, hashes, isNopass, isValid }: Proof, user: UserEntry | undefined): boolean {
+  if (user === undefined || user.redis?.isOn === false || isValid?.() === false) return false
   if (credentials !== undefined && !isSamePassword(user.credentials, credentials)) return false
   if (isNopass === true && user.redis?.isNopass !== true) return false
   return hashes === undefined || hashes.every((hash) => user.redis?.hashes.includes(hash))

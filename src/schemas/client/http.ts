@@ -21,17 +21,18 @@ export interface RegistryAddress {
 export interface RemoteRegistry {
   /** At least one. */
   readonly addresses: readonly RegistryAddress[]
-  readonly login: { readonly name: string; readonly password: string } | undefined
+  /** A function gives tokens. */
+  readonly login: { readonly name: string; readonly password: string | (() => Promise<string>) } | undefined
   /** Called for each connection with TLS. */
   tls(): ConnectionOptions
 }
 
 /** Stays with an address until it fails. It follows no redirects, which would take the password elsewhere. */
 export function callOverHttp({ addresses, login, tls }: RemoteRegistry): RegistryCall {
-  const basic = login && `Basic ${Buffer.from(`${login.name}:${login.password}`).toString('base64')}`
-  const headers = { accept: mediaType, 'content-type': mediaType, ...(basic && { authorization: basic }) }
   let current = 0
   return async ({ method, path, body }) => {
+    const authorization = login && (await authorizationOf(login))
+    const headers = { accept: mediaType, 'content-type': mediaType, ...(authorization && { authorization }) }
     const index = current
     const { text, isSecure, at, root } = addresses[index] as RegistryAddress
     const place = 'path' in at ? { socketPath: at.path } : at
@@ -48,6 +49,11 @@ export function callOverHttp({ addresses, login, tls }: RemoteRegistry): Registr
       throw new QuorateError('connect-failed', `${text}: ${messageOf(error) || 'no connection'}`)
     }
   }
+}
+
+async function authorizationOf({ name, password }: NonNullable<RemoteRegistry['login']>): Promise<string> {
+  if (typeof password !== 'string') return `Bearer ${await password()}`
+  return `Basic ${Buffer.from(`${name}:${password}`).toString('base64')}`
 }
 
 function exchange(

@@ -1,6 +1,7 @@
 import type { Address } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeTime } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
+import { tokenLoginName } from '../../cluster/auth/index.ts'
 import { type RemoteRegistry, readRegistryUrls, registryOfMembers } from '../../schemas/client/index.ts'
 import { callFields, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
 import { openChannel } from '../channels/index.ts'
@@ -16,11 +17,14 @@ import { readEndpoints } from './endpoints.ts'
 import { Members } from './members.ts'
 import { RemoteRedis } from './redis.ts'
 import { RemoteStore } from './remote-store.ts'
+import { type TokenOption, TokenSource } from './token-source.ts'
 
 export interface ClientOptions {
   /** The user and the password, if the cluster has users. */
   readonly user?: string | undefined
   readonly password?: string | undefined
+  /** In their place, a token of the cluster's OpenID Connect provider, or a function that gets a new one. */
+  readonly token?: string | (() => string | Promise<string>) | undefined
   /** Turns TLS on, as an address with `https:` does. `true`: with the CAs that Node trusts. */
   readonly tls?: boolean | ClientTlsOptions | undefined
   /** "host:port" of Kafka brokers, for topics. Default: those that the cluster tells. */
@@ -131,9 +135,10 @@ interface Settings {
 }
 
 function readOptions(options: unknown): Settings {
-  const { user, password, tls, brokers, sasl, schemaRegistry } = readFields('connect', options, {
+  const { user, password, token, tls, brokers, sasl, schemaRegistry } = readFields('connect', options, {
     user: optional(text),
     password: optional(text),
+    token: optional(readToken),
     tls: readTls,
     brokers: (given) => given,
     sasl: optional(readSasl),
@@ -142,14 +147,22 @@ function readOptions(options: unknown): Settings {
   if ((user === undefined) !== (password === undefined)) {
     throw invalid('connect: user and password are needed together')
   }
+  if (token !== undefined && user !== undefined) throw invalid('connect: token replaces user and password')
   if (sasl !== undefined && user === undefined) throw invalid('connect: sasl needs a user and a password')
   return {
-    login: user === undefined || password === undefined ? undefined : { name: user, password },
+    login: user === undefined || password === undefined ? token : { name: user, password },
     tls,
     brokers: brokers === undefined ? undefined : readBrokers(brokers, 'connect: brokers', tls !== undefined),
     sasl: sasl ?? 'SCRAM-SHA-256',
     registry: schemaRegistry,
   }
+}
+
+function readToken(given: unknown, name: string): Login {
+  if (typeof given !== 'string' && typeof given !== 'function')
+    throw invalid(`${name} must be a string or a function`)
+  const source = new TokenSource(given as TokenOption, createNodeTime())
+  return { name: tokenLoginName, password: () => source.get() }
 }
 
 function readRegistry(given: unknown, name: string): RemoteRegistry {

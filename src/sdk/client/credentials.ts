@@ -5,7 +5,17 @@ import type { Endpoint } from './endpoints.ts'
 
 export interface Login {
   readonly name: string
-  readonly password: string
+  /** A function gives the tokens of an OpenID Connect provider. */
+  readonly password: string | (() => Promise<string>)
+}
+
+type Authenticate = (
+  login: { readonly name: string; readonly password: string },
+  wait: WaitOptions,
+) => Promise<string>
+
+export async function passwordOf({ password }: Login): Promise<string> {
+  return typeof password === 'string' ? password : await password()
 }
 
 /** Header lists that are kept, so that a connection can send them in a few bytes. */
@@ -16,13 +26,13 @@ const timeoutMsMax = 99_999_999
 /** The headers of all calls, with the token of the user. */
 export class Credentials {
   readonly #login: Login | undefined
-  readonly #authenticate: (login: Login, wait: WaitOptions) => Promise<string>
+  readonly #authenticate: Authenticate
   /** Empty if the cluster needs none. */
   #token: string | undefined
   #renewing: Promise<void> | undefined
   readonly #lists = new Map<string, HeaderList>()
 
-  constructor(login: Login | undefined, authenticate: (login: Login, wait: WaitOptions) => Promise<string>) {
+  constructor(login: Login | undefined, authenticate: Authenticate) {
     this.#login = login
     this.#token = login === undefined ? '' : undefined
     this.#authenticate = authenticate
@@ -49,7 +59,8 @@ export class Credentials {
   async #renew(wait: WaitOptions): Promise<void> {
     try {
       if (this.#login === undefined) return
-      this.#token = await this.#authenticate(this.#login, { timeoutMs: wait.timeoutMs, signal: undefined })
+      const login = { name: this.#login.name, password: await passwordOf(this.#login) }
+      this.#token = await this.#authenticate(login, { timeoutMs: wait.timeoutMs, signal: undefined })
     } catch (error) {
       if (!isQuorateError(error, 'auth-not-enabled')) throw error
       this.#token = ''

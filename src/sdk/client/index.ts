@@ -16,9 +16,9 @@
  * 6. Sockets and timers do not keep the program alive, but a pending call or watch does. After `close` nothing is left.
  *
  * Files in reading order: `connect`, `remote-store` (the calls of `KeyStore`), `long-list`, `messages`, `methods`;
- * `unary-call`, `refusals` (the retry policy), `watch`; `credentials`, `members` (failover), `endpoints`, `brokers`,
- * `dial`; `connection` (HTTP/2 and gRPC), `call-end`, `liveness`. `member-client` gives the command line raw calls on the
- * same connection. `discovery` finds the Kafka and Redis addresses of a cluster, and `redis` sends the requests of `versions`.
+ * `unary-call`, `refusals` (the retry policy), `watch`; `credentials`, `token-source`, `members` (failover), `endpoints`,
+ * `brokers`, `dial`; `connection` (HTTP/2 and gRPC), `call-end`, `liveness`. `member-client` gives the command line raw calls on
+ * the same connection. `discovery` finds the Kafka and Redis addresses, and `redis` sends the requests of `versions`.
  *
  * Sources: grpc/doc/PROTOCOL-HTTP2.md, RFC 9113, and the documentation of the etcd v3 API.
  */

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import { type LocalReply, RequestLimit, readReply, requestText } from '../../server/main/index.ts'
-import type { Login } from './credentials.ts'
+import { type Login, passwordOf } from './credentials.ts'
 import { type ClientTlsOptions, dial } from './dial.ts'
 import { type Discovery, findAddresses, type ServedAddress } from './discovery.ts'
 
@@ -33,7 +33,7 @@ export class RemoteRedis {
     const { login } = this.#options
     const [{ url } = { url: '' }] = await this.#find()
     if (login === undefined) return url
-    const user = `${encodeURIComponent(login.name)}:${encodeURIComponent(login.password)}@`
+    const user = `${encodeURIComponent(login.name)}:${encodeURIComponent(await passwordOf(login))}@`
     return url.replace('://', (separator) => separator + user)
   }
 
@@ -48,6 +48,12 @@ export class RemoteRedis {
         const socket = idle ?? (await this.#connect(signal))
         try {
           const reply = await exchange(socket, words, signal)
+          // The login of an idle connection may have expired. Then the request has not run.
+          if (idle !== undefined && isLoginMissing(reply)) {
+            socket.destroy()
+            retries++
+            continue
+          }
           if (!socket.destroyed) this.#idle.add(socket)
           return reply
         } catch (error) {
@@ -113,6 +119,7 @@ export class RemoteRedis {
   async #open(address: ServedAddress, signal: AbortSignal): Promise<Socket> {
     const { tls, login } = this.#options
     const { host, port, url: text, isSecure = false } = address
+    const account = login && [login.name, await passwordOf(login)]
     const socket = await dial({ at: { host, port }, isSecure, text }, tls, connectMsMax, (opened) => {
       this.#sockets.add(opened)
       opened.once('close', () => {
@@ -121,12 +128,16 @@ export class RemoteRedis {
       })
     })
     addressOf.set(socket.setEncoding('latin1').resume(), address)
-    if (login === undefined) return socket
+    if (account === undefined) return socket
     // A cluster without access control refuses the login, and serves the request. Any other refuses both.
-    const words = [login.name, login.password].map((word) => Buffer.from(word).toString('latin1'))
+    const words = account.map((word) => Buffer.from(word).toString('latin1'))
     await exchange(socket, ['AUTH', ...words], signal)
     return socket
   }
+}
+
+function isLoginMissing(reply: LocalReply): boolean {
+  return typeof reply === 'object' && reply !== null && 'error' in reply && reply.error.startsWith('NOAUTH')
 }
 
 const addressOf = new WeakMap<Socket, ServedAddress>()

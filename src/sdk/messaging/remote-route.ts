@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { type Address, silentLogger } from '../../base/io/index.ts'
 import { createNodeNetwork, type NodeNetworkOptions } from '../../base/platform/index.ts'
-import { passwordLogin } from '../../kafka/client/index.ts'
+import { passwordLogin, tokenLogin } from '../../kafka/client/index.ts'
 import type { BrokerRoute } from '../topics/index.ts'
 import { scramLogin } from './scram-login.ts'
 
@@ -13,7 +13,8 @@ export interface RemoteBrokers {
   readonly brokers: readonly Address[]
   /** Called for each connection with TLS, so that a new certificate needs no restart. */
   tls(): ConnectionOptions
-  readonly login: { readonly name: string; readonly password: string } | undefined
+  /** A function gives tokens. */
+  readonly login: { readonly name: string; readonly password: string | (() => Promise<string>) } | undefined
   readonly sasl: SaslMechanism
 }
 
@@ -33,6 +34,7 @@ export function remoteRoute({ brokers, tls, login, sasl }: RemoteBrokers): Broke
     login() {
       if (login === undefined) return undefined
       const { name, password } = login
+      if (typeof password !== 'string') return { ...tokenLogin(password), isRenewed: true }
       return sasl === 'PLAIN' ? passwordLogin(name, password) : scramLogin(sasl, name, password)
     },
   }

@@ -74,3 +74,16 @@ test('keys for JSON Web Tokens come from files, and must fit', async (t) => {
   for (const [options, message, method] of failures)
     await assert.rejects(read(options, method), { code: 'flag-invalid', message })
 })
+
+test('a provider needs TLS and an audience', () => {
+  const providerOf = (...args: string[]) => configFromFlags(parseFlags(args, {})).oidc
+  const [issuer, audience] = ['--oidc-issuer=https://login.invalid', '--oidc-audience=a, b']
+  assert.deepEqual(providerOf(issuer, audience), {
+    issuer: 'https://login.invalid',
+    audiences: ['a', 'b'],
+    userClaims: ['sub'],
+  })
+  assert.throws(() => providerOf(issuer), /needs --oidc-audience/)
+  assert.throws(() => providerOf(audience), /needs --oidc-issuer/)
+  assert.throws(() => providerOf('--oidc-issuer=http://login.invalid', audience), /must be a URL with https/)
+})

@@ -3,6 +3,8 @@ import { readFile } from 'node:fs/promises'
 import { QuorateError, readDurationMs } from '../../base/util/index.ts'
 import {
   type AuthenticatorOptions,
+  isSafeUrl,
+  type ProviderSettings,
   type WebTokenKeys,
   type WebTokenMethod,
   webTokenMethods,
@@ -48,6 +50,30 @@ export function authenticationConfigOf(values: FlagValues): AuthenticationConfig
     throw invalid(values, 'auth-token', `must begin with simple or jwt, not with "${kind}"`)
   if (parts.length > 0) throw invalid(values, 'auth-token', `${kind} has no options`)
   return { iterations, tokenTtlMs, tokens: kind === '' ? 'none' : 'own' }
+}
+
+/** Undefined without --oidc-issuer. Error `flag-invalid`. */
+export function providerSettingsOf(values: FlagValues): ProviderSettings | undefined {
+  const listOf = (text: string): string[] => text.split(',').flatMap((part) => part.trim() || [])
+  const issuer = values['oidc-issuer'].trim()
+  const [audiences, userClaims] = [listOf(values['oidc-audience']), listOf(values['oidc-user-claims'])]
+  if (issuer === '' && audiences.length === 0) return undefined
+  if (issuer === '') throw invalid(values, 'oidc-audience', 'needs --oidc-issuer')
+  if (!isSafeUrl(issuer) || /[?#]/.test(issuer))
+    throw invalid(
+      values,
+      'oidc-issuer',
+      'must be a URL with https, or with http on this machine, without a user or a query',
+    )
+  if (audiences.length === 0)
+    throw invalid(
+      values,
+      'oidc-issuer',
+      'needs --oidc-audience, or tokens for any other service would be accepted',
+    )
+  if (userClaims.length === 0 || userClaims.some((name) => name.includes('=')))
+    throw invalid(values, 'oidc-user-claims', 'must be names of claims, such as sub,groups')
+  return { issuer, audiences, userClaims }
 }
 
 /**

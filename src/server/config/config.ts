@@ -2,13 +2,14 @@ import { networkInterfaces } from 'node:os'
 import type { LogLevel } from '../../base/io/index.ts'
 import { isLoopback } from '../../base/io/index.ts'
 import { readDurationMs } from '../../base/util/index.ts'
+import type { ProviderSettings } from '../../cluster/authenticator/index.ts'
 import type { BrowserRules } from '../../etcd/gateway/index.ts'
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import { type IpNetwork, parseIpNetwork } from '../../kafka/webhook-rules/index.ts'
 import { parseAddress } from '../../replication/groups/index.ts'
 import type { CompactionPolicy, NodeConfig } from '../wiring/index.ts'
 import { advertisedClientUrls, advertisedRedis, type ClientAddress } from './advertised-urls.ts'
-import { type AuthenticationConfig, authenticationConfigOf } from './authentication.ts'
+import { type AuthenticationConfig, authenticationConfigOf, providerSettingsOf } from './authentication.ts'
 import { type BackupConfig, backupConfigOf } from './backup-config.ts'
 import { type BudgetConfig, budgetConfigOf } from './budget-config.ts'
 import {
@@ -52,6 +53,7 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
   /** Between members. Undefined if this member has no certificate for that. */
   readonly peerTls: TlsConfig | undefined
   readonly authentication: AuthenticationConfig
+  readonly oidc: ProviderSettings | undefined
   readonly kafkaSettings: BrokerSettings
   readonly logLevel: LogLevel
   /** `auto`: `console` for a terminal, else `json`. */
@@ -154,6 +156,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
       join: joinAddresses,
     }),
     authentication: authenticationConfigOf(values),
+    oidc: providerSettingsOf(values),
     ...initialRootOf(values),
     kafkaAddresses: kafkaListen,
     isKafkaRequired: !values['listen-kafka-urls'].includes('?optional'),

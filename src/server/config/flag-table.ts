@@ -506,6 +506,15 @@ export const flagSpecs: readonly FlagSpec[] = [
     'NUMBER',
     'Work to hash a password: 4 to 31. Each step from 8 to 15 doubles it.',
   ),
+  flag('oidc-issuer', '', 'Security', 'URL', 'Accept the tokens of this OpenID Connect provider.'),
+  flag('oidc-audience', '', 'Security', 'NAMES', 'Its tokens must be for one of these audiences.'),
+  flag(
+    'oidc-user-claims',
+    'sub',
+    'Security',
+    'NAMES',
+    'The claims that can name the user of a token, which is CLAIM=VALUE. The first user that exists counts.',
+  ),
   flag(
     'warning-unary-request-duration',
     '',

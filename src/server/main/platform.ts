@@ -1,12 +1,12 @@
 import { createHash, createHmac } from 'node:crypto'
 import { getHeapStatistics } from 'node:v8'
 import type { TlsServer } from '../../base/platform/index.ts'
-import { createAuthenticator } from '../../cluster/authenticator/index.ts'
+import { createAuthenticator, ProviderKeys, ProviderVerifier } from '../../cluster/authenticator/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { readTokenKeys } from '../config/index.ts'
 import { type Instruments, instrumented } from '../monitor/index.ts'
 import { certificateEndsOf, createTlsServer, peerNetwork, secureNetwork } from '../tls/index.ts'
-import type { NodePlatform } from '../wiring/index.ts'
+import type { NodePlatform, Parts } from '../wiring/index.ts'
 import { NodeEndpointClient } from './endpoint-client.ts'
 import type { ServerEnvironment } from './environment.ts'
 import { ownBuild } from './own-build.ts'
@@ -18,17 +18,22 @@ interface PlatformParts {
   readonly tls: TlsServer | undefined
   readonly ports: ReservedPorts
   readonly instruments: Instruments
+  readonly parts: Parts
 }
 
 /** The platform of a node in a Node process: TLS, cryptography, compression and measurements. Error `flag-invalid`. */
 export async function createPlatform(
   config: ServerConfig,
   environment: ServerEnvironment & Pick<NodePlatform, 'failed'>,
-  { tls, ports, instruments }: PlatformParts,
+  { tls, ports, instruments, parts }: PlatformParts,
 ): Promise<NodePlatform> {
   const { network, redisNetwork = network, time, entropy, logger, budget } = environment
   const peerTls = config.peerTls && (await createTlsServer(config.peerTls, logger))
   const tokens = await readTokenKeys(config.authentication)
+  const oidc = config.oidc && {
+    ...config.oidc,
+    keys: parts.add(new ProviderKeys({ ...config.oidc, time, logger })),
+  }
   const secured = tls && secureNetwork(tls, logger)
   // All Kafka addresses of a node have TLS, or none.
   const isKafkaSecure = config.kafkaAddresses.some(({ isSecure }) => isSecure)
@@ -58,7 +63,14 @@ export async function createPlatform(
       openEndpoints: () => new NodeEndpointClient(),
     },
     createAuthenticator: (cluster) =>
-      createAuthenticator({ ...config.authentication, ...cluster, time, tokens, hashesForEtcd: true }),
+      createAuthenticator({
+        ...config.authentication,
+        ...cluster,
+        time,
+        tokens,
+        hashesForEtcd: true,
+        provider: oidc && new ProviderVerifier({ ...oidc, users: cluster.users, time }),
+      }),
     certificateEnds: async () => [
       ...(await certificateEndsOf(tls, config.tls)),
       ...(await certificateEndsOf(peerTls, config.peerTls)),

@@ -133,7 +133,7 @@ async function open(
   const instruments = new Instruments()
   const tls = config.tls && (await createTlsServer(config.tls, logger))
   const ports = parts.add(new ReservedPorts(environment.network))
-  const platform = await createPlatform(config, environment, { tls, ports, instruments })
+  const platform = await createPlatform(config, environment, { tls, ports, instruments, parts })
   await removeOldDownloads(disk, config.dataDirectory)
   await disk.removeTree(`${config.dataDirectory}/${scratchName}`)
   const listen = async (addresses: readonly Address[], handler: HttpHandler): Promise<void> => {

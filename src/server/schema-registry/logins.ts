@@ -1,6 +1,12 @@
 import { createHmac, randomBytes } from 'node:crypto'
-import { systemCodeOf } from '../../base/util/index.ts'
-import { authorize, type Credentials, clusterName, isSamePassword } from '../../cluster/auth/index.ts'
+import { messageOf, systemCodeOf } from '../../base/util/index.ts'
+import {
+  authorize,
+  type Credentials,
+  clusterName,
+  isSamePassword,
+  providerFor,
+} from '../../cluster/auth/index.ts'
 import type { KafkaAccess } from '../../kafka/server/index.ts'
 import { type Caller, errorCodes, Refusal } from '../../schemas/registry/index.ts'
 
@@ -54,16 +60,21 @@ export class Logins {
     const [, basic] = /^basic +(.*)$/i.exec(header) ?? []
     if (basic === undefined) return this.#userOfToken(header.replace(/^bearer +/i, ''))
     const [user = '', ...rest] = Buffer.from(basic, 'base64').toString().split(':')
-    if (await this.#isRight(user, rest.join(':'))) return user
+    const password = rest.join(':')
+    if (providerFor(this.#access.authenticator, user, password) !== undefined)
+      return this.#userOfToken(password)
+    if (await this.#isRight(user, password)) return user
     throw new Refusal(errorCodes.unauthenticated, 'The user name or the password is wrong')
   }
 
-  #userOfToken(token: string): string {
+  async #userOfToken(token: string): Promise<string> {
+    const { authenticator } = this.#access
+    const { provider } = authenticator
     try {
-      return this.#access.authenticator.userOfToken(token)
+      return provider?.owns(token) === true ? await provider.logIn(token) : authenticator.userOfToken(token)
     } catch (error) {
       if (systemCodeOf(error) !== 'auth-token-invalid') throw error
-      throw new Refusal(errorCodes.unauthenticated, 'The token has expired or is not valid')
+      throw new Refusal(errorCodes.unauthenticated, messageOf(error).replace(/^the/, 'The'))
     }
   }
 

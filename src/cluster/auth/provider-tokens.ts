@@ -1,0 +1,53 @@
+/** The tokens of an OpenID Connect provider, and the rule that maps their claims to users. */
+import { isQuorateError } from '../../base/util/index.ts'
+
+/** A client that knows only passwords sends this name, and the token as its password. */
+export const tokenLoginName = 'oidc'
+
+/** Errors have the code `auth-token-invalid`, and name the cause. */
+export interface ProviderTokens {
+  /** Whether the token has the form of a provider's. It may be invalid. */
+  owns(token: string): boolean
+  /** It runs for each request. */
+  userOf(token: string): string
+  /** Like `userOf`, but it first fetches a key that it lacks. */
+  logIn(token: string): Promise<string>
+  lifeMs(token: string): number
+}
+
+/** Undefined unless the password of this login is a token. */
+export function providerFor(
+  { provider }: { readonly provider?: ProviderTokens | undefined },
+  name: string,
+  password: string,
+): ProviderTokens | undefined {
+  return name === tokenLoginName && provider?.owns(password) === true ? provider : undefined
+}
+
+/** Whether a token that has proved a user still does. */
+export function stillProves(provider: ProviderTokens, token: string, user: string): boolean {
+  try {
+    return provider.userOf(token) === user
+  } catch (error) {
+    if (isQuorateError(error, 'auth-token-invalid')) return false
+    throw error
+  }
+}
+
+/**
+ * The users that a token can be; the first that exists counts. Each is `CLAIM=VALUE`, so no account at the provider can become
+ * `root` or another user with a password. The values of a list are sorted, because providers promise no order.
+ */
+export function usersOfClaims(claims: Readonly<Record<string, unknown>>, names: readonly string[]): string[] {
+  return names.flatMap((name) => {
+    // Many providers let their users enter any address.
+    if (name === 'email' && claims.email_verified !== true) return []
+    const value = claims[name] ?? name.split('.').reduce<unknown>(fieldOf, claims)
+    const texts = [value].flat().filter((each) => typeof each === 'string' && each !== '')
+    return texts.sort().map((text) => `${name}=${text}`)
+  })
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
+}

@@ -1,0 +1,129 @@
+import { type Logger, type Time, type Timer, withoutRepeats } from '../../base/io/index.ts'
+import { messageOf } from '../../base/util/index.ts'
+
+export interface ProviderKeysOptions {
+  readonly issuer: string
+  readonly time: Time
+  readonly logger: Logger
+}
+
+/** A JSON Web Key Set (RFC 7517). The object stays the same while its content does. */
+export interface KeySet {
+  readonly keys: readonly { readonly kid: string }[]
+}
+
+/** A key that the provider has withdrawn is accepted for at most this time, if the provider responds. */
+const refreshMs = 300_000
+/** Anybody can cause a fetch with an invented key id. */
+const pauseMs = 3_000
+const retryMs = 10_000
+const fetchMsMax = 5_000
+const documentBytesMax = 1024 * 1024
+
+/** Keys that come over plain HTTP could be anybody's. */
+export function isSafeUrl(text: string): boolean {
+  const { protocol, hostname = '', username, password } = URL.parse(text) ?? {}
+  if (username !== '' || password !== '') return false
+  return (
+    protocol === 'https:' ||
+    (protocol === 'http:' && /^(?:localhost|\[::1\]|127(?:\.\d+){3})$/.test(hostname))
+  )
+}
+
+/** Follows the signing keys of an OpenID Connect provider. It keeps the last ones while the provider is down. */
+export class ProviderKeys {
+  current: KeySet = { keys: [] }
+  /** Why the last fetch has failed. */
+  problem: string | undefined
+  readonly #options: ProviderKeysOptions
+  readonly #stopping = new AbortController()
+  /** Of the next fetch. Undefined while one runs. */
+  #timer: Timer | undefined
+  #fetchedMs = Number.NEGATIVE_INFINITY
+  #fetched = Promise.withResolvers<void>()
+  #isHurried = false
+
+  constructor(options: ProviderKeysOptions) {
+    this.#options = { ...options, logger: withoutRepeats(options.logger, options.time) }
+    void this.#fetch()
+  }
+
+  /** Resolves when the running or the next fetch has ended, within eight seconds. It never rejects. */
+  refresh(): Promise<void> {
+    if (this.#timer !== undefined && !this.#isHurried) {
+      this.#isHurried = true
+      this.#fetchAfter(this.#fetchedMs + pauseMs - this.#options.time.monotonicMs())
+    }
+    return this.#fetched.promise
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#fetched.resolve()
+  }
+
+  #fetchAfter(delayMs: number): void {
+    this.#timer?.cancel()
+    this.#timer = this.#options.time.startTimer(Math.max(0, Math.ceil(delayMs)), () => void this.#fetch())
+  }
+
+  async #fetch(): Promise<void> {
+    const { issuer, time, logger } = this.#options
+    this.#timer = undefined
+    this.#isHurried = false
+    const found = await fetchKeySet(issuer, time, this.#stopping.signal).catch(causeOf)
+    if (this.#stopping.signal.aborted) return
+    this.problem = typeof found === 'string' ? found : undefined
+    if (typeof found === 'string') logger.log('warn', 'oidc-keys-not-fetched', { issuer, cause: found })
+    else if (JSON.stringify(found) !== JSON.stringify(this.current)) {
+      this.current = found
+      logger.log('info', 'oidc-keys-changed', { issuer, keys: found.keys.map(({ kid }) => kid).join() })
+    }
+    this.#fetchedMs = time.monotonicMs()
+    this.#fetchAfter(this.problem === undefined ? refreshMs : retryMs)
+    this.#fetched.resolve()
+    this.#fetched = Promise.withResolvers()
+  }
+}
+
+async function fetchKeySet(issuer: string, time: Time, stopping: AbortSignal): Promise<KeySet> {
+  const limit = new AbortController()
+  const timer = time.startTimer(fetchMsMax, () =>
+    limit.abort(new Error(`no response within ${fetchMsMax} ms`)),
+  )
+  const signal = AbortSignal.any([limit.signal, stopping])
+  try {
+    const about = await fetchJson(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, signal)
+    if (about.issuer !== issuer)
+      throw new Error(`the provider calls itself ${about.issuer}, and --oidc-issuer must be exactly that`)
+    const url = String(about.jwks_uri)
+    if (!isSafeUrl(url) || (issuer.startsWith('https:') && !url.startsWith('https:')))
+      throw new Error('its jwks_uri has no TLS')
+    const { keys } = await fetchJson(url, signal)
+    if (!Array.isArray(keys)) throw new Error(`${url} has no list of keys`)
+    return { keys: keys.filter((key) => typeof key?.kid === 'string' && key.use !== 'enc') }
+  } finally {
+    timer.cancel()
+    limit.abort()
+  }
+}
+
+async function fetchJson(url: string, signal: AbortSignal): Promise<Record<string, unknown>> {
+  const { ok: isOk, status, body } = await fetch(url, { signal, redirect: 'manual' })
+  if (!isOk) throw new Error(`${url} has responded with status ${status}`)
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length
+    if (bytes > documentBytesMax) throw new Error(`${url} has more than ${documentBytesMax} bytes`)
+    chunks.push(chunk)
+  }
+  return Object(JSON.parse(new TextDecoder().decode(Buffer.concat(chunks))))
+}
+
+/** The message of `fetch` is only "fetch failed". */
+function causeOf(error: unknown): string {
+  return (error instanceof Error && error.cause !== undefined && messageOf(error.cause)) || messageOf(error)
+}

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict'
+import { createHmac, generateKeyPairSync, sign } from 'node:crypto'
+import test from 'node:test'
+import { messageOf } from '../../base/util/index.ts'
+import { ProviderVerifier } from './provider-verifier.ts'
+
+const issuer = 'https://login.invalid'
+const nowSeconds = Math.floor(Date.now() / 1_000)
+const own = generateKeyPairSync('ed25519')
+const ownKey = { ...own.publicKey.export({ format: 'jwk' }), kid: 'first' }
+
+function tokenOf(
+  claims: object = {},
+  header: object = {},
+  signer = (signed: Buffer) => sign(null, signed, own.privateKey),
+): string {
+  const parts = [
+    { alg: 'EdDSA', kid: 'first', ...header },
+    { iss: issuer, aud: 'quorate', sub: 'ann', exp: nowSeconds + 600, ...claims },
+  ]
+  const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+  return `${signed}.${signer(Buffer.from(signed)).toString('base64url')}`
+}
+
+function start() {
+  const names = new Set(['root', 'sub=ann', 'email=bob@shop', 'realm.roles=dev', 'realm.roles=ops'])
+  const users = { version: 1, user: (name: string) => (names.has(name) ? {} : undefined) }
+  const keys = { current: { keys: [ownKey] }, problem: undefined, refresh: async () => undefined }
+  const time = { wallMs: () => nowSeconds * 1_000 }
+  const verifier = new ProviderVerifier({
+    issuer,
+    audiences: ['quorate'],
+    userClaims: ['sub', 'email', 'realm.roles'],
+    keys,
+    users,
+    time,
+  })
+  return { verifier, names, users, keys, time }
+}
+
+const byStranger = (signed: Buffer) => sign(null, signed, generateKeyPairSync('ed25519').privateKey)
+const withPublicSecret = (signed: Buffer) => createHmac('sha256', String(ownKey.x)).update(signed).digest()
+const cases: readonly (readonly [claim: string, token: string, result: RegExp])[] = [
+  ['the first claim with a user counts', tokenOf({ realm: { roles: ['ops'] } }), /^sub=ann$/],
+  [
+    'a list counts in sorted order',
+    tokenOf({ sub: 'x', realm: { roles: ['ops', 'dev', 'a'] } }),
+    /^realm.roles=dev$/,
+  ],
+  [
+    'a verified address counts',
+    tokenOf({ sub: 'x', email: 'bob@shop', email_verified: true }),
+    /^email=bob@shop$/,
+  ],
+  ['another address does not', tokenOf({ sub: 'x', email: 'bob@shop' }), /there is no user sub=x$/],
+  ['no account becomes root', tokenOf({ sub: 'root' }), /there is no user sub=root$/],
+  ['a cause stays one line', tokenOf({ sub: 'a\r\n+OK' }), /sub=a\?\?\+OK$/],
+  ['a token needs a claim', tokenOf({ sub: undefined }), /none of the claims sub, email/],
+  ['one of its audiences suffices', tokenOf({ aud: ['mail', 'quorate'] }), /^sub=ann$/],
+  ['a token for another service is refused', tokenOf({ aud: 'mail' }), /Audience not allowed: mail/],
+  ['a token for no service is refused', tokenOf({ aud: undefined }), /Missing Audience/],
+  ['a foreign token is refused', tokenOf({ iss: `${issuer}/other` }), /its issuer is not/],
+  ['an expired token is refused', tokenOf({ exp: nowSeconds }), /expired/],
+  ['an endless token is refused', tokenOf({ exp: undefined }), /no expiry/],
+  ["the provider's clock may be ahead", tokenOf({ nbf: nowSeconds + 30 }), /^sub=ann$/],
+  ['a token for later is refused', tokenOf({ nbf: nowSeconds + 500 }), /can't be used before/],
+  ['an unsigned token is refused', tokenOf({}, { alg: 'none' }, () => Buffer.alloc(0)), /not signed/],
+  ['a wrong signature is refused', tokenOf({}, {}, byStranger), /Invalid signature/],
+  [
+    'a public key is no shared secret',
+    tokenOf({}, { alg: 'HS256' }, withPublicSecret),
+    /algorithm not allowed/,
+  ],
+  ['an unknown key is refused', tokenOf({}, { kid: 'second' }), /key is unknown/],
+  ['a critical extension is refused', tokenOf({}, { crit: ['x'] }), /crit/],
+  ['a huge token is refused', tokenOf({ more: 'x'.repeat(16_384) }), /more than 16384 characters/],
+]
+
+for (const [claim, token, result] of cases)
+  test(claim, async () => {
+    const { verifier } = start()
+    assert.ok(verifier.owns(token))
+    assert.match(await verifier.logIn(token).catch(messageOf), result)
+  })
+
+test("the cluster's own tokens are not the provider's", () => {
+  const inEtcdFormat = tokenOf({ iss: undefined, username: 'root', revision: 1 })
+  assert.deepEqual(
+    ['cm9vdA.1700000000.abc', inEtcdFormat, 'secret'].filter((token) => start().verifier.owns(token)),
+    [],
+  )
+})
+
+test('a cached token ends with its time, its user and its key', () => {
+  const token = tokenOf()
+  const [late, deleted, rotated] = [start(), start(), start()]
+  for (const { verifier } of [late, deleted, rotated]) assert.equal(verifier.lifeMs(token), 600_000)
+  late.time.wallMs = () => (nowSeconds + 600) * 1_000
+  deleted.names.delete('sub=ann')
+  deleted.users.version++
+  rotated.keys.current = { keys: [] }
+  for (const { verifier } of [late, deleted, rotated])
+    assert.throws(() => verifier.userOf(token), { code: 'auth-token-invalid' })
+})

@@ -1,0 +1,142 @@
+import { JwtVerifier } from 'aws-jwt-verify'
+import type { Time } from '../../base/io/index.ts'
+import { messageOf, QuorateError } from '../../base/util/index.ts'
+import { type ProviderTokens, usersOfClaims } from '../auth/index.ts'
+import type { KeySet, ProviderKeys } from './provider-keys.ts'
+import { decodePart } from './web-tokens.ts'
+
+export interface ProviderSettings {
+  readonly issuer: string
+  /** A token must be for one of them. */
+  readonly audiences: readonly string[]
+  readonly userClaims: readonly string[]
+}
+
+export interface ProviderVerifierOptions extends ProviderSettings {
+  readonly keys: Pick<ProviderKeys, 'current' | 'problem' | 'refresh'>
+  readonly users: { readonly version: number; user(name: string): object | undefined }
+  readonly time: Pick<Time, 'wallMs'>
+}
+
+interface Verified {
+  readonly user: string
+  readonly expiryMs: number
+  /** It holds for these keys and this version of the users. */
+  readonly keys: KeySet
+  readonly version: number
+}
+
+/** The longest argument that a Redis client may send before its login. */
+const tokenLengthMax = 16 * 1024
+const cachedLengthMax = 8 * 1024 * 1024
+/** For `nbf`, because the provider's clock may be ahead. The expiry gets no allowance. */
+const clockSkewSeconds = 60
+const causeLengthMax = 300
+
+/** Verifies JSON Web Tokens with the provider's published keys, so a request never waits for the provider. */
+export class ProviderVerifier implements ProviderTokens {
+  readonly #options: ProviderVerifierOptions
+  /** The oldest comes first. */
+  readonly #cache = new Map<string, Verified>()
+  #cachedLength = 0
+
+  constructor(options: ProviderVerifierOptions) {
+    this.#options = options
+  }
+
+  /** The second part of a member's own token is a number, and a token in etcd's format has a revision. */
+  owns(token: string): boolean {
+    if (this.#cache.has(token)) return true
+    const [, payload = ''] = token.split('.', 2)
+    const claims = payload.startsWith('e') ? decodePart(payload) : undefined
+    return claims !== undefined && (claims.revision === undefined || claims.iss === this.#options.issuer)
+  }
+
+  userOf(token: string): string {
+    return this.#valid(token).user
+  }
+
+  async logIn(token: string): Promise<string> {
+    if (this.#keyOf(token) === undefined) await this.#options.keys.refresh()
+    return this.userOf(token)
+  }
+
+  lifeMs(token: string): number {
+    return this.#valid(token).expiryMs - this.#options.time.wallMs()
+  }
+
+  #valid(token: string): Verified {
+    const { keys, users, time } = this.#options
+    let verified = this.#cache.get(token)
+    if (verified?.keys !== keys.current || verified.version !== users.version) {
+      verified = this.#verify(token)
+      this.#remember(token, verified)
+    }
+    if (verified.expiryMs <= time.wallMs()) throw refused('it has expired')
+    return verified
+  }
+
+  #verify(token: string): Verified {
+    const { keys, users, userClaims } = this.#options
+    const claims = this.#claimsOf(token)
+    if (typeof claims.exp !== 'number') throw refused('it has no expiry')
+    const names = usersOfClaims(claims, userClaims)
+    if (names.length === 0) throw refused(`it has none of the claims ${userClaims.join(', ')}`)
+    const user = names.find((name) => users.user(name) !== undefined)
+    if (user === undefined) throw refused(`there is no user ${names.join(' or ')}`)
+    return { user, expiryMs: claims.exp * 1_000, keys: keys.current, version: users.version }
+  }
+
+  #claimsOf(token: string): Readonly<Record<string, unknown>> {
+    const { issuer, audiences, keys } = this.#options
+    const key = this.#keyOf(token)
+    if (key === undefined) {
+      void keys.refresh()
+      throw refused(
+        keys.problem === undefined
+          ? 'its key is unknown'
+          : 'this node cannot fetch the keys of the provider; see its log',
+      )
+    }
+    try {
+      const verifier = JwtVerifier.create({
+        issuer,
+        audience: [...audiences],
+        graceSeconds: clockSkewSeconds,
+      })
+      verifier.cacheJwks({ keys: [key as typeof key & { kty: string }] })
+      return verifier.verifySync(token)
+    } catch (error) {
+      throw refused(messageOf(error))
+    }
+  }
+
+  /** Undefined if a fetch may bring it. It refuses a token that no key could help. */
+  #keyOf(token: string): KeySet['keys'][number] | undefined {
+    const { issuer, keys } = this.#options
+    if (token.length > tokenLengthMax) throw refused(`it has more than ${tokenLengthMax} characters`)
+    const [header = '', payload = '', signature = ''] = token.split('.', 3)
+    const { kid, crit } = decodePart(header) ?? {}
+    if (signature === '') throw refused('it is not signed')
+    if (decodePart(payload)?.iss !== issuer) throw refused(`its issuer is not ${issuer}`)
+    if (typeof kid !== 'string') throw refused('it names no key')
+    if (crit !== undefined) throw refused('it has the header crit')
+    return keys.current.keys.find((key) => key.kid === kid)
+  }
+
+  #remember(token: string, verified: Verified): void {
+    if (!this.#cache.has(token)) this.#cachedLength += token.length
+    this.#cache.set(token, verified)
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cachedLength <= cachedLengthMax) break
+      this.#cache.delete(oldest)
+      this.#cachedLength -= oldest.length
+    }
+  }
+}
+
+/** The cause can quote the token's claims, and goes into replies and logs. */
+function refused(cause: string): QuorateError {
+  const text = cause.slice(0, causeLengthMax).replace(/[^ -~]/g, '?')
+  return new QuorateError('auth-token-invalid', `the token is refused: ${text}`)
+}
