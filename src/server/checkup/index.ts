@@ -22,4 +22,5 @@ export type {
   NodeFacts,
 } from './contract.ts'
 export { findingsOf } from './findings.ts'
+export { isBackupOverdue } from './node-rules.ts'
 export { obstaclesToStop } from './stop-rules.ts'

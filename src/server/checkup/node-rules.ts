@@ -30,10 +30,14 @@ export function nodeFindings({ name, facts }: CheckedNode, checkup: Checkup): Fi
   return own.map((finding) => ({ ...finding, nodes: [name] }))
 }
 
+export function isBackupOverdue({ ageMs, intervalMs }: NonNullable<NodeFacts['backup']>): boolean {
+  return ageMs > 2 * intervalMs + backupGraceMs
+}
+
 function* aboutBackups({ backup }: NodeFacts): Iterable<Own> {
   if (backup === undefined) return
   const minutes = Math.floor(backup.ageMs / 60_000)
-  if (backup.ageMs > 2 * backup.intervalMs + backupGraceMs)
+  if (isBackupOverdue(backup))
     yield {
       level: 'error',
       check: 'backup-old',

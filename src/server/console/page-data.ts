@@ -66,6 +66,8 @@ export interface MemberReport {
   /** For the operator, as in `group.problems` of /status. */
   readonly problems: readonly string[]
   readonly alarms: readonly ('noSpace' | 'corrupt')[]
+  /** Only with a schedule. `ageSeconds` is absent before its first backup. */
+  readonly backup?: { readonly ageSeconds?: number; readonly isOverdue: boolean; readonly isFailing: boolean }
 }
 
 /** The response of /page/replicas. Groups and moves name their nodes. */

@@ -158,3 +158,14 @@ test('numbers are written for people', () => {
   assert.deepEqual([59, 61, 3_700, 90_000].map(durationText), ['59 s', '1 min', '1 h 1 min', '1 d 1 h'])
   assert.deepEqual([niceMaximum([], 10), niceMaximum([11], 1), niceMaximum([201], 1)], [10, 20, 500])
 })
+
+test('the headline has the age of the newest backup, and a failure is a warning', () => {
+  const backup = { ageSeconds: 40, isOverdue: false, isFailing: true }
+  const [headline = '', ...findings] = words(
+    member('n1', { role: 'leader', backup }),
+    member('n2'),
+    member('n3'),
+  )
+  assert.match(headline, / The newest backup is 40 s old\.$/)
+  assert.deepEqual(findings, ['warning: The last backup has failed'])
+})

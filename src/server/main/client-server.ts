@@ -67,7 +67,14 @@ export function createClientServer(
     node,
     cluster: { rpc, nodes },
   } = wired
-  const reports = new MemberReports({ group: coreForConsole(wired), rpc, monitor, time, dataDirectory })
+  const reports = new MemberReports({
+    group: coreForConsole(wired),
+    rpc,
+    monitor,
+    time,
+    dataDirectory,
+    backup: () => wired.backupSchedule?.status(),
+  })
   const histories = new HistoryReports({
     self: node.group.nodeId,
     nodes,

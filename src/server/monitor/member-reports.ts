@@ -10,6 +10,7 @@ import {
 } from '../../base/util/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Group, Member } from '../../replication/groups/index.ts'
+import { isBackupOverdue, type NodeFacts } from '../checkup/index.ts'
 import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
 import type { ServerMonitor } from './monitor.ts'
 
@@ -21,6 +22,7 @@ export interface MemberReportsOptions {
   readonly monitor: Pick<ServerMonitor, 'status' | 'keyCount'>
   readonly time: Pick<Time, 'monotonicMs'>
   readonly dataDirectory: string
+  backup?(): NodeFacts['backup']
 }
 
 const version = 1
@@ -47,6 +49,7 @@ const reportShape: JsonShape = {
   logWrites: { count: 'number', sumMs: 'number' },
   problems: ['string'],
   alarms: ['string'],
+  'backup?': { 'ageSeconds?': 'number' },
 }
 
 /**
@@ -113,6 +116,7 @@ export class MemberReports {
     const { monitor, dataDirectory, group } = this.#options
     const { group: raft, core, store, log, alarms, loopLagMs, memory, uptimeSeconds } = monitor.status()
     const keys = monitor.keyCount()
+    const backup = this.#options.backup?.()
     // A member in memory has no such directory.
     const volume = await statfs(dataDirectory).catch(() => undefined)
     return {
@@ -137,6 +141,14 @@ export class MemberReports {
       uptimeSeconds,
       problems: raft.problems,
       alarms: alarms.filter(({ memberId }) => memberId === group.nodeId).map(({ kind }) => kind),
+      // The cause of a failure names the store, and this report is public.
+      ...(backup && {
+        backup: {
+          ...(backup.hasBackup && { ageSeconds: Math.floor(backup.ageMs / 1_000) }),
+          isOverdue: isBackupOverdue(backup),
+          isFailing: backup.problem !== undefined,
+        },
+      }),
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { ClusterReport, MemberReport, ReportedMember } from '../page-data.ts'
-import { countOf, countText, listText, millisecondsText, sizeText } from './format.ts'
+import { countOf, countText, durationText, listText, millisecondsText, sizeText } from './format.ts'
 
 /**
  * The state of the cluster in words, with the next step of the operator. Pure: the same report gives the same words.
@@ -55,6 +55,7 @@ export function healthOf(cluster: ClusterReport): Health {
     ...aboutLeader(leader, voters, spare),
     ...cluster.members.flatMap((member) => aboutMember(member, leader, spare)),
     ...aboutGroups(cluster),
+    ...aboutBackups(leader),
     ...aboutSize(voters.length),
   ].sort((left, right) => severity[left.tone] - severity[right.tone])
   return { summary: summaryOf(cluster, leader, spare, findings), findings }
@@ -74,11 +75,27 @@ function summaryOf(
     spare <= 0
       ? 'If one more member fails, writes stop'
       : `The cluster keeps working if ${spare === 1 ? 'one member fails' : `${spare} members fail`}`
-  const text = members.length === 1 ? `${leads}.` : `${leads}. ${tolerated}.`
+  const { ageSeconds } = leader?.report?.backup ?? {}
+  const saved = ageSeconds === undefined ? '' : ` The newest backup is ${durationText(ageSeconds)} old.`
+  const text = (members.length === 1 ? `${leads}.` : `${leads}. ${tolerated}.`) + saved
   if (worst?.tone === 'bad') return { tone: 'bad', title: 'The cluster needs you', text }
   if (worst?.tone === 'warning') return { tone: 'warning', title: 'The cluster works, with a problem', text }
   const title = members.length === 1 ? 'The server works' : `All ${members.length} members work`
   return { tone: 'good', title, text }
+}
+
+function aboutBackups(leader: ReportedMember | undefined): Finding[] {
+  const { isOverdue = false, isFailing = false } = leader?.report?.backup ?? {}
+  if (!isOverdue && !isFailing) return []
+  return [
+    {
+      tone: 'warning',
+      title: isOverdue ? 'A backup is overdue' : 'The last backup has failed',
+      text: 'A restore would lack all writes since the newest one.',
+      next: 'This command names the cause:',
+      command: 'quorate doctor',
+    },
+  ]
 }
 
 function aboutGroups({ groups }: ClusterReport): Finding[] {
