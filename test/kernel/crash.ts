@@ -31,9 +31,9 @@ const beyond = 1.1
 /** Share of the time for opening copies. The rest is for real kills. */
 const copiesShare = 0.75
 /**
- * A real kill that leaves other files than the copy is repeated this often. Two threads can make calls at the same time, and a
- * batch of the store can have another size, so the same calls do not always write the same bytes. It is a problem if the files
- * never match.
+ * A real kill that leaves other files than the copy is repeated this often, with a new copy. Two threads can make calls at the
+ * same time, and a batch or a snapshot can have another size, so the same calls do not always write the same bytes. Either life
+ * can be the unusual one. It is a problem if the files never match.
  */
 const comparisonsMax = 3
 /** The first copies from which a node did not start correctly are kept for inspection. */
@@ -69,7 +69,7 @@ export async function sweepCrashes(lab: Lab): Promise<SweepResult> {
   const problems = await compareWithStrace(slots[0] as Slot, prepared, lab.makeDirectory('strace'))
   const sweep: Sweep = { lab, prepared, slots, counts, kinds: new Set(), problems }
   const lives: Recorded[] = []
-  for (const phase of phases.keys()) lives.push(await recordLife(sweep, phase))
+  for (const phase of phases.keys()) lives.push(await recordLife(sweep, phase, slots[0] as Slot, `${phase}`))
   const recordedMs = performance.now()
   const untilMs = untilMsOf(options)
   await openCopies(
@@ -83,9 +83,14 @@ export async function sweepCrashes(lab: Lab): Promise<SweepResult> {
 }
 
 /** Runs one phase, stops it before each call, and copies the directory. */
-async function recordLife({ lab, prepared, slots }: Sweep, phase: number): Promise<Recorded> {
-  const { life, interposer } = beginPhase(slots[0] as Slot, prepared[phase])
-  const base = lab.makeDirectory(`copies-${phase}`)
+async function recordLife(
+  { lab, prepared }: Sweep,
+  phase: number,
+  slot: Slot,
+  name: string,
+): Promise<Recorded> {
+  const { life, interposer } = beginPhase(slot, prepared[phase])
+  const base = lab.makeDirectory(`copies-${name}`)
   const copies: Copy[] = []
   await liveInSteps({ life, interposer, phase, next: (at) => at + 1 }, (at) => {
     const directory = join(base, `${at}`)
@@ -130,9 +135,13 @@ async function killForReal(sweep: Sweep, lives: readonly Recorded[], untilMs: nu
   )
   const chosen = choosePoints(points, lab.options, pointName)
   const taken = await inParallel(chosen, lab.options.jobs, untilMs, async ({ point }, worker) => {
+    const slot = slots[worker] as Slot
     const differences: string[] = []
     while (differences.length < comparisonsMax) {
-      const difference = await killAt(sweep, lives[point.phase], point, slots[worker] as Slot)
+      const name = `${point.phase}-${point.at}-${point.action}-${differences.length}`
+      const recorded =
+        differences.length === 0 ? lives[point.phase] : await recordLife(sweep, point.phase, slot, name)
+      const difference = await killAt(sweep, recorded, point, slot)
       if (difference === undefined) return
       counts['unlike the copy']++
       differences.push(difference)
