@@ -122,7 +122,8 @@ test('a cluster with users and a data node serves while the store hangs, and sav
     /backup-failing.*use a new prefix/s,
   )
   assert.match((await next.node.http('/metrics')).text, /^quorate_backup_failures [1-9]/m)
-  assert.match((await next.node.http('/page/status')).text, /"backup":\{[^}]*"isFailing":true/)
+  const page = await fetch(`http://${next.node.endpoint}/page/status`)
+  assert.match(await page.text(), /"backup":\{[^}]*"isFailing":true/)
 })
 
 test('a node with role processes saves all their data, and stops while the store hangs', async (t) => {
