@@ -48,7 +48,7 @@ export class ProviderKeys {
     void this.#fetch()
   }
 
-  /** Resolves when the running or the next fetch has ended, within eight seconds. It never rejects. */
+  /** Resolves when the running or the next fetch is complete, within eight seconds. It never rejects. */
   refresh(): Promise<void> {
     if (this.#timer !== undefined && !this.#isHurried) {
       this.#isHurried = true

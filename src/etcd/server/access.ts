@@ -163,7 +163,7 @@ export class StreamUser {
     const { provider } = this.#access.authenticator
     if (provider === undefined || this.#providerToken === undefined) return
     if (!stillProves(provider, this.#providerToken, this.#name ?? ''))
-      throw new GrpcError(grpcStatus.unavailable, 'quorate: the token has ended: open the stream again')
+      throw new GrpcError(grpcStatus.unavailable, 'quorate: the token has expired: open the stream again')
   }
 
   get #current(): Credentials | undefined {

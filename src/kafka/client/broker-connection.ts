@@ -154,7 +154,7 @@ export class BrokerConnection {
     return login.isRenewed === true && lifeMs > 0 ? { login, dueMs } : undefined
   }
 
-  /** After a failure, the next connection reports whether it lasts. */
+  /** A failure closes the connection. If its cause remains, the login of the next connection reports it. */
   async #renew(login: ClientLogin, timeoutMs: number): Promise<Renewal | undefined> {
     try {
       return await this.#logIn(login, timeoutMs)
