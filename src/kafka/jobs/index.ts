@@ -6,8 +6,8 @@
  * 1. A job is durable in its next place before it leaves the last. A failure in between repeats it, and never loses it.
  * 2. Nothing here creates a topic or a group, so looking at a queue changes nothing.
  *
- * Files in reading order: `contract`, `rules` (headers, levels, back-off), `queue` (the topics), `keys`, `statuses`,
- * `stored-schedule`. The format is in docs/internals/formats/jobs.md.
+ * Files in reading order: `contract`, `rules` (headers, levels, back-off), `queue` (the topics), `keys`, `group-commit`,
+ * `statuses`, `stored-schedule`. The format is in docs/internals/formats/jobs.md.
  */
 export type { JobCounts, JobStatus, QueueSettings, RateLimit } from './contract.ts'
 export { type Followed, type JobKeys, type KeyAccess, lacksKeys, parseValue, type QueueKeys } from './keys.ts'

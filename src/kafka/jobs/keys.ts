@@ -1,5 +1,6 @@
 /** The keys of a queue. Their values are JSON: see docs/internals/formats/jobs.md. */
 import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import { GroupCommit, type RecordInput, type Transaction } from './group-commit.ts'
 import type { Move } from './rules.ts'
 
 const format = 1
@@ -13,20 +14,6 @@ export interface JobKeys {
 
 /** Settings and dead letters need only transactions. */
 export type KeyAccess = Pick<JobKeys, 'runTransaction'> & Partial<JobKeys>
-
-interface Transaction {
-  getText(key: string): Promise<string | undefined>
-  put(key: string, value: string, options?: { readonly ttlSeconds?: number }): void
-  delete(key: string): void
-  append(record: RecordInput): void
-}
-
-interface RecordInput {
-  readonly topic: string
-  readonly partition: number | undefined
-  readonly value: Uint8Array | undefined
-  readonly headers: Readonly<Record<string, Uint8Array | string>>
-}
 
 export interface Followed<Value> extends ReadonlyMap<string, Value> {
   readonly problems: ReadonlyMap<string, unknown>
@@ -53,6 +40,7 @@ export class QueueKeys {
   readonly permits: string
   readonly #keys: KeyAccess | undefined
   readonly #topics: Readonly<Record<Move['to'], string>>
+  readonly #commits = new GroupCommit((work) => this.#required().runTransaction(work))
 
   /** Without `keys`, each call fails with `unimplemented`. */
   constructor(keys: KeyAccess | undefined, topics: Readonly<Record<Move['to'], string>>) {
@@ -89,22 +77,17 @@ export class QueueKeys {
     work: (value: Value | undefined, change: Change<Value>) => Result,
   ): Promise<Result> {
     let result: Result | undefined
-    try {
-      await this.#required().runTransaction(async (keys) => {
-        const text = await keys.getText(key)
-        result = work(text === undefined ? undefined : parseValue(key, text), {
-          put(value, keepMs) {
-            const options = keepMs === undefined ? {} : { ttlSeconds: keepMs / 1_000 }
-            if (keepMs === 0) keys.delete(key)
-            else keys.put(key, JSON.stringify({ format, ...value }), options)
-          },
-          delete: () => keys.delete(key),
-          append: (move) => keys.append(this.#recordOf(move)),
-        })
+    await this.#commits.run(key, (text, keys) => {
+      result = work(text === undefined ? undefined : parseValue(key, text), {
+        put(value, keepMs) {
+          const options = keepMs === undefined ? {} : { ttlSeconds: keepMs / 1_000 }
+          if (keepMs === 0) keys.delete(key)
+          else keys.put(key, JSON.stringify({ format, ...value }), options)
+        },
+        delete: () => keys.delete(key),
+        append: (move) => keys.append(this.#recordOf(move)),
       })
-    } catch (error) {
-      if (!isQuorateError(error, 'records-pending')) throw error
-    }
+    })
     return result as Result
   }
 

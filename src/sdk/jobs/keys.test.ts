@@ -287,3 +287,9 @@ story('addAll keeps the order of its results, and a mistake in any argument adds
   assert.equal(added.filter(({ isNew }) => isNew).length, 250)
   await s.untilCounts({ ...none, pending: 250 })
 })
+
+story('jobs with ids are added together although they fit into no single transaction', async (s) => {
+  const jobs = ['a', 'b', 'c', 'd', 'e', 'f'].map((id) => s.adder.jobs.add(id.repeat(400_000), { id }))
+  assert.ok((await s.complete(Promise.all(jobs))).every(({ isNew }) => isNew))
+  await s.untilCounts({ ...none, pending: 6 })
+})

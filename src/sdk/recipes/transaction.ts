@@ -123,6 +123,17 @@ class Attempt implements TransactionKeys {
     return pair === undefined ? undefined : textOf(pair)
   }
 
+  /** For the job queues: reads keys that this transaction has not changed, in one request. */
+  async getTexts(keys: readonly string[]): Promise<readonly (string | undefined)[]> {
+    const ranges = keys.map((key) => ({ kind: 'range', key: bytesOf(key) }) as const)
+    const found = await this.#readAll(ranges)
+    return ranges.map(({ key }, at) => {
+      const pair = found[at]?.[0]
+      this.#keysRead.set(latin1FromBytes(key), hasModRevision(key, pair?.modRevision ?? 0))
+      return pair && textOf(pair)
+    })
+  }
+
   async getJson<T>(key: Key, ignored?: unknown): Promise<T | undefined> {
     warnOfIgnored('runTransaction: getJson', ignored)
     const pair = await this.get(key)
@@ -208,16 +219,20 @@ class Attempt implements TransactionKeys {
   }
 
   async #read(range: RangeInput): Promise<readonly KeyValue[]> {
+    return (await this.#readAll([range]))[0] ?? []
+  }
+
+  async #readAll(ranges: readonly RangeInput[]): Promise<readonly (readonly KeyValue[])[]> {
     // Reads can run at the same time, but the first one selects the revision. It begins at once, so that there is only one.
     if (this.#firstRead !== undefined) await this.#firstRead
     const reading = this.#environment.store.transaction(
-      { success: [{ ...range, revision: this.#revision }] },
+      { success: ranges.map((range) => ({ ...range, revision: this.#revision })) },
       { signal: this.#signal },
     )
     this.#firstRead ??= reading
     const { results, revision } = await reading
     if (this.#revision === 0) this.#revision = revision
-    return results[0]?.kind === 'range' ? results[0].pairs : []
+    return results.map((result) => (result.kind === 'range' ? result.pairs : []))
   }
 }
 
