@@ -104,13 +104,17 @@ test('Kubernetes', async (t) => {
     const host = i === 0 ? 'quorate.data.svc' : `${name}.quorate-members.data.svc`
     members.push({ machine, launch: await podOf(machine, manifests, name), address: [host, ...usualPorts] })
   }
-  const { machine: pod } = members[0] as Member
+  const { machine: pod, launch } = members[0] as Member
   await serveWithOneDown(members, operator, async (script) => {
     const output = await pod.run(`kubectl() { shift 6; command "$@"; }
       ${commands.slice(commands.indexOf('quorate() {'))}\n${script}`)
     writeFileSync(join(operator.root, 'home/shop-password'), await pod.run('cat shop-password'))
     return output
   })
+  const [container] =
+    manifests.find(({ kind }) => kind === 'StatefulSet')?.spec.template.spec.containers ?? []
+  const hook = pod.start({ ...launch, command: container?.lifecycle.preStop.exec.command ?? [] })
+  await hook.printed('quorate-0 can stop', startDeadlineMs)
 })
 
 /** Starts the members, adds the user of the page, and uses all three protocols, also while the last member is down. */

@@ -32,6 +32,7 @@ interface PodSpec {
   readonly containers: readonly {
     readonly command: readonly string[]
     readonly env: readonly Variable[]
+    readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: readonly string[] } } }
     readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[]
   }[]
 }
