@@ -13,6 +13,7 @@ import { contextHelp, runContext } from './context/context-commands.ts'
 import { clusterHelpText, helpText } from './help.ts'
 import { importHelp } from './import/help.ts'
 import { runImport } from './import/import.ts'
+import { withUpgradeAdvice } from './inspect/mixed-releases.ts'
 import { jobsHelp } from './jobs/help.ts'
 import { keyCommands, runKeyCommand } from './keys/command-table.ts'
 import {
@@ -206,7 +207,8 @@ async function run(args: readonly string[]): Promise<void> {
   try {
     await command.run(client, parsed)
   } catch (error) {
-    if (parsed.hasLogin || !isQuorateError(error, 'permission-denied')) throw error
+    if (parsed.hasLogin || !isQuorateError(error, 'permission-denied'))
+      throw await withUpgradeAdvice(parsed, error)
     throw new QuorateError(error.code, `${error.message}; log in with --user`)
   } finally {
     client.close()
