@@ -78,7 +78,11 @@ function suiteOf(plan: Plan, hasProcesses: boolean): Suite<Running> {
 }
 
 /** The producer and redis-benchmark run without end, and the servers' counters tell their rates while the puts are counted. */
-async function measureMixed(running: Running, keys: number, countedMs: number): Promise<Sample> {
+export async function measureMixed(
+  running: Omit<Running, keyof Servers>,
+  keys: number,
+  countedMs: number,
+): Promise<Sample> {
   const { cluster, bootstrap, redis } = running
   const topic = await createTopic(bootstrap, { partitions: 1, replicas: 1, isSynced: true })
   const records = producerOptions(bootstrap, topic, {

@@ -38,13 +38,18 @@ export interface WholeNode {
 }
 
 /** One node of Quorate with all three protocols, and Redis in the consistent mode. */
-export async function startWholeNode(command: string, hasProcesses = false): Promise<WholeNode> {
+export async function startWholeNode(
+  command: string,
+  hasProcesses = false,
+  flags: readonly string[] = [],
+): Promise<WholeNode> {
   const [kafkaPort = 0, redisPort = 0] = await freePorts(2)
   const bootstrap = `${host}:${kafkaPort}`
   const extraFlags = [
     `--listen-kafka-urls=kafka://${bootstrap}`,
     `--listen-redis-urls=redis://${host}:${redisPort}`,
     '--redis-mode=consistent',
+    ...flags,
   ]
   const cluster = await planServers(command, { label: 'bench-whole', size: 1, extraFlags })
   const node = cluster.node(0)

@@ -303,13 +303,21 @@ groups:
   - name: quorate-backup
     rules:
       - alert: QuorateBackupOld
-        expr: min by (job) (quorate_backup_age_seconds) > 2 * max by (job) (quorate_backup_interval_seconds) + 600
-        for: 5m
+        expr: min by (job) (quorate_backup_age_seconds) > 300
+        for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} has had no scheduled backup for {{ $value | humanizeDuration }}."
+          summary: "The backup of {{ $labels.job }} is behind by {{ $value | humanizeDuration }}."
           description: >-
-            "quorate doctor" names the cause of the last failure. If there is none, a save takes too long: raise --backup-interval.
+            "quorate doctor" names the cause of the last failure. If there is none, the store is too slow for the data.
+      - alert: QuorateBackupFailing
+        expr: min by (job) (quorate_backup_failures) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup of {{ $labels.job }} keeps failing."
+          description: >-
+            "quorate doctor" names the cause. Without new bases, restores take longer and old objects are not removed.
 
   - name: quorate-security
     rules:

@@ -42,11 +42,13 @@ export class MemoryStore implements ObjectStore {
       yield object.bytes.subarray(at, at + chunkBytes)
   }
 
-  async *list(prefix: string): AsyncGenerator<string, void, void> {
-    yield* await this.around(() => [...this.objects.keys()].filter((key) => key.startsWith(prefix)).sort())
+  async *list(prefix: string, after = ''): AsyncGenerator<string, void, void> {
+    yield* await this.around(() =>
+      [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > after).sort(),
+    )
   }
 
-  async remove(key: string): Promise<void> {
-    await this.around(() => this.objects.delete(key))
+  async remove(...keys: readonly string[]): Promise<void> {
+    await this.around(() => keys.map((key) => this.objects.delete(key)))
   }
 }

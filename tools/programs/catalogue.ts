@@ -55,6 +55,12 @@ const benchmarks: Program[] = [
     summary: '64 idle Raft groups beside one',
   },
   {
+    name: 'backup',
+    file: 'bench/backup.ts',
+    summary: 'what a continuous backup costs clients, and restores of two sizes',
+    needsBuild: true,
+  },
+  {
     name: 'partitions',
     file: 'bench/partitions.ts',
     summary: '20,000 partitions on three nodes',

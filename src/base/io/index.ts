@@ -17,6 +17,7 @@ export {
   type ObjectStore,
   type ObjectUpload,
   parseStoreUrl,
+  removedKeysMax,
   type StoreLocation,
   type VersionedObject,
 } from './object-store.ts'

@@ -21,10 +21,10 @@ export interface ObjectStore {
   upload(key: string): ObjectUpload
   /** Reads an object that never changes, with bounded memory. Error: `file-not-found`. */
   download(key: string): AsyncGenerator<Uint8Array, void, void>
-  /** The keys that begin with `prefix`. */
-  list(prefix: string): AsyncIterable<string>
-  /** A missing object is no error. */
-  remove(key: string): Promise<void>
+  /** The keys that begin with `prefix`, in ascending order. With `after`, only the larger ones. */
+  list(prefix: string, after?: string): AsyncIterable<string>
+  /** At most `removedKeysMax` at once. A missing object is no error. */
+  remove(...keys: readonly string[]): Promise<void>
 }
 
 export interface VersionedObject {
@@ -44,11 +44,14 @@ export interface ObjectUpload {
 export interface StoreLocation {
   /** In its normal form. */
   readonly url: string
+  /** Empty for a directory. */
   readonly bucket: string
-  /** Empty, or with a slash at the end. */
+  /** Empty, or with a slash at the end. For a directory, its path. */
   readonly prefix: string
 }
 
+/** As many as S3's DeleteObjects takes. */
+export const removedKeysMax = 1_000
 /** Leaves room in the 1,024 bytes of an S3 key. */
 const urlLengthMax = 500
 
@@ -62,11 +65,13 @@ export function parseStoreUrl(text: string): StoreLocation {
   if (/[@?]/.test(text))
     throw invalid('cannot have credentials or options: set AWS_ACCESS_KEY_ID, AWS_ENDPOINT_URL and the like')
   if (text.length > urlLengthMax) throw invalid(`can have at most ${urlLengthMax} characters`)
-  const [, bucket, path = ''] = /^s3:\/\/(\w[\w.-]*)((?:\/[\w.=-]+)*)\/?$/i.exec(text) ?? []
-  if (bucket === undefined || /\/\.\.?(?:\/|$)/.test(path))
+  const [, bucket = '', path = ''] =
+    /^(?:s3:\/\/(\w[\w.-]*)|file:\/\/)((?:\/[\w.=-]+)*)\/?$/i.exec(text) ?? []
+  if (bucket + path === '' || /\/\.\.?(?:\/|$)/.test(path))
     throw invalid(
-      'must have the form s3://BUCKET/PREFIX, with letters, digits and . _ = - between the slashes',
+      'must have the form s3://BUCKET/PREFIX or file:///PATH, with letters, digits and . _ = - between the slashes',
     )
+  if (bucket === '') return { url: `file://${path}`, bucket, prefix: `${path}/` }
   return { url: `s3://${bucket}${path}`, bucket, prefix: `${path}/`.slice(1) }
 }
 

@@ -92,11 +92,16 @@ class S3Store implements ObjectStore {
     }
   }
 
-  async *list(prefix: string): AsyncGenerator<string, void, void> {
+  async *list(prefix: string, after?: string): AsyncGenerator<string, void, void> {
     const { client, sdk, location } = this.#requests
     let token: string | undefined
     do {
-      const input = { Bucket: location.bucket, Prefix: location.prefix + prefix, ContinuationToken: token }
+      const input = {
+        Bucket: location.bucket,
+        Prefix: location.prefix + prefix,
+        StartAfter: after && location.prefix + after,
+        ContinuationToken: token,
+      }
       const page = await this.#requests.run({ verb: 'list', key: prefix }, (options) =>
         client.send(new sdk.ListObjectsV2Command(input), options),
       )
@@ -105,7 +110,29 @@ class S3Store implements ObjectStore {
     } while (token !== undefined)
   }
 
-  async remove(key: string): Promise<void> {
+  async remove(...keys: readonly string[]): Promise<void> {
+    if (keys.length > 1 && (await this.#removeAtOnce(keys))) return
+    for (const key of keys) await this.#removeOne(key)
+  }
+
+  /** False if an object is left, or the server refuses the request. Some know only another checksum for it. */
+  async #removeAtOnce(keys: readonly string[]): Promise<boolean> {
+    const { client, sdk, location } = this.#requests
+    const objects = keys.map((key) => ({ Key: location.prefix + key }))
+    const input = { Bucket: location.bucket, Delete: { Objects: objects, Quiet: true } }
+    try {
+      const { Errors: errors = [] } = await this.#requests.run(
+        { verb: 'remove', key: keys[0] ?? '' },
+        (options) => client.send(new sdk.DeleteObjectsCommand(input), options),
+      )
+      return errors.length === 0
+    } catch (error) {
+      if (!isQuorateError(error, 'invalid-argument')) throw error
+      return false
+    }
+  }
+
+  async #removeOne(key: string): Promise<void> {
     const { client, sdk } = this.#requests
     await this.#requests.run({ verb: 'remove', key }, (options) =>
       client.send(new sdk.DeleteObjectCommand(this.#requests.objectOf(key)), options),

@@ -1,56 +1,80 @@
-/** The program that a node with --backup-url runs for each save. The other side is src/server/main/backup-process.ts. */
-import { once } from 'node:events'
+/** The program that a node with --backup-url runs. The other side is src/server/main/backup-process.ts. */
 import { constants, setPriority } from 'node:os'
+import { createNodeTime } from '../../base/platform/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
-import type { SaveMessage, SaveOrder, SourceCall, SourceReply } from '../../server/main/index.ts'
+import { backUpContinuously } from '../../server/backup-store/index.ts'
+import type {
+  NodeCalls,
+  SaveMessage,
+  SaveOrder,
+  SourceReply,
+  StreamMessage,
+} from '../../server/main/index.ts'
 import type { ClusterSource } from '../../server/wiring/index.ts'
 import { openBackupStore } from './open-store.ts'
 import { saveInStore } from './save.ts'
 
 let streamCount = 0
+/** By stream. A base and an increment are read at the same time. */
+const waiting = new Map<number, (reply: SourceReply) => void>()
 
 const source: ClusterSource = {
-  keys: () => pull({ method: 'keys' }),
-  open: () => pull({ method: 'open' }),
-  read: (...range) => pull({ method: 'read', range }),
-  redis: () => pull({ method: 'redis' }),
+  keys: () => pull('keys'),
+  open: () => pull('open'),
+  read: (...range) => pull('read', ...range),
+  redis: () => pull('redis'),
 }
 
-async function run(order: SaveOrder): Promise<SaveMessage> {
-  try {
-    const store = await openBackupStore(order.url, order.keyFile)
-    const { cleanupProblem } = await saveInStore({ ...order, source }, store, order.scratch)
-    return { kind: 'saved', cleanupProblem }
-  } catch (error) {
-    return { kind: 'failed', problem: messageOf(error) }
-  }
+async function run(order: SaveOrder): Promise<never> {
+  const store = await openBackupStore(order.url, order.keyFile)
+  return await backUpContinuously({
+    ...order,
+    store,
+    time: createNodeTime(),
+    increment: (request) => pull('increment', request),
+    async announce(...marks) {
+      for await (const _ of pull('announce', ...marks)) return
+    },
+    saveBase: (request) => saveInStore({ ...request, source }, store, order.scratch),
+    report: send,
+  })
 }
 
-async function* pull<Part>(call: SourceCall): AsyncGenerator<Part, void, void> {
+async function* pull<Part>(
+  method: keyof NodeCalls,
+  ...args: readonly unknown[]
+): AsyncGenerator<Part, void, void> {
   const stream = ++streamCount
   try {
-    for (;;) {
+    for (let call: StreamMessage['call'] = { method, args }; ; call = undefined) {
       const { part, problem } = await ask({ kind: 'next', stream, call })
       if (problem !== undefined) throw new QuorateError('cancelled', problem)
       if (part === undefined) return
       yield part as Part
     }
   } finally {
-    await ask({ kind: 'close', stream, call })
+    await ask({ kind: 'close', stream })
+    waiting.delete(stream)
   }
 }
 
-async function ask(message: SaveMessage): Promise<SourceReply> {
-  process.send?.(message)
-  const [reply] = await once(process, 'message')
-  return reply
+function ask(message: StreamMessage): Promise<SourceReply> {
+  send(message)
+  return new Promise((resolve) => waiting.set(message.stream, resolve))
 }
 
-// The node ends this process when it has the outcome, or by its own death.
+function send(message: SaveMessage): void {
+  process.send?.(message)
+}
+
+process.on('message', (reply: SourceReply) => waiting.get(reply.stream)?.(reply))
+// The node ends this process after a failure, or by its own death.
 process.on('disconnect', () => process.exit(1))
 try {
   setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
 } catch {
   // The priority is lower already, or a sandbox forbids the change.
 }
-void run(JSON.parse(process.argv[2] ?? '')).then((outcome) => process.send?.(outcome))
+run(JSON.parse(process.argv[2] ?? '')).catch((error: unknown) =>
+  send({ kind: 'failed', problem: messageOf(error) }),
+)

@@ -1,6 +1,6 @@
 /** `quorate backup`: saves, checks and restores everything. docs/operate/recovery.md explains it to operators. */
 import { isStoreUrl, parseStoreUrl } from '../../base/io/index.ts'
-import { QuorateError, readDurationMs } from '../../base/util/index.ts'
+import { messageOf, QuorateError, readDurationMs } from '../../base/util/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
@@ -60,7 +60,7 @@ function placeOf(args: ClientArguments): string {
   if (flag === undefined) return place
   throw new QuorateError(
     'flag-invalid',
-    `--${flag} needs an S3 URL: a directory has one backup, without encryption`,
+    `--${flag} needs a URL with s3:// or file://. A plain directory has one backup, without encryption`,
   )
 }
 
@@ -77,10 +77,12 @@ async function saveAtUrl(args: ClientArguments, url: string): Promise<Manifest> 
   const retentionMs = retentionMsOf(args)
   const store = await openBackupStore(url, keyFileOf(args))
   const request = { ...(await findCluster(args)), retentionMs }
-  const { manifest, cleanupProblem } = await withScratch(args, (scratch) =>
-    saveInStore(request, store, scratch),
-  )
-  if (cleanupProblem !== undefined) printMessage(`quorate: ${cleanupProblem}\n`)
+  const manifest = await withScratch(args, (scratch) => saveInStore(request, store, scratch))
+  await store
+    .removeGarbage()
+    .catch((error: unknown) =>
+      printMessage(`quorate: expired objects were not removed: ${messageOf(error)}\n`),
+    )
   return manifest
 }
 
@@ -110,10 +112,11 @@ async function runList(args: ClientArguments, url: string): Promise<void> {
 }
 
 function runStatus(args: ClientArguments, place: string): Promise<void> {
-  return withCheckedBackup(args, place, ({ manifest }) => {
+  return withCheckedBackup(args, place, ({ manifest, span }) => {
     const title = `${place} is a whole backup of cluster ${manifest.cluster} from ${manifest.savedAt}`
-    if (args.isJson) printJson(manifest)
-    else printLines([title, ...contentLines(manifest)])
+    const times = span ? [`A restore can go to any time from ${span.from} to ${span.to}`] : []
+    if (args.isJson) printJson({ ...manifest, span })
+    else printLines([title, ...contentLines(manifest), ...times])
   })
 }
 

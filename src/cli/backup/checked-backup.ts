@@ -3,11 +3,12 @@ import { writeFile } from 'node:fs/promises'
 import { type Disk, isStoreUrl } from '../../base/io/index.ts'
 import { createNodeDisk } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import { backupAt, type StoredDirectory } from '../../server/backup-store/index.ts'
+import { type BackupStore, backupAt, type StoredDirectory } from '../../server/backup-store/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
 import { openBackupStore } from './open-store.ts'
 import { checkRedis } from './redis-part.ts'
+import { replayOnto } from './replayed-backup.ts'
 import { parseRestoreTime, timeText } from './restore-time.ts'
 import { withScratch } from './scratch.ts'
 import { withBackup } from './snapshot-file.ts'
@@ -18,6 +19,8 @@ export interface CheckedBackup {
   /** A local directory with the manifest, the keys and the Redis data. */
   readonly directory: string
   readonly topics: SavedTopics
+  /** Only for the newest state of a continuous backup: the times that --at takes. */
+  readonly span?: { readonly from: string; readonly to: string }
 }
 
 /** Errors: those of `readManifest` and `BackupStore`; `data-damaged` if a part is damaged, missing, or of another save. */
@@ -26,14 +29,11 @@ export async function withCheckedBackup(
   place: string,
   use: (backup: CheckedBackup) => Promise<void> | void,
 ): Promise<void> {
-  if (!isStoreUrl(place)) return await use(await checkBackup(place, createNodeDisk(), place))
-  const stored = await chooseBackup(args, place)
-  await withScratch(args, async (scratch) => {
-    // Their readers are synchronous. The topics, in a folder of their own, are streamed.
-    for (const { path } of stored.files().filter((file) => /^\w[\w.]*$/.test(file.path)))
-      await writeFile(`${scratch}/${path}`, stored.read(`${stored.path}/${path}`), { mode: 0o600 })
-    await use(await checkBackup(scratch, mounted(stored), stored.path))
-  })
+  if (!isStoreUrl(place)) return await use(await checkBackup(place, createNodeDisk()))
+  const at = args.text('at')
+  const atMs = at === undefined ? undefined : parseRestoreTime(at, Date.now())
+  const store = await openBackupStore(place, keyFileOf(args))
+  await withScratch(args, async (scratch) => use(await fetchBackup(store, atMs, scratch)))
 }
 
 export function foreignPartError(path: string): QuorateError {
@@ -45,36 +45,64 @@ export function keyFileOf(args: ClientArguments): string | undefined {
   return args.text('backup-key-file') ?? (process.env.QUORATE_BACKUP_KEY_FILE || undefined)
 }
 
-async function chooseBackup(args: ClientArguments, url: string): Promise<StoredDirectory> {
-  const at = args.text('at')
-  const atMs = at === undefined ? Number.POSITIVE_INFINITY : parseRestoreTime(at, Date.now())
-  const store = await openBackupStore(url, keyFileOf(args))
+/** Without `atMs`, the newest state. Error `flag-invalid`: the store has nothing for that time. */
+export async function fetchBackup(
+  store: BackupStore,
+  atMs: number | undefined,
+  scratch: string,
+): Promise<CheckedBackup> {
   const index = await store.index()
-  const backup = backupAt(index.backups, atMs)
-  if (backup !== undefined) return await store.open(index, backup)
-  const oldest = timeText(index.backups[0]?.endedMs ?? 0)
-  throw new QuorateError(
-    'flag-invalid',
-    `--at ${timeText(atMs)} is too early: the oldest backup in ${store.url} ended at ${oldest}`,
-  )
+  const limitMs = atMs ?? Number.POSITIVE_INFINITY
+  const backup = backupAt(index.backups, limitMs)
+  if (backup === undefined) {
+    const oldest = timeText(index.backups[0]?.endedMs ?? 0)
+    throw new QuorateError(
+      'flag-invalid',
+      `--at ${timeText(limitMs)} is too early: the oldest backup in ${store.url} ended at ${oldest}`,
+    )
+  }
+  const stored = await store.open(index, backup)
+  // Their readers are synchronous. The topics, in a folder of their own, are streamed.
+  for (const { path } of stored.files().filter((file) => /^\w[\w.]*$/.test(file.path)))
+    await writeFile(`${scratch}/${path}`, stored.read(`${stored.path}/${path}`), { mode: 0o600 })
+  const disk = mounted(stored, scratch)
+  const { timeline } = backup
+  if (timeline === undefined) return await checkBackup(scratch, disk)
+  let { endedMs } = backup
+  await replayOnto(disk, scratch, async (replay) => {
+    const { commit, isNewest } = await store.timeline.replay(timeline, limitMs, replay)
+    endedMs = Math.max(endedMs, commit.endedMs)
+    if (atMs === undefined || !isNewest || atMs <= endedMs) return commit.beganMs
+    const text = `--at ${timeText(atMs)} is too late: the backup in ${store.url} ends at ${timeText(endedMs)}`
+    throw new QuorateError(
+      'flag-invalid',
+      `${text}, and the cluster was idle or not saved since. Leave out --at for that state`,
+    )
+  })
+  const firstBase = index.backups.find((each) => each.timeline !== undefined) ?? backup
+  const span = { from: timeText(firstBase.endedMs), to: timeText(endedMs) }
+  return { ...(await checkBackup(scratch, disk)), ...(atMs === undefined && { span }) }
 }
 
-/** The local disk, from which the files of `stored` can be read too. */
-function mounted(stored: StoredDirectory): Disk {
+/** The local disk, on which the files of the topics in `stored` seem to be in `directory`. */
+function mounted(stored: StoredDirectory, directory: string): Disk {
   const local = createNodeDisk()
-  const diskOf = (path: string): Disk => (path.startsWith(`${stored.path}/`) ? stored : local)
+  const files = stored.files().filter(({ path }) => path.includes('/'))
+  const remote = new Map(files.map(({ path }) => [`${directory}/${path}`, `${stored.path}/${path}`]))
   return {
     ...local,
-    open: (path, options) => diskOf(path).open(path, options),
-    exists: (path) => diskOf(path).exists(path),
+    open(path, options) {
+      const found = remote.get(path)
+      return found === undefined ? local.open(path, options) : stored.open(found, options)
+    },
+    exists: async (path) => remote.has(path) || (await local.exists(path)),
   }
 }
 
-/** The topics are below `topicsRoot` on `disk`. */
-async function checkBackup(directory: string, disk: Disk, topicsRoot: string): Promise<CheckedBackup> {
+async function checkBackup(directory: string, disk: Disk): Promise<CheckedBackup> {
   const manifest = readManifest(directory)
   const { parts, number } = manifest
-  const paths = { ...partPaths(directory, number), topics: partPaths(topicsRoot, number).topics }
+  const paths = partPaths(directory, number)
   const listPath = `${paths.topics.directory}/${paths.topics.list}`
   for (const path of [paths.keys, listPath, paths.redis, ...(parts.consistent ? [paths.consistent] : [])])
     if (!(await disk.exists(path)))

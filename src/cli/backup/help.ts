@@ -11,25 +11,25 @@ keys, leases, users, topics, offsets, schemas and Redis data.
 
 Usage:
   quorate backup save PLACE [--endpoints URL]     while clients go on; it needs a majority of the members
-  quorate backup list s3://BUCKET/PREFIX [--json] shows the times of all backups there
+  quorate backup list s3://BUCKET/PREFIX [--json] shows the times of all whole backups there
   quorate backup status PLACE [--json]            reads all files of one backup, and summarizes them
   quorate backup verify PLACE                     restores into --scratch-dir, starts a node there, and reads its data
   quorate backup restore PLACE --data-dir PATH    creates the data directory of one member
   quorate backup restore PLACE --cluster          creates those of all three nodes of "quorate cluster"
 
-PLACE is a directory or s3://BUCKET/PREFIX. The next save there reads only the new records of topics. In a directory it replaces
-the backup when the new one is complete. In S3 it adds one.
+PLACE is a directory, s3://BUCKET/PREFIX or file:///PATH. The next save there reads only the new records of topics. In a directory
+it replaces the backup when the new one is complete. At a URL it adds one. Nodes with --backup-url save there continuously.
 Run restore once for each member of the new cluster, with the same backup. Then start the members with the same flags.
 
-With S3, which takes AWS's usual variables and files, such as AWS_ACCESS_KEY_ID, AWS_PROFILE and AWS_ENDPOINT_URL:
+With a URL. S3 takes AWS's usual variables and files, such as AWS_ACCESS_KEY_ID, AWS_PROFILE and AWS_ENDPOINT_URL:
   --at TIME
-        Read the last backup that had ended by then: 14:05, "2026-12-24 14:05:30" or 2026-12-24T13:05Z. Default: the newest
+        Read the last state that was saved by then: 14:05, "2026-12-24 14:05:30" or 2026-12-24T13:05Z. Default: the newest
   --retention TIME
         For save: keep only the backups that --at needs to go this far back, such as 7d. Default: keep all
   --backup-key-file FILE
         The key that encrypts the backups: 64 hex digits. Default: QUORATE_BACKUP_KEY_FILE, or no encryption
   --scratch-dir PATH
-        Where temporary copies of the keys and the Redis data go. Default: the system's temporary directory
+        For temporary copies of keys, Redis data and increments. Default: the system's temporary directory
 
 save, which needs the role root:
 ${connectionHelp(30)}  --json

@@ -17,7 +17,7 @@ export interface KeysPart {
 const shownUsersMax = 5
 
 /** Reads the whole file. Error: `data-damaged`. */
-function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
+export function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
   const { revision, totalKey, totalSize } = backupStatus(backup)
   return { sha256, bytes: totalSize, revision, keyCount: totalKey, userCount: backupUsers(backup).length }
 }

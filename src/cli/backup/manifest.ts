@@ -139,13 +139,16 @@ export function contentLines(
   absentNames: readonly string[] = redis.absentMembers,
 ): readonly string[] {
   const absent = absentNames.join(', ')
+  const redisKeys = redis.isUncounted
+    ? ''
+    : `${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, `
   return [
     `  keys    ${counted(keys.keyCount, 'key')} at revision ${keys.revision}, ` +
       `${counted(keys.userCount, 'user')}, ${keys.bytes} bytes`,
     `  topics  ${counted(topics.topics, 'topic')}, ${counted(topics.partitions, 'partition')}, ` +
       `offsets of ${counted(topics.groups, 'group')}, ${topics.bytes} bytes` +
       (topics.schemas === undefined ? '' : `, ${counted(topics.schemas, 'schema')}`),
-    `  Redis   ${counted(redis.keyCount + (consistent?.keyCount ?? 0), 'key')}, ${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
+    `  Redis   ${redisKeys}${redis.bytes + (consistent?.bytes ?? 0)} bytes`,
     ...(absent === ''
       ? []
       : [

@@ -1,10 +1,13 @@
+import { parseStoreUrl } from '../../base/io/index.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
 import { openS3Store } from '../../base/s3/index.ts'
-import { BackupStore, readBackupKey } from '../../server/backup-store/index.ts'
+import { BackupStore, DirectoryStore, readBackupKey } from '../../server/backup-store/index.ts'
 
 /** Errors: `address-invalid`, `flag-invalid`. */
 export async function openBackupStore(url: string, keyFile: string | undefined): Promise<BackupStore> {
   const secret = keyFile === undefined ? undefined : readBackupKey(keyFile)
   const time = createNodeTime()
-  return new BackupStore(await openS3Store(url, time), time, secret)
+  const location = parseStoreUrl(url)
+  const store = location.bucket === '' ? new DirectoryStore(location) : await openS3Store(url, time)
+  return new BackupStore(store, time, secret)
 }

@@ -7,8 +7,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import type { Disk, DiskFile } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { hasListOrStream } from '../../redis-leaderless/backup/index.ts'
-import type { BackupSummary, ImageSummary } from '../../server/redis/index.ts'
-import type { ClusterSource } from '../../server/wiring/index.ts'
+import type { BackupMessage, BackupSummary, ImageSummary } from '../../server/redis/index.ts'
 import { Progress } from '../shared/output.ts'
 
 interface PieceFile {
@@ -33,12 +32,16 @@ const sizeBytes = 4
 const pieceBytesMax = 16 * 1024 * 1024
 
 /** Resolves when the files are durable. Errors: `frame-malformed`, and those of the source and the disk. */
-export async function saveRedis(source: ClusterSource, disk: Disk, paths: RedisPaths): Promise<RedisParts> {
+export async function saveRedis(
+  messages: AsyncIterable<BackupMessage> | Iterable<BackupMessage>,
+  disk: Disk,
+  paths: RedisPaths,
+): Promise<RedisParts> {
   const [updates, image] = [new PieceWriter(disk, paths.redis), new PieceWriter(disk, paths.consistent)]
   const progress = new Progress(() => progressText(updates.bytes + image.bytes, 'received'))
   let [hasListsOrStreams, text] = [false, '']
   try {
-    for await (const response of source.redis()) {
+    for await (const response of messages) {
       text = response.summary
       hasListsOrStreams ||= hasListOrStream(response.updates)
       if (response.updates.length > 0) await updates.add(response.updates)

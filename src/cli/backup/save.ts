@@ -1,9 +1,16 @@
 /** Saves everything into a directory or an object store. */
 import { createReadStream } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import type { Disk } from '../../base/io/index.ts'
 import { createNodeDisk, lockDirectory } from '../../base/platform/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { openTopicBackup, removeUnused, withOpenTopics } from '../../kafka/backup/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import {
+  openTopicBackup,
+  removeUnused,
+  type TopicBackup,
+  topicBackupStatus,
+  withOpenTopics,
+} from '../../kafka/backup/index.ts'
 import type { BackupStore, SaveRequest } from '../../server/backup-store/index.ts'
 import { saveKeys } from './keys-part.ts'
 import {
@@ -27,12 +34,6 @@ interface Target {
   readonly before: Pick<TopicsPart, 'directories'> | undefined
   /** Always a local file, because the check of the keys jumps around in it. */
   readonly keysPath: string
-}
-
-export interface StoreSave {
-  readonly manifest: Manifest
-  /** Why expired objects were not removed. The backup is whole nevertheless. */
-  readonly cleanupProblem?: string
 }
 
 /**
@@ -63,20 +64,29 @@ export async function saveInStore(
   saved: SavedCluster & SaveRequest,
   store: BackupStore,
   scratch: string,
-): Promise<StoreSave> {
+): Promise<Manifest> {
   const { manifest } = await store.save(saved, async (disk, number, before) => {
-    const keysPath = partPaths(scratch, number).keys
-    const written = await replaceBackup(saved, { disk, directory: disk.path, number, before, keysPath })
-    await copyFile(keysPath, disk, partPaths(disk.path, number).keys)
-    return { manifest: written, directories: written.parts.topics.directories }
+    const [keysPath, paths] = [partPaths(scratch, number).keys, partPaths(disk.path, number)]
+    try {
+      const written = await replaceBackup(saved, { disk, directory: disk.path, number, before, keysPath })
+      await copyFile(keysPath, disk, paths.keys)
+      const topics = await openTopicBackup(disk, paths.topics.directory, paths.topics.list)
+      return {
+        manifest: written,
+        directories: written.parts.topics.directories,
+        wholeBytes: wholeBytesOf(written, topics),
+      }
+    } finally {
+      await rm(keysPath, { force: true })
+    }
   })
-  try {
-    await store.removeGarbage()
-    return { manifest }
-  } catch (error) {
-    if (!isQuorateError(error)) throw error
-    return { manifest, cleanupProblem: `expired objects were not removed: ${error.message}` }
-  }
+  return manifest
+}
+
+/** The size of the parts that the next save cannot share. */
+function wholeBytesOf({ parts: { keys, redis, consistent } }: Manifest, topics: TopicBackup): number {
+  const rows = topics.rows.filter((row) => row.kind === 'partition' && row.isCompacted)
+  return keys.bytes + redis.bytes + (consistent?.bytes ?? 0) + topicBackupStatus({ ...topics, rows }).bytes
 }
 
 async function replaceBackup(saved: SavedCluster, target: Target): Promise<Manifest> {
@@ -109,7 +119,7 @@ async function saveParts(
     const earlier = { beginning, revision: keys.revision, before }
     return { keys, topics: await addTopicsPart(source, { disk, ...paths.topics }, earlier) }
   })
-  const redis = await saveRedis(source, disk, paths)
+  const redis = await saveRedis(source.redis(), disk, paths)
   return { ...keysAndTopics, ...redis }
 }
 

@@ -16,7 +16,7 @@ import {
   type UserEntry,
   userPrefix,
 } from '../../cluster/auth/index.ts'
-import type { CatalogEntry } from '../../cluster/catalog/index.ts'
+import type { CatalogEntry, CatalogReads } from '../../cluster/catalog/index.ts'
 import type { BoltReader } from '../bbolt/index.ts'
 import { MessageReader, MessageWriter } from '../codec/index.ts'
 import { bucketNames, decodeNumber, encodeNumber, unreadable } from './etcd-schema.ts'
@@ -40,6 +40,10 @@ type Pair = readonly [key: Uint8Array, value: Uint8Array]
 /** Whether an entry of the catalog says who may do what. All others belong to the cluster. */
 export function isAccessEntry({ name }: Pick<CatalogEntry, 'name'>): boolean {
   return name === accessName || keptPrefixes.some((prefix) => name.startsWith(prefix))
+}
+
+export function accessEntriesIn(catalog: CatalogReads): readonly CatalogEntry[] {
+  return [accessName, ...keptPrefixes].flatMap((prefix) => catalog.entries(prefix)).filter(isAccessEntry)
 }
 
 /** The content of the four buckets, from access entries. */

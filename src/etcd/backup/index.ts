@@ -18,6 +18,7 @@
  * Source: the packages storage/schema and storage/mvcc of etcd's server 3.6. docs/internals/formats/backups.md describes the
  * files.
  */
+export { accessEntriesIn } from './access-buckets.ts'
 export { BackupContent, type BackupRole, type BackupUser, backupUsers } from './backup-content.ts'
 export { changesAfter } from './etcd-log.ts'
 export { type ClusterFacts, EtcdWriter } from './etcd-writer.ts'

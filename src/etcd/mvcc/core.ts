@@ -38,7 +38,7 @@ import {
   LeaseDeadlines,
   revokesPerSecondMax,
 } from './lease-deadlines.ts'
-import { decodeLease, LeaseTable, leaseRowsPrefix } from './lease-table.ts'
+import { decodeLease, type LeaseRecord, LeaseTable, leaseRowsPrefix } from './lease-table.ts'
 import { type AppliedPosition, decodeMeta, encodeMeta, metaKey } from './meta-row.ts'
 import { checkOperation, choosePath, noOperationLimits, readBranch, validatePath } from './operations.ts'
 import { checkRevision, rangeOf, readSingle } from './range.ts'
@@ -104,14 +104,16 @@ export interface ConsistentCore extends ConsistentCoreReads {
   applyNothing(entry: { index: number; term: number }): void
   takeBatch(): { batch: Batch; appliedIndex: number } | undefined
   flushed(): void
-  /** Compaction waits while a snapshot is open. */
-  openSnapshot(): {
+  /** Compaction waits while a snapshot is open. With `after`, it has only the changes of later revisions. */
+  openSnapshot(after?: number): {
     readonly appliedIndex: number
     readonly appliedTerm: number
     next(): Uint8Array | undefined
     done(): void
   }
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void }
+  /** A lease that changes gets a new record. Error: that of a read while a snapshot is installed. */
+  leaseRecords(): readonly LeaseRecord[]
   maintain(): boolean
   /** This replica's store has removed everything that a compaction at this revision allows. 0: never compacted. */
   readonly compactionFinishedRevision: number
@@ -377,13 +379,13 @@ class Core implements ConsistentCore {
 
   // ---- snapshots ------------------------------------------------------------------------------------------
 
-  openSnapshot(): ReturnType<ConsistentCore['openSnapshot']> {
+  openSnapshot(after?: number): ReturnType<ConsistentCore['openSnapshot']> {
     assert(!this.#applied.isRestoring, 'no snapshot is taken during a restore')
     assert(!this.isApplying, 'no snapshot begins within a command')
     const { index: appliedIndex, term: appliedTerm } = this.#applied
     const { digest, revision, compactRevision } = this.#keys
     const head = { appliedIndex, appliedTerm, digest, revision, compactRevision }
-    const encoder = new SnapshotEncoder(this.#tables, head)
+    const encoder = new SnapshotEncoder(this.#tables, head, after)
     const generation = this.#generation
     this.#snapshots.add(encoder)
     this.#tables.beforeWrite = this.#beforeWrite
@@ -576,8 +578,12 @@ class Core implements ConsistentCore {
   }
 
   leaseIds(): readonly LeaseId[] {
+    return this.leaseRecords().map((lease) => lease.id)
+  }
+
+  leaseRecords(): readonly LeaseRecord[] {
     this.#assertWhole()
-    return [...this.#leases.values()].map((lease) => lease.id)
+    return [...this.#leases.values()]
   }
 
   renewLease(id: LeaseId, nowMs: number): number {

@@ -98,6 +98,7 @@ export type {
 } from './contract.ts'
 export { type ConsistentCore, createConsistentCore } from './core.ts'
 export { type CommandDescription, describeCommand } from './describe-command.ts'
+export type { LeaseRecord } from './lease-table.ts'
 export { checkOperation, type OperationLimits } from './operations.ts'
 export { everyKey, plainRange } from './range.ts'
 export { defaultRangeCacheLimits, type RangeCacheLimits } from './range-cache.ts'

@@ -58,7 +58,8 @@ interface Section {
  */
 export class SnapshotEncoder {
   readonly #tables: Tables
-  readonly #head: SnapshotHead
+  /** The revisions between these two must be complete. */
+  readonly #complete: Pick<SnapshotHead, 'compactRevision' | 'revision'>
   readonly #gaps = new RevisionGaps()
   readonly #sections: Section[]
   readonly #out = new ByteWriter(2 * chunkSize)
@@ -70,15 +71,20 @@ export class SnapshotEncoder {
   readonly #before = new Map<string, { table: StateTable; pair: Pair | undefined }>()
   #isOver = false
 
-  constructor(tables: Tables, head: SnapshotHead) {
+  /** With `after`, it has only the records of later revisions, and no other rows. */
+  constructor(tables: Tables, head: SnapshotHead, after?: number) {
     this.#tables = tables
-    this.#head = head
-    this.#sections = [
+    this.#complete = { revision: head.revision, compactRevision: Math.max(head.compactRevision, after ?? 0) }
+    const rows = [
       prefixSection('leases', itemKind.lease, leaseRowsPrefix),
       prefixSection('sessions', itemKind.session, sessionRowsPrefix),
       prefixSection('sessions', itemKind.session, responseRowsPrefix),
       prefixSection('sessions', itemKind.catalog, catalogRowsPrefix),
-      { table: 'revisions', kind: itemKind.revision, range: { end: revisionKey(head.revision + 1, 0) } },
+    ]
+    const range = { first: revisionKey((after ?? -1) + 1, 0), end: revisionKey(head.revision + 1, 0) }
+    this.#sections = [
+      ...(after === undefined ? rows : []),
+      { table: 'revisions', kind: itemKind.revision, range },
     ]
     this.#item(itemKind.head, emptyBytes, encodeHead(head))
   }
@@ -129,7 +135,7 @@ export class SnapshotEncoder {
         this.#item(kind, key, value.subarray(0, recordSize(value)))
       } else if (!this.#before.has(rowName(table, key))) this.#item(kind, key, value)
       if (++rows < rowsPerSlice && this.#out.size - this.#sent < chunkSize) return true
-      this.#next = after(key)
+      this.#next = keyAfter(key)
       return false
     })
     if (!isOver) return rows
@@ -140,7 +146,7 @@ export class SnapshotEncoder {
 
   #finish(): void {
     // A finished snapshot would release the log, which may have the only other copy of a lost record.
-    this.#gaps.check(this.#head)
+    this.#gaps.check(this.#complete)
     for (const { table, pair } of this.#before.values()) {
       if (pair === undefined) continue
       this.#item(kindOfRow(table, pair.key), pair.key, pair.value)
@@ -184,7 +190,7 @@ function kindOfRow(table: StateTable, key: Uint8Array): number {
   return key[0] === catalogRowsPrefix ? itemKind.catalog : itemKind.session
 }
 
-function after(key: Uint8Array): Uint8Array {
+function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1)
   next.set(key)
   return next

@@ -1,4 +1,4 @@
-import { concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { concatBytes, QuorateError } from '../../base/util/index.ts'
 import type { GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeOpenBackupRequest,
@@ -72,21 +72,15 @@ async function read(node: EtcdNode, request: Uint8Array, responses: ResponseStre
   const topics = topicsOf(node)
   const checkRoot = rootCheck(node, responses.call)
   for (let next = offset; !responses.isClosed; ) {
-    try {
-      const part = await topics.read(partition, { offset: next, end, bytesMax: messageBytes })
-      // Without its last message, the client knows that the topic was deleted.
-      if (part === undefined) return
-      checkRoot()
-      next = part.next
-      const { start } = part
-      const complete = next >= end
-      await responses.send(encodeReadBackupResponse({ batches: concatBytes(part.batches), start, complete }))
-      if (complete) return
-    } catch (error) {
-      // Old records were deleted while they were read. The rest begins later.
-      if (!isQuorateError(error, 'offset-out-of-range')) throw error
-      await node.time.yieldTurn()
-    }
+    const part = await topics.read(partition, { offset: next, end, bytesMax: messageBytes })
+    // Without its last message, the client knows that the topic was deleted.
+    if (part === undefined) return
+    checkRoot()
+    next = part.next
+    const { start } = part
+    const complete = next >= end
+    await responses.send(encodeReadBackupResponse({ batches: concatBytes(part.batches), start, complete }))
+    if (complete) return
   }
 }
 

@@ -22,6 +22,8 @@ export {
   topicBackupStatus,
   writeDurably,
 } from './backup-directory.ts'
+export { BatchWriter, parseFileName } from './batch-files.ts'
+export { withBeginning } from './beginning.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'
 export { type BackupRow, encodeRows, type HeadRow, type PartitionRow } from './rows.ts'
 export { addTopics, type BackupSource, saveTopics, withOpenTopics } from './save.ts'

@@ -14,6 +14,7 @@ import type { BackupRow, PartitionRow } from '../backup/index.ts'
 import { lastOffsetOf } from '../codec/index.ts'
 import type { PartitionName } from '../state/index.ts'
 import type { Ask, AskPartitions, GroupAccess, Replica } from './group-access.ts'
+import type { IncrementHolds } from './increment-holds.ts'
 import type { PartitionGroup } from './partition-group.ts'
 
 export interface BackupSourceOptions {
@@ -21,6 +22,9 @@ export interface BackupSourceOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly groups: GroupAccess
+  readonly holds: IncrementHolds
+  /** Whether this node makes a backup that pauses compaction. */
+  isOpen(): boolean
   replicas(): Iterable<PartitionGroup>
   /** Whether a backup needs the records that are deleted while it runs. */
   needsPin(name: PartitionName): boolean
@@ -55,8 +59,14 @@ export interface SavedPartition {
   readonly files: readonly number[]
 }
 
-/** The node that makes the backup, in hex. */
-type Requester = { readonly from: string }
+/** The node that makes the backup, in hex, and the id of an increment. An increment does not pause compaction. */
+type Requester = { readonly from: string; readonly increment?: string | undefined }
+
+/** An increment reads only records that are not compacted. Other backups read only the compacted `files` that they know. */
+export interface ReadCondition {
+  readonly files: readonly unknown[]
+  readonly increment: string | undefined
+}
 
 /** Another node keeps compaction paused for this time after its last request, because it may have died. */
 export const pauseMs = 30_000
@@ -65,8 +75,8 @@ const readTimeoutMs = 10_000
 /**
  * The replicas that backups read, on this node and on others.
  *
- * Shape of a request: JSON with `name`, the range and `files`, or without them to prolong the pause. Shape of a response:
- * `varint start | varint next | sized batch*`.
+ * Shape of a request: JSON with `name`, the range and the condition, or at most `increment` to prolong the pause or the holds.
+ * Shape of a response: `varint start | varint next | sized batch*`.
  */
 export class BackupSource {
   /** Pauses compaction on the node that `partitions` would ask. */
@@ -81,16 +91,16 @@ export class BackupSource {
     const { groups, rpc } = options
     this.#options = options
     this.pause = groups.define('pause', async (_, { from }) => {
-      const pause = this.#pauseFor(from)
+      const pause = this.#pauseFor({ from })
       await options.compaction()
       return pause
     })
     this.partitions = groups.defineForPartitions('partitionRows', async (replica, question, timeoutMs) => {
       await replica.catchUp(timeoutMs)
       const group = this.#withFiles(replica)
-      for (const name of question.partitions) if (options.needsPin(name)) group.log.pin(name)
+      for (const name of question.partitions) this.#keep(group, name, question.increment)
       const partitions = question.partitions.map((name) => savedPartition(group, name))
-      return { pause: this.#pauseFor(question.from), partitions }
+      return { pause: this.#pauseFor(question), partitions }
     })
     this.position = groups.define('position', async (replica, _, timeoutMs) => {
       await replica.catchUp(timeoutMs)
@@ -106,22 +116,23 @@ export class BackupSource {
   }
 
   /** Errors: those of `NodeRpc.call`. */
-  async prolong(node: NodeId): Promise<void> {
-    await this.#call(node, {})
+  async prolong(node: NodeId, increment: string | undefined): Promise<void> {
+    if (node !== this.#options.self) await this.#call(node, { increment })
+    else if (increment !== undefined) this.#options.holds.prolong(increment)
   }
 
   /**
-   * `files` are the compacted files that the partition may have. Errors: those of `PartitionGroup.read` and `NodeRpc.call`;
-   * `leader-changed` if the node has other files, or does not have all records up to `end`.
+   * Errors: those of `PartitionGroup.read` and `NodeRpc.call`; `leader-changed` if the node fails the condition, or does not
+   * have all records up to `end`.
    */
   async read(
     node: NodeId,
     name: PartitionName,
     range: BackupRange,
-    files: readonly number[],
+    condition: ReadCondition,
   ): Promise<BackupPart> {
-    if (node === this.#options.self) return await this.#readHere(name, range, files)
-    const reader = new ByteReader(await this.#call(node, { name, ...range, files }))
+    if (node === this.#options.self) return await this.#readHere(name, range, condition)
+    const reader = new ByteReader(await this.#call(node, { name, ...range, ...condition }))
     const [start, next] = [reader.varint(), reader.varint()]
     const batches: Uint8Array[] = []
     while (reader.remaining > 0) batches.push(reader.sized())
@@ -134,22 +145,34 @@ export class BackupSource {
   }
 
   async #serve(request: Uint8Array): Promise<Uint8Array> {
-    const { name, offset, end, bytesMax, files } = objectOf(request.subarray(rpcHeaderBytes))
-    this.#pauseFor('')
+    const { name, offset, end, bytesMax, files, increment: id } = objectOf(request.subarray(rpcHeaderBytes))
+    const increment = typeof id === 'string' ? id : undefined
+    this.#pauseFor({ from: '', increment })
     const writer = new ByteWriter(16)
-    if (typeof name !== 'string') return writer.view()
+    if (typeof name !== 'string') {
+      await this.prolong(this.#options.self, increment)
+      return writer.view()
+    }
     const range = { offset: Number(offset), end: Number(end), bytesMax: Number(bytesMax) }
-    const { start, next, batches } = await this.#readHere(name, range, arrayOf(files))
+    const { start, next, batches } = await this.#readHere(name, range, { files: arrayOf(files), increment })
     writer.varint(start)
     writer.varint(next)
     for (const batch of batches) writer.sized(batch)
     return writer.view()
   }
 
+  /** Each increment replaces the pin of the last one, unless another backup shares it. */
+  #keep(group: PartitionGroup, name: PartitionName, increment: string | undefined): void {
+    const { holds, isOpen, needsPin } = this.#options
+    const isNew = increment !== undefined && holds.hold(name, increment, group.partition(name).endOffset)
+    if (isNew && !isOpen() && !this.isPaused) group.log.unpin(name)
+    if (needsPin(name)) group.log.pin(name)
+  }
+
   /** The node that makes a backup pauses until that is closed. */
-  #pauseFor(from: string): Pause {
+  #pauseFor({ from, increment }: Requester): Pause {
     const node = formatId(this.#options.self)
-    if (from === node) return { node, sinceMs: 0 }
+    if (from === node || increment !== undefined) return { node, sinceMs: 0 }
     const nowMs = this.#options.time.monotonicMs()
     this.#pause = { sinceMs: this.isPaused ? this.#pause.sinceMs : nowMs, untilMs: nowMs + pauseMs }
     return { node, sinceMs: this.#pause.sinceMs }
@@ -164,7 +187,7 @@ export class BackupSource {
   async #readHere(
     name: PartitionName,
     { offset, end, bytesMax }: BackupRange,
-    files: readonly unknown[],
+    condition: ReadCondition,
   ): Promise<BackupPart> {
     for (const group of this.#options.replicas()) {
       const state = group.log.partition(name)
@@ -177,8 +200,7 @@ export class BackupSource {
       const batches = pinned ?? (await group.read(name, first, bytesMax))
       // The state is that of a new snapshot or of a split, and the files are still the old ones.
       if (batches.length === 0 || group.log.partition(name) === undefined) throw incomplete(name)
-      const known = new Set(files)
-      if (compactedFiles(group, name).some((file) => !known.has(file)))
+      if (!isMet(condition, group, name, first))
         throw new QuorateError('leader-changed', `${name} has got other files since the backup began`)
       const next = batches.map((batch) => lastOffsetOf(batch) + 1)
       const count = next.findIndex((after) => after > end)
@@ -191,6 +213,17 @@ export class BackupSource {
 
 function incomplete(name: PartitionName): QuorateError {
   return new QuorateError('leader-changed', `this member does not have all records of ${name} at the moment`)
+}
+
+function isMet(
+  { files, increment }: ReadCondition,
+  group: PartitionGroup,
+  name: PartitionName,
+  offset: number,
+): boolean {
+  if (increment !== undefined) return group.files.compactedEnd(name) <= offset
+  const known = new Set(files)
+  return compactedFiles(group, name).every((file) => known.has(file))
 }
 
 function compactedFiles({ files, log }: PartitionGroup, name: PartitionName): readonly number[] {

@@ -39,6 +39,7 @@ import {
 import { type Coordination, openCoordination } from './coordination.ts'
 import { Coordinators } from './coordinators.ts'
 import { GroupPlanner } from './group-planner.ts'
+import { IncrementHolds } from './increment-holds.ts'
 import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
@@ -155,9 +156,11 @@ export class TopicBroker implements Broker {
     })
     this.#changes = new TopicChanges({ ...planning, planner: this.#planner })
     this.reassignments = new Reassignments(planning)
+    const holds = new IncrementHolds(options.time)
     this.#cleanup = new CleanupSchedule({
       compression: noCompression,
       ...options,
+      holds,
       groups: () => this.#partitionGroups.all,
       topicById: (id) => this.topicById(id),
       knowsAllTopics: () => this.#table.isWhole,
@@ -195,6 +198,7 @@ export class TopicBroker implements Broker {
     })
     this.backups = new TopicBackups({
       ...across,
+      holds,
       moments: coordination.moments,
       compaction: () => this.#cleanup.compacting,
       drainOutbox: (timeoutMs) => this.outbox.drained(timeoutMs),

@@ -1,3 +1,4 @@
+import type { PartitionName } from '../state/index.ts'
 import { Compactor, type CompactorOptions } from './compactor.ts'
 import { type HousekeepingOptions, runHousekeeping } from './housekeeping.ts'
 
@@ -47,9 +48,12 @@ export class CleanupSchedule {
     this.#ticks++
     const isRound = this.#ticks % ticksPerRound === 0
     if ((isRound || this.#isHousekeepingDue) && this.#housekeeping === undefined) this.#keepHouse()
-    if (isRound) this.#compact()
-    if (!this.#options.areBackupsOpen()) this.#unpin()
-    else if (isRound) void this.#limitPins()
+    const { holds, areBackupsOpen } = this.#options
+    if (!areBackupsOpen()) this.#unpin((name) => !holds.has(name))
+    if (!isRound) return
+    holds.expire()
+    this.#compact()
+    void this.#limitPins()
   }
 
   /** Tells the runs to end, and resolves when they have. */
@@ -70,11 +74,12 @@ export class CleanupSchedule {
   async #limitPins(): Promise<void> {
     const { disk, dataDirectory, groups } = this.#options
     const bytes = [...groups()].reduce((sum, { log }) => sum + log.pins.bytes, 0)
-    if (bytes > 0 && bytes > (await disk.freeBytes(dataDirectory).catch(() => 0))) this.#unpin()
+    if (bytes > 0 && bytes > (await disk.freeBytes(dataDirectory).catch(() => 0))) this.#unpin(() => true)
   }
 
-  #unpin(): void {
-    for (const { log } of this.#options.groups()) log.unpinAll()
+  #unpin(isOver: (name: PartitionName) => boolean): void {
+    for (const { log } of this.#options.groups())
+      for (const name of log.pins.names()) if (isOver(name)) log.unpin(name)
   }
 
   #compact(): void {

@@ -9,6 +9,7 @@ import {
 } from '../segments/index.ts'
 import type { EventLog, PartitionName } from '../state/index.ts'
 import type { Topic } from './contract.ts'
+import type { IncrementHolds } from './increment-holds.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { compactionSettingsOf, hasPolicy } from './topic-cleanup.ts'
 
@@ -19,6 +20,7 @@ export interface CompactorOptions {
   readonly logger: Logger
   readonly compression: RecordCompression
   readonly dataDirectory: string
+  readonly holds: IncrementHolds
   groups(): Iterable<PartitionGroup>
   topicById(id: string): Topic | undefined
   /** Resolves with whether `topicById` is up to date. A topic may have ceased to be compacted. */
@@ -99,9 +101,10 @@ export class Compactor {
   }
 
   #plan({ group, partition, topic }: Omit<Candidate, 'dirtyRatio'>): CompactionPlan {
+    const end = Math.max(this.#options.holds.compactableEnd(partition), group.files.compactedEnd(partition))
     return planCompaction(
       group.partition(partition),
-      (segment) => group.files.closedSegment(partition, segment),
+      (segment) => (segment.endOffset > end ? undefined : group.files.closedSegment(partition, segment)),
       compactionSettingsOf(topic.configuration),
       this.#options.time.wallMs(),
     )

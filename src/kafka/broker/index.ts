@@ -72,6 +72,7 @@ export {
 export type { Outbox } from './outbox.ts'
 export type { PartitionGroup } from './partition-group.ts'
 export type { RecordRules, RefusedRecords } from './record-check.ts'
+export type { OpenTopics } from './topic-backups.ts'
 export { hasPolicy } from './topic-cleanup.ts'
 export type { TopicRecord } from './topic-records.ts'
 export type { TrafficCounts } from './traffic.ts'

@@ -7,7 +7,7 @@ import {
   QuorateError,
   utf8Decode,
 } from '../../base/util/index.ts'
-import type { Catalog, CatalogChange } from '../../cluster/catalog/index.ts'
+import type { Catalog, CatalogChange, CatalogEntry } from '../../cluster/catalog/index.ts'
 import type { GroupDirectory } from '../../cluster/placement/index.ts'
 import { decodeMemberList, type QuorateNode } from '../../replication/groups/index.ts'
 import type { BackupRow, HeadRow } from '../backup/index.ts'
@@ -26,7 +26,7 @@ import { partitionName, type Topic, topicIdOf } from './contract.ts'
 import { hasPolicy, isNeverCleaned } from './topic-cleanup.ts'
 import { type TopicTable, topicChange } from './topic-table.ts'
 
-interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsPin'> {
+interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsPin' | 'isOpen'> {
   readonly node: Pick<QuorateNode<unknown>, 'raft' | 'group'>
   readonly catalog: Catalog
   readonly directory: Pick<GroupDirectory, 'locate'>
@@ -45,6 +45,26 @@ interface Source {
   readonly files: readonly number[]
 }
 
+/** One open backup or increment. */
+interface Reading {
+  readonly increment: string | undefined
+  /** These have paused compaction for it, or hold partitions. */
+  readonly nodes: Set<NodeId>
+  readonly sources: Map<PartitionName, Source>
+}
+
+type Describe = (reading: Reading, leftMs: () => number) => Promise<readonly BackupRow[]>
+
+/** The caller must call `close`. */
+export interface OpenTopics {
+  readonly rows: readonly BackupRow[]
+  /** The entries of the schema registry, which `rows` lacks. */
+  readonly registry: readonly CatalogEntry[]
+  /** See `TopicBackups.read`. */
+  read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined>
+  close(): void
+}
+
 type SavedEntry = Pick<CatalogChange, 'name' | 'value'>
 
 /** Entries of the catalog that a new cluster needs as they are, besides those of the topics. */
@@ -53,6 +73,7 @@ const registryPrefix = 'schemas/'
 const groupPrefix = 'event-group/'
 const confirmTimeoutMs = 5_000
 const retryMs = 200
+const overtakenCountMax = 100
 /** A read waits this long for the next leader of its partition. */
 const failoverMs = 10_000
 /** After these errors, another replica or another moment may do. */
@@ -69,6 +90,8 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  *    in the backup. If one is lost, the leader takes over, unless it has other compacted files. Then the backup fails.
  * 4. In topics without retention, the replicas pin the records that clients delete meanwhile. If one is lost, the backup fails.
  * 5. The schema registry is read last, so it has the schemas of all saved records.
+ *
+ * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it.
  */
 export class TopicBackups {
   readonly #options: TopicBackupsOptions
@@ -76,7 +99,7 @@ export class TopicBackups {
   readonly #source: BackupSource
   #openCount = 0
   /** Of the last backup that was opened. */
-  #sources = new Map<PartitionName, Source>()
+  #last: Reading = newReading(undefined)
 
   constructor(options: TopicBackupsOptions) {
     this.#options = options
@@ -84,6 +107,7 @@ export class TopicBackups {
     this.#source = new BackupSource({
       ...options,
       self: this.#self,
+      isOpen: () => this.#openCount > 0,
       needsPin: (name) => this.#pinnedTopic(name) !== undefined,
     })
   }
@@ -95,33 +119,47 @@ export class TopicBackups {
 
   /** The caller must call `close`. Errors: `format-unsupported`, `leader-changed`, those of `Catalog.confirm` and of `Ask`. */
   async open(timeoutMs: number): Promise<{ readonly rows: Iterable<BackupRow>; close(): void }> {
-    const { time, compaction } = this.#options
-    const paused = new Set<NodeId>()
+    const reading = newReading(undefined)
+    const { rows, registry, close } = await this.#open(reading, timeoutMs, (...args) => this.#rows(...args))
+    this.#last = reading
+    return { rows: withEntries(rows, registry), close }
+  }
+
+  /** Only the partitions and the catalog, as an increment with this id finds them before it reads the keys. */
+  beginIncrement(increment: string, timeoutMs: number): Promise<OpenTopics> {
+    return this.#open(newReading(increment), timeoutMs, async (reading, leftMs) => {
+      await this.#awaitGroups(leftMs)
+      return (await this.#topicRows(reading, [], leftMs)).rows
+    })
+  }
+
+  /** Without the id, it pauses compaction like `open`, so that all records can be read. */
+  openIncrement(increment: string | undefined, timeoutMs: number): Promise<OpenTopics> {
+    return this.#open(newReading(increment), timeoutMs, (...args) => this.#rows(...args))
+  }
+
+  async #open(reading: Reading, timeoutMs: number, describe: Describe): Promise<OpenTopics> {
+    const { time, catalog, compaction } = this.#options
+    const { increment, nodes } = reading
+    const isPausing = increment === undefined
     let timer: Timer | undefined
     const prolong = (): void => {
       timer = time.startTimer(pauseMs / 3, prolong)
       // Without the pause, a read notices other files.
-      for (const node of paused) if (node !== this.#self) this.#source.prolong(node).catch(() => undefined)
+      for (const node of nodes) this.#source.prolong(node, increment).catch(() => undefined)
     }
     const close = (): void => {
-      if (timer !== undefined) this.#openCount--
+      if (timer !== undefined && isPausing) this.#openCount--
       timer?.cancel()
       timer = undefined
     }
-    this.#openCount++
+    if (isPausing) this.#openCount++
     prolong()
     try {
-      await compaction()
-      const untilMs = time.monotonicMs() + timeoutMs
-      const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
-      for (;;) {
-        try {
-          return { rows: await this.#rows(paused, leftMs), close }
-        } catch (error) {
-          if (!isQuorateError(error, 'leader-changed', 'not-leader') || leftMs() <= retryMs) throw error
-          await sleep(time, retryMs)
-        }
-      }
+      if (isPausing) await compaction()
+      const rows = await retried(time, timeoutMs, (leftMs) => describe(reading, leftMs))
+      const read: OpenTopics['read'] = (name, range) => this.#read(reading, name, range)
+      return { rows, registry: catalog.entries(registryPrefix), read, close }
     } catch (error) {
       close()
       throw error
@@ -132,8 +170,12 @@ export class TopicBackups {
    * Whole batches from the one with `offset` on, without those that begin at `end` or later. Undefined if the topic was deleted.
    * If `start` is after `offset`, the batches begin there. Errors: those of `BackupSource.read`; `conflict` if a pin was lost.
    */
-  async read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
-    const part = await this.#readAnyReplica(name, range)
+  read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
+    return this.#read(this.#last, name, range)
+  }
+
+  async #read(reading: Reading, name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
+    const part = await this.#readRetained(reading, name, range)
     const topic = this.#pinnedTopic(name)
     if (part === undefined || topic === undefined) return part
     if (part.start <= range.offset) return { ...part, start: 0 }
@@ -141,19 +183,39 @@ export class TopicBackups {
     throw new QuorateError('conflict', `${text}: save again`)
   }
 
+  /** Retention can remove records while they are read. The next attempt begins after them. */
+  async #readRetained(
+    reading: Reading,
+    name: PartitionName,
+    range: BackupRange,
+  ): Promise<BackupPart | undefined> {
+    for (let count = 0; ; ) {
+      try {
+        return await this.#readAnyReplica(reading, name, range)
+      } catch (error) {
+        if (!isQuorateError(error, 'offset-out-of-range') || ++count === overtakenCountMax) throw error
+        await this.#options.time.yieldTurn()
+      }
+    }
+  }
+
   #pinnedTopic(name: PartitionName): Topic | undefined {
     const topic = this.#options.table.topicById(topicIdOf(name))
     return topic !== undefined && isNeverCleaned(topic.configuration) ? topic : undefined
   }
 
-  async #readAnyReplica(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
+  async #readAnyReplica(
+    { sources, increment }: Reading,
+    name: PartitionName,
+    range: BackupRange,
+  ): Promise<BackupPart | undefined> {
     const { catalog, directory, groups, time } = this.#options
-    const { node: described = this.#self, files = [] } = this.#sources.get(name) ?? {}
+    const { node: described = this.#self, files = [] } = sources.get(name) ?? {}
     let untilMs: number | undefined
     for (let node = described; ; ) {
       try {
-        const part = await this.#source.read(node, name, range, files)
-        if (node !== described) this.#sources.set(name, { node, files })
+        const part = await this.#source.read(node, name, range, { files, increment })
+        if (node !== described) sources.set(name, { node, files })
         return part
       } catch (error) {
         if (!isQuorateError(error, ...changeCodes)) throw error
@@ -169,22 +231,29 @@ export class TopicBackups {
     }
   }
 
-  /** Adds the nodes on which it pauses compaction to `paused`. */
-  async #rows(paused: Set<NodeId>, leftMs: () => number): Promise<Iterable<BackupRow>> {
-    const { catalog, moments, drainOutbox, awaitLeader, producerId } = this.#options
-    const from = formatId(this.#self)
+  /** Returns the numbers of all groups, when these have leaders. */
+  async #awaitGroups(leftMs: () => number): Promise<readonly number[]> {
+    const { catalog, awaitLeader } = this.#options
     await catalog.confirm(leftMs())
     const numbers = this.#groupNumbers()
     await Promise.all(numbers.map((number) => awaitLeader(number, leftMs())))
-    const pauses = await Promise.all(numbers.map((number) => this.#source.pause(number, { from }, leftMs())))
-    for (const { node } of pauses) paused.add(BigInt(`0x${node}`))
+    return numbers
+  }
+
+  async #rows(reading: Reading, leftMs: () => number): Promise<readonly BackupRow[]> {
+    const { catalog, moments, drainOutbox, producerId } = this.#options
+    const from = formatId(this.#self)
+    const numbers = await this.#awaitGroups(leftMs)
+    const paused = reading.increment === undefined ? numbers : []
+    const pauses = await Promise.all(paused.map((number) => this.#source.pause(number, { from }, leftMs())))
+    for (const { node } of pauses) reading.nodes.add(BigInt(`0x${node}`))
     await drainOutbox(leftMs())
     const hasGroups = numbers.length > 0
     const moment = hasGroups ? await moments.take(leftMs) : { undecided: { after: 0, open: [] }, rows: [] }
     const head = this.#headRow(moment.undecided, hasGroups ? await producerId(leftMs()) : 0)
     // The transactions of the moment may have used topics that were created just before.
     await catalog.confirm(leftMs())
-    const { used, rows } = await this.#topicRows(pauses, leftMs)
+    const { used, rows } = await this.#topicRows(reading, pauses, leftMs)
     // After the partitions, so that each group is beyond all epochs and transactions in them.
     const positions = [...new Set([...this.#groupNumbers(), ...used])].map(
       async (number): Promise<BackupRow> => ({
@@ -193,12 +262,12 @@ export class TopicBackups {
         ...(await this.#source.position(number, null, leftMs())),
       }),
     )
-    const first = [head, ...(await Promise.all(positions)), ...rows, ...moment.rows]
-    return withEntries(first, catalog.entries(registryPrefix))
+    return [head, ...(await Promise.all(positions)), ...rows, ...moment.rows]
   }
 
   /** The rows of the partitions and of the catalog, and the groups that they name. */
   async #topicRows(
+    { increment, nodes, sources }: Reading,
     pauses: readonly Pause[],
     leftMs: () => number,
   ): Promise<{ readonly used: ReadonlySet<number>; readonly rows: readonly BackupRow[] }> {
@@ -212,7 +281,7 @@ export class TopicBackups {
       )
     const settings = savedPrefixes.flatMap((prefix) => catalog.entries(prefix))
     const described = new Map<PartitionName, SavedPartition & { readonly pause: Pause }>()
-    const question = { from: formatId(this.#self) }
+    const question = { from: formatId(this.#self), increment }
     for (const { pause, partitions } of await this.#source.partitions(
       topics.flatMap(namesOf),
       question,
@@ -223,13 +292,15 @@ export class TopicBackups {
     await catalog.confirm(leftMs())
     const rows: BackupRow[] = []
     const entries: SavedEntry[] = []
-    const sources = new Map<PartitionName, Source>()
     const used = new Set<number>()
     const wasPaused = new Set(pauses.map(({ node, sinceMs }) => `${node} ${sinceMs}`))
     for (const topic of topics.filter(({ id }) => table.topicById(id) !== undefined)) {
       const partitions = namesOf(topic).map((name) => {
         const { row, shares = [], files = [], pause } = described.get(name) ?? {}
-        const isSafe = row?.compactedEnd === 0 || wasPaused.has(`${pause?.node} ${pause?.sinceMs}`)
+        const isSafe =
+          increment !== undefined ||
+          row?.compactedEnd === 0 ||
+          wasPaused.has(`${pause?.node} ${pause?.sinceMs}`)
         if (row === undefined || pause === undefined || !isSafe)
           throw new QuorateError(
             'leader-changed',
@@ -239,14 +310,15 @@ export class TopicBackups {
           { ...row, isCompacted: row.isCompacted || hasPolicy(topic.configuration, 'compact') },
           ...shares,
         )
-        sources.set(name, { node: BigInt(`0x${pause.node}`), files })
+        const node = BigInt(`0x${pause.node}`)
+        sources.set(name, { node, files })
+        nodes.add(node)
         used.add(row.eventGroup)
         return row.eventGroup
       })
       // A split may be ahead of the catalog. The brokers that a client has chosen are not those of the new cluster.
       entries.push(topicChange({ ...topic, partitions, assignments: undefined, reassigned: undefined }, 0))
     }
-    this.#sources = sources
     return { used, rows: [...withEntries(rows, [...entries, ...settings])] }
   }
 
@@ -266,6 +338,28 @@ export class TopicBackups {
     )
     const format = undecided.afterInSlots === undefined ? 1 : 2
     return { kind: 'head', format, cluster: formatId(group.clusterId), directories, producerId, undecided }
+  }
+}
+
+function newReading(increment: string | undefined): Reading {
+  return { increment, nodes: new Set(), sources: new Map() }
+}
+
+/** Repeats `attempt` while leaders change. */
+async function retried<Result>(
+  time: Time,
+  timeoutMs: number,
+  attempt: (leftMs: () => number) => Promise<Result>,
+): Promise<Result> {
+  const untilMs = time.monotonicMs() + timeoutMs
+  const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
+  for (;;) {
+    try {
+      return await attempt(leftMs)
+    } catch (error) {
+      if (!isQuorateError(error, 'leader-changed', 'not-leader') || leftMs() <= retryMs) throw error
+      await sleep(time, retryMs)
+    }
   }
 }
 

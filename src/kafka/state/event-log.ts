@@ -361,7 +361,7 @@ export class EventLog {
     this.#state.recent.durable(this.#taken.batches)
   }
 
-  get pins(): Pick<PinnedRecords, 'get' | 'bytes'> {
+  get pins(): Pick<PinnedRecords, 'get' | 'names' | 'bytes'> {
     return this.#state.pins
   }
 
@@ -371,8 +371,8 @@ export class EventLog {
   }
 
   /** The files are removed after the next entry. */
-  unpinAll(): void {
-    this.#state.pins.unpin(this.#state.changes)
+  unpin(name: PartitionName): void {
+    this.#state.pins.unpin(this.#state.changes, [name])
   }
 
   limitRecent(bytesMax: number): void {

@@ -26,6 +26,10 @@ export class PinnedRecords {
     return this.#pins.get(name)
   }
 
+  names(): Iterable<PartitionName> {
+    return this.#pins.keys()
+  }
+
   get bytes(): number {
     let bytes = 0
     for (const { segments } of this.#pins.values()) for (const segment of segments) bytes += segment.bytes
@@ -40,7 +44,7 @@ export class PinnedRecords {
     this.#pins.set(name, { startOffset, segments: [], aborted: [] })
   }
 
-  unpin(changes: PendingChanges, names: Iterable<PartitionName> = this.#pins.keys()): void {
+  unpin(changes: PendingChanges, names: Iterable<PartitionName>): void {
     for (const name of names) {
       const { segments = [] } = this.#pins.get(name) ?? {}
       if (segments.length > 0) changes.removeSegments(name, segments)

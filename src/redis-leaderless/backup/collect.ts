@@ -3,6 +3,7 @@ import { emptyBytes, formatId, isQuorateError, type NodeId, QuorateError } from 
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
 import { type Request, readPiece, readSlots, writeRequest } from './messages.ts'
+import type { ScanKind } from './scan.ts'
 import { deliveryMsMax } from './source.ts'
 
 export interface RedisSummary {
@@ -43,13 +44,20 @@ export async function* collectRedisData(
   const deliver = { kind: 'deliver', members: [...sources.keys()] } as const
   const delivered = await callAll(members, [...served.keys()], deliver, deliveryMsMax + slotsMsMax)
   let keyCount = 0
-  for (const [source, slots] of sources) keyCount += yield* readScan(members, source, { scan, slots })
+  for (const [source, slots] of sources) {
+    const remote = new RemoteScan(members, source, { kind: 'open', scan, slots })
+    try {
+      keyCount += yield* remote.read()
+    } finally {
+      await remote.close()
+    }
+  }
   const absentMembers = ids.filter((id) => delivered.get(id)?.[0] !== 1).map(formatId)
   yield { updates: emptyBytes, summary: JSON.stringify({ keyCount, absentMembers } satisfies RedisSummary) }
 }
 
 /** The responses that arrive in time, in the order of `ids`. */
-async function callAll(
+export async function callAll(
   members: Members,
   ids: readonly NodeId[],
   request: Request,
@@ -63,7 +71,7 @@ async function callAll(
 }
 
 /** `served` has the slots of each node that has responded. */
-async function findSources(
+export async function findSources(
   members: Members,
   ids: readonly NodeId[],
   time: Time,
@@ -105,27 +113,45 @@ function missingError(count: number, silent: readonly NodeId[]): QuorateError {
   return new QuorateError('cluster-unhealthy', `no member that answers has ${missing}: ${advice}`)
 }
 
-/** Returns the number of keys. */
-async function* readScan(
-  members: Members,
-  source: NodeId,
-  { scan, slots }: Pick<Extract<Request, { kind: 'open' }>, 'scan' | 'slots'>,
-): AsyncGenerator<BackupPart, number, void> {
-  const ask = (request: Request): Promise<Uint8Array> =>
-    members.ask(source, writeRequest(request), { timeoutMs: responseMsMax })
-  try {
-    await ask({ kind: 'open', scan, slots })
-    for (let index = 0; ; index++) {
-      const { updates, keyCount, isLast } = readPiece(await ask({ kind: 'read', scan, index }))
+/** A scan on its source. The caller must call `close`. */
+export class RemoteScan {
+  readonly source: NodeId
+  readonly #members: Members
+  readonly #opening: Extract<Request, { kind: ScanKind }>
+  #index = 0
+
+  constructor(members: Members, source: NodeId, opening: Extract<Request, { kind: ScanKind }>) {
+    this.source = source
+    this.#members = members
+    this.#opening = opening
+  }
+
+  /** The pieces of the next round. Returns the number of keys in the first. Error: `cluster-unhealthy`. */
+  async *read(): AsyncGenerator<BackupPart, number, void> {
+    const { scan } = this.#opening
+    if (this.#index === 0) await this.#ask(this.#opening)
+    for (;;) {
+      const { updates, keyCount, isLast } = readPiece(
+        await this.#ask({ kind: 'read', scan, index: this.#index++ }),
+      )
       if (updates.length > 0) yield { updates, summary: '' }
       if (isLast) return keyCount
     }
-  } catch (error) {
-    if (!isQuorateError(error)) throw error
-    const text = `the Redis data of member ${formatId(source)} cannot be read: ${error.message}`
-    throw new QuorateError('cluster-unhealthy', text, { cause: error })
-  } finally {
-    await callAll(members, [source], { kind: 'close', scan }, slotsMsMax)
+  }
+
+  async close(): Promise<void> {
+    await callAll(this.#members, [this.source], { kind: 'close', scan: this.#opening.scan }, slotsMsMax)
+  }
+
+  async #ask(request: Request): Promise<Uint8Array> {
+    try {
+      return await this.#members.ask(this.source, writeRequest(request), { timeoutMs: responseMsMax })
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      const cause = error.code === 'format-unsupported' ? 'it needs an upgrade' : error.message
+      const text = `the Redis data of member ${formatId(this.source)} cannot be read: ${cause}`
+      throw new QuorateError('cluster-unhealthy', text, { cause: error })
+    }
   }
 }
 

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
-import type { Piece } from './scan.ts'
+import type { Piece, ScanKind } from './scan.ts'
 
 /** All requests are idempotent. `scan` is a random id that the caller chooses. */
 export type Request =
@@ -9,20 +9,20 @@ export type Request =
   | { readonly kind: 'slots' }
   /** Makes the node replicate its writes so far to `members`. The response is `u8 areDelivered`. */
   | { readonly kind: 'deliver'; readonly members: readonly NodeId[] }
-  | { readonly kind: 'open'; readonly scan: number; readonly slots: readonly number[] }
+  | { readonly kind: ScanKind; readonly scan: number; readonly slots: readonly number[] }
   /** The response is the piece with this index. */
   | { readonly kind: 'read'; readonly scan: number; readonly index: number }
   | { readonly kind: 'close'; readonly scan: number }
 
 const version = 1
-const kinds = ['slots', 'deliver', 'open', 'read', 'close'] as const
+const kinds = ['slots', 'deliver', 'open', 'read', 'close', 'follow', 'tail'] as const
 const slotsBytes = slotCount / 8
 
 /**
  * Shape: `u8 version | u8 11 | u8 kind | body`.
  * - slots (1): nothing
  * - deliver (2): `u64 member*`
- * - open (3): `u53 scan | slots`
+ * - open (3), follow (6), tail (7): `u53 scan | slots`
  * - read (4): `u53 scan | varint index`
  * - close (5): `u53 scan`
  */
@@ -31,7 +31,7 @@ export function writeRequest(request: Request): Uint8Array {
   writer.raw(Uint8Array.of(version, rpcKinds.redisBackup, kinds.indexOf(request.kind) + 1))
   if ('scan' in request) writer.u53(request.scan)
   if (request.kind === 'deliver') for (const id of request.members) writer.u64(id)
-  if (request.kind === 'open') writer.raw(writeSlots(request.slots))
+  if ('slots' in request) writer.raw(writeSlots(request.slots))
   if (request.kind === 'read') writer.varint(request.index)
   return writer.view()
 }
@@ -50,6 +50,8 @@ export function readRequest(bytes: Uint8Array): Request {
       return { kind, members }
     }
     case 'open':
+    case 'follow':
+    case 'tail':
       return { kind, scan: reader.u53(), slots: readSlots(reader.raw(slotsBytes)) }
     case 'read':
       return { kind, scan: reader.u53(), index: reader.varint() }

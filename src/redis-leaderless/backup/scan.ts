@@ -1,5 +1,5 @@
 import { ByteWriter, emptyBytes, QuorateError } from '../../base/util/index.ts'
-import { slotOf, type Update, withoutLargeSiblings, writeUpdate } from '../../redis/crdt/index.ts'
+import { slotCount, slotOf, type Update, withoutLargeSiblings, writeUpdate } from '../../redis/crdt/index.ts'
 import type { LocalStore } from '../store/index.ts'
 
 export type ScannedStore = Pick<LocalStore, 'data' | 'followers' | 'isHeld'>
@@ -12,6 +12,9 @@ export interface Piece {
   readonly isLast: boolean
 }
 
+/** `open` reads the data once. `follow` goes on with rounds of changes, and `tail` has only these. */
+export type ScanKind = 'open' | 'follow' | 'tail'
+
 /** One call of `next` reads this much, which takes about a millisecond. */
 const stepBytes = 256 * 1024
 const stepCountMax = 1_000
@@ -22,22 +25,27 @@ const waitingPiecesMax = 32
 
 /**
  * Reads slots in small steps, and appends each change to a slot that it has passed. Otherwise an element that moves from a later
- * slot to an earlier one would be in neither.
+ * slot to an earlier one would be in neither. If it has rounds, the call after a last piece begins the next.
  */
 export class Scan {
   readonly #store: ScannedStore
+  readonly #hasRounds: boolean
   readonly #unread: Generator<Update | undefined, void, void>
   /** The slots that are read or being read. */
-  readonly #reached = new Set<number>()
+  readonly #reached: Set<number>
   readonly #open = new ByteWriter()
   #full: Uint8Array[] = []
+  /** Of the round that has ended. They are the first of `#full`. */
+  #unsentCount = 0
   #keyCount = 0
   #state: 'reading' | 'ended' | 'overrun' = 'reading'
 
   /** The caller must call `close`. */
-  constructor(store: ScannedStore, slots: readonly number[], wallMs: () => number) {
+  constructor(store: ScannedStore, slots: readonly number[], wallMs: () => number, kind: ScanKind = 'open') {
     this.#store = store
-    this.#unread = this.#updatesOf(slots, wallMs)
+    this.#hasRounds = kind !== 'open'
+    this.#reached = new Set(kind === 'tail' ? slots : [])
+    this.#unread = this.#updatesOf(kind === 'tail' ? [] : slots, wallMs)
     store.followers.add(this.#changed)
   }
 
@@ -52,7 +60,9 @@ export class Scan {
     if (this.#state === 'reading' && !this.#store.isHeld) this.#step()
     if (this.#full.length === 0) this.#endPiece()
     const updates = this.#full.shift() ?? emptyBytes
-    return { updates, keyCount: this.#keyCount, isLast: this.#state === 'ended' && this.#full.length === 0 }
+    const isLast = this.#state === 'ended' && --this.#unsentCount <= 0
+    if (isLast && this.#hasRounds) this.#state = 'reading'
+    return { updates, keyCount: this.#keyCount, isLast }
   }
 
   close(): void {
@@ -65,8 +75,9 @@ export class Scan {
       const { value: update, done: isDone } = this.#unread.next()
       if (update !== undefined) bytes += this.#add(update)
       if (isDone !== true) continue
-      this.close()
+      if (!this.#hasRounds) this.close()
       this.#endPiece()
+      this.#unsentCount = this.#full.length
       this.#state = 'ended'
       return
     }
@@ -84,7 +95,7 @@ export class Scan {
   }
 
   readonly #changed = (update: Update): void => {
-    if (!this.#reached.has(slotOf(update.key))) return
+    if (this.#reached.size < slotCount && !this.#reached.has(slotOf(update.key))) return
     this.#add(update)
     if (this.#full.length <= waitingPiecesMax) return
     this.close()

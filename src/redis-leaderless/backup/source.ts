@@ -3,7 +3,7 @@ import { emptyBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { AntiEntropy } from '../anti-entropy/index.ts'
 import type { LocalStore } from '../store/index.ts'
 import { readRequest, slotsWhere, writePiece, writeSlots } from './messages.ts'
-import { Scan, type ScannedStore } from './scan.ts'
+import { Scan, type ScanKind, type ScannedStore } from './scan.ts'
 
 export interface BackupSourceOptions {
   readonly self: NodeId
@@ -48,7 +48,9 @@ export class BackupSource {
           Number(await this.#options.antiEntropy.deliverTo(request.members, deliveryMsMax)),
         )
       case 'open':
-        this.#open(request.scan, request.slots)
+      case 'follow':
+      case 'tail':
+        this.#open(request.scan, request.slots, request.kind)
         return emptyBytes
       case 'read':
         await this.#options.time.yieldBulkTurn()
@@ -69,14 +71,14 @@ export class BackupSource {
     return isLoading() ? () => false : (slot) => replicas.serves(self, slot)
   }
 
-  #open(id: number, slots: readonly number[]): void {
+  #open(id: number, slots: readonly number[], kind: ScanKind): void {
     const { store, time } = this.#options
     if (this.#scans.has(id)) return
     if (this.#scans.size >= scanCountMax)
       throw new QuorateError('overloaded', `${scanCountMax} backups are running already`)
     if (!slots.every(this.#served())) throw movedError()
     this.#scans.set(id, {
-      scan: new Scan(store, slots, () => time.wallMs()),
+      scan: new Scan(store, slots, () => time.wallMs(), kind),
       placementVersion: store.placement.version,
       last: { index: -1, response: emptyBytes },
       idle: this.#closeLater(id),

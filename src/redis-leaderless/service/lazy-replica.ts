@@ -15,7 +15,7 @@ import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { RedisServer } from '../../redis/server/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { type BackupPart, collectRedisData } from '../backup/index.ts'
+import { type BackupPart, collectRedisData, UpdateFollower } from '../backup/index.ts'
 import {
   fixedPlacement,
   placementInCatalog,
@@ -118,13 +118,24 @@ export class LazyReplica {
 
   /** The data of the whole cluster: see `collectRedisData`. */
   collect(): AsyncIterable<BackupPart> {
-    const { entropy, time, nodes } = this.#options
-    const members = {
+    return collectRedisData(this.#backedUpMembers(), this.#options.time, this.#newScanId())
+  }
+
+  follow(): UpdateFollower {
+    return new UpdateFollower(this.#backedUpMembers(), this.#options.time, () => this.#newScanId())
+  }
+
+  #backedUpMembers(): Members {
+    const { nodes } = this.#options
+    return {
       ...this.#members,
       self: nodes.memberOf(this.#members.self),
       list: () => nodes.listMembers(),
     }
-    return collectRedisData(members, time, Number(BigInt.asUintN(53, randomU64(entropy))))
+  }
+
+  #newScanId(): number {
+    return Number(BigInt.asUintN(53, randomU64(this.#options.entropy)))
   }
 
   stop(): void {

@@ -120,6 +120,20 @@ export function headOf(part: Uint8Array): PartHead {
   return readHead(new ByteReader(part))
 }
 
+/**
+ * Whether a part counts in an entry of `term`, after the part `sequence`. It may have been proposed twice. And nodes of earlier
+ * releases forward theirs to the leader of a later term.
+ */
+export function isNextPart(head: PartHead, term: number, sequence: number): boolean {
+  return head.term === term && head.sequence === sequence + 1
+}
+
+/** The chunks of effects in these commit units. */
+export function* effectsOf(units: Iterable<readonly Uint8Array[]>): Iterable<Uint8Array> {
+  for (const parts of units)
+    for (const record of recordsOf(parts)) if ('effects' in record) yield record.effects
+}
+
 /** The records in the parts of one commit unit. Errors: `frame-malformed`. */
 export function* recordsOf(parts: readonly Uint8Array[]): Iterable<LogRecord> {
   let begun: Uint8Array[] = []

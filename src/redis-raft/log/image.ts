@@ -1,5 +1,5 @@
 import { copyBytes, QuorateError } from '../../base/util/index.ts'
-import { recordsOf } from './entry.ts'
+import { effectsOf } from './entry.ts'
 import { effectsIn, type RedisMachine } from './machine.ts'
 
 /** The commit units that arrive while the snapshot is read. */
@@ -39,6 +39,5 @@ export function* imageOf(machine: RedisMachine): Generator<Uint8Array | undefine
   }
   if (waitingBytes > waitingBytesMax)
     throw new QuorateError('overloaded', 'Redis clients write faster than the copy of their data is received')
-  for (const parts of units)
-    for (const record of recordsOf(parts)) if ('effects' in record) yield record.effects
+  yield* effectsOf(units)
 }

@@ -18,10 +18,12 @@
  * 5. The digest covers the checksum of each replica's own data.
  * 6. For a speculation, the split of a shard is like a new term: no part that was computed before it counts after it.
  *
- * Files in reading order: `entry`, `machine`, `image`, `describe`, `leader-clock`. Format: docs/internals/formats/redis-log.md.
+ * Files in reading order: `entry`, `machine`, `image`, `unit-reader`, `describe`, `leader-clock`.
+ * Format: docs/internals/formats/redis-log.md.
  */
 export { describePart } from './describe.ts'
 export { type CallResult, encodeSplit, type LogRecord, type Notice, partsOf } from './entry.ts'
 export { imageOf } from './image.ts'
 export { LeaderClock, lagBehind } from './leader-clock.ts'
 export { type LogListener, RedisMachine, restoredSnapshot, type Speculation } from './machine.ts'
+export { type LogPosition, UnitReader } from './unit-reader.ts'

@@ -19,7 +19,16 @@ import type {
   Split,
   StateMachine,
 } from '../../replication/groups/index.ts'
-import { type CallResult, headOf, type Notice, type PartHead, recordsOf, splitIn } from './entry.ts'
+import {
+  type CallResult,
+  headOf,
+  isNextPart,
+  type Notice,
+  type PartHead,
+  recordsOf,
+  splitIn,
+} from './entry.ts'
+import type { LogPosition } from './unit-reader.ts'
 
 /** The uncommitted effects in the dataset of a node that leads, or has led. */
 export interface Speculation {
@@ -129,6 +138,12 @@ export class RedisMachine implements StateMachine<void> {
     return !this.#isApplying && !this.#isRestoring && this.speculation === undefined
   }
 
+  /** Undefined within a commit unit, and while a snapshot is installed. */
+  get position(): LogPosition | undefined {
+    if (this.#parts.length > 0 || this.#isRestoring) return undefined
+    return { index: this.appliedIndex, term: this.appliedTerm, sequence: this.sequence }
+  }
+
   clusterVersionFor(): number {
     return 1
   }
@@ -142,8 +157,7 @@ export class RedisMachine implements StateMachine<void> {
     const child = splitIn(command)
     if (child !== undefined) return this.#applySplit(child, index)
     const head = headOf(command)
-    // A part may have been proposed twice. And nodes of earlier releases forward theirs to the leader of a later term.
-    if (head.term === term && head.sequence === this.sequence + 1) {
+    if (isNextPart(head, term, this.sequence)) {
       if (head.isFirst) this.#parts = []
       if (head.isLast) return this.#applyUnit([...this.#parts, command], head, index)
       this.#parts.push(copyBytes(command))

@@ -18,7 +18,7 @@
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
  * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `stand-ins`, `roll-calls` with `waking`, `stall-watch`,
- * `follower-reads`, `group-entry`, `read-image`, `freeze`, `endpoints`. For nodes without a replica:
+ * `follower-reads`, `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a replica:
  * `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'

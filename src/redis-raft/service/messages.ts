@@ -1,7 +1,7 @@
 /**
  * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u32 group | u64 node | u53 run | u53
- * term | u53 number | call? | tail?`. The number is the sequence of an attempt, the id of a client for `unwatch`, that of an
- * image, or the run that a `rollCall` asks. Only that one goes from the leader to a node.
+ * term | u53 number | call? | tail? | since?`. The number is the sequence of an attempt, the id of a client for `unwatch`,
+ * that of an image, or the run that a `rollCall` asks. Only that one goes from the leader to a node.
  *
  * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
@@ -10,6 +10,8 @@
  * - A message of the type `calls` has a `list of (varint sequence | call)` in place of the call. Its response is a list of sized
  *   responses, one for each.
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
+ * - since, for `changes`: `u8 0` for the start, `u8 1` for now, or `u8 2 | u53 index | u53 term | varint sequence`. They travel
+ *   like an image.
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
@@ -30,6 +32,7 @@ import {
 } from '../../redis/codec/index.ts'
 import { isError, Request, replyBytesMax } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'
+import type { Since } from './read-changes.ts'
 import type { TailRequest } from './recent-events.ts'
 
 const types = [
@@ -44,6 +47,7 @@ const types = [
   'moreImage',
   'rollCall',
   'calls',
+  'changes',
 ] as const
 
 export interface NumberedCall {
@@ -62,6 +66,7 @@ export interface Message {
   readonly call?: Call
   readonly calls?: readonly NumberedCall[]
   readonly tail?: Pick<TailRequest, 'after' | 'open'>
+  readonly since?: Since
 }
 
 /**
@@ -80,6 +85,7 @@ export interface Target {
   readonly term: number
 }
 
+const namedMoments = ['start', 'now'] as const
 const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is too large to be sent.' }
 /** The leader needs the name of a client only for its slow log. */
 const nameSizeMax = 1_024
@@ -97,6 +103,7 @@ export function writeMessage({
   call,
   calls,
   tail,
+  since,
 }: Message): Uint8Array {
   const bytes =
     call === undefined ? (calls ?? []).reduce((sum, one) => sum + bytesOf(one.call), 0) : bytesOf(call)
@@ -118,7 +125,20 @@ export function writeMessage({
     writer.varint((tail.after ?? -1) + 1)
     writeList(writer, [...tail.open], (sequence) => writer.varint(sequence))
   }
+  if (since !== undefined) writeSince(writer, since)
   return writer.view()
+}
+
+function writeSince(writer: ByteWriter, since: Since): void {
+  writer.u8(typeof since === 'string' ? namedMoments.indexOf(since) : namedMoments.length)
+  if (typeof since === 'string') return
+  writer.u53(since.index)
+  writer.u53(since.term)
+  writer.varint(since.sequence)
+}
+
+function readSince(reader: ByteReader): Since {
+  return namedMoments[reader.u8()] ?? { index: reader.u53(), term: reader.u53(), sequence: reader.varint() }
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
@@ -138,6 +158,7 @@ export function readMessage(bytes: Uint8Array): Message {
     const calls = readList(reader, () => ({ sequence: reader.varint(), call: readCall(reader) }))
     return { type, group, node, run, term, number, calls }
   }
+  if (type === 'changes') return { type, group, node, run, term, number, since: readSince(reader) }
   if (type !== 'tail' && type !== 'catchUp') return { type, group, node, run, term, number }
   const after = reader.varint() - 1
   const tail = {

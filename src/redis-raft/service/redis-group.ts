@@ -1,5 +1,5 @@
 import { type Logger, type NodeBudget, sleep, type Time, type Timer } from '../../base/io/index.ts'
-import { isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
+import { formatId, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import type { LocalReplica, PlacementServices, ReplicaShape } from '../../cluster/placement/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
@@ -8,8 +8,8 @@ import { databaseCount, type KeyCounts } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import type { Frozen, RedisServer } from '../../redis/server/index.ts'
 import type { ShardStart } from '../../redis/slots/index.ts'
-import { type Group, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
-import { type LogListener, lagBehind, RedisMachine } from '../log/index.ts'
+import { type Group, groupProblems, loggedEntry, type QuorateNode } from '../../replication/groups/index.ts'
+import { type LogListener, type LogPosition, lagBehind, RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 import type { Routes } from './client-store.ts'
 import { FollowerReads } from './follower-reads.ts'
@@ -21,6 +21,7 @@ import { Leadership } from './leadership.ts'
 import { LogEvents } from './log-events.ts'
 import { LogTail } from './log-tail.ts'
 import { type Message, readRoll, type Target, turnAway, writeMessage } from './messages.ts'
+import { readChanges, type Since } from './read-changes.ts'
 import { readImage } from './read-image.ts'
 import { writeTailResponse } from './recent-events.ts'
 import { Replica } from './replica.ts'
@@ -29,7 +30,7 @@ import { StallWatch } from './stall-watch.ts'
 
 export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' | 'directory'> {
   readonly number: number
-  readonly node: Pick<QuorateNode<unknown>, 'group' | 'startGroup' | 'unreachableMs'>
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'startGroup' | 'unreachableMs'>
   readonly nodes: Pick<NodeTable, 'list'>
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly server: RedisServer
@@ -195,9 +196,30 @@ export class RedisGroup implements Routes {
   /** The data at one committed moment: see `readImage`. Errors: its own, those of an RPC, and `no-leader`. */
   async *image(): Image {
     const running = this.#events.isLocal ? this.#running : undefined
-    if (running === undefined) return yield* this.#remoteImage()
+    if (running === undefined) return yield* this.#remoteImage({ type: 'image' })
     yield* readImage(running, this.time)
-    return Array.from({ length: databaseCount }, (_, number) => running.replica.dataset.counts(number).keys)
+    return keyCountsOf(running)
+  }
+
+  /** See `readChanges`. It also returns the number of keys in each database. Errors: those of `image`. */
+  async *changes(
+    since: Since,
+  ): AsyncGenerator<Uint8Array, { position: LogPosition; keyCounts: readonly number[] }, void> {
+    const [index = 0, term = 0, sequence = 0, ...keyCounts] = yield* this.#changes(since)
+    return { position: { index, term, sequence }, keyCounts }
+  }
+
+  /** Its numbers begin with the position. */
+  async *#changes(since: Since): Image {
+    const running = this.#events.isLocal ? this.#running : undefined
+    if (running === undefined) return yield* this.#remoteImage({ type: 'changes', since })
+    const readLog = async (first: number, end: number, bytesMax: number) => {
+      if (running !== this.#running) throw noReplicaError()
+      const { entries } = await this.#options.node.log.read(this.number, first, end, bytesMax)
+      return entries.map(loggedEntry)
+    }
+    const { index, term, sequence } = yield* readChanges({ ...running, readLog }, since, this.time)
+    return [index, term, sequence, ...keyCountsOf(running)]
   }
 
   /** See `freeze`. A node without a replica loads a copy. Errors: those of `freeze` and `freezeImage`. */
@@ -243,12 +265,13 @@ export class RedisGroup implements Routes {
 
   /** An RPC for this group. */
   handle(message: Message): Uint8Array | Promise<Uint8Array> {
-    const { type, run, term, number } = message
+    const { type, run, term, number, since } = message
     if (type === 'tail' || type === 'catchUp') return this.#respondToTail(message)
     if (type === 'rollCall') return this.forwarder.roll(number)
-    if (type === 'image' || type === 'moreImage') {
+    if (type === 'image' || type === 'changes' || type === 'moreImage') {
       if (!this.#events.isLocal) throw noReplicaError()
-      return this.#images.next(`${run} ${number}`, type === 'image' ? () => this.image() : undefined)
+      const open = (): Image => (since === undefined ? this.image() : this.#changes(since))
+      return this.#images.next(`${run} ${number}`, type === 'moreImage' ? undefined : open)
     }
     const calls = this.leadership()?.term === term ? this.#leading?.calls : undefined
     return calls?.handle(message) ?? turnAway(message)
@@ -367,7 +390,7 @@ export class RedisGroup implements Routes {
     )
   }
 
-  #remoteImage(): Image {
+  #remoteImage(first: Pick<Message, 'type' | 'since'>): Image {
     const { number: group, rpc } = this.#options
     const message = { group, node: this.self, run: this.#run, term: 0, number: ++this.#imageCount }
     let source = noNode
@@ -379,8 +402,13 @@ export class RedisGroup implements Routes {
         if (this.time.monotonicMs() >= endMs)
           throw new QuorateError('no-leader', 'the Redis data has no leader')
       }
-      const request = writeMessage({ ...message, type: isFirst ? 'image' : 'moreImage' })
-      return rpc.call(source, request, { timeoutMs: 2 * waitMsMax, isSentOnce: true })
+      const request = writeMessage(isFirst ? { ...message, ...first } : { ...message, type: 'moreImage' })
+      return rpc
+        .call(source, request, { timeoutMs: 2 * waitMsMax, isSentOnce: true })
+        .catch((error: unknown) => {
+          if (!isQuorateError(error, 'format-unsupported')) throw error
+          throw new QuorateError(error.code, `member ${formatId(source)} needs an upgrade: ${error.message}`)
+        })
     })
   }
 
@@ -507,6 +535,10 @@ export class RedisGroup implements Routes {
       this.#wake()
     })
   }
+}
+
+function keyCountsOf({ replica }: Running): readonly number[] {
+  return Array.from({ length: databaseCount }, (_, number) => replica.dataset.counts(number).keys)
 }
 
 function noReplicaError(): QuorateError {

@@ -56,15 +56,24 @@ export async function* shardImages(
   return saved
 }
 
-async function settledShard({ catalog, placements, time }: ShardImagesOptions, slot: number): Promise<Shard> {
+async function settledShard(options: ShardImagesOptions, slot: number): Promise<Shard> {
+  const shardIn = (shards: readonly ShardStart[]): Shard => new SlotTable(shards).at(slot)
+  return shardIn(await settledShards(options, (shards) => [shardIn(shards)]))
+}
+
+/** All shards, at a moment when none of the `wanted` ones is splitting. Errors: `cluster-unhealthy`, those of a read barrier. */
+export async function settledShards(
+  { catalog, placements, time }: Omit<ShardImagesOptions, 'groupOf'>,
+  wanted: (shards: readonly ShardStart[]) => readonly ShardStart[],
+): Promise<readonly ShardStart[]> {
   for (
     const endMs = time.monotonicMs() + splitWaitMsMax;
     time.monotonicMs() < endMs;
     await sleep(time, pollMs)
   ) {
     await catalog.confirm(confirmMsMax)
-    const shard = new SlotTable(storedShards(catalog)).at(slot)
-    if (placements.pendingSplitOf(shard.group) === undefined) return shard
+    const shards = storedShards(catalog)
+    if (wanted(shards).every(({ group }) => placements.pendingSplitOf(group) === undefined)) return shards
   }
   throw unsettled()
 }

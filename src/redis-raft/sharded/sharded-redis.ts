@@ -29,7 +29,7 @@ import {
 import { createShards, type FirstShardsOptions } from './first-shards.ts'
 import { MeasuredShards } from './measured-shards.ts'
 import { ShardChannels } from './shard-channels.ts'
-import { type SavedShard, shardImages } from './shard-images.ts'
+import { type SavedShard, settledShards, shardImages } from './shard-images.ts'
 import { ShardMap } from './shard-map.ts'
 import { ShardedStore, type ShardRoutes } from './sharded-store.ts'
 import { encodeShards, slotsEntryName, storedShards } from './slots-entry.ts'
@@ -152,6 +152,12 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
 
   async freeze(): Promise<never> {
     throw new QuorateError('unimplemented', 'SYNC is not allowed in cluster mode: use "quorate backup save"')
+  }
+
+  /** All shards, when none is splitting: see `settledShards`. */
+  async settled(): Promise<readonly { readonly first: number; readonly group: RedisGroup }[]> {
+    const shards = await settledShards(this.#options, (all) => all)
+    return shards.map(({ first, group }) => ({ first, group: this.#groupOf(group) }))
   }
 
   /** See `shardImages`. The database must exist. */

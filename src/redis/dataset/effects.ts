@@ -101,6 +101,20 @@ export function* encodeEffects(
   if (writer.size > 0) yield takeChunk()
 }
 
+/** The same effects in fewer chunks. No chunk begins with a reference to the key before, so they can be joined. */
+export function* joinChunks(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  const joined = new ByteWriter()
+  for (const chunk of chunks) {
+    if (chunk[0] !== formatVersion) throw unsupported('version')
+    if (joined.size > 0 && joined.size + chunk.length > fullChunkSize) {
+      yield joined.copy()
+      joined.reset()
+    }
+    joined.raw(joined.size === 0 ? chunk : chunk.subarray(1))
+  }
+  if (joined.size > 0) yield joined.view()
+}
+
 function isLong(scalar: Scalar | undefined): scalar is string {
   return typeof scalar === 'string' && scalar.length > inlineSizeMax
 }

@@ -64,7 +64,7 @@ export type {
   RpcOptions,
 } from './contract.ts'
 export { clearMark, hasMark, setMark } from './directory-marks.ts'
-export { clearForcedEnd, readForcedEnd } from './force-new-cluster.ts'
+export { clearForcedEnd, readForcedEnd, termsAhead } from './force-new-cluster.ts'
 export { groupProblems } from './group-status.ts'
 export { readIdentity } from './identity.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'

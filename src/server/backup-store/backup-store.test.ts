@@ -137,15 +137,6 @@ test('a save succeeds when each request is repeated, and a failed one leaves not
   assert.deepEqual(memory.objects, before)
 })
 
-test('of two copies of a cluster, only the one that saves first continues', async () => {
-  const store = new BackupStore(new MemoryStore(), clock)
-  await save(store, { marks: { next: 'common' } })
-  await save(store, { marks: { last: 'common', next: 'one' } })
-  await save(store)
-  await assert.rejects(save(store, { marks: { last: 'common', next: 'other' } }), /a copy of this one/)
-  await save(store, { marks: { last: 'common', next: 'one' } })
-})
-
 test('a damaged or missing object is named, and the save after a loss inherits nothing', async () => {
   const memory = new MemoryStore()
   const store = new BackupStore(memory, clock)

@@ -1,34 +1,32 @@
 import { randomBytes } from 'node:crypto'
-import type { ObjectStore, Time } from '../../base/io/index.ts'
-import {
-  concatBytes,
-  isQuorateError,
-  type JsonShape,
-  present,
-  QuorateError,
-  utf8Decode,
-} from '../../base/util/index.ts'
+import { type ObjectStore, removedKeysMax, type Time } from '../../base/io/index.ts'
+import { isQuorateError, type JsonShape, present, QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
 import { encrypted, keyIdOf, type Objects } from './encryption.ts'
 import {
   decodeIndex,
   indexFormat,
-  requireOwner,
   retained,
   type StoredBackup,
   type StoreIndex,
-  type Writer,
+  type TimelineLink,
 } from './store-index.ts'
-import { downloadRequired, StoredDirectory, type StoredFile } from './stored-directory.ts'
+import { downloadWhole, StoredDirectory, type StoredFile } from './stored-directory.ts'
+import { Timeline } from './timeline.ts'
 
-export interface SaveRequest extends Writer {
+export interface SaveRequest {
+  /** Its id in hex. */
+  readonly cluster: string
   /** Before the first read of the cluster. */
   readonly beganMs: number
   /** How far back a restore must be possible. Undefined: no backup expires. */
   readonly retentionMs: number | undefined
+  /** Of a continuous backup. It is called when all files are written. */
+  readonly link?: (wholeBytes: number) => Promise<TimelineLink>
 }
 
 type Directories = Pick<StoreIndex, 'directories'>
+type Filled = Directories & Partial<Pick<TimelineLink, 'wholeBytes'>>
 
 /** Turns the last backup into the next. It must refuse a cluster whose data directories contradict those of `before`. */
 type Fill<Result> = (directory: StoredDirectory, number: number, before: Directories) => Promise<Result>
@@ -42,17 +40,17 @@ const indexKey = 'index'
 const savesPrefix = 'saves/'
 /** Nothing else is ever removed. */
 const objectForm = /^(saves\/(\d{10})-[\da-f]{16})\/(?:\d+|files|index|probe)$/
-const indexBytesMax = 2 * 1024 * 1024
+const indexBytesMax = 4 * 1024 * 1024
 /** These fit into the index. */
 const backupsMax = 12_000
 const tableBytesMax = 256 * 1024 * 1024
 const tableShape: JsonShape = [{ path: 'string', key: 'string', bytes: 'number', sha256: 'string' }]
-const parallelRemovals = 16
 const indexRemedy = 'Each folder in saves/ has a copy of the index: put the newest one in its place'
 
 /** Errors of all methods: those of the store, `data-damaged`, `format-unsupported`; `flag-invalid` for a wrong key. */
 export class BackupStore {
   readonly url: string
+  readonly timeline: Timeline
   readonly #store: ObjectStore
   /** For everything but the index. */
   readonly #objects: Objects
@@ -61,6 +59,7 @@ export class BackupStore {
 
   constructor(store: ObjectStore, time: Pick<Time, 'wallMs'>, secret?: Uint8Array) {
     this.url = store.url
+    this.timeline = new Timeline(store, secret)
     this.#store = store
     this.#objects = secret === undefined ? store : encrypted(store, secret)
     this.#keyId = secret && keyIdOf(secret)
@@ -80,36 +79,44 @@ export class BackupStore {
     return new StoredDirectory(this.#objects, await this.#readTable(backup))
   }
 
+  /** Makes this cluster the owner of an unused prefix. Errors: `data-wrong-cluster`, `unimplemented`. */
+  async claim(cluster: string): Promise<StoreIndex> {
+    return (await this.#ownHead(cluster)).index
+  }
+
   /**
    * Adds a backup, and lets old ones expire. Call `removeGarbage` afterwards. Errors: `data-wrong-cluster`; `data-locked` if
    * another save was faster; `unimplemented` for a store without conditional writes; those of `fill`.
    */
-  async save<Result extends Directories>(request: SaveRequest, fill: Fill<Result>): Promise<Result> {
+  async save<Result extends Filled>(request: SaveRequest, fill: Fill<Result>): Promise<Result> {
     const { beganMs, retentionMs = Number.POSITIVE_INFINITY } = request
-    const { index, version } = (await this.#readHead()) ?? (await this.#claim(request.cluster))
-    requireOwner(index, request, this.url)
-    this.#requireKey(index)
+    const { index, version } = await this.#ownHead(request.cluster)
     if (retained(index.backups, beganMs - retentionMs).length >= backupsMax)
       throw new QuorateError('flag-invalid', `${this.url} has ${backupsMax} backups: shorten the retention`)
     const last = index.backups.at(-1)
+    if (last?.timeline !== undefined && request.link === undefined)
+      throw new QuorateError(
+        'flag-invalid',
+        `${this.url} has a continuous backup: save by hand into another prefix`,
+      )
     const number = (last?.number ?? 0) + 1
     const folder = newFolder(number)
     const directory = new StoredDirectory(this.#objects, last ? await this.#reusableFiles(last) : [], folder)
     const result = await fill(directory, number, index).catch(async (error: unknown) => {
       // Otherwise the next successful save removes them.
-      await this.#removeAll(`${folder}/`, () => true).catch(() => undefined)
+      await this.#removeAll(this.#store.list(`${folder}/`)).catch(() => undefined)
       throw error
     })
+    const timeline = await request.link?.(result.wholeBytes ?? 0)
     const endedMs = this.#time.wallMs()
     const files = directory.files()
     await this.#writeTable(folder, files)
     const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
     const backups = retained(
-      [...index.backups, { number, folder, beganMs, endedMs, bytes }],
+      [...index.backups, { number, folder, beganMs, endedMs, bytes, ...(timeline && { timeline }) }],
       endedMs - retentionMs,
     )
-    const mark = request.marks?.next ?? index.mark
-    await this.#commit(folder, { ...index, directories: result.directories, mark, backups }, version)
+    await this.#commit(folder, { ...index, directories: result.directories, backups }, version)
     return result
   }
 
@@ -121,12 +128,23 @@ export class BackupStore {
     const folders = new Set(backups.map(({ folder }) => folder))
     // Whatever a later backup uses of the expired ones, the oldest uses too.
     const inherited = new Set((await this.#readTable(oldest)).map(({ key }) => key))
-    await this.#removeAll(savesPrefix, (key) => {
+    await this.#removeAll(this.#store.list(savesPrefix), (key) => {
       const [, folder, number] = objectForm.exec(key) ?? []
       return (
         folder !== undefined && Number(number) <= newest.number && !folders.has(folder) && !inherited.has(key)
       )
     })
+    if (oldest.timeline !== undefined) await this.#removeAll(this.timeline.keysBefore(oldest.timeline.first))
+  }
+
+  async #ownHead(cluster: string): Promise<Head> {
+    const head = (await this.#readHead()) ?? (await this.#createIndex(cluster))
+    if (head.index.cluster !== cluster) {
+      const text = `${this.url} has the backups of the cluster ${head.index.cluster}, and this one is ${cluster}`
+      throw new QuorateError('data-wrong-cluster', `${text}: use a new prefix`)
+    }
+    this.#requireKey(head.index)
+    return head
   }
 
   /** Undefined for an unused prefix. */
@@ -147,7 +165,7 @@ export class BackupStore {
   }
 
   /** The result names another cluster if that was faster. */
-  async #claim(cluster: string): Promise<Head> {
+  async #createIndex(cluster: string): Promise<Head> {
     await this.#requireConditions()
     const index: StoreIndex = {
       format: indexFormat,
@@ -202,9 +220,8 @@ export class BackupStore {
 
   async #readTable({ folder }: StoredBackup): Promise<readonly StoredFile[]> {
     const key = `${folder}/files`
-    const chunks: Uint8Array[] = []
-    for await (const chunk of downloadRequired(this.#objects, key, tableBytesMax)) chunks.push(chunk)
-    return decodeChecked(utf8Decode(concatBytes(chunks)) ?? '', tableShape, `${this.url}/${key}`)
+    const bytes = await downloadWhole(this.#objects, key, tableBytesMax)
+    return decodeChecked(utf8Decode(bytes) ?? '', tableShape, `${this.url}/${key}`)
   }
 
   async #writeTable(folder: string, files: readonly StoredFile[]): Promise<void> {
@@ -236,14 +253,16 @@ export class BackupStore {
     )
   }
 
-  async #removeAll(prefix: string, isGarbage: (key: string) => boolean): Promise<void> {
+  async #removeAll(
+    listed: AsyncIterable<string>,
+    isGarbage: (key: string) => boolean = () => true,
+  ): Promise<void> {
     const keys: string[] = []
-    const flush = (): Promise<unknown> => Promise.all(keys.splice(0).map((key) => this.#store.remove(key)))
-    for await (const key of this.#store.list(prefix)) {
+    for await (const key of listed) {
       if (isGarbage(key)) keys.push(key)
-      if (keys.length === parallelRemovals) await flush()
+      if (keys.length === removedKeysMax) await this.#store.remove(...keys.splice(0))
     }
-    await flush()
+    if (keys.length > 0) await this.#store.remove(...keys)
   }
 }
 

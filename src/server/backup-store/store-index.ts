@@ -8,8 +8,6 @@ export interface StoreIndex {
   readonly cluster: string
   /** The ids of its data directories, by member. They tell it from a later cluster with the same flags. */
   readonly directories: Readonly<Record<string, string>>
-  /** Chosen by the last scheduled save. It tells the cluster from a copy of its disks. */
-  readonly mark?: string | undefined
   /** Identifies the encryption key. Undefined: the objects are not encrypted. */
   readonly keyId?: string | undefined
   /** The oldest first. */
@@ -25,21 +23,37 @@ export interface StoredBackup {
   readonly endedMs: number
   /** Of all its files, the shared ones too. */
   readonly bytes: number
+  /** Absent in a backup that was saved by hand. */
+  readonly timeline?: TimelineLink
 }
 
-export interface Writer {
-  readonly cluster: string
-  /** Of a scheduled save: the mark that the cluster has last seen committed, and the one to write. */
-  readonly marks?: { readonly last?: string | undefined; readonly next: string } | undefined
+/** The place of a base in the timeline. */
+export interface TimelineLink {
+  /** A replay begins with this piece, and must reach the piece `exact`. */
+  readonly first: number
+  readonly exact: number
+  /** Of all increments before `first`. */
+  readonly priorBytes: number
+  /** Of the parts that each base uploads anew. */
+  readonly wholeBytes: number
 }
 
 export const indexFormat = 1
+const linkShape: JsonShape = { first: 'number', exact: 'number', priorBytes: 'number', wholeBytes: 'number' }
 const indexShape: JsonShape = {
   cluster: 'string',
   directories: {},
-  'mark?': 'string',
   'keyId?': 'string',
-  backups: [{ number: 'number', folder: 'string', beganMs: 'number', endedMs: 'number', bytes: 'number' }],
+  backups: [
+    {
+      number: 'number',
+      folder: 'string',
+      beganMs: 'number',
+      endedMs: 'number',
+      bytes: 'number',
+      'timeline?': linkShape,
+    },
+  ],
 }
 
 /** Errors: `data-damaged`, `format-unsupported`. */
@@ -48,16 +62,6 @@ export function decodeIndex(bytes: Uint8Array, path: string): StoreIndex {
   if (decodeChecked<{ format: number }>(text, { format: 'number' }, path).format !== indexFormat)
     throw new QuorateError('format-unsupported', `${path} was saved by a later version of Quorate`)
   return decodeChecked(text, indexShape, path)
-}
-
-/** Error: `data-wrong-cluster`. */
-export function requireOwner(index: StoreIndex, { cluster, marks }: Writer, url: string): void {
-  const foreign = (owner: string): QuorateError =>
-    new QuorateError('data-wrong-cluster', `${url} has the backups of ${owner}: use a new prefix`)
-  if (index.cluster !== cluster) throw foreign(`the cluster ${index.cluster}, and this one is ${cluster}`)
-  // `next` is there if the cluster has not learnt the outcome of its last save.
-  if (marks !== undefined && ![undefined, marks.last, marks.next].includes(index.mark))
-    throw foreign('another cluster with the same id, such as a predecessor or a copy of this one')
 }
 
 /** The backups that `backupAt` needs for all times from `sinceMs` on. The newest one is always among them. */

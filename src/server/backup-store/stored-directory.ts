@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Disk, DiskFile, OpenOptions } from '../../base/io/index.ts'
-import { assert, ByteQueue, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { assert, ByteQueue, concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Objects } from './encryption.ts'
 
 export interface StoredFile {
@@ -179,7 +179,13 @@ export class StoredDirectory implements Disk {
 }
 
 /** Error `data-damaged`: the object is missing, or larger than `bytesMax`. */
-export async function* downloadRequired(
+export async function downloadWhole(objects: Objects, key: string, bytesMax: number): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  for await (const chunk of downloadRequired(objects, key, bytesMax)) chunks.push(chunk)
+  return concatBytes(chunks)
+}
+
+async function* downloadRequired(
   objects: Objects,
   key: string,
   bytesMax: number,

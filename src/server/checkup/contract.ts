@@ -72,7 +72,6 @@ export interface NodeFacts {
   readonly schemas?: NodeFacts['store']
   /** Only with a schedule. Without a backup, `ageMs` is that of the schedule. `problem`: why the last save has failed. */
   readonly backup?: {
-    readonly intervalMs: number
     readonly ageMs: number
     readonly hasBackup: boolean
     readonly problem?: string | undefined

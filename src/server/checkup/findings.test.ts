@@ -50,7 +50,7 @@ const soundFacts: NodeFacts = {
   volume: { freeBytes: 10 * gibibyte, totalBytes: 100 * gibibyte },
   budget: { freeBytes: 10 * gibibyte, reserveBytes: gibibyte },
   store: { usedBytes: 80, quotaBytes: 100 },
-  backup: { intervalMs: 60_000, ageMs: 720_000, hasBackup: true },
+  backup: { ageMs: 300_000, hasBackup: true },
   syncCounts: [90, 0, 0, 0, 0, 9, 1],
 }
 
@@ -111,13 +111,13 @@ const cases: readonly (readonly [claim: string, given: Case, findings: string, t
 
   [
     'an overdue backup has its age',
-    { all: { with: { backup: { intervalMs: 60_000, ageMs: 720_001, hasBackup: true } } } },
+    { all: { with: { backup: { ageMs: 300_001, hasBackup: true } } } },
     'error backup-old n1,n2,n3',
-    /12 minutes old/,
+    /the last 5 minutes/,
   ],
   [
     'a failed backup has its cause',
-    { all: { with: { backup: { intervalMs: 60_000, ageMs: 0, hasBackup: false, problem: 'no bucket' } } } },
+    { all: { with: { backup: { ageMs: 0, hasBackup: false, problem: 'no bucket' } } } },
     'warning backup-failing n1,n2,n3',
     /no bucket/,
   ],

@@ -11,8 +11,8 @@ const syncMsMax = 32
 const syncCountMin = 100
 const freeShareMin = 0.1
 const quotaShareMax = 0.8
-/** A backup is overdue after two intervals and this time, as for the alert QuorateBackupOld. */
-const backupGraceMs = 600_000
+/** A backup is overdue at this age, as for the alert QuorateBackupOld. */
+const backupAgeMsMax = 300_000
 const peerFlag = 'listen-peer-urls'
 
 export function nodeFindings({ name, facts }: CheckedNode, checkup: Checkup): Finding[] {
@@ -30,8 +30,8 @@ export function nodeFindings({ name, facts }: CheckedNode, checkup: Checkup): Fi
   return own.map((finding) => ({ ...finding, nodes: [name] }))
 }
 
-export function isBackupOverdue({ ageMs, intervalMs }: NonNullable<NodeFacts['backup']>): boolean {
-  return ageMs > 2 * intervalMs + backupGraceMs
+export function isBackupOverdue({ ageMs }: NonNullable<NodeFacts['backup']>): boolean {
+  return ageMs > backupAgeMsMax
 }
 
 function* aboutBackups({ backup }: NodeFacts): Iterable<Own> {
@@ -42,16 +42,16 @@ function* aboutBackups({ backup }: NodeFacts): Iterable<Own> {
       level: 'error',
       check: 'backup-old',
       problem: backup.hasBackup
-        ? `The newest scheduled backup is ${minutes} minutes old.`
-        : `The schedule has saved no backup in its ${minutes} minutes.`,
+        ? `The backup may lack the writes of the last ${minutes} minutes.`
+        : `The first backup is not complete after ${minutes} minutes.`,
       remedy:
-        'Look for backup-failed in the logs of the voters. If a save takes that long, raise --backup-interval.',
+        'Look for backup-failed in the logs of the voters. Without it, the store is too slow for the data.',
     }
   if (backup.problem !== undefined)
     yield {
       level: 'warning',
       check: 'backup-failing',
-      problem: `The last scheduled backup has failed: ${backup.problem}.`,
+      problem: `The backup has failed: ${backup.problem}.`,
       remedy: 'Remove the cause. The voters try again within ten minutes.',
     }
 }

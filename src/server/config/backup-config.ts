@@ -5,25 +5,38 @@ import { type FlagValues, invalid } from './flags.ts'
 
 export interface BackupConfig {
   readonly url: string
+  /** Between two increments, and between two bases. */
+  readonly periodMs: number
   readonly intervalMs: number
   readonly retentionMs: number
   readonly keyFile: string | undefined
 }
 
 const intervalMsMin = 1_000
-/** A prefix has room for some more, which are saved by hand. */
+/** The nodes forget a backup that stays away for a minute. */
+const periodMsMax = 30_000
+/** The index of a prefix has room for them. */
 const retainedMax = 10_000
 
 /** Empty without --backup-url. Error: `flag-invalid`. */
 export function backupConfigOf(values: FlagValues): { readonly backup?: BackupConfig } {
+  const periodMs = duration(values, 'backup-period')
   const intervalMs = duration(values, 'backup-interval')
   const retentionMs = duration(values, 'backup-retention')
+  if (periodMs < intervalMsMin || periodMs > periodMsMax)
+    throw invalid(values, 'backup-period', 'must be from 1s to 30s')
   if (intervalMs < intervalMsMin) throw invalid(values, 'backup-interval', 'must be at least 1s')
   if (retentionMs < intervalMs || retentionMs > retainedMax * intervalMs)
     throw invalid(values, 'backup-retention', `must be from 1 to ${retainedMax} times --backup-interval`)
   if (values['backup-url'] === '') return {}
   return {
-    backup: { url: urlOf(values), intervalMs, retentionMs, keyFile: values['backup-key-file'] || undefined },
+    backup: {
+      url: urlOf(values),
+      periodMs,
+      intervalMs,
+      retentionMs,
+      keyFile: values['backup-key-file'] || undefined,
+    },
   }
 }
 

@@ -91,6 +91,7 @@ export type FlagName =
   | 'log-format'
   | 'log-outputs'
   | 'backup-url'
+  | 'backup-period'
   | 'backup-interval'
   | 'backup-retention'
   | 'backup-key-file'

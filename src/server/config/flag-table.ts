@@ -563,9 +563,10 @@ export const flagSpecs: readonly FlagSpec[] = [
     '',
     'Running',
     'URL',
-    'Save backups of the whole cluster in s3://BUCKET/PREFIX. One of the voters with this flag does it.',
+    'Back up the whole cluster continuously, to s3://BUCKET/PREFIX or file:///PATH. One of the voters does it.',
   ),
-  flag('backup-interval', '1h', 'Running', 'TIME', 'Time from the start of one backup to the next.'),
+  flag('backup-period', '10s', 'Running', 'TIME', 'Time between two increments of the backup: 1s to 30s.'),
+  flag('backup-interval', '6h', 'Running', 'TIME', 'Time between two bases, which are whole backups.'),
   flag(
     'backup-retention',
     '7d',

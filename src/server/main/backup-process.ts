@@ -1,65 +1,80 @@
 /**
- * A scheduled save runs in a process of its own, with the code of `quorate backup save`. A thread would share the node's memory
- * budget and its thread pool, where a hanging DNS query delays syncs. The process pulls one part at a time, so no parts queue in
- * the node while the store is slow.
+ * A continuous backup runs in a process of its own, with the code of `quorate backup save`. A thread would share the node's
+ * memory budget and its thread pool, where a hanging DNS query delays syncs. The process pulls one part at a time, so no parts
+ * queue in the node while the store is slow.
  */
 import { dirname, join } from 'node:path'
 import type { Time } from '../../base/io/index.ts'
 import { formatId, isQuorateError, messageOf, QuorateError, stackOf } from '../../base/util/index.ts'
+import type { BackupEvent } from '../backup-store/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
 import type { BackupConfig } from '../config/index.ts'
-import type { ClusterSource, SaveBackup, ScheduledSave, WiredNode } from '../wiring/index.ts'
+import type { IncrementSource } from '../increments/index.ts'
+import type { BackupLease, ClusterSource, RunBackup, WiredNode } from '../wiring/index.ts'
 import { ownSource } from './own-source.ts'
 
 /** The argument of the process, as JSON. */
-export interface SaveOrder extends BackupConfig, ScheduledSave {
+export interface SaveOrder extends BackupConfig, Pick<BackupLease, 'marks'> {
   readonly cluster: string
   readonly scratch: string
 }
 
-export type SourceCall =
-  | { readonly method: 'keys' | 'open' | 'redis' }
-  | { readonly method: 'read'; readonly range: Parameters<ClusterSource['read']> }
+/** What the process can ask of the node. Each call is a stream. */
+export interface NodeCalls extends ClusterSource {
+  readonly increment: IncrementSource['read']
+  announce(...marks: Parameters<BackupLease['announce']>): AsyncIterable<true>
+}
 
-interface StreamMessage {
+export interface StreamMessage {
   readonly kind: 'next' | 'close'
   readonly stream: number
-  readonly call: SourceCall
+  /** Only in the first message of the stream. */
+  readonly call?: { readonly method: keyof NodeCalls; readonly args: readonly unknown[] } | undefined
 }
 
 /** From the process. It awaits the `SourceReply` to each `next` and `close`. */
-export type SaveMessage =
-  | StreamMessage
-  | { readonly kind: 'saved'; readonly cleanupProblem: string | undefined }
-  | { readonly kind: 'failed'; readonly problem: string }
+export type SaveMessage = StreamMessage | BackupEvent | { readonly kind: 'failed'; readonly problem: string }
 
 /** Without `part` and `problem`, the stream has ended. */
 export interface SourceReply {
+  readonly stream: number
   readonly part?: unknown
   readonly problem?: string
 }
 
-type Outcome = Exclude<SaveMessage, StreamMessage>
-
 /** In the data directory. */
 export const scratchName = 'backup.tmp'
 
-export function saveInProcess(backup: BackupConfig, wired: WiredNode, budget: MeasuredBudget): SaveBackup {
+export function backUpInProcess(backup: BackupConfig, wired: WiredNode, budget: MeasuredBudget): RunBackup {
   const { disk, time, logger } = wired.platform
   const scratch = join(wired.config.dataDirectory, scratchName)
-  return async (save, signal) => {
-    requireSpace(wired, budget)
+  return async (lease, signal) => {
     await disk.makeDirectory(scratch)
-    const order = { ...backup, ...save, scratch, cluster: formatId(wired.node.group.clusterId) }
-    const streams = new SourceStreams(ownSource(wired, signal), time)
-    const outcome = await runProcess(order, streams, signal).catch(
-      (error: unknown): Outcome => ({ kind: 'failed', problem: messageOf(error) }),
-    )
+    const [source, increments] = [ownSource(wired, signal), wired.openIncrements()]
+    const calls: NodeCalls = {
+      ...source,
+      keys() {
+        requireSpace(wired, budget)
+        return source.keys()
+      },
+      increment: (request) => increments.read(request),
+      async *announce(...marks) {
+        await lease.announce(...marks)
+        yield true
+      },
+    }
+    const report = (event: BackupEvent): void => {
+      if (event.kind === 'saved') lease.saved(event.savedMs, event.problem)
+      else if ('problem' in event) logger.log('warn', `backup-${event.kind}`, { cause: event.problem })
+      else logger.log('info', `backup-${event.kind}`, { url: backup.url })
+    }
+    const streams = new SourceStreams(calls, time)
+    const order = { ...backup, marks: lease.marks, scratch, cluster: formatId(wired.node.group.clusterId) }
+    const problem = await runProcess(order, streams, report, signal).catch(messageOf)
     streams.close()
+    increments.close()
     await disk.removeTree(scratch)
-    if (outcome.kind === 'failed') throw new QuorateError('cancelled', outcome.problem)
-    if (outcome.cleanupProblem !== undefined)
-      logger.log('warn', 'backup-not-cleaned', { cause: outcome.cleanupProblem })
+    throw new QuorateError('cancelled', problem)
   }
 }
 
@@ -74,8 +89,13 @@ function requireSpace({ backend }: WiredNode, budget: MeasuredBudget): void {
     )
 }
 
-/** Settles when the process has ended. */
-async function runProcess(order: SaveOrder, streams: SourceStreams, signal: AbortSignal): Promise<Outcome> {
+/** Resolves with the cause when the process has ended. */
+async function runProcess(
+  order: SaveOrder,
+  streams: SourceStreams,
+  report: (event: BackupEvent) => void,
+  signal: AbortSignal,
+): Promise<string> {
   signal.throwIfAborted()
   const { fork } = process.getBuiltinModule('node:child_process')
   const child = fork(programPath(), [JSON.stringify(order)], {
@@ -83,21 +103,22 @@ async function runProcess(order: SaveOrder, streams: SourceStreams, signal: Abor
     serialization: 'advanced',
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
-  let outcome: Outcome | undefined
-  const end = (known: Outcome): void => {
-    outcome ??= known
+  let problem: string | undefined
+  const end = (known: string): void => {
+    problem ??= known
     child.kill('SIGKILL')
   }
-  signal.addEventListener('abort', () => end({ kind: 'failed', problem: messageOf(signal.reason) }))
+  signal.addEventListener('abort', () => end(messageOf(signal.reason)))
   child.on('message', (message: SaveMessage) => {
     // A reply to a dead process fails, and its exit follows.
-    if ('call' in message) void streams.reply(message).then((reply) => child.send(reply, () => undefined))
-    else end(message)
+    if ('stream' in message) void streams.reply(message).then((reply) => child.send(reply, () => undefined))
+    else if (message.kind === 'failed') end(message.problem)
+    else report(message)
   })
   const ending = await new Promise((resolve, reject) => {
     child.on('error', reject).on('exit', (code, killer) => resolve(killer ?? `code ${code}`))
   })
-  return outcome ?? { kind: 'failed', problem: `the process of the save has ended with ${ending}` }
+  return problem ?? `the process of the backup has ended with ${ending}`
 }
 
 function programPath(): string {
@@ -109,25 +130,28 @@ function programPath(): string {
 }
 
 class SourceStreams {
-  readonly #source: ClusterSource
+  readonly #calls: NodeCalls
   readonly #time: Time
   readonly #open = new Map<number, AsyncIterator<unknown>>()
   #isClosed = false
 
-  constructor(source: ClusterSource, time: Time) {
-    this.#source = source
+  constructor(calls: NodeCalls, time: Time) {
+    this.#calls = calls
     this.#time = time
   }
 
   async reply({ kind, stream, call }: StreamMessage): Promise<SourceReply> {
     await this.#time.yieldBulkTurn()
     try {
-      if (kind === 'next' && !this.#isClosed)
-        return { part: (await this.#streamOf(stream, call).next()).value }
+      if (call !== undefined && !this.#isClosed) {
+        const parts: AsyncIterable<unknown> = Reflect.apply(this.#calls[call.method], undefined, call.args)
+        this.#open.set(stream, parts[Symbol.asyncIterator]())
+      }
+      if (kind === 'next') return { stream, part: (await this.#open.get(stream)?.next())?.value }
       await this.#end(stream)
-      return {}
+      return { stream }
     } catch (error) {
-      return { problem: isQuorateError(error) ? error.message : stackOf(error) }
+      return { stream, problem: isQuorateError(error) ? error.message : stackOf(error) }
     }
   }
 
@@ -135,15 +159,6 @@ class SourceStreams {
   close(): void {
     this.#isClosed = true
     for (const number of this.#open.keys()) this.#end(number).catch(() => undefined)
-  }
-
-  #streamOf(number: number, call: SourceCall): AsyncIterator<unknown> {
-    const known = this.#open.get(number)
-    if (known !== undefined) return known
-    const parts = call.method === 'read' ? this.#source.read(...call.range) : this.#source[call.method]()
-    const stream = parts[Symbol.asyncIterator]()
-    this.#open.set(number, stream)
-    return stream
   }
 
   async #end(number: number): Promise<void> {

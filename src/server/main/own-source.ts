@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { ByteQueue, concatBytes, isQuorateError } from '../../base/util/index.ts'
+import { ByteQueue, concatBytes } from '../../base/util/index.ts'
 import { encodeRows } from '../../kafka/backup/index.ts'
 import type { ClusterSource, WiredNode } from '../wiring/index.ts'
 import { downloadOf } from './snapshot-download.ts'
@@ -48,21 +48,15 @@ async function* rowsOf({ broker }: WiredNode): AsyncGenerator<Uint8Array, void, 
 }
 
 async function* recordsOf(
-  { broker, platform }: WiredNode,
+  { broker }: WiredNode,
   partition: string,
   first: number,
   end: number,
 ): ReturnType<ClusterSource['read']> {
   for (let offset = first; offset < end; ) {
-    try {
-      const part = await broker.backups.read(partition, { offset, end, bytesMax: partBytes })
-      if (part === undefined) return
-      offset = part.next
-      yield { batches: concatBytes(part.batches), start: part.start, complete: offset >= end }
-    } catch (error) {
-      // Retention has removed the records meanwhile.
-      if (!isQuorateError(error, 'offset-out-of-range')) throw error
-      await platform.time.yieldTurn()
-    }
+    const part = await broker.backups.read(partition, { offset, end, bytesMax: partBytes })
+    if (part === undefined) return
+    offset = part.next
+    yield { batches: concatBytes(part.batches), start: part.start, complete: offset >= end }
   }
 }

@@ -23,7 +23,7 @@ import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
 import type { ClusterSource, LocalRoute } from '../wiring/index.ts'
 import { Parts, WiredNode } from '../wiring/index.ts'
-import { saveInProcess, scratchName } from './backup-process.ts'
+import { backUpInProcess, scratchName } from './backup-process.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
 import { createEnvironment, type ServerEnvironment } from './environment.ts'
@@ -177,7 +177,7 @@ async function open(
   clients.addRoutes(parts.add(topicsOverHttp(wired, kafka, networks, budget)).routes)
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
   if (urls !== config.advertisedClientUrls) wired.cluster.advertise(urls)
-  if (backup !== undefined) wired.scheduleBackups(backup, saveInProcess(backup, wired, budget))
+  if (backup !== undefined) wired.scheduleBackups(backup.url, backUpInProcess(backup, wired, budget))
   return {
     clientAddresses,
     kafkaAddresses: kafka.addresses,

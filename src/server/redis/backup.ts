@@ -32,6 +32,8 @@ export interface BackupSummary extends RedisSummary {
   /** The catalog entries with the mode and the settings. Absent in the backups of older releases. */
   readonly catalog?: Readonly<Record<string, string>>
   readonly image?: ImageSummary
+  /** `keyCount` lacks the always-writable keys. After increments, only a merge of all updates could count them. */
+  readonly isUncounted?: boolean
 }
 
 export interface BackupMessage extends BackupPart {
@@ -56,44 +58,64 @@ export async function* backUpRedis(
   { catalog, consistent, sharded, collect }: BackupSources,
   acceptsImage: boolean,
 ): AsyncGenerator<BackupMessage, void, void> {
-  const read = () => catalog.update(recordMsMax, () => ({ changes: [], value: readRecord(catalog) }))
-  const { record, version } = await read()
+  const { isConsistent, confirm } = await savedMode(catalog)
   const hasDatabases = catalog.get(groupEntryName) !== undefined
   const hasShards = catalog.get(slotsEntryName) !== undefined
   if ((hasDatabases || hasShards) && !acceptsImage)
     throw new QuorateError('unimplemented', 'consistent Redis databases need a newer quorate command')
   let summary: BackupSummary = { keyCount: 0, absentMembers: [] }
-  if (record.mode !== 'consistent') {
+  if (!isConsistent) {
     for await (const part of collect()) {
       if (part.summary === '') yield { ...nothing, ...part }
       else summary = JSON.parse(part.summary)
     }
-    // After a flip, the nodes drop the data that was being scanned.
-    if (record.isConverting === true || (await read()).version !== version)
-      throw new QuorateError('cluster-unhealthy', 'Redis database 0 is being converted: try again')
+    await confirm()
   }
-  const entries = savedEntries.flatMap((name) => catalog.get(name) ?? [])
-  summary = {
-    ...summary,
-    catalog: Object.fromEntries(entries.map(({ name, value }) => [name, utf8Decode(value) ?? ''])),
-  }
+  summary = { ...summary, catalog: savedRedisCatalog(catalog) }
   const images = async function* (): AsyncGenerator<Uint8Array, void, void> {
     const shards = hasShards ? yield* sharded.images() : []
     await consistent.start()
-    const counts = hasDatabases ? yield* consistent.routes.image() : []
-    const keyCount = [
-      ...counts.slice(record.mode === 'consistent' ? 0 : 1),
-      ...shards.map((shard) => shard.keyCount),
-    ].reduce((sum, count) => sum + count, 0)
-    summary = { ...summary, image: { keyCount, ...(hasShards && { shards, hasOnlyShards: !hasDatabases }) } }
+    const counts = hasDatabases ? yield* consistent.routes.image() : undefined
+    summary = { ...summary, image: imageSummaryOf(shards, counts, isConsistent) }
   }
   if (hasDatabases || hasShards) for await (const image of images()) yield { ...nothing, image }
   yield { ...nothing, summary: JSON.stringify(summary) }
 }
 
+/** `counts` has the number of keys in each unsharded database, if these exist. */
+export function imageSummaryOf(
+  shards: readonly SavedShard[],
+  counts: readonly number[] | undefined,
+  isConsistent: boolean,
+): ImageSummary {
+  const all = [...(counts?.slice(isConsistent ? 0 : 1) ?? []), ...shards.map((shard) => shard.keyCount)]
+  const keyCount = all.reduce((sum, count) => sum + count, 0)
+  return { keyCount, ...(shards.length > 0 && { shards, hasOnlyShards: counts === undefined }) }
+}
+
+/** The mode of database 0. After a flip, the nodes drop the always-writable data, so call `confirm` after reading that. */
+export async function savedMode(
+  catalog: Catalog,
+): Promise<{ readonly isConsistent: boolean; confirm(): Promise<void> }> {
+  const read = () => catalog.update(recordMsMax, () => ({ changes: [], value: readRecord(catalog) }))
+  const { record, version } = await read()
+  return {
+    isConsistent: record.mode === 'consistent',
+    async confirm() {
+      if (record.isConverting === true || (await read()).version !== version)
+        throw new QuorateError('cluster-unhealthy', 'Redis database 0 is being converted: try again')
+    },
+  }
+}
+
+export function savedRedisCatalog(catalog: Catalog): Readonly<Record<string, string>> {
+  const entries = savedEntries.flatMap((name) => catalog.get(name) ?? [])
+  return Object.fromEntries(entries.map(({ name, value }) => [name, utf8Decode(value) ?? '']))
+}
+
 /** The first snapshots of the groups in a new cluster. They must be read in their order. */
 export function restoredImages(
-  { shards = [], hasOnlyShards }: ImageSummary,
+  summary: ImageSummary,
   chunks: IteratorObject<Uint8Array, void, void>,
 ): readonly {
   readonly group: number
@@ -102,12 +124,23 @@ export function restoredImages(
   readonly chunks: Iterable<Uint8Array>
 }[] {
   const position = { index: 1, term: 1 }
+  return imagesIn(summary, chunks).map(({ group, image }) => ({
+    group,
+    ...position,
+    chunks: restoredSnapshot(position, image),
+  }))
+}
+
+/** Divides the chunks of a backup among their groups. They must be read in their order. */
+export function imagesIn(
+  { shards = [], hasOnlyShards }: ImageSummary,
+  chunks: IteratorObject<Uint8Array, void, void>,
+): readonly { readonly group: number; readonly image: Iterable<Uint8Array> }[] {
   const saved = hasOnlyShards ? shards : [...shards, { group: redisGroupNumber, chunkCount: 0 }]
   // The last one reads to the end, where the reader verifies all chunks.
   return saved.map(({ group, chunkCount }, at) => ({
     group,
-    ...position,
-    chunks: restoredSnapshot(position, at === saved.length - 1 ? chunks : nextOf(chunks, chunkCount)),
+    image: at === saved.length - 1 ? chunks : nextOf(chunks, chunkCount),
   }))
 }
 

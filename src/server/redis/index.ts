@@ -14,7 +14,17 @@
  */
 export { describePart } from '../../redis-raft/log/index.ts'
 export { redisGroupNumber } from '../../redis-raft/service/index.ts'
-export { type BackupSummary, type ImageSummary, restoredImages, restoredRedisCatalog } from './backup.ts'
+export {
+  type BackupMessage,
+  type BackupSummary,
+  type ImageSummary,
+  imageSummaryOf,
+  imagesIn,
+  restoredImages,
+  restoredRedisCatalog,
+  savedMode,
+  savedRedisCatalog,
+} from './backup.ts'
 export type { Databases, DatabasesStatus } from './databases.ts'
 export type { AdvertisedPort } from './listeners.ts'
 export { checkRedisMode, hasOldLog } from './mode-keeper.ts'

@@ -2,16 +2,14 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { configOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
-import { begun, failed, isDue, succeeded } from './backup-record.ts'
-import type { ScheduledSave } from './backup-schedule.ts'
+import { announced, begun, failed, isDue } from './backup-record.ts'
+import type { BackupLease } from './backup-schedule.ts'
 
-interface Attempt extends ScheduledSave {
+interface Attempt extends BackupLease {
   readonly node: StoryNode
   readonly signal: AbortSignal
-  end(problem?: string): void
+  end(problem: string): void
 }
-
-const intervalMs = 20_000
 
 /** Three members with a schedule. `next` waits for an attempt, and checks that no other one runs. */
 async function start(): Promise<{
@@ -24,15 +22,15 @@ async function start(): Promise<{
   const waiting: Attempt[] = []
   let last: Attempt | undefined
   for (const node of cluster.nodes) {
-    node.wired?.scheduleBackups({ url: 's3://b', intervalMs }, (save, signal) => {
+    node.wired?.scheduleBackups('s3://b', (lease, signal) => {
       assert.ok(last === undefined || last.signal.aborted || !last.node.machine.isRunning, 'two saves run')
-      const { promise, resolve, reject } = Promise.withResolvers<void>()
+      const { promise, reject } = Promise.withResolvers<never>()
       signal.addEventListener('abort', () => reject(signal.reason))
       last = {
-        ...save,
+        ...lease,
         node,
         signal,
-        end: (problem) => (problem ? reject(new QuorateError('connect-failed', problem)) : resolve()),
+        end: (problem) => reject(new QuorateError('connect-failed', problem)),
       }
       waiting.push(last)
       return promise
@@ -49,26 +47,30 @@ function isLeader({ wired }: StoryNode): boolean {
   return wired?.node.group.isSettledLeader === true
 }
 
-test('followers save at the interval, and a long save outlasts the leader', async () => {
+test('a follower backs up, and outlasts the leader', async () => {
   const { cluster, next, waiting } = await start()
   const first = await next()
-  first.end()
-  const second = await next()
-  assert.deepEqual([isLeader(first.node), isLeader(second.node)], [false, false])
-  assert.ok(Math.abs(second.beganMs - first.beganMs - intervalMs) < 1_500)
-  assert.equal(second.marks.last, first.marks.next)
-  assert.notEqual(second.marks.next, first.marks.next)
+  assert.equal(isLeader(first.node), false)
   cluster.crash(present(cluster.nodes.find(isLeader), 'there is a leader'))
   await cluster.scheduler.runUntil(() => false, cluster.scheduler.now + 45_000)
-  assert.deepEqual([second.signal.aborted, waiting.length], [false, 0])
+  assert.deepEqual([first.signal.aborted, waiting.length], [false, 0])
+})
+
+test('a member that stops hands the backup over at once, and can announce no more', async () => {
+  const { cluster, next, waiting } = await start()
+  const first = await next()
+  await cluster.scheduler.complete(present(first.node.wired?.backupSchedule, 'it has one').stop())
+  await cluster.until(() => waiting.length > 0, 'the next one begins', 4_000)
+  await assert.rejects(cluster.scheduler.complete(first.announce(undefined, 'late')), { code: 'no-leader' })
 })
 
 test('another member takes over from a dead one with its marks, and gives up without a majority', async () => {
   const { cluster, next } = await start()
   const first = await next()
+  await cluster.scheduler.complete(first.announce('a', 'b'))
   cluster.crash(first.node)
   const second = await next()
-  assert.deepEqual(second.marks, first.marks)
+  assert.deepEqual(second.marks, ['a', 'b'])
   assert.match(second.node.wired?.backupSchedule?.status().problem ?? '', /was lost during its save/)
   cluster.crash(
     present(
@@ -93,27 +95,31 @@ test('each member gets its turn after failures, and all know the cause', async (
   const last = await next()
   for (const status of statuses())
     assert.partialDeepStrictEqual(status, { hasBackup: false, failures: 3, problem: 'no bucket' })
-  last.end()
+  last.saved(last.node.wired?.platform.time.wallMs() ?? 0, undefined)
   await cluster.until(
     () => statuses().every(({ hasBackup, failures, ageMs }) => hasBackup && failures === 0 && ageMs < 2_000),
     'all know the backup',
   )
 })
 
-test('a clock that was ahead delays no save, an overdue one leaves a gap, and retries slow down to a limit', () => {
-  const [run, hourMs] = [{ id: 'a', member: 'm' }, 3_600_000]
+test('retries slow down to a limit, and a member that has restarted does not wait for its own lease', () => {
+  const run = { id: 'a', member: 'm' }
   const record = begun(undefined, run, 0)
   const cases = [
-    [succeeded(record, 1e12, 'a'), hourMs],
-    [succeeded(record, -2 * hourMs, 'a'), 60_000],
-    [failed(record, run, 'down'), 10_000],
-    [failed({ ...record, failures: 5_000 }, run, 'down'), 600_000],
+    [record, 30_000],
+    [failed(record, run, 'down'), 2_000],
+    [failed({ ...record, failures: 5_000 }, run, 'down'), 60_000],
   ] as const
   for (const [given, waitMs] of cases)
-    assert.deepEqual(
-      [waitMs - 1, waitMs].map((unchangedMs) => isDue(given, { intervalMs: hourMs, nowMs: 0, unchangedMs })),
-      [false, true],
-    )
+    assert.deepEqual([isDue(given, 'other', waitMs - 1), isDue(given, 'other', waitMs)], [false, true])
+  assert.ok(isDue(record, 'm', 0))
+})
+
+test('the marks of failed attempts stay until the timeline has grown', () => {
+  const first = announced(begun(undefined, { id: 'a', member: 'm' }, 0), 'stored', 'late')
+  const second = announced(first, 'stored', 'refused')
+  assert.deepEqual(second.timelineMarks, ['stored', 'late', 'refused'])
+  assert.deepEqual(announced(second, 'late', 'next').timelineMarks, ['late', 'next'])
 })
 
 test('the flags of the schedule are checked', () => {
@@ -121,13 +127,17 @@ test('the flags of the schedule are checked', () => {
   assert.equal(backupOf(), undefined)
   assert.deepEqual(backupOf('--backup-url=s3://b/p/'), {
     url: 's3://b/p',
-    intervalMs: 3_600_000,
+    periodMs: 10_000,
+    intervalMs: 6 * 3_600_000,
     retentionMs: 7 * 86_400_000,
     keyFile: undefined,
   })
   for (const flag of [
     'url=folder',
     'url=s3://id:hush@b',
+    'url=file://folder',
+    'period=0',
+    'period=31s',
     'interval=0',
     'interval=1s',
     'retention=0',

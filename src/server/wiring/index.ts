@@ -16,7 +16,7 @@
  * - `auto-compaction`, `token-key`: background work of the leader.
  * - `backup-schedule`, `backup-record`, `backup-source`: which member saves a backup when, and what it reads.
  */
-export type { SaveBackup, ScheduledSave } from './backup-schedule.ts'
+export type { BackupLease, RunBackup } from './backup-schedule.ts'
 
 export type { ClusterSource } from './backup-source.ts'
 export type { Condition } from './condition.ts'

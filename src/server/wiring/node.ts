@@ -19,10 +19,11 @@ import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { deferDrain } from '../../redis-leaderless/service/index.ts'
 import { groupEntryName } from '../../redis-raft/service/index.ts'
 import { Scrubber } from '../../replication/scrub/index.ts'
+import { IncrementSource } from '../increments/index.ts'
 import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis } from '../redis/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
-import { BackupSchedule, type SaveBackup } from './backup-schedule.ts'
+import { BackupSchedule, type RunBackup } from './backup-schedule.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
@@ -269,14 +270,14 @@ export class WiredNode implements GroupZero {
     return this.served
   }
 
-  /** Lets a member of the core take part in a schedule. Call it after `serve`. */
-  scheduleBackups(schedule: { readonly url: string; readonly intervalMs: number }, save: SaveBackup): void {
+  /** Lets a member of the core take part in a continuous backup. Call it after `serve`. */
+  scheduleBackups(url: string, backUp: RunBackup): void {
     const { platform, node, catalog, health } = this
     const { group } = node
     const isFit = (): boolean =>
       node.raft.configuration.voters.includes(group.nodeId) && !health.condition().alarms.includes('corrupt')
     this.backupSchedule = this.parts.add(
-      new BackupSchedule({ ...platform, ...schedule, save, catalog, group, isFit }),
+      new BackupSchedule({ ...platform, url, backUp, catalog, group, isFit }),
     )
   }
 
@@ -287,6 +288,13 @@ export class WiredNode implements GroupZero {
     if (this.served !== undefined) return await this.served.redis.databases.beforeGrowth()
     if (this.config.redisAddresses.length > 0 && this.cluster.nodes.listMembers().ids.length === 1)
       throw startingError()
+  }
+
+  /** The caller must close it. Error: `no-leader` before the node serves. */
+  openIncrements(): IncrementSource {
+    const { platform, core, catalog, broker, redis: databases } = this
+    if (databases === undefined) throw startingError()
+    return new IncrementSource({ ...platform, core, catalog, backups: broker.backups, databases })
   }
 
   /** Errors: `no-leader` before the node serves, and those of `Databases.backUp`. */

@@ -117,7 +117,7 @@ test('a wrong bucket, prefix, credential or endpoint is named, and a profile wor
   await refused([...save, url], 1, /no usable credentials/, noKeys)
   await refused([...save, url], 1, /unreachable.*ECONNREFUSED/, s3Environment(closedPort))
   await refused([...save, url, '--retention=7'], 2, /with a unit/)
-  await refused(['backup', 'status', 'directory', '--at=10:00'], 2, /needs an S3 URL/)
+  await refused(['backup', 'status', 'directory', '--at=10:00'], 2, /needs a URL with s3:/)
   const profiles = secretFile(t, '[ops]\naws_access_key_id=hush-writer\naws_secret_access_key=hush-secret\n')
   const saved = await attempt([...save, url], {
     ...noKeys,

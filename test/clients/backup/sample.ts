@@ -5,7 +5,13 @@ import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { type ProcessNode, planCluster, startProgram, temporaryDirectory } from '../../processes/harness.ts'
+import {
+  eventually,
+  type ProcessNode,
+  planCluster,
+  startProgram,
+  temporaryDirectory,
+} from '../../processes/harness.ts'
 import { serveAllProtocols } from '../../processes/released.ts'
 
 export type Ports = Awaited<ReturnType<typeof serveAllProtocols>>
@@ -61,4 +67,17 @@ export function produce(value: string, flags: readonly string[]): void {
     stdio: 'pipe',
     timeout: deadlineMs,
   })
+}
+
+/** Resolves when a voter knows that the continuous backup has all writes so far. */
+export async function untilSaved(node: ProcessNode, metricsPort?: number): Promise<void> {
+  const calledMs = Date.now()
+  const isSaved = async (): Promise<true | undefined> => {
+    const askedMs = Date.now()
+    const [, seconds] =
+      /^quorate_backup_age_seconds (.*)/m.exec((await node.http('/metrics', metricsPort)).text) ?? []
+    const page = await (await fetch(`http://${node.endpoint}/page/status`)).text()
+    return (askedMs - 1_000 * Number(seconds) > calledMs && page.includes('"ageSeconds"')) || undefined
+  }
+  await eventually('backup', isSaved, deadlineMs)
 }

@@ -48,7 +48,7 @@ test('of concurrent conditional writes, one succeeds', async () => {
   assert.equal(await store.putIf('missing', Uint8Array.of(1), '"0"'), false)
 })
 
-test('a list continues after its first page', async () => {
+test('a list continues after its first page, and one request removes many objects', async () => {
   const keys = Array.from({ length: 1_005 }, (_, at) => `many/${1_000 + at}`)
   for (const key of keys) await put(store, key, Buffer.alloc(0))
   await store.remove('many/1000')
@@ -56,6 +56,14 @@ test('a list continues after its first page', async () => {
   const listed: string[] = []
   for await (const key of store.list('many/')) listed.push(key)
   assert.deepEqual(listed, keys.slice(1))
+  let requestCount = 0
+  seaweed.faultOf = () => void requestCount++
+  await store.remove(...keys.slice(2, 1_002))
+  seaweed.faultOf = () => undefined
+  assert.equal(requestCount, 1)
+  listed.length = 0
+  for await (const key of store.list('many/', keys[1])) listed.push(key)
+  assert.deepEqual(listed, keys.slice(1_002))
 })
 
 test('requests are repeated after refusals, lost responses and broken bodies', async () => {

@@ -58,7 +58,8 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   WebhookFails: { quorate_webhook_failures_total: '0+1', quorate_webhook_deliveries_total: '3+0' },
   RedisNearMaxmemory: { redis_memory_used_bytes: '95+0', redis_memory_max_bytes: '100+0' },
   RedisClientsTurnedAway: { redis_rejected_connections_total: '0+1', redis_evicted_clients_total: '0+0' },
-  BackupOld: { quorate_backup_age_seconds: '3600+60', quorate_backup_interval_seconds: '3600+0' },
+  BackupOld: { quorate_backup_age_seconds: '10+60' },
+  BackupFailing: { quorate_backup_failures: '0+1' },
   CertificateExpiresNow: { quorate_certificate_expiry_timestamp_seconds: '86400+0' },
 }
 /** What the cluster raises, in the order of its troubles. */

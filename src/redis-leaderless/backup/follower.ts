@@ -1,0 +1,50 @@
+import type { Time } from '../../base/io/index.ts'
+import { emptyBytes, formatId } from '../../base/util/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
+import { callAll, findSources, RemoteScan } from './collect.ts'
+
+/** A member that is cut off must not hold up the backup. Its writes are in a later round. */
+const deliveryMsMax = 1_500
+
+/**
+ * Follows the changes of the cluster for a continuous backup. There is no common log, so it keeps its scans open. The caller must
+ * call `close`, also after a round that it has not saved.
+ */
+export class UpdateFollower {
+  readonly #members: Members
+  readonly #time: Time
+  readonly #newScanId: () => number
+  #scans: readonly RemoteScan[] | undefined
+
+  constructor(members: Members, time: Time, newScanId: () => number) {
+    this.#members = members
+    this.#time = time
+    this.#newScanId = newScanId
+  }
+
+  /**
+   * Yields the updates since the last round. The first round, and that after `close`, has an empty piece and then all data,
+   * unless it `skipsData`. Returns the members whose last writes may be missing. Error: `cluster-unhealthy`.
+   */
+  async *read(skipsData: boolean): AsyncGenerator<Uint8Array, readonly string[], void> {
+    const members = this.#members
+    const ids = [...new Set([members.self, ...members.list().ids])]
+    let scans = this.#scans
+    if (scans === undefined) {
+      const { sources } = await findSources(members, ids, this.#time)
+      const opening = { kind: skipsData ? 'tail' : 'follow', scan: this.#newScanId() } as const
+      scans = Array.from(sources, ([source, slots]) => new RemoteScan(members, source, { ...opening, slots }))
+      this.#scans = scans
+      if (!skipsData) yield emptyBytes
+    }
+    const deliver = { kind: 'deliver', members: scans.map(({ source }) => source) } as const
+    const delivered = await callAll(members, ids, deliver, deliveryMsMax)
+    for (const scan of scans) for await (const { updates } of scan.read()) yield updates
+    return ids.filter((id) => delivered.get(id)?.[0] !== 1).map(formatId)
+  }
+
+  close(): void {
+    for (const scan of this.#scans ?? []) void scan.close()
+    this.#scans = undefined
+  }
+}

@@ -1,0 +1,134 @@
+// What a continuous backup loses with all machines, and how many requests it sends. After `npm run build`:
+//   WEED=PROGRAM node --test --test-force-exit test/clients/backup/loss.ts
+import assert from 'node:assert/strict'
+import test, { type TestContext } from 'node:test'
+import { present } from '../../../src/base/util/index.ts'
+import { connect } from '../../../src/index.ts'
+import { type ProcessNode, planCluster } from '../../processes/harness.ts'
+import { releasedBuild, releases, serveAllProtocols } from '../../processes/released.ts'
+import { withRedis } from '../../support/redis-client.ts'
+import { build, type Ports, planNode, quorate, restoreArguments, untilSaved } from './sample.ts'
+import { startSeaweed } from './seaweed.ts'
+
+const seaweed = await startSeaweed()
+const monthMs = 30 * 24 * 3_600_000
+const databases = [0, 1]
+
+/** Each step is a transaction over two keys and a record, and one over two Redis keys in each mode. */
+class Steps {
+  /** When each was acknowledged. */
+  readonly times: number[] = []
+
+  async run(node: ProcessNode, ports: Ports, isOver: () => boolean): Promise<void> {
+    const client = connect(node.endpoint)
+    try {
+      while (!isOver()) {
+        const value = `${this.times.length + 1}`
+        await client.runTransaction(async (keys) => {
+          for (const key of ['left', 'right']) keys.put(key, value)
+          keys.append({ topic: 'orders', key: value, value })
+        })
+        await withRedis(ports, async (redis) => {
+          for (const database of databases)
+            for (const command of [`SELECT ${database}`, 'MULTI', 'INCR left', 'INCR right', 'EXEC'])
+              await redis.must(command)
+        })
+        this.times.push(performance.now())
+      }
+    } finally {
+      await client.close()
+    }
+  }
+}
+
+/** The number of steps that all parts of the backup have. */
+async function restoredSteps(t: TestContext, url: string): Promise<number> {
+  const { node, ports } = await planNode(t)
+  await quorate(...restoreArguments(url, node))
+  await node.startReady()
+  const client = connect(node.endpoint)
+  t.after(() => client.close())
+  const count = Number(await client.getText('left'))
+  assert.equal(await client.getText('right'), `${count}`)
+  const records = await quorate(
+    'consume',
+    'orders',
+    '--from=start',
+    '--until-end',
+    `--endpoints=${node.endpoint}`,
+  )
+  assert.equal(
+    new Set(
+      records
+        .trim()
+        .split('\n')
+        .filter((value) => Number(value) <= count),
+    ).size,
+    count,
+  )
+  const counts = [count]
+  await withRedis(ports, async (redis) => {
+    for (const database of databases) {
+      await redis.must(`SELECT ${database}`)
+      assert.equal(await redis.must('GET left'), await redis.must('GET right'))
+      counts.push(Number(await redis.must('GET left')))
+    }
+  })
+  return Math.min(...counts)
+}
+
+test('the loss of all nodes just before an upload costs at most 15 s of writes, at few requests', async (t) => {
+  const url = 's3://backups/loss'
+  const cluster = await planCluster(t, 3, [`--backup-url=${url}`])
+  const served = new Map<ProcessNode, Ports>()
+  for (const node of cluster.nodes) {
+    node.build = build
+    served.set(node, await serveAllProtocols(node))
+  }
+  await cluster.start()
+  await quorate('topic', 'create', 'orders', '--partitions=24', `--endpoints=${cluster.endpoints}`)
+  await untilSaved(cluster.node(0))
+  // Only this node has its always-writable transactions whole at every moment.
+  const [node, ports] = present(
+    [...served].find(([{ program }]) => program.stderr.includes('backup-base-saved')),
+    'a node has saved',
+  )
+  const requests: number[] = []
+  seaweed.faultOf = () => (requests.push(performance.now()) > 6 ? 'silent' : undefined)
+  const steps = new Steps()
+  await steps.run(node, ports, () => requests.length > 6)
+  await Promise.all(cluster.nodes.map((each) => each.end('SIGKILL')))
+  seaweed.faultOf = () => undefined
+
+  const count = await restoredSteps(t, url)
+  const lostMs = (steps.times.at(-1) ?? 0) - present(steps.times[count], 'the last increment is lost')
+  const monthly = (monthMs * (requests.length - 1)) / (Math.max(...requests) - Math.min(...requests))
+  t.diagnostic(
+    `${count} of ${steps.times.length} steps, ${Math.round(lostMs)} ms lost, ${Math.round(monthly)} requests a month`,
+  )
+  assert.ok(lostMs <= 15_000 && monthly <= 300_000)
+})
+
+test('the backup begins with the first member of a rolling upgrade, and outlasts it', async (t) => {
+  const url = 's3://backups/upgrade'
+  const old = await releasedBuild(t, present(releases.at(-1), 'there is a release'))
+  const cluster = await planCluster(t, 3)
+  const served = new Map<ProcessNode, Ports>()
+  for (const node of cluster.nodes) {
+    node.build = old
+    served.set(node, await serveAllProtocols(node))
+  }
+  await cluster.start()
+  await quorate('topic', 'create', 'orders', '--partitions=6', `--endpoints=${cluster.endpoints}`)
+  const steps = new Steps()
+  for (const [node, ports] of served) {
+    const end = steps.times.length + 20
+    await steps.run(node, ports, () => steps.times.length === end)
+    await node.end('SIGTERM')
+    node.build = build
+    node.flags = [...node.flags, `--backup-url=${url}`, '--backup-period=1s']
+    await node.startReady()
+    await untilSaved(node)
+    assert.equal(await restoredSteps(t, url), end)
+  }
+})
