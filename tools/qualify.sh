@@ -36,7 +36,7 @@ etcd-compare     shared  2100  the same JSON as etcd 3.6, and the same responses
 kafka-logins     shared   900  Kafka clients that authenticate
 oidc             shared   900  tokens of an OpenID Connect provider in all protocols, while they expire and its keys rotate
 snapshots        shared  1300  snapshots from Quorate to etcd and back, and an import
-backup-s3        shared   900  backups in SeaweedFS, by command and on a schedule, with faults of the store and a kill
+backup-s3        shared  1500  backups in SeaweedFS, by command and continuous, with faults of the store, kills and an upgrade
 order-flow       shared   600  orders while everything is killed
 service          shared   900  schedules, unique jobs and a stream while workers and nodes are killed, and after a restore
 kafka-kill       shared   600  kill -9 of nodes while Kafka clients write and read
@@ -87,7 +87,7 @@ stage_snapshots() {
 
 stage_backup_s3() {
   cached seaweedfs-4.18 micromamba create -y -q -c conda-forge seaweedfs=4.18 -p
-  WEED=$tools/seaweedfs-4.18/bin/weed suite --test-concurrency=1 test/clients/backup/{store,commands,schedule}.ts
+  WEED=$tools/seaweedfs-4.18/bin/weed suite --test-concurrency=1 test/clients/backup/{store,commands,schedule,loss}.ts
 }
 
 stage_sdk() {
@@ -192,6 +192,7 @@ stage_simulation() {
   npm run simulate -- --brief --seeds 100 --from $((seed + 200)) --options '{"dataNodes":3}'
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/processes/processes.test.ts
+  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite --test-name-pattern=seed test/simulation/backup/backup.test.ts
 }
 
 stage_groups() { npm run bench -- groups; }
