@@ -219,6 +219,9 @@ function backupTargets(updates: readonly Update[]): FuzzTarget[] {
     { kind: 'open', scan: 7, slots: [0, 16_383] },
     { kind: 'read', scan: 7, index: 1 },
     { kind: 'close', scan: 7 },
+    { kind: 'record', scan: 7 },
+    { kind: 'clock' },
+    { kind: 'cut', scan: 7, timestamp: 9 },
   ]
   return [
     codec('redis.backup-question', peerRequests, backup.readRequest, backup.writeRequest),

@@ -153,6 +153,7 @@ export function contentLines(
       ? []
       : [
           `Redis writes that only these members had are left out, because they are down or need an upgrade: ${absent}`,
+          'Their last always-writable transactions can be there in part.',
         ]),
   ]
 }

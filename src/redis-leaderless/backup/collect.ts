@@ -143,19 +143,24 @@ export class RemoteScan {
     await callAll(this.#members, [this.source], { kind: 'close', scan: this.#opening.scan }, slotsMsMax)
   }
 
-  async #ask(request: Request): Promise<Uint8Array> {
-    try {
-      return await this.#members.ask(this.source, writeRequest(request), { timeoutMs: responseMsMax })
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      const cause = error.code === 'format-unsupported' ? 'it needs an upgrade' : error.message
-      const text = `the Redis data of member ${formatId(this.source)} cannot be read: ${cause}`
-      throw new QuorateError('cluster-unhealthy', text, { cause: error })
-    }
+  #ask(request: Request): Promise<Uint8Array> {
+    return askSource(this.#members, this.source, request)
   }
 }
 
-function ignoreRpcError(error: unknown): undefined {
+/** Error: `cluster-unhealthy`. */
+export async function askSource(members: Members, source: NodeId, request: Request): Promise<Uint8Array> {
+  try {
+    return await members.ask(source, writeRequest(request), { timeoutMs: responseMsMax })
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    const cause = error.code === 'format-unsupported' ? 'it needs an upgrade' : error.message
+    const text = `the Redis data of member ${formatId(source)} cannot be read: ${cause}`
+    throw new QuorateError('cluster-unhealthy', text, { cause: error })
+  }
+}
+
+export function ignoreRpcError(error: unknown): undefined {
   if (!isQuorateError(error)) throw error
   return undefined
 }

@@ -1,10 +1,8 @@
 import type { Time } from '../../base/io/index.ts'
 import { emptyBytes, formatId } from '../../base/util/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { callAll, findSources, RemoteScan } from './collect.ts'
-
-/** A member that is cut off must not hold up the backup. Its writes are in a later round. */
-const deliveryMsMax = 1_500
+import { findSources, RemoteScan } from './collect.ts'
+import { ConsistentCut } from './consistent-cut.ts'
 
 /**
  * Follows the changes of the cluster for a continuous backup. There is no common log, so it keeps its scans open. The caller must
@@ -36,15 +34,34 @@ export class UpdateFollower {
       scans = Array.from(sources, ([source, slots]) => new RemoteScan(members, source, { ...opening, slots }))
       this.#scans = scans
       if (!skipsData) yield emptyBytes
+      // This can take longer than the members can record.
+      yield* roundOf(scans)
     }
-    const deliver = { kind: 'deliver', members: scans.map(({ source }) => source) } as const
-    const delivered = await callAll(members, ids, deliver, deliveryMsMax)
-    for (const scan of scans) for await (const { updates } of scan.read()) yield updates
-    return ids.filter((id) => delivered.get(id)?.[0] !== 1).map(formatId)
+    if (ids.length === 1) {
+      yield* roundOf(scans)
+      return []
+    }
+    const cut = new ConsistentCut(
+      members,
+      ids,
+      scans.map(({ source }) => source),
+      this.#newScanId(),
+    )
+    try {
+      await cut.begin()
+      yield* roundOf(scans)
+      return (yield* cut.end()).map(formatId)
+    } finally {
+      cut.close()
+    }
   }
 
   close(): void {
     for (const scan of this.#scans ?? []) void scan.close()
     this.#scans = undefined
   }
+}
+
+async function* roundOf(scans: readonly RemoteScan[]): AsyncGenerator<Uint8Array, void, void> {
+  for (const scan of scans) for await (const { updates } of scan.read()) yield updates
 }

@@ -1,9 +1,10 @@
 import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
+import type { Timestamp } from '../../redis/clocks/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
 import type { Piece, ScanKind } from './scan.ts'
 
-/** All requests are idempotent. `scan` is a random id that the caller chooses. */
+/** All requests but `record` are idempotent. `scan` is a random id that the caller chooses. */
 export type Request =
   /** Asks for the slots that the node serves. The response is `slots`. */
   | { readonly kind: 'slots' }
@@ -13,18 +14,35 @@ export type Request =
   /** The response is the piece with this index. */
   | { readonly kind: 'read'; readonly scan: number; readonly index: number }
   | { readonly kind: 'close'; readonly scan: number }
+  /** Opens a `Recording`, which is read and closed like a scan. */
+  | { readonly kind: 'record'; readonly scan: number }
+  /** The response is a `u53` timestamp after all writes that the node has. */
+  | { readonly kind: 'clock' }
+  | { readonly kind: 'cut'; readonly scan: number; readonly timestamp: Timestamp }
 
 const version = 1
-const kinds = ['slots', 'deliver', 'open', 'read', 'close', 'follow', 'tail'] as const
+const kinds = [
+  'slots',
+  'deliver',
+  'open',
+  'read',
+  'close',
+  'follow',
+  'tail',
+  'record',
+  'clock',
+  'cut',
+] as const
 const slotsBytes = slotCount / 8
 
 /**
  * Shape: `u8 version | u8 11 | u8 kind | body`.
- * - slots (1): nothing
+ * - slots (1), clock (9): nothing
  * - deliver (2): `u64 member*`
  * - open (3), follow (6), tail (7): `u53 scan | slots`
  * - read (4): `u53 scan | varint index`
- * - close (5): `u53 scan`
+ * - close (5), record (8): `u53 scan`
+ * - cut (10): `u53 scan | u53 timestamp`
  */
 export function writeRequest(request: Request): Uint8Array {
   const writer = new ByteWriter()
@@ -33,6 +51,7 @@ export function writeRequest(request: Request): Uint8Array {
   if (request.kind === 'deliver') for (const id of request.members) writer.u64(id)
   if ('slots' in request) writer.raw(writeSlots(request.slots))
   if (request.kind === 'read') writer.varint(request.index)
+  if (request.kind === 'cut') writer.u53(request.timestamp)
   return writer.view()
 }
 
@@ -43,6 +62,7 @@ export function readRequest(bytes: Uint8Array): Request {
   const kind = kinds[number - 1]
   switch (kind) {
     case 'slots':
+    case 'clock':
       return { kind }
     case 'deliver': {
       const members: NodeId[] = []
@@ -55,6 +75,9 @@ export function readRequest(bytes: Uint8Array): Request {
       return { kind, scan: reader.u53(), slots: readSlots(reader.raw(slotsBytes)) }
     case 'read':
       return { kind, scan: reader.u53(), index: reader.varint() }
+    case 'cut':
+      return { kind, scan: reader.u53(), timestamp: reader.u53() }
+    case 'record':
     case 'close':
       return { kind, scan: reader.u53() }
     default:

@@ -19,7 +19,7 @@ export type ScanKind = 'open' | 'follow' | 'tail'
 const stepBytes = 256 * 1024
 const stepCountMax = 1_000
 /** A piece must fit into a snapshot chunk. So it ends with the update that fills it, and a larger update gets its own. */
-const pieceBytes = 2 * 1024 * 1024
+export const pieceBytes: number = 2 * 1024 * 1024
 /** Bounds the changes that the reader has not taken yet. */
 const waitingPiecesMax = 32
 

@@ -1,13 +1,14 @@
 import type { Time, Timer } from '../../base/io/index.ts'
-import { emptyBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
+import { ByteWriter, emptyBytes, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { AntiEntropy } from '../anti-entropy/index.ts'
 import type { LocalStore } from '../store/index.ts'
 import { readRequest, slotsWhere, writePiece, writeSlots } from './messages.ts'
+import { type RecordedStore, Recording } from './recording.ts'
 import { Scan, type ScanKind, type ScannedStore } from './scan.ts'
 
 export interface BackupSourceOptions {
   readonly self: NodeId
-  readonly store: ScannedStore & Pick<LocalStore, 'placement'>
+  readonly store: ScannedStore & RecordedStore & Pick<LocalStore, 'placement' | 'mark'>
   readonly antiEntropy: Pick<AntiEntropy, 'replicas' | 'deliverTo'>
   /** This node is new, and lacks data of the slots that it serves. */
   readonly isLoading: () => boolean
@@ -15,7 +16,7 @@ export interface BackupSourceOptions {
 }
 
 interface OpenScan {
-  readonly scan: Scan
+  readonly scan: Scan | Recording
   readonly placementVersion: number
   /** The last response, for a duplicate request. */
   last: { readonly index: number; readonly response: Uint8Array }
@@ -24,6 +25,7 @@ interface OpenScan {
 
 /** How long a node waits for the sources to acknowledge its writes. */
 export const deliveryMsMax = 10_000
+/** And as many recordings. */
 const scanCountMax = 4
 /** An idle scan is closed after this time: its caller is gone. */
 const idleMsMax = 60_000
@@ -52,6 +54,20 @@ export class BackupSource {
       case 'tail':
         this.#open(request.scan, request.slots, request.kind)
         return emptyBytes
+      case 'record':
+        this.#record(request.scan)
+        return emptyBytes
+      case 'clock': {
+        const writer = new ByteWriter()
+        writer.u53(this.#options.store.mark())
+        return writer.view()
+      }
+      case 'cut': {
+        const recording = this.#scans.get(request.scan)?.scan
+        if (!(recording instanceof Recording)) throw closedError()
+        await recording.cut(request.timestamp)
+        return emptyBytes
+      }
       case 'read':
         await this.#options.time.yieldBulkTurn()
         return this.#read(request.scan, request.index)
@@ -74,12 +90,27 @@ export class BackupSource {
   #open(id: number, slots: readonly number[], kind: ScanKind): void {
     const { store, time } = this.#options
     if (this.#scans.has(id)) return
-    if (this.#scans.size >= scanCountMax)
+    if (this.#idsOf(Scan).length >= scanCountMax)
       throw new QuorateError('overloaded', `${scanCountMax} backups are running already`)
     if (!slots.every(this.#served())) throw movedError()
+    this.#add(id, new Scan(store, slots, () => time.wallMs(), kind))
+  }
+
+  /** One voter at a time needs a recording, so the oldest one is left over. */
+  #record(id: number): void {
+    if (this.#scans.has(id)) return
+    this.#add(id, new Recording(this.#options.store))
+    for (const old of this.#idsOf(Recording).slice(0, -scanCountMax)) this.#close(old)
+  }
+
+  #idsOf(kind: typeof Scan | typeof Recording): number[] {
+    return [...this.#scans].flatMap(([id, { scan }]) => (scan instanceof kind ? [id] : []))
+  }
+
+  #add(id: number, scan: Scan | Recording): void {
     this.#scans.set(id, {
-      scan: new Scan(store, slots, () => time.wallMs(), kind),
-      placementVersion: store.placement.version,
+      scan,
+      placementVersion: this.#options.store.placement.version,
       last: { index: -1, response: emptyBytes },
       idle: this.#closeLater(id),
     })
@@ -88,11 +119,7 @@ export class BackupSource {
   #read(id: number, index: number): Uint8Array {
     const open = this.#scans.get(id)
     if (open !== undefined && index === open.last.index) return open.last.response
-    if (open === undefined || index !== open.last.index + 1)
-      throw new QuorateError(
-        'cluster-unhealthy',
-        'the member has restarted, or the backup has paused for a minute',
-      )
+    if (open === undefined || index !== open.last.index + 1) throw closedError()
     // After a rebalance, the node drops slots and gets no more changes for them.
     if (open.placementVersion !== this.#options.store.placement.version) throw movedError()
     open.last = { index, response: writePiece(open.scan.next()) }
@@ -111,6 +138,13 @@ export class BackupSource {
     open?.scan.close()
     this.#scans.delete(id)
   }
+}
+
+function closedError(): QuorateError {
+  return new QuorateError(
+    'cluster-unhealthy',
+    'the member has restarted, or the backup has paused for a minute',
+  )
 }
 
 function movedError(): QuorateError {

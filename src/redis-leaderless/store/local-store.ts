@@ -99,6 +99,8 @@ export class LocalStore implements LocalReplica {
   placement: Placement = everywhere
   /** Each gets every update that changes the data from now on. They must not run requests. */
   readonly followers: Set<(update: Update) => void> = new Set()
+  /** Each gets the updates that this node must replicate, with the clock before their transaction. */
+  readonly recorders: Set<(update: Update, before: Timestamp) => void> = new Set()
   readonly #writer: Writer
   readonly #time: Time
   readonly #logger: Logger
@@ -125,6 +127,8 @@ export class LocalStore implements LocalReplica {
   #depth = 0
   /** The bytes that they have added to the last entry. */
   #openBytes = 0
+  /** The clock before the outermost of them. */
+  #openedAfter: Timestamp = 0
   /** Resolves when the transaction of `hold` has ended. */
   #held: Promise<void> | undefined
   /** The disk was full when the transaction began. It must not fail halfway. */
@@ -209,6 +213,7 @@ export class LocalStore implements LocalReplica {
         const before = this.#waitingBytes
         this.#keep(update)
         this.#others?.changed(update, this.#waitingBytes - before)
+        if (this.recorders.size > 0) for (const record of this.recorders) record(update, this.#openedAfter)
       },
     }
     this.#keyspace = new CrdtKeyspace(this.data, this.#owner)
@@ -342,6 +347,7 @@ export class LocalStore implements LocalReplica {
   /** Replicates updates to all nodes that lack them. WAIT covers them like local writes. */
   send(updates: Updates): void {
     for (const { register } of updates) for (const { through } of register.seen) this.accept(through)
+    for (const record of this.recorders) for (const update of updates) record(update, this.#clock.last)
     if (updates.length > 0) this.lastWrite = this.mark()
     for (const update of updates) this.#others?.changed(update)
   }
@@ -456,6 +462,7 @@ export class LocalStore implements LocalReplica {
 
   /** Requests drive the deletion of expired keys, so the store has no timer to stop. An idle node does not need the memory. */
   #begin(): void {
+    this.#openedAfter = this.#clock.last
     this.#owner.nowMs = this.#wallMs()
     this.#owner.isOnlyWriter = this.isAlone
     this.#refusesWrites = this.isDiskFull
