@@ -62,6 +62,9 @@ export interface SavedPartition {
 /** The node that makes the backup, in hex, and the id of an increment. An increment does not pause compaction. */
 type Requester = { readonly from: string; readonly increment?: string | undefined }
 
+/** Deliveries with a name after `keysPlace` are newer than the saved keys. */
+type PartitionsQuestion = Requester & { readonly keysPlace?: string | undefined }
+
 /** An increment reads only records that are not compacted. Other backups read only the compacted `files` that they know. */
 export interface ReadCondition {
   readonly files: readonly unknown[]
@@ -81,8 +84,8 @@ const readTimeoutMs = 10_000
 export class BackupSource {
   /** Pauses compaction on the node that `partitions` would ask. */
   readonly pause: Ask<Requester, Pause>
-  /** With everything that was acknowledged before. */
-  readonly partitions: AskPartitions<Requester, { pause: Pause; partitions: SavedPartition[] }>
+  /** With everything that was acknowledged before. It lacks partitions whose late deliveries the replica does not know. */
+  readonly partitions: AskPartitions<PartitionsQuestion, { pause: Pause; partitions: SavedPartition[] }>
   readonly position: Ask<null, { readonly index: number; readonly term: number }>
   readonly #options: BackupSourceOptions
   #pause = { sinceMs: 0, untilMs: -Infinity }
@@ -99,7 +102,11 @@ export class BackupSource {
       await replica.catchUp(timeoutMs)
       const group = this.#withFiles(replica)
       for (const name of question.partitions) this.#keep(group, name, question.increment)
-      const partitions = question.partitions.map((name) => savedPartition(group, name))
+      const { deliveries, lastDelivery } = group.log
+      const late = deliveries.offsetsAfter(question.keysPlace ?? lastDelivery, lastDelivery)
+      const partitions = late
+        ? question.partitions.map((name) => savedPartition(group, name, late.get(name)))
+        : []
       return { pause: this.#pauseFor(question), partitions }
     })
     this.position = groups.define('position', async (replica, _, timeoutMs) => {
@@ -232,7 +239,11 @@ function compactedFiles({ files, log }: PartitionGroup, name: PartitionName): re
   return segments.flatMap((segment) => files.closedSegment(name, segment)?.file || [])
 }
 
-function savedPartition(group: PartitionGroup, name: PartitionName): SavedPartition {
+function savedPartition(
+  group: PartitionGroup,
+  name: PartitionName,
+  late: PartitionRow['late'],
+): SavedPartition {
   const { startOffset: start, endOffset: end, epochs } = group.partition(name)
   const compactedEnd = group.files.compactedEnd(name)
   const aborted = [
@@ -249,6 +260,7 @@ function savedPartition(group: PartitionGroup, name: PartitionName): SavedPartit
     isCompacted: compactedEnd > 0,
     epochs: epochs.map(({ epoch, startOffset }) => [epoch, startOffset]),
     aborted: aborted.map(({ producerId, firstOffset, lastOffset }) => [producerId, firstOffset, lastOffset]),
+    ...(late && { late }),
   }
   const shares = Array.from(
     group.log.sharesIn(name),

@@ -53,6 +53,9 @@ interface Reading {
   readonly sources: Map<PartitionName, Source>
 }
 
+/** Fixes the moment of the keys, anew at each call. Returns its place in the log of group 0, as the name of a delivery. */
+type CutKeys = () => Promise<string>
+
 type Describe = (reading: Reading, leftMs: () => number) => Promise<readonly BackupRow[]>
 
 /** The caller must call `close`. */
@@ -91,7 +94,8 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  * 4. In topics without retention, the replicas pin the records that clients delete meanwhile. If one is lost, the backup fails.
  * 5. The schema registry is read last, so it has the schemas of all saved records.
  *
- * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it.
+ * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it. It also
+ * names the records of transactions on keys that came too late for rule 1, so that a restore leaves them out.
  */
 export class TopicBackups {
   readonly #options: TopicBackupsOptions
@@ -134,8 +138,8 @@ export class TopicBackups {
   }
 
   /** Without the id, it pauses compaction like `open`, so that all records can be read. */
-  openIncrement(increment: string | undefined, timeoutMs: number): Promise<OpenTopics> {
-    return this.#open(newReading(increment), timeoutMs, (...args) => this.#rows(...args))
+  openIncrement(increment: string | undefined, timeoutMs: number, cutKeys: CutKeys): Promise<OpenTopics> {
+    return this.#open(newReading(increment), timeoutMs, (...args) => this.#rows(...args, cutKeys))
   }
 
   async #open(reading: Reading, timeoutMs: number, describe: Describe): Promise<OpenTopics> {
@@ -240,20 +244,21 @@ export class TopicBackups {
     return numbers
   }
 
-  async #rows(reading: Reading, leftMs: () => number): Promise<readonly BackupRow[]> {
+  async #rows(reading: Reading, leftMs: () => number, cutKeys?: CutKeys): Promise<readonly BackupRow[]> {
     const { catalog, moments, drainOutbox, producerId } = this.#options
     const from = formatId(this.#self)
     const numbers = await this.#awaitGroups(leftMs)
     const paused = reading.increment === undefined ? numbers : []
     const pauses = await Promise.all(paused.map((number) => this.#source.pause(number, { from }, leftMs())))
     for (const { node } of pauses) reading.nodes.add(BigInt(`0x${node}`))
+    const keysPlace = await cutKeys?.()
     await drainOutbox(leftMs())
     const hasGroups = numbers.length > 0
     const moment = hasGroups ? await moments.take(leftMs) : { undecided: { after: 0, open: [] }, rows: [] }
     const head = this.#headRow(moment.undecided, hasGroups ? await producerId(leftMs()) : 0)
     // The transactions of the moment may have used topics that were created just before.
     await catalog.confirm(leftMs())
-    const { used, rows } = await this.#topicRows(reading, pauses, leftMs)
+    const { used, rows } = await this.#topicRows(reading, pauses, leftMs, keysPlace)
     // After the partitions, so that each group is beyond all epochs and transactions in them.
     const positions = [...new Set([...this.#groupNumbers(), ...used])].map(
       async (number): Promise<BackupRow> => ({
@@ -270,6 +275,7 @@ export class TopicBackups {
     { increment, nodes, sources }: Reading,
     pauses: readonly Pause[],
     leftMs: () => number,
+    keysPlace?: string,
   ): Promise<{ readonly used: ReadonlySet<number>; readonly rows: readonly BackupRow[] }> {
     const { catalog, table } = this.#options
     const { topics } = table
@@ -281,7 +287,7 @@ export class TopicBackups {
       )
     const settings = savedPrefixes.flatMap((prefix) => catalog.entries(prefix))
     const described = new Map<PartitionName, SavedPartition & { readonly pause: Pause }>()
-    const question = { from: formatId(this.#self), increment }
+    const question = { from: formatId(this.#self), increment, keysPlace }
     for (const { pause, partitions } of await this.#source.partitions(
       topics.flatMap(namesOf),
       question,

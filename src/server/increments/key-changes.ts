@@ -1,7 +1,7 @@
 import { utf8Encode } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import { accessEntriesIn } from '../../etcd/backup/index.ts'
-import type { ConsistentCore, LeaseRecord } from '../../etcd/mvcc/index.ts'
+import { additionName, type ConsistentCore, type LeaseRecord } from '../../etcd/mvcc/index.ts'
 import { encodeJson, type Frames, frameOf } from './frames.ts'
 import { catalogRows, type RowKind, type RowSet } from './row-set.ts'
 
@@ -20,32 +20,39 @@ export const leaseRows: RowKind<LeaseRecord> = {
   encode: ({ ttlSeconds, remainingSeconds }) => encodeJson({ ttlSeconds, remainingSeconds }),
 }
 
-/** The changes since the revision `saved`, with the leases and users of the same moment. Returns its revision. */
-export async function* keyChanges(
-  core: ConsistentCore,
-  saved: number | undefined,
-  rows: RowSet,
-): Frames<number> {
-  while (core.isApplying) yield undefined
+/** The changes of the keys up to one moment, with its leases and users. */
+export interface KeyCut {
+  readonly revision: number
+  /** Later transactions deliver their records under larger names. */
+  readonly place: string
+  changes(rows: RowSet): Frames<void>
+  close(): void
+}
+
+/** Since the revision `saved`. No command may be half applied. The caller must call `close`. */
+export function cutKeys(core: ConsistentCore, saved: number | undefined): KeyCut {
   const leases = core.leaseRecords()
   const access = accessEntriesIn(core.catalog)
-  const { revision, compactRevision } = core
-  if (saved !== revision) {
-    const isContinued = saved !== undefined && compactRevision <= saved && saved < revision
-    const snapshot = core.openSnapshot(isContinued ? saved : 0)
-    try {
-      if (!isContinued) yield frameOf('restart', keySeries)
-      for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) {
-        yield frameOf('append', keySeries, chunk)
-        yield undefined
+  const { revision, compactRevision, appliedIndex: index, appliedTerm: term } = core
+  const isContinued = saved !== undefined && compactRevision <= saved && saved < revision
+  const snapshot = saved === revision ? undefined : core.openSnapshot(isContinued ? saved : 0)
+  return {
+    revision,
+    place: additionName('', { index, term }),
+    async *changes(rows) {
+      if (snapshot !== undefined) {
+        if (!isContinued) yield frameOf('restart', keySeries)
+        for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) {
+          yield frameOf('append', keySeries, chunk)
+          yield undefined
+        }
+        snapshot.done()
+        yield frameOf('append', keySeries)
       }
-    } finally {
-      snapshot.done()
-    }
-    yield frameOf('append', keySeries)
+      yield* rows.update(keysHeadRow, [JSON.stringify({ revision, compactRevision } satisfies KeysHead)])
+      yield* rows.update(leaseRows, leases)
+      yield* rows.update(accessRows, access)
+    },
+    close: () => snapshot?.done(),
   }
-  yield* rows.update(keysHeadRow, [JSON.stringify({ revision, compactRevision } satisfies KeysHead)])
-  yield* rows.update(leaseRows, leases)
-  yield* rows.update(accessRows, access)
-  return revision
 }

@@ -1,16 +1,17 @@
 import { type Entropy, type Logger, randomU64, type Time } from '../../base/io/index.ts'
-import { ByteWriter, formatId } from '../../base/util/index.ts'
+import { ByteWriter, formatId, present } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { ConsistentCore } from '../../etcd/mvcc/index.ts'
-import type { TopicBroker } from '../../kafka/broker/index.ts'
+import type { BackupRow } from '../../kafka/backup/index.ts'
+import type { OpenTopics, TopicBroker } from '../../kafka/broker/index.ts'
 import type { UpdateFollower } from '../../redis-leaderless/backup/index.ts'
 import { termsAhead } from '../../replication/groups/index.ts'
 import type { Databases } from '../redis/index.ts'
 import { type Frame, type Frames, frameOf, writeFrame } from './frames.ts'
-import { keyChanges } from './key-changes.ts'
+import { cutKeys, type KeyCut } from './key-changes.ts'
 import { type RedisPositions, redisChanges } from './redis-changes.ts'
 import { RowSet } from './row-set.ts'
-import { endsOf, type PartitionEnds, topicChanges } from './topic-changes.ts'
+import { endsOf, needsCompacted, type PartitionEnds, topicChanges } from './topic-changes.ts'
 
 export interface Cursor {
   /** Of group 0. */
@@ -117,16 +118,44 @@ export class IncrementSource {
         }
       // A forced new cluster skips many terms. It may have lost saved writes, and given their positions to others.
       const saved = term - after.term < termsAhead / 2 ? after : undefined
-      const revision = yield* keyChanges(core, saved?.revision, rows)
-      const open = (pausesCompaction: boolean) =>
-        backups.openIncrement(pausesCompaction ? undefined : id, openMsMax)
-      const partitions = yield* topicChanges({ beginning, open }, saved?.partitions ?? {}, rows)
+      const { revision, partitions } = yield* this.#keysAndTopics({ id, beginning }, saved, rows)
       const redis = yield* redisChanges(redisSources, saved?.redis ?? {}, rows)
       this.#rows = rows
       this.#isUnsettled = Object.entries(partitions).some(([name, end]) => end !== saved?.partitions[name])
       return { term, revision, partitions, redis }
     } finally {
       close()
+    }
+  }
+
+  /** Both moments are fixed before anything is sent, because the replicas remember only their last deliveries. */
+  async *#keysAndTopics(
+    { id, beginning }: { readonly id: string; readonly beginning: readonly BackupRow[] },
+    saved: Cursor | undefined,
+    rows: RowSet,
+  ): Frames<Pick<Cursor, 'revision' | 'partitions'>> {
+    const { core, backups, time } = this.#options
+    const ends = saved?.partitions ?? {}
+    const open: { keys?: KeyCut; topics?: OpenTopics } = {}
+    const cut = async (): Promise<string> => {
+      open.keys?.close()
+      while (core.isApplying) await time.yieldBulkTurn()
+      open.keys = cutKeys(core, saved?.revision)
+      return open.keys.place
+    }
+    try {
+      open.topics = await backups.openIncrement(id, openMsMax, cut)
+      if (needsCompacted(open.topics, ends)) {
+        open.topics.close()
+        open.topics = await backups.openIncrement(undefined, openMsMax, cut)
+      }
+      const keys = present(open.keys, 'the topics have cut the keys')
+      yield* keys.changes(rows)
+      const partitions = yield* topicChanges({ beginning, topics: open.topics }, ends, rows)
+      return { revision: keys.revision, partitions }
+    } finally {
+      open.keys?.close()
+      open.topics?.close()
     }
   }
 }

@@ -14,7 +14,7 @@ export type RecordFacts = Pick<PartitionRow, 'aborted' | 'compactedEnd'>
 interface TopicReading {
   /** The partitions before the keys were read. */
   readonly beginning: readonly BackupRow[]
-  open(pausesCompaction: boolean): Promise<OpenTopics>
+  readonly topics: OpenTopics
 }
 
 /** The head and the positions of the groups. */
@@ -45,35 +45,27 @@ export function endsOf(rows: readonly BackupRow[]): PartitionEnds {
   )
 }
 
+/** Whether compacted records must be read, which needs a pause of compaction. */
+export function needsCompacted({ rows }: OpenTopics, saved: PartitionEnds): boolean {
+  return rows.some((row) => row.kind === 'partition' && row.compactedEnd > (continuationOf(row, saved) ?? 0))
+}
+
 /** The records beyond `saved`, and the rows that have changed. Errors: `conflict`, those of `TopicBackups`. */
 export async function* topicChanges(
-  { beginning, open }: TopicReading,
+  { beginning, topics }: TopicReading,
   saved: PartitionEnds,
   rows: RowSet,
 ): Frames<PartitionEnds> {
-  let topics = await open(false)
-  if (
-    topics.rows.some(
-      (row) => row.kind === 'partition' && row.compactedEnd > (continuationOf(row, saved) ?? 0),
-    )
-  ) {
-    topics.close()
-    topics = await open(true)
-  }
   const moment: BackupRow[] = []
   const others: BackupRow[] = []
-  try {
-    for (const row of withBeginning(beginning, topics.rows)) {
-      if (row.kind === 'head' || row.kind === 'eventGroup') moment.push(row)
-      else if (row.kind !== 'partition') others.push(row)
-      else {
-        const start =
-          saved[row.name] === row.end ? row.start : yield* newRecords(topics, row, continuationOf(row, saved))
-        others.push({ ...row, start, aborted: [], compactedEnd: 0 })
-      }
+  for (const row of withBeginning(beginning, topics.rows)) {
+    if (row.kind === 'head' || row.kind === 'eventGroup') moment.push(row)
+    else if (row.kind !== 'partition') others.push(row)
+    else {
+      const start =
+        saved[row.name] === row.end ? row.start : yield* newRecords(topics, row, continuationOf(row, saved))
+      others.push({ ...row, start, aborted: [], compactedEnd: 0 })
     }
-  } finally {
-    topics.close()
   }
   yield* rows.update(topicRows, linesOf(others))
   yield* rows.update(registryRows, topics.registry)

@@ -1,7 +1,7 @@
 import type { Disk } from '../../base/io/index.ts'
 import { concatBytes, QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { type BackupRow, BatchWriter, type PartitionRow, parseFileName } from '../../kafka/backup/index.ts'
-import { readBatchHeader, splitBatches } from '../../kafka/codec/index.ts'
+import { emptyBatch, readBatchHeader, splitBatches } from '../../kafka/codec/index.ts'
 import { decodeJson } from './frames.ts'
 import { type KeysHead, keysHeadRow } from './key-changes.ts'
 import type { Replay } from './replay.ts'
@@ -66,7 +66,7 @@ async function replayedPartition(
   }
   spool.clear(recordSeries(name))
   const kept = base?.files?.filter((file) => (parseFileName(file.name)?.end ?? 0) > start) ?? []
-  return { ...row, files: [...kept, ...writer.files] }
+  return { ...row, late: undefined, files: [...kept, ...writer.files] }
 }
 
 function joinFacts(facts: readonly RecordFacts[], start: number): RecordFacts {
@@ -83,6 +83,7 @@ function* batchesAfter(
   baseEnd: number,
   row: PartitionRow,
 ): Iterable<Uint8Array> {
+  const late = new Set(row.late)
   let next = Math.max(baseEnd, row.start)
   const requireAllBefore = (offset: number): void => {
     if (offset > Math.max(next, row.compactedEnd))
@@ -94,10 +95,10 @@ function* batchesAfter(
   for (const chunk of chunks) {
     const batches: Uint8Array[] = []
     for (const batch of splitBatches(chunk)) {
-      const { baseOffset, lastOffset } = readBatchHeader(batch)
+      const { baseOffset, lastOffset, leaderEpoch } = readBatchHeader(batch)
       if (lastOffset < next) continue
       requireAllBefore(baseOffset)
-      batches.push(batch)
+      batches.push(late.has(baseOffset) ? emptyBatch(baseOffset, lastOffset, leaderEpoch) : batch)
       next = lastOffset + 1
     }
     if (batches.length > 0) yield concatBytes(batches)

@@ -178,7 +178,7 @@ export function keyCounter(clients: Clients): Counter {
       // Besides those of the present step, a grant that timed out can arrive after its revoke.
       assert.ok(core.leaseIds().length <= 4, 'revoked leases are gone')
       const records = (await restored.values('linked', 0)).map(Number)
-      assert.deepEqual(records, numbers(Math.max(count, records.length)), 'each change has its record')
+      assert.deepEqual(records, numbers(count), 'a change and its record are both there, or neither')
       return count
     },
   }
