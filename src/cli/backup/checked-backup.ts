@@ -5,11 +5,12 @@ import { createNodeDisk } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { type BackupStore, backupAt, type StoredDirectory } from '../../server/backup-store/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
+import { printMessage } from '../shared/terminal.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
 import { openBackupStore } from './open-store.ts'
 import { checkRedis } from './redis-part.ts'
 import { replayOnto } from './replayed-backup.ts'
-import { parseRestoreTime, timeText } from './restore-time.ts'
+import { gapWarning, parseRestoreTime, timeText } from './restore-time.ts'
 import { withScratch } from './scratch.ts'
 import { withBackup } from './snapshot-file.ts'
 import { checkTopicDirectory, type SavedTopics } from './topics-part.ts'
@@ -33,7 +34,12 @@ export async function withCheckedBackup(
   const at = args.text('at')
   const atMs = at === undefined ? undefined : parseRestoreTime(at, Date.now())
   const store = await openBackupStore(place, keyFileOf(args))
-  await withScratch(args, async (scratch) => use(await fetchBackup(store, atMs, scratch)))
+  await withScratch(args, async (scratch) => {
+    const backup = await fetchBackup(store, atMs, scratch)
+    const warning = atMs === undefined ? undefined : gapWarning(atMs, backup.manifest.savedAt)
+    if (warning !== undefined) printMessage(`quorate: ${warning}\n`)
+    await use(backup)
+  })
 }
 
 export function foreignPartError(path: string): QuorateError {

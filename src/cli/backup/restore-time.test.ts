@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { parseRestoreTime, timeText } from './restore-time.ts'
+import { gapWarning, parseRestoreTime, timeText } from './restore-time.ts'
 
 test('--at is local time and today unless it says otherwise, and never a guess', () => {
   process.env.TZ = 'Asia/Tokyo'
@@ -12,4 +12,9 @@ test('--at is local time and today unless it says otherwise, and never a guess',
   assert.throws(() => read('14:05'), /in the future/)
   for (const text of ['', '5', '25:00', '04:05Z', '2026-12-24', '2026-02-30 10:00', 'yesterday'])
     assert.throws(() => read(text), /must be a time/, text)
+})
+
+test('a state from long before --at gets a warning', () => {
+  assert.equal(gapWarning(30_000, timeText(0)), undefined)
+  assert.match(gapWarning(600_000, timeText(0)) ?? '', /from 1970-01-01T00:00:00.000Z, 600 s earlier/)
 })

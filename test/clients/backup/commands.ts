@@ -62,6 +62,13 @@ test('encrypted backups share their records, and bring back the time before a FL
     /verified.*1 key.*1 topic.*has now: 1\n$/s,
   )
 
+  const laterMs = Date.now() + 120_000
+  const clock = secretFile(t, 'const { now } = Date; Date.now = () => now() + 120_000')
+  const late = await attempt(['backup', 'status', url, `--at=${new Date(laterMs).toJSON()}`, ...flags], {
+    NODE_OPTIONS: `--require ${clock}`,
+  })
+  assert.match(late.text, /whole backup.*the last state before --at is from .* it lacks writes/s)
+
   const next = await planNode(t)
   const restore = restoreArguments(url, next.node)
   await refused(restore, 2, /are encrypted: give their key/)
