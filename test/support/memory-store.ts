@@ -1,4 +1,10 @@
-import type { ObjectStore, ObjectUpload, VersionedObject } from '../../src/base/io/index.ts'
+import {
+  type ByteRange,
+  type ObjectStore,
+  type ObjectUpload,
+  type VersionedObject,
+  wholeRange,
+} from '../../src/base/io/index.ts'
 import { concatBytes, QuorateError } from '../../src/base/util/index.ts'
 
 const chunkBytes = 50_000
@@ -35,11 +41,14 @@ export class MemoryStore implements ObjectStore {
     }
   }
 
-  async *download(key: string): AsyncGenerator<Uint8Array, void, void> {
+  async *download(
+    key: string,
+    { start, end }: ByteRange = wholeRange,
+  ): AsyncGenerator<Uint8Array, void, void> {
     const object = await this.get(key)
     if (object === undefined) throw new QuorateError('file-not-found', `${key} is missing`)
-    for (let at = 0; at < object.bytes.length; at += chunkBytes)
-      yield object.bytes.subarray(at, at + chunkBytes)
+    const bytes = object.bytes.subarray(start, end)
+    for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
   }
 
   async *list(prefix: string, after = ''): AsyncGenerator<string, void, void> {

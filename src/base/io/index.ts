@@ -13,6 +13,7 @@ export { type LogFields, type Logger, type LogLevel, silentLogger, withoutRepeat
 export { type Maybe, type MaybePlace, maybePlaces } from './maybe.ts'
 export type { Address, Connection, ConnectionHandlers, Listener, Network } from './network.ts'
 export {
+  type ByteRange,
   isStoreUrl,
   type ObjectStore,
   type ObjectUpload,
@@ -20,6 +21,7 @@ export {
   removedKeysMax,
   type StoreLocation,
   type VersionedObject,
+  wholeRange,
 } from './object-store.ts'
 export { type Protocol, schedulerOf } from './scheduler.ts'
 export { Semaphore } from './semaphore.ts'

@@ -19,13 +19,21 @@ export interface ObjectStore {
   putIf(key: string, bytes: Uint8Array, expected: string | undefined): Promise<boolean>
   /** Writes an object of unknown size, with bounded memory. */
   upload(key: string): ObjectUpload
-  /** Reads an object that never changes, with bounded memory. Error: `file-not-found`. */
-  download(key: string): AsyncGenerator<Uint8Array, void, void>
+  /** Reads an object that never changes, or a part of it, with bounded memory. Error: `file-not-found`. */
+  download(key: string, range?: ByteRange): AsyncGenerator<Uint8Array, void, void>
   /** The keys that begin with `prefix`, in ascending order. With `after`, only the larger ones. */
   list(prefix: string, after?: string): AsyncIterable<string>
   /** At most `removedKeysMax` at once. A missing object is no error. */
   remove(...keys: readonly string[]): Promise<void>
 }
+
+export interface ByteRange {
+  readonly start: number
+  /** Exclusive. */
+  readonly end: number
+}
+
+export const wholeRange: ByteRange = { start: 0, end: Number.POSITIVE_INFINITY }
 
 export interface VersionedObject {
   readonly bytes: Uint8Array

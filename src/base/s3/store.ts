@@ -1,9 +1,11 @@
 import {
+  type ByteRange,
   type ObjectStore,
   type ObjectUpload,
   parseStoreUrl,
   type Time,
   type VersionedObject,
+  wholeRange,
 } from '../io/index.ts'
 import { concatBytes, emptyBytes, isQuorateError, QuorateError } from '../util/index.ts'
 import { nameOf, statusOf } from './failures.ts'
@@ -82,9 +84,12 @@ class S3Store implements ObjectStore {
     return new S3Upload(this.#requests, key)
   }
 
-  async *download(key: string): AsyncGenerator<Uint8Array, void, void> {
-    for (let position = 0; ; ) {
-      const { bytes, totalBytes } = await this.#read(key, position, rangeBytes)
+  async *download(
+    key: string,
+    { start, end }: ByteRange = wholeRange,
+  ): AsyncGenerator<Uint8Array, void, void> {
+    for (let position = start; position < end; ) {
+      const { bytes, totalBytes } = await this.#read(key, position, Math.min(rangeBytes, end - position))
       if (bytes.length === 0) return
       yield bytes
       position += bytes.length

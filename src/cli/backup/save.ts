@@ -9,6 +9,7 @@ import {
   removeUnused,
   type TopicBackup,
   topicBackupStatus,
+  unfinishedBatchesName,
   withOpenTopics,
 } from '../../kafka/backup/index.ts'
 import type { BackupStore, SaveRequest } from '../../server/backup-store/index.ts'
@@ -65,7 +66,9 @@ export async function saveInStore(
   store: BackupStore,
   scratch: string,
 ): Promise<Manifest> {
-  const { manifest } = await store.save(saved, async (disk, number, before) => {
+  // Otherwise the requests of a continuous backup would grow with the partitions.
+  const isPacked = (name: string): boolean => saved.link !== undefined && name === unfinishedBatchesName
+  const { manifest } = await store.save({ ...saved, isPacked }, async (disk, number, before) => {
     const [keysPath, paths] = [partPaths(scratch, number).keys, partPaths(disk.path, number)]
     try {
       const written = await replaceBackup(saved, { disk, directory: disk.path, number, before, keysPath })

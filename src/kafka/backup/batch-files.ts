@@ -13,7 +13,7 @@ export interface FileRange {
   readonly checksum: string
 }
 
-const unfinishedName = 'receiving'
+export const unfinishedName = 'receiving'
 const nameForm = /^(\d{20})-(\d+)-(\d+)-([0-9a-f]{8})\.batches$/
 /** An interrupted save loses at most this much of its work. */
 const fileBytesMax = 256 * 1024 * 1024

@@ -22,7 +22,7 @@ export {
   topicBackupStatus,
   writeDurably,
 } from './backup-directory.ts'
-export { BatchWriter, parseFileName } from './batch-files.ts'
+export { BatchWriter, parseFileName, unfinishedName as unfinishedBatchesName } from './batch-files.ts'
 export { withBeginning } from './beginning.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'
 export { type BackupRow, encodeRows, type HeadRow, type PartitionRow } from './rows.ts'

@@ -9,6 +9,7 @@ import { writeDurably } from '../../kafka/backup/index.ts'
 import { BackupStore, type SaveRequest } from './backup-store.ts'
 import { encodeChecked } from './checked-json.ts'
 import { encrypted } from './encryption.ts'
+import { packedBytesMax } from './packs.ts'
 import { backupAt, retained } from './store-index.ts'
 
 const clock = { nowMs: 0, wallMs: () => ++clock.nowMs }
@@ -57,6 +58,37 @@ test('backups share objects, and only what no retained backup uses is removed', 
     [...memory.objects.keys()].map((key) => key.replace(/^saves\/0+(\d)-\w+/, '$1')),
     [...foreign, 'index', '3/1', '4/1', '5/1', '5/files', '5/index', '6/1', '6/files', '6/index'],
   )
+})
+
+test('small files share one object, which expires with its backup', async () => {
+  for (const secret of [undefined, randomBytes(32)]) {
+    const memory = new MemoryStore()
+    const store = new BackupStore(memory, clock, secret)
+    const contents = [7, 0, packedBytesMax, 70_000, ...new Array(100).fill(9)].map((size) =>
+      randomBytes(size),
+    )
+    const objects = () => [...memory.objects.keys()].flatMap((key) => /01-\w+\/(\d+)$/.exec(key)?.[1] ?? [])
+    await store.save({ ...request, isPacked: () => true }, async (disk) => {
+      for (const [at, content] of contents.entries()) await writeDurably(disk, disk.path, `f${at}`, [content])
+      return { directories: {} }
+    })
+    assert.deepEqual(objects(), ['3', '1'])
+
+    const index = await store.index()
+    const saved = await store.open(index, present(index.backups[0], 'it is saved'))
+    const read = (at: number) => buffer(saved.read(`${saved.path}/f${at}`))
+    for (const [at, content] of contents.entries()) assert.ok(content.equals(await read(at)))
+    const pack = keyOf(memory, /\/1$/)
+    memory.set(pack, (await buffer(memory.download(pack))).subarray(0, -1))
+    await assert.rejects(read(contents.length - 1), { code: 'data-damaged', message: new RegExp(`${pack}$`) })
+
+    await store.save({ ...request, retentionMs: 0 }, async (disk) => {
+      assert.deepEqual(await disk.list(disk.path), ['f2'])
+      return { directories: {} }
+    })
+    await store.removeGarbage()
+    assert.deepEqual(objects(), ['3'])
+  }
 })
 
 test('retention keeps the backup for every time within it, and always the newest', () => {

@@ -23,6 +23,8 @@ export interface SaveRequest {
   readonly retentionMs: number | undefined
   /** Of a continuous backup. It is called when all files are written. */
   readonly link?: (wholeBytes: number) => Promise<TimelineLink>
+  /** By the name of a new file: whether it shares an object with others if it is small. The next backup then lacks it. */
+  readonly isPacked?: (name: string) => boolean
 }
 
 type Directories = Pick<StoreIndex, 'directories'>
@@ -44,7 +46,15 @@ const indexBytesMax = 4 * 1024 * 1024
 /** These fit into the index. */
 const backupsMax = 12_000
 const tableBytesMax = 256 * 1024 * 1024
-const tableShape: JsonShape = [{ path: 'string', key: 'string', bytes: 'number', sha256: 'string' }]
+const tableShape: JsonShape = [
+  {
+    path: 'string',
+    key: 'string',
+    bytes: 'number',
+    sha256: 'string',
+    'range?': { pack: 'string', start: 'number', end: 'number' },
+  },
+]
 const indexRemedy = 'Each folder in saves/ has a copy of the index: put the newest one in its place'
 
 /** Errors of all methods: those of the store, `data-damaged`, `format-unsupported`; `flag-invalid` for a wrong key. */
@@ -54,6 +64,7 @@ export class BackupStore {
   readonly #store: ObjectStore
   /** For everything but the index. */
   readonly #objects: Objects
+  readonly #secret: Uint8Array | undefined
   readonly #keyId: string | undefined
   readonly #time: Pick<Time, 'wallMs'>
 
@@ -61,7 +72,8 @@ export class BackupStore {
     this.url = store.url
     this.timeline = new Timeline(store, secret)
     this.#store = store
-    this.#objects = secret === undefined ? store : encrypted(store, secret)
+    this.#objects = encrypted(store, secret)
+    this.#secret = secret
     this.#keyId = secret && keyIdOf(secret)
     this.#time = time
   }
@@ -76,7 +88,7 @@ export class BackupStore {
 
   async open(index: StoreIndex, backup: StoredBackup): Promise<StoredDirectory> {
     this.#requireKey(index)
-    return new StoredDirectory(this.#objects, await this.#readTable(backup))
+    return new StoredDirectory(this.#store, this.#secret, await this.#readTable(backup))
   }
 
   /** Makes this cluster the owner of an unused prefix. Errors: `data-wrong-cluster`, `unimplemented`. */
@@ -101,12 +113,21 @@ export class BackupStore {
       )
     const number = (last?.number ?? 0) + 1
     const folder = newFolder(number)
-    const directory = new StoredDirectory(this.#objects, last ? await this.#reusableFiles(last) : [], folder)
-    const result = await fill(directory, number, index).catch(async (error: unknown) => {
+    const inherited = last ? await this.#reusableFiles(last) : []
+    const directory = new StoredDirectory(this.#store, this.#secret, inherited, {
+      folder,
+      isPacked: request.isPacked,
+    })
+    let result: Result
+    try {
+      result = await fill(directory, number, index)
+      await directory.packs.finish()
+    } catch (error) {
+      await directory.packs.abort()
       // Otherwise the next successful save removes them.
       await this.#removeAll(this.#store.list(`${folder}/`)).catch(() => undefined)
       throw error
-    })
+    }
     const timeline = await request.link?.(result.wholeBytes ?? 0)
     const endedMs = this.#time.wallMs()
     const files = directory.files()
@@ -209,10 +230,12 @@ export class BackupStore {
 
   /** None if the backup has lost an object, so that the next one is whole again. */
   async #reusableFiles(backup: StoredBackup): Promise<readonly StoredFile[]> {
-    const files = await this.#readTable(backup).catch((error: unknown) => {
+    const table = await this.#readTable(backup).catch((error: unknown) => {
       if (!isQuorateError(error, 'data-damaged')) throw error
       return []
     })
+    // One file of a pack would keep the deleted records of all others beyond the retention.
+    const files = table.filter(({ range }) => range === undefined)
     const missing = new Set(files.map(({ key }) => key))
     for await (const key of this.#store.list(savesPrefix)) missing.delete(key)
     return missing.size === 0 ? files : []

@@ -16,6 +16,8 @@ test('of concurrent conditional writes into a directory, one succeeds', async (t
     )
     const winners = writes.flatMap((write, at) => (write.status === 'fulfilled' && write.value ? [at] : []))
     assert.deepEqual([...(await buffer(store.download('index')))], [round, ...winners])
+    for (const [start, byte] of [round, ...winners].entries())
+      assert.deepEqual([...(await buffer(store.download('index', { start, end: start + 1 })))], [byte])
   }
 })
 

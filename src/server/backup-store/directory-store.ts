@@ -1,7 +1,14 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { appendFile, link, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
-import type { ObjectStore, ObjectUpload, StoreLocation, VersionedObject } from '../../base/io/index.ts'
+import {
+  type ByteRange,
+  type ObjectStore,
+  type ObjectUpload,
+  type StoreLocation,
+  type VersionedObject,
+  wholeRange,
+} from '../../base/io/index.ts'
 import { lockDirectory } from '../../base/platform/index.ts'
 import { emptyBytes, isQuorateError, messageOf, QuorateError, systemCodeOf } from '../../base/util/index.ts'
 
@@ -66,9 +73,13 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  async *download(key: string): AsyncGenerator<Uint8Array, void, void> {
+  async *download(
+    key: string,
+    { start, end }: ByteRange = wholeRange,
+  ): AsyncGenerator<Uint8Array, void, void> {
     try {
-      yield* createReadStream(this.#pathOf(key), { highWaterMark: readBytes })
+      if (start < end)
+        yield* createReadStream(this.#pathOf(key), { start, end: end - 1, highWaterMark: readBytes })
     } catch (error) {
       throw systemCodeOf(error) === 'ENOENT'
         ? new QuorateError('file-not-found', `${this.url}/${key} is missing`)

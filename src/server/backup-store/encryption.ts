@@ -7,7 +7,9 @@ import { readFileSync, statSync } from 'node:fs'
 import type { ObjectStore, ObjectUpload } from '../../base/io/index.ts'
 import { ByteQueue, emptyBytes, hexFromBytes, messageOf, QuorateError } from '../../base/util/index.ts'
 
-export type Objects = Pick<ObjectStore, 'url' | 'upload' | 'download'>
+export interface Objects extends Pick<ObjectStore, 'url' | 'upload'> {
+  download(key: string): AsyncGenerator<Uint8Array, void, void>
+}
 
 const algorithm = 'aes-256-gcm'
 const keyBytes = 32
@@ -37,8 +39,9 @@ export function keyIdOf(secret: Uint8Array): string {
   return hexFromBytes(derive(secret, emptyBytes, 'key id').subarray(0, 8))
 }
 
-/** A download also fails with `data-damaged`. */
-export function encrypted(objects: Objects, secret: Uint8Array): Objects {
+/** Without a secret, nothing changes. With one, a download also fails with `data-damaged`. */
+export function encrypted(objects: Objects, secret: Uint8Array | undefined): Objects {
+  if (secret === undefined) return objects
   return {
     url: objects.url,
     upload: (name) => encrypt(objects, name, secret),

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
-import type { Disk, DiskFile, OpenOptions } from '../../base/io/index.ts'
+import type { Disk, DiskFile, ObjectStore, OpenOptions } from '../../base/io/index.ts'
 import { assert, ByteQueue, concatBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import type { Objects } from './encryption.ts'
+import { encrypted, type Objects } from './encryption.ts'
+import { type PackedRange, Packs } from './packs.ts'
 
 export interface StoredFile {
   /** Relative to the backup directory. */
@@ -10,9 +11,18 @@ export interface StoredFile {
   readonly key: string
   readonly bytes: number
   readonly sha256: string
+  /** Set if the object is in a pack. */
+  readonly range?: PackedRange | undefined
 }
 
-type Content = Omit<StoredFile, 'path'>
+interface Writing {
+  /** For the new objects. */
+  readonly folder: string
+  /** Whether a file that is created under this name goes into a pack if it is small. */
+  readonly isPacked?: ((name: string) => boolean) | undefined
+}
+
+type Content = Omit<StoredFile, 'path' | 'range'>
 
 /** What a file does not support, unless it replaces the method. */
 const refusing = {
@@ -30,18 +40,31 @@ const refusing = {
  */
 export class StoredDirectory implements Disk {
   readonly path: string
-  readonly #objects: Objects
-  readonly #folder: string | undefined
+  /** Its writer must finish or abort them. */
+  readonly packs: Packs
+  readonly #store: ObjectStore
+  readonly #secret: Uint8Array | undefined
+  readonly #writing: Writing | undefined
   /** The files of each directory. */
   readonly #directories = new Map<string, Map<string, Content>>()
   #objectCount = 0
 
-  /** New objects go into `folder`. Without it, the directory is only read. */
-  constructor(objects: Objects, files: readonly StoredFile[], folder?: string) {
-    this.path = objects.url
-    this.#objects = objects
-    this.#folder = folder
-    for (const { path, ...content } of files) this.#add(`${this.path}/${path}`, content)
+  /** Without `writing`, the directory is only read. */
+  constructor(
+    store: ObjectStore,
+    secret: Uint8Array | undefined,
+    files: readonly StoredFile[],
+    writing?: Writing,
+  ) {
+    this.path = store.url
+    this.packs = new Packs(store)
+    this.#store = store
+    this.#secret = secret
+    this.#writing = writing
+    for (const { path, range, ...content } of files) {
+      this.#add(`${this.path}/${path}`, content)
+      if (range !== undefined) this.packs.ranges.set(content.key, range)
+    }
   }
 
   files(): StoredFile[] {
@@ -49,16 +72,27 @@ export class StoredDirectory implements Disk {
       Array.from(files, ([name, content]) => ({
         path: `${directory}/${name}`.slice(this.path.length + 1),
         ...content,
+        range: this.packs.ranges.get(content.key),
       })),
     )
   }
 
   /** The content of a file, which is verified at its end. Errors: `file-not-found`, `data-damaged`, those of the store. */
   async *read(path: string): AsyncGenerator<Uint8Array, void, void> {
-    const { key, bytes, sha256 } = this.#contentOf(path)
+    const content = this.#contentOf(path)
+    try {
+      yield* this.#verified(content)
+    } catch (error) {
+      const range = this.packs.ranges.get(content.key)
+      if (range === undefined || !isQuorateError(error, 'data-damaged')) throw error
+      throw new QuorateError(error.code, `${error.message}. It is a part of the object ${range.pack}`)
+    }
+  }
+
+  async *#verified({ key, bytes, sha256 }: Content): AsyncGenerator<Uint8Array, void, void> {
     const hash = createHash('sha256')
     let readBytes = 0
-    for await (const chunk of downloadRequired(this.#objects, key, bytes)) {
+    for await (const chunk of downloadRequired(encrypted(this.packs, this.#secret), key, bytes)) {
       hash.update(chunk)
       readBytes += chunk.length
       yield chunk
@@ -107,9 +141,10 @@ export class StoredDirectory implements Disk {
   }
 
   #writer(path: string): DiskFile {
-    assert(this.#folder !== undefined, 'a committed backup never changes')
-    const key = `${this.#folder}/${++this.#objectCount}`
-    const upload = this.#objects.upload(key)
+    assert(this.#writing !== undefined, 'a committed backup never changes')
+    const { folder, isPacked } = this.#writing
+    const key = `${folder}/${++this.#objectCount}`
+    const upload = encrypted(isPacked?.(nameOf(path)) ? this.packs : this.#store, this.#secret).upload(key)
     const hash = createHash('sha256')
     let bytes = 0
     return {

@@ -56,7 +56,8 @@ const pieceBytesMax = 8 * pieceBytes
 const pieceFormat = 1
 const pieceForm = /^timeline\/(\d{12})$/
 const headShape: JsonShape = { format: 'number' }
-const prefetchedMax = 16
+/** Each of them can be full. */
+const prefetchedMax = 4
 /** The frames of an increment wait there for its commit. */
 const pendingSeries = 'pending'
 
@@ -69,7 +70,7 @@ export class Timeline {
   constructor(store: ObjectStore, secret: Uint8Array | undefined) {
     this.url = store.url
     this.#store = store
-    this.#objects = secret === undefined ? createOnly(store) : encrypted(createOnly(store), secret)
+    this.#objects = encrypted(createOnly(store), secret)
   }
 
   /** Error `data-locked`: another writer has taken this number. */

@@ -26,6 +26,8 @@ test('objects of any size come back, and an aborted upload leaves no parts', asy
     const content = randomBytes(size)
     await put(store, 'sized', content)
     assert.ok(content.equals(await buffer(store.download('sized'))), `${size} bytes`)
+    const [start, end] = [Math.floor(size / 7), Math.floor(size * 0.9)]
+    assert.ok(content.subarray(start, end).equals(await buffer(store.download('sized', { start, end }))))
   }
   await assert.rejects(store.get('sized', 100), { code: 'data-damaged' })
   const upload = store.upload('aborted')
