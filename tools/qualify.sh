@@ -36,7 +36,7 @@ etcd-compare     shared  2100  the same JSON as etcd 3.6, and the same responses
 kafka-logins     shared   900  Kafka clients that authenticate
 oidc             shared   900  tokens of an OpenID Connect provider in all protocols, while they expire and its keys rotate
 snapshots        shared  1300  snapshots from Quorate to etcd and back, and an import
-backup-s3        shared  1500  backups in SeaweedFS, by command and continuous, with faults of the store, kills and an upgrade
+backup-s3        shared  2100  backups in SeaweedFS, by command and continuous, with faults of the store, kills and an upgrade
 order-flow       shared   600  orders while everything is killed
 service          shared   900  schedules, unique jobs and a stream while workers and nodes are killed, and after a restore
 kafka-kill       shared   600  kill -9 of nodes while Kafka clients write and read

@@ -1,13 +1,15 @@
 // What a continuous backup loses with all machines, and how many requests it sends. After `npm run build`:
 //   WEED=PROGRAM node --test --test-force-exit test/clients/backup/loss.ts
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { present } from '../../../src/base/util/index.ts'
 import { connect } from '../../../src/index.ts'
-import { type ProcessNode, planCluster } from '../../processes/harness.ts'
+import { eventually, ProcessNode, planCluster } from '../../processes/harness.ts'
 import { releasedBuild, releases, serveAllProtocols } from '../../processes/released.ts'
+import { freePorts } from '../../support/ports.ts'
 import { withRedis } from '../../support/redis-client.ts'
-import { build, type Ports, planNode, quorate, restoreArguments, untilSaved } from './sample.ts'
+import { build, deadlineMs, type Ports, planNode, quorate, restoreArguments, untilSaved } from './sample.ts'
 import { startSeaweed } from './seaweed.ts'
 
 const seaweed = await startSeaweed()
@@ -57,14 +59,13 @@ async function restoredSteps(t: TestContext, url: string): Promise<number> {
     '--until-end',
     `--endpoints=${node.endpoint}`,
   )
-  assert.equal(
-    new Set(
-      records
-        .trim()
-        .split('\n')
-        .filter((value) => Number(value) <= count),
-    ).size,
-    count,
+  assert.deepEqual(
+    records
+      .trim()
+      .split('\n')
+      .map(Number)
+      .sort((left, right) => left - right),
+    Array.from({ length: count }, (_, at) => at + 1),
   )
   const counts = [count]
   await withRedis(ports, async (redis) => {
@@ -88,10 +89,9 @@ test('the loss of all nodes just before an upload costs at most 15 s of writes, 
   await cluster.start()
   await quorate('topic', 'create', 'orders', '--partitions=24', `--endpoints=${cluster.endpoints}`)
   await untilSaved(cluster.node(0))
-  // Only this node has its always-writable transactions whole at every moment.
   const [node, ports] = present(
-    [...served].find(([{ program }]) => program.stderr.includes('backup-base-saved')),
-    'a node has saved',
+    [...served].find(([{ program }]) => !program.stderr.includes('backup-base-saved')),
+    'only one node saves',
   )
   const requests: number[] = []
   seaweed.faultOf = () => (requests.push(performance.now()) > 6 ? 'silent' : undefined)
@@ -131,4 +131,49 @@ test('the backup begins with the first member of a rolling upgrade, and outlasts
     await untilSaved(node)
     assert.equal(await restoredSteps(t, url), end)
   }
+})
+
+test('the backup outlasts the upgrade of a data node, and the conversion of database 0', async (t) => {
+  const url = 's3://backups/conversion'
+  const token = '--join-token=sixteen-characters'
+  const old = await releasedBuild(t, present(releases.at(-1), 'there is a release'))
+  const cluster = await planCluster(t, 3, [token])
+  const voter = cluster.node(0)
+  const dataNode = new ProcessNode('d1', join(cluster.directory, 'd1'), await freePorts(3), [
+    token,
+    `--join=${voter.peerUrl}`,
+    '--roles=kafka,redis',
+  ])
+  t.after(() => dataNode.close())
+  for (const node of [...cluster.nodes, dataNode]) node.build = old
+  for (const node of cluster.nodes) await serveAllProtocols(node)
+  const ports = await serveAllProtocols(dataNode)
+  await cluster.start()
+  await dataNode.startReady()
+  await quorate('topic', 'create', 'orders', '--partitions=6', `--endpoints=${cluster.endpoints}`)
+  const steps = new Steps()
+  const upgrade = async (node: ProcessNode, ...flags: string[]): Promise<void> => {
+    await node.end('SIGTERM')
+    node.build = build
+    node.flags = [...node.flags, ...flags]
+    await node.startReady()
+  }
+  const writeUpTo = async (end: number, probe = 'GET left'): Promise<void> => {
+    await eventually(probe, () => withRedis(ports, (redis) => redis.must(probe).then(() => true)), deadlineMs)
+    await steps.run(voter, ports, () => steps.times.length === end)
+  }
+  const checkRestore = async (): Promise<void> => {
+    await untilSaved(voter)
+    assert.equal(await restoredSteps(t, url), steps.times.length)
+  }
+
+  for (const node of cluster.nodes) await upgrade(node, `--backup-url=${url}`, '--backup-period=1s')
+  await writeUpTo(10)
+  await upgrade(dataNode)
+  await checkRestore()
+
+  await upgrade(voter, '--redis-mode=consistent')
+  // Only a consistent database of a cluster has lists.
+  await writeUpTo(20, 'RPUSH jobs a')
+  await checkRestore()
 })

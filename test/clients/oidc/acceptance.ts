@@ -17,7 +17,7 @@ import {
   temporaryDirectory,
 } from '../../processes/harness.ts'
 import { serveAllProtocols } from '../../processes/released.ts'
-import { freePorts } from '../../support/ports.ts'
+import { freePorts, freeStep } from '../../support/ports.ts'
 import { errorOf, RedisClient } from '../../support/redis-client.ts'
 import { connectLines } from '../../support/redis-lines.ts'
 import { audience, clientSecret, TestProvider } from './provider.ts'
@@ -57,6 +57,37 @@ test('OpenID Connect', { timeout: 800_000 }, async (t) => {
   })
   for (const { node } of [voter, dataNode])
     assert.doesNotMatch(node.program.stderr, /eyJ/, 'a token is in the log')
+})
+
+test('the role processes of a node accept tokens', async (t) => {
+  const provider = await TestProvider.start(t)
+  const node = (
+    await planCluster(t, 1, [
+      ...providerFlags(provider),
+      rootFlag(t),
+      '--redis-mode=consistent',
+      '--processes=kafka=1,redis=1',
+    ])
+  ).node(0)
+  const server = { node, ...(await serveAllProtocols(node, undefined, true)) }
+  node.flags = [
+    ...node.flags,
+    `--process-port-step=${await freeStep([node.peerPort, server.kafkaPort, server.shardPort], 3)}`,
+  ]
+  await node.startReady()
+  await addShop(server)
+  await useAll(t, server, provider)
+  await refuseAll(t, server, provider)
+  const consumed = await quorate(
+    server,
+    ['oidc', await provider.token()],
+    'consume',
+    'shop',
+    '--from=start',
+    '--count=1',
+    '--sasl-mechanism=OAUTHBEARER',
+  )
+  assert.equal(consumed, '1\n')
 })
 
 async function useAll(t: TestContext, server: Server, provider: TestProvider): Promise<void> {
@@ -224,25 +255,25 @@ async function expiryOf(redis: RedisClient): Promise<void> {
 }
 
 /** Returns a follower and the data node. */
-async function startNodes(t: TestContext, { issuer }: TestProvider): Promise<[Server, Server]> {
+function providerFlags({ issuer }: TestProvider): string[] {
+  return [`--oidc-issuer=${issuer}`, `--oidc-audience=${audience}`]
+}
+
+function rootFlag(t: TestContext): string {
   const password = join(temporaryDirectory(t), 'root')
   writeFileSync(password, 'secret')
-  const flags = ['--join-token=sixteen-characters', `--oidc-issuer=${issuer}`, `--oidc-audience=${audience}`]
-  const cluster = await planCluster(t, 3, [...flags, `--initial-root-password-file=${password}`])
+  return `--initial-root-password-file=${password}`
+}
+
+async function startNodes(t: TestContext, provider: TestProvider): Promise<[Server, Server]> {
+  const flags = ['--join-token=sixteen-characters', ...providerFlags(provider)]
+  const cluster = await planCluster(t, 3, [...flags, rootFlag(t)])
   const serve = async (node: ProcessNode): Promise<Server> => ({ node, ...(await serveAllProtocols(node)) })
   const voters = await Promise.all(cluster.nodes.map(serve))
   await cluster.start()
   const leader = await cluster.leader()
   const [follower, lost] = voters.filter(({ node }) => node !== leader) as [Server, Server]
-  const asRoot = (...args: string[]) => quorate(follower, ['root', 'secret'], ...args)
-  await asRoot('role', 'add', 'shop')
-  await asRoot('role', 'grant', 'shop', 'readwrite', 'shop', '--prefix')
-  await asRoot('user', 'add', user, '--no-password', '--role=shop')
-  for (const resource of ['topic', 'group'])
-    await asRoot('acl', 'allow', user, 'all', resource, 'shop', '--prefix')
-  await asRoot('topic', 'create', 'shop')
-  // A partition that moves would interrupt its jobs.
-  await asRoot('placement', 'pause')
+  await addShop(follower)
   const joining = [...flags, `--join=${leader.peerUrl}`, '--roles=kafka,redis']
   const dataNode = await serve(
     new ProcessNode('d1', join(cluster.directory, 'd1'), await freePorts(3), joining),
@@ -251,6 +282,18 @@ async function startNodes(t: TestContext, { issuer }: TestProvider): Promise<[Se
   await dataNode.node.startReady()
   await lost.node.end('SIGTERM')
   return [follower, dataNode]
+}
+
+async function addShop(server: Server): Promise<void> {
+  const asRoot = (...args: string[]) => quorate(server, ['root', 'secret'], ...args)
+  await asRoot('role', 'add', 'shop')
+  await asRoot('role', 'grant', 'shop', 'readwrite', 'shop', '--prefix')
+  await asRoot('user', 'add', user, '--no-password', '--role=shop')
+  for (const resource of ['topic', 'group'])
+    await asRoot('acl', 'allow', user, 'all', resource, 'shop', '--prefix')
+  await asRoot('topic', 'create', 'shop')
+  // A partition that moves would interrupt its jobs.
+  await asRoot('placement', 'pause')
 }
 
 async function quorate(
