@@ -39,10 +39,11 @@ test('a backup restores the mode, all databases, functions and settings, and a m
   await run(saved, 'SELECT 7', 'SET session cart PXAT 4000000000000')
   const log = ['log', '--redis', '--values', '-n', '5']
   assert.match(await runCommand(saved, ...log), /transaction .* session = cart, database 7\n/)
-  assert.match(await runCommand(saved, 'log', '--redis', lost.node.directory), / jobs, database 0\n/)
   const backup = join(old.cluster.directory, 'backup')
   assert.match(await runCommand(saved, 'backup', 'save', backup), /Redis +2 keys, \d+ bytes\n$/)
   for (const node of old.cluster.live) await node.end('SIGKILL')
+  // The last write needed both survivors, so their logs are whole. That of the lost member need not be.
+  assert.match(await runCommand(saved, 'log', '--redis', saved.node.directory), / jobs, database 0\n/)
 
   const { cluster, initial, servers } = await plan(t, [])
   for (const server of servers) {
