@@ -1,3 +1,4 @@
+import { backupStoreTargets } from './backup-store-targets.ts'
 import { backupTargets } from './backup-targets.ts'
 import { diskTargets } from './disk-targets.ts'
 import { etcdTargets } from './etcd-targets.ts'
@@ -27,6 +28,7 @@ export async function allTargets(): Promise<readonly FuzzTarget[]> {
     ...textTargets(),
     ...kafkaTargets(),
     ...backupTargets(),
+    ...(await backupStoreTargets()),
     ...gossipTargets(),
     ...redisTargets(),
     ...redisPeerTargets(),
