@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { present } from '../../../src/base/util/index.ts'
-import { connect } from '../../../src/index.ts'
+import { connect, type Jobs } from '../../../src/index.ts'
 import { eventually, ProcessNode, planCluster } from '../../processes/harness.ts'
 import { releasedBuild, releases, serveAllProtocols } from '../../processes/released.ts'
 import { freePorts } from '../../support/ports.ts'
@@ -176,4 +176,52 @@ test('the backup outlasts the upgrade of a data node, and the conversion of data
   // Only a consistent database of a cluster has lists.
   await writeUpTo(20, 'RPUSH jobs a')
   await checkRestore()
+})
+
+test('a restored queue runs exactly the jobs whose ids it knows', async (t) => {
+  const url = 's3://backups/jobs'
+  const queueAt = ({ endpoint }: ProcessNode) => {
+    const client = connect(endpoint)
+    t.after(() => client.close())
+    return client.jobs<string>('mail')
+  }
+  const cluster = await planCluster(t, 3, [`--backup-url=${url}`, '--backup-period=1s'])
+  for (const node of cluster.nodes) {
+    node.build = build
+    await serveAllProtocols(node)
+  }
+  await cluster.start()
+  const ids: string[] = []
+  const add = (jobs: Jobs<string>): Promise<unknown> => {
+    const id = `job-${ids.length}`
+    ids.push(id)
+    return jobs.add(id, { id, delayMs: ids.length % 2 })
+  }
+  await add(queueAt(cluster.node(0)))
+  await untilSaved(cluster.node(0))
+  let requestCount = 0
+  seaweed.faultOf = () => (++requestCount > 2 ? 'silent' : undefined)
+  const producers = Array.from({ length: 4 }, async (_, at) => {
+    // Producers of one client would share their transactions, and leave pauses between them.
+    const own = queueAt(cluster.node(at % 3))
+    while (requestCount <= 2) await add(own)
+  })
+  await Promise.all(producers)
+  await Promise.all(cluster.nodes.map((each) => each.end('SIGKILL')))
+  seaweed.faultOf = () => undefined
+
+  const { node } = await planNode(t)
+  await quorate(...restoreArguments(url, node))
+  await node.startReady()
+  const restored = queueAt(node)
+  const known = new Set<string>()
+  for (const id of ids) if ((await restored.get(id)) !== undefined) known.add(id)
+  t.diagnostic(`${known.size} of ${ids.length} jobs, counted as ${JSON.stringify(await restored.counts())}`)
+  const ran = new Set<string>()
+  const worker = await restored.work(({ data }) => ran.add(data), { concurrency: 32 })
+  const isEmpty = async () =>
+    Object.values(await restored.counts()).every((count) => count === 0) || undefined
+  await eventually('empty queue', isEmpty, deadlineMs)
+  await worker.stop()
+  assert.deepEqual(ran, known)
 })
