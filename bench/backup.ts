@@ -1,9 +1,10 @@
-// What a continuous backup costs clients, and how a restore grows with its data. The store is a directory on the same disk.
-//   npm run bench -- backup [--rounds 3] [--seconds 20] [--mebibytes 1024,10240]
+// What a continuous backup costs clients, and how a restore grows with its data.
+//   npm run bench -- backup [--rounds 3] [--seconds 20] [--mebibytes 1024,10240] [--url s3://BUCKET/PREFIX]
+// Without --url, the store is a directory on the same disk. With it, the objects stay below that prefix.
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { build, untilSaved } from '../test/clients/backup/sample.ts'
 import { startProgram } from '../test/processes/harness.ts'
@@ -20,11 +21,16 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '20' },
     mebibytes: { type: 'string', default: '1024,10240' },
+    url: { type: 'string' },
   },
 })
 const recordBytes = 256 * 1024
 
-/** The store is `directory`. */
+/** Each node has a scratch directory, and a store of its own. */
+function storeOf(directory: string): string {
+  return options.url === undefined ? `file://${directory}` : `${options.url}/${basename(directory)}`
+}
+
 async function withNode(
   hasBackup: boolean,
   measure: (node: WholeNode, directory: string) => Promise<Sample>,
@@ -33,7 +39,7 @@ async function withNode(
   const node = await startWholeNode(
     'bin/quorate',
     false,
-    hasBackup ? [`--backup-url=file://${directory}`] : [],
+    hasBackup ? [`--backup-url=${storeOf(directory)}`] : [],
   )
   try {
     if (hasBackup) await untilSaved(node.cluster.node(0), node.cluster.node(0).clientPort)
@@ -81,7 +87,7 @@ async function measureRestore(
     `process.on('exit', () => require('node:fs').writeFileSync('${peak}', String(process.resourceUsage().maxRSS)))`,
   )
   const startMs = performance.now()
-  const args = ['backup', 'restore', `file://${directory}`, `--data-dir=${directory}/restored`]
+  const args = ['backup', 'restore', storeOf(directory), `--data-dir=${directory}/restored`]
   const restore = startProgram(args, { NODE_OPTIONS: `--require ${hook}` }, [], build)
   assert.equal((await restore.ended(3_600_000)).code, 0, restore.stderr)
   const restoredBytes = Number(/topics .* (\d+) bytes/.exec(restore.stdout)?.[1])
