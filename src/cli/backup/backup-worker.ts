@@ -32,9 +32,8 @@ async function run(order: SaveOrder): Promise<never> {
     store,
     time: createNodeTime(),
     increment: (request) => pull('increment', request),
-    async announce(...marks) {
-      for await (const _ of pull('announce', ...marks)) return
-    },
+    announce: (...marks) => pullOne('announce', ...marks),
+    loggedBytes: () => pullOne('loggedBytes'),
     saveBase: (request) => saveInStore({ ...request, source }, store, order.scratch),
     report: send,
   })
@@ -56,6 +55,11 @@ async function* pull<Part>(
     await ask({ kind: 'close', stream })
     waiting.delete(stream)
   }
+}
+
+async function pullOne<Part>(method: keyof NodeCalls, ...args: readonly unknown[]): Promise<Part> {
+  for await (const part of pull<Part>(method, ...args)) return part
+  throw new QuorateError('stopped', 'the node has ended the backup')
 }
 
 function ask(message: StreamMessage): Promise<SourceReply> {

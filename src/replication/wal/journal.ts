@@ -435,6 +435,7 @@ export class Journal implements WriteAheadLog {
         start += size
       }
       this.gauges.recordsWritten += entries.length
+      this.gauges.bytesWritten += bytes
     }
   }
 

@@ -133,6 +133,7 @@ export interface LogGauges {
   readonly bytes: number
   readonly durableWrites: number
   readonly recordsWritten: number
+  readonly bytesWritten: number
   readonly queuedBytes: number
   /** Duration of the last durable write in milliseconds. */
   readonly lastWriteMs: number

@@ -7,6 +7,7 @@ const writeTimeCounts = 15
 export class Gauges implements LogGauges {
   durableWrites = 0
   recordsWritten = 0
+  bytesWritten = 0
   queuedBytes = 0
   lastWriteMs = 0
   readonly writeTimes: { readonly counts: number[]; sumMs: number } = {

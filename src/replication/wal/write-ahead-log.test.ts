@@ -56,6 +56,7 @@ test('64 concurrent writers share durable writes', async () => {
     'writes resolve in the order of the calls',
   )
   assert.equal(log.gauges.recordsWritten, 1280)
+  assert.ok(log.gauges.bytesWritten > 1280)
   assert.equal(log.gauges.queuedBytes, 0)
 })
 

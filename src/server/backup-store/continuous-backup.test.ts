@@ -30,6 +30,7 @@ class Story {
   readonly problems: string[] = []
   marks: readonly string[] = []
   count = 0
+  loggedBytes = 0
   /** What the next attempts at an increment do after their numbers. */
   readonly twists: ('large' | 'large and failing')[] = []
   duringBase: () => Promise<void> = async () => undefined
@@ -52,6 +53,7 @@ class Story {
       retentionMs,
       cluster: 'a',
       increment: (request) => this.#increment(request),
+      loggedBytes: async () => this.loggedBytes,
       announce: async (last = '', next) => {
         this.marks = [last, next]
       },
@@ -260,4 +262,18 @@ test('increments come more often when each would fill a piece', () => {
     [0, 2_000, pieceBytes / 4_000, pieceBytes].map((bytesPerMs) => periodMsOf(periodMs, bytesPerMs)),
     [10_000, 10_000, 3_000, 1_000],
   )
+})
+
+test('a sudden load does not wait for the end of the period', async () => {
+  const story = new Story()
+  await story.start()
+  const restoreAfter = async (bytes: number): Promise<number> => {
+    story.count++
+    story.loggedBytes += bytes
+    await story.world.scheduler.run(1_500)
+    return await story.restore()
+  }
+  assert.equal(await restoreAfter(pieceBytes / 2), 0)
+  assert.equal(await restoreAfter(pieceBytes / 2), 2)
+  assert.equal(await restoreAfter(pieceBytes / 2), 2)
 })

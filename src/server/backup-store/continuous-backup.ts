@@ -2,7 +2,7 @@ import { sleep } from '../../base/io/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import type { BackupStore, SaveRequest } from './backup-store.ts'
 import { IncrementWriter, type IncrementWriterOptions } from './increment-writer.ts'
-import { type BaseState, isBaseDue, periodMsOf } from './pace.ts'
+import { type BaseState, incrementBytes, isBaseDue, periodMsMin, periodMsOf } from './pace.ts'
 import type { TimelineLink } from './store-index.ts'
 
 export type BackupEvent =
@@ -19,6 +19,8 @@ export interface ContinuousBackupOptions extends IncrementWriterOptions {
   readonly periodMs: number
   readonly intervalMs: number
   readonly retentionMs: number
+  /** The bytes that this node has written to its log so far. */
+  loggedBytes(): Promise<number>
   /** Calls `store.save`. */
   saveBase(request: SaveRequest): Promise<unknown>
   report(event: BackupEvent): void
@@ -60,19 +62,31 @@ class ContinuousBackup {
   }
 
   async run(newest: Base | undefined): Promise<never> {
-    const { time, report, periodMs } = this.#options
+    const { time, report, periodMs, loggedBytes } = this.#options
     this.#rest(newest ?? (await this.#saveFirstBase()))
     for (let lastMs = time.monotonicMs() - periodMs; ; ) {
       const [startMs, bytesBefore, awaited] = [time.monotonicMs(), this.#totalBytes, this.#awaited]
       this.#awaited = undefined
+      const loggedBefore = await loggedBytes()
       const savedMs = await this.#writer.add(awaited !== undefined)
       awaited?.()
       report({ kind: 'saved', savedMs, problem: this.#problem })
       this.#startBaseIfDue()
       const nextMs = startMs + periodMsOf(periodMs, (this.#totalBytes - bytesBefore) / (startMs - lastMs))
       lastMs = startMs
-      await sleep(time, Math.max(0, nextMs - time.monotonicMs()))
+      await this.#waitForNext(nextMs, loggedBefore)
     }
+  }
+
+  /** The period knows the load of the last increment. The log shows a sudden one, as far as this node replicates it. */
+  async #waitForNext(nextMs: number, loggedBefore: number): Promise<void> {
+    const { time, loggedBytes } = this.#options
+    const leftMs = (): number => Math.max(0, nextMs - time.monotonicMs())
+    while (leftMs() > periodMsMin) {
+      await sleep(time, periodMsMin)
+      if ((await loggedBytes()) - loggedBefore >= incrementBytes) return
+    }
+    await sleep(time, leftMs())
   }
 
   get #totalBytes(): number {

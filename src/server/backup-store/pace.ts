@@ -15,7 +15,9 @@ export interface BaseState {
   readonly nowMs: number
 }
 
-const periodMsMin = 1_000
+export const periodMsMin = 1_000
+/** An increment should begin when so much has changed. It then still fits into one piece. */
+export const incrementBytes: number = 0.75 * pieceBytes
 /** A restore keeps the increments of one base on its disk. */
 const replayBytesMin = 2 * 1024 ** 3
 /** Topics are not compacted during a base, so bases leave a gap. */
@@ -26,7 +28,7 @@ const retainedBasesMax = 10_000
 
 /** Under a high load, increments of one piece each cost few more requests than long ones, and lose less. */
 export function periodMsOf(usualMs: number, bytesPerMs: number): number {
-  return Math.min(usualMs, Math.max(periodMsMin, (0.75 * pieceBytes) / bytesPerMs))
+  return Math.min(usualMs, Math.max(periodMsMin, incrementBytes / bytesPerMs))
 }
 
 export function isBaseDue(

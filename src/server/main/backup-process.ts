@@ -23,6 +23,7 @@ export interface SaveOrder extends BackupConfig, Pick<BackupLease, 'marks'> {
 export interface NodeCalls extends ClusterSource {
   readonly increment: IncrementSource['read']
   announce(...marks: Parameters<BackupLease['announce']>): AsyncIterable<true>
+  loggedBytes(): AsyncIterable<number>
 }
 
 export interface StreamMessage {
@@ -61,6 +62,9 @@ export function backUpInProcess(backup: BackupConfig, wired: WiredNode, budget: 
       async *announce(...marks) {
         await lease.announce(...marks)
         yield true
+      },
+      async *loggedBytes() {
+        yield wired.node.log.gauges.bytesWritten
       },
     }
     const report = (event: BackupEvent): void => {

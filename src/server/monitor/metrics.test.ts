@@ -39,6 +39,7 @@ const status: ServerStatus = {
     bytes: 100,
     durableWrites: 5,
     recordsWritten: 9,
+    bytesWritten: 900,
     position: 0n,
     queuedBytes: 0,
     lastWriteMs: 2,

@@ -97,6 +97,7 @@ export class BackedUpCluster extends ServingCluster {
       intervalMs: this.intervalMs,
       retentionMs: 3_600_000,
       increment: (request) => increments.read(request),
+      loggedBytes: async () => wired.node.log.gauges.bytesWritten,
       saveBase: async (request) => this.#saveBase(request, await recorded(wired, signal)),
       report: (event) => {
         if (event.kind !== 'saved') return
