@@ -1,10 +1,10 @@
 // A piece is `sized head | frames`, and its head is checked JSON.
-import { createHash } from 'node:crypto'
 import type { ObjectStore } from '../../base/io/index.ts'
 import {
   ByteReader,
   ByteWriter,
   concatBytes,
+  crc32c,
   isQuorateError,
   type JsonShape,
   QuorateError,
@@ -76,7 +76,7 @@ export class Timeline {
   /** Error `data-locked`: another writer has taken this number. */
   async write(head: PieceHead, frames: readonly Uint8Array[]): Promise<void> {
     const start = new ByteWriter()
-    start.sized(encodeChecked({ format: pieceFormat, ...head, sha256: sha256Of(frames) }))
+    start.sized(encodeChecked({ format: pieceFormat, ...head, checksum: checksumOf(frames) }))
     const upload = this.#objects.upload(keyOf(head.number))
     for (const bytes of [start.view(), ...frames]) await upload.write(bytes)
     await upload.finish()
@@ -172,7 +172,7 @@ export class Timeline {
     const path = `${this.url}/${keyOf(number)}`
     const reader = new ByteReader(await downloadWhole(this.#objects, keyOf(number), pieceBytesMax))
     try {
-      const head = decodeChecked<PieceHead & { format: number; sha256: string }>(
+      const head = decodeChecked<PieceHead & { format: number; checksum: number }>(
         utf8Decode(reader.sized()) ?? '',
         headShape,
         path,
@@ -180,7 +180,7 @@ export class Timeline {
       if (head.format !== pieceFormat)
         throw new QuorateError('format-unsupported', `${path} was saved by a later version of Quorate`)
       const frames = reader.raw(reader.remaining)
-      if (head.number === number && head.sha256 === sha256Of([frames])) return { ...head, frames }
+      if (head.number === number && head.checksum === checksumOf([frames])) return { ...head, frames }
     } catch (error) {
       if (!isQuorateError(error, 'frame-malformed')) throw error
     }
@@ -218,6 +218,6 @@ function keyOf(number: number): string {
   return timelinePrefix + String(number).padStart(12, '0')
 }
 
-function sha256Of(chunks: readonly Uint8Array[]): string {
-  return chunks.reduce((hash, chunk) => hash.update(chunk), createHash('sha256')).digest('hex')
+function checksumOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((checksum, chunk) => crc32c(chunk, checksum), 0)
 }
