@@ -113,12 +113,10 @@ for (let round = 0; round < Number(options.rounds); round++) {
     show(hasBackup ? 'with backup' : 'without', sample)
   }
 }
-const medianOf = (samples: readonly Sample[], name: string): number =>
-  median(samples.map((sample) => sample[name] ?? 0))
+/** The speed of a shared machine drifts, so each run is compared with its neighbour. */
+const ratioOf = (name: string): number =>
+  median(saved.map((sample, round) => (sample[name] ?? 0) / (plain[round]?.[name] ?? 0)))
 const rates = Object.keys(plain[0] ?? {}).filter((name) => name.endsWith('PerSecond'))
-show(
-  'ratios of the medians',
-  Object.fromEntries(rates.map((name) => [name, medianOf(saved, name) / medianOf(plain, name)])),
-)
+show('medians of the ratios', Object.fromEntries(rates.map((name) => [name, ratioOf(name)])))
 for (const mebibytes of options.mebibytes.split(',').map(Number).filter(Boolean))
   show('restore', await withNode(true, (node, directory) => measureRestore(node, directory, mebibytes)))
