@@ -217,6 +217,7 @@ suite('webhooks', { concurrency: true }, () => {
     for (const name of names.filter((each) => each !== 'webhook-7'))
       assert.deepEqual([...endpoints.bodies(`${name}.example`)].sort(), values)
     // One event of each partition.
+    await endpoints.until(() => endpoints.bodies('webhook-7.example').length >= 3)
     assert.equal(endpoints.bodies('webhook-7.example').length, 3)
   })
 
