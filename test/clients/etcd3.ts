@@ -198,9 +198,14 @@ class Collector {
   }
 }
 
+/** A watch without a revision can begin at a member that has not applied the last write, and then reports it. */
+function revisionAfter({ revision }: { readonly revision: string }): string {
+  return String(BigInt(revision) + 1n)
+}
+
 async function proveWatchers(space: Namespace): Promise<void> {
   const { header } = await space.put('w/a').value('0')
-  const all = await space.watch().prefix('w/').withPreviousKV().create()
+  const all = await space.watch().prefix('w/').startRevision(revisionAfter(header)).withPreviousKV().create()
   const deletes = await space.watch().prefix('w/').only('delete').create()
   const past = await space.watch().key('w/a').startRevision(header.revision).create()
   const collectors = [new Collector(all), new Collector(deletes), new Collector(past)] as const
@@ -304,8 +309,8 @@ async function proveLease(space: Namespace): Promise<void> {
 async function proveKeepAlive(space: Namespace): Promise<void> {
   const lease = space.lease(2)
   await lease.grant()
-  await lease.put('alive').value('1')
-  const watcher = await space.watch().key('alive').create()
+  const { header } = await lease.put('alive').value('1')
+  const watcher = await space.watch().key('alive').startRevision(revisionAfter(header)).create()
   const collector = new Collector(watcher)
   // The client renews every third of the TTL of two seconds. After four renewals the lease has outlived its first TTL.
   for (let i = 0; i < 4; i++) await once(lease, 'keepaliveSucceeded')
