@@ -152,7 +152,7 @@ export function contentLines(
     ...(absent === ''
       ? []
       : [
-          `Redis writes that only these members had are left out, because they are down or need an upgrade: ${absent}`,
+          `Redis writes that only these members had are left out, because they are down, lag or need an upgrade: ${absent}`,
           'Their last always-writable transactions can be there in part.',
         ]),
   ]
