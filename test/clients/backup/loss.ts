@@ -109,6 +109,26 @@ test('the loss of all nodes just before an upload costs at most 15 s of writes, 
   assert.ok(lostMs <= 15_000 && monthly <= 300_000)
 })
 
+test('a new prefix and a base of 200 small partitions take at most 30 requests', async (t) => {
+  const { node } = await planNode(t)
+  await node.startReady()
+  const client = connect(node.endpoint)
+  t.after(() => client.close())
+  const orders = client.topic('orders')
+  await orders.create({ partitions: 200 })
+  await Promise.all(Array.from({ length: 200 }, (_, partition) => orders.publish('apples', { partition })))
+  await node.end('SIGTERM')
+
+  let requestCount = 0
+  seaweed.faultOf = () => void requestCount++
+  node.flags = [...node.flags, '--backup-url=s3://backups/base']
+  await node.startReady()
+  await untilSaved(node)
+  t.diagnostic(`${requestCount} requests`)
+  assert.ok(requestCount <= 30, `${requestCount} requests`)
+  assert.match(await quorate('backup', 'status', 's3://backups/base'), /200 partitions/)
+})
+
 test('the backup begins with the first member of a rolling upgrade, and outlasts it', async (t) => {
   const url = 's3://backups/upgrade'
   const old = await releasedBuild(t, present(releases.at(-1), 'there is a release'))
