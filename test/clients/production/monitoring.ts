@@ -59,12 +59,11 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   RedisNearMaxmemory: { redis_memory_used_bytes: '95+0', redis_memory_max_bytes: '100+0' },
   RedisClientsTurnedAway: { redis_rejected_connections_total: '0+1', redis_evicted_clients_total: '0+0' },
   BackupOld: { quorate_backup_age_seconds: '10+60' },
-  BackupFailing: { quorate_backup_failures: '0+1' },
   CertificateExpiresNow: { quorate_certificate_expiry_timestamp_seconds: '86400+0' },
 }
-/** What the cluster raises, in the order of its troubles. */
+/** What the cluster raises, in the order of its troubles. Its backup store is absent from the start. */
 const raised = {
-  atFirst: ['AccessControlOff', 'CertificateExpires'],
+  atFirst: ['AccessControlOff', 'BackupFailing', 'CertificateExpires'],
   atQuota: ['Alarm'],
   withOneDown: ['MemberLost', 'NodeDown', 'ReplicasMissing'],
   withTwoDown: ['GroupsWithoutLeader', 'NoLeader', 'RedisWithoutLeader'],
@@ -79,6 +78,7 @@ const ofSlowMachines = [
   'FrequentElections',
   'KafkaRequestsFail',
   'EtcdCallsFail',
+  'BackupOld',
 ]
 
 test('promtool accepts the rules, and each fires for its cause', (t) => {
