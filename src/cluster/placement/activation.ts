@@ -1,10 +1,17 @@
 import { utf8Encode } from '../../base/util/index.ts'
-import type { QuorateNode } from '../../replication/groups/index.ts'
+import type { MemberList, QuorateNode } from '../../replication/groups/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import { settingsName } from './placement-table.ts'
 
-/** The first one with placed groups and data nodes. */
+/** The first one with placed groups, data nodes and `GroupCalls`. */
 const clusterVersion = 4
+
+/** Whether `GroupCalls` work, also before placement is active. A member without a version has never started. */
+export function allServeGroupCalls({ members, leaving }: MemberList): boolean {
+  return [...members, ...leaving].every(
+    ({ commandVersion }) => commandVersion === 0 || commandVersion >= clusterVersion,
+  )
+}
 
 /**
  * Resolves when placement is active. From then on, older builds refuse to start.

@@ -14,7 +14,7 @@ import type { Ask, GroupAccess, Replica } from './group-access.ts'
 import { firstGroupNumber, slotsOf } from './group-slots.ts'
 
 /** The state of all coordinators at one moment. Each decided transaction has its markers by now. */
-interface Moment {
+export interface Moment {
   readonly undecided: HeadRow['undecided']
   readonly rows: readonly BackupRow[]
 }
@@ -58,6 +58,7 @@ export class BackupMoments {
   readonly #time: Pick<Time, 'monotonicMs'>
   readonly #groups: GroupAccess
   readonly #coordinators: Pick<Coordinators, 'numbers'>
+  readonly #released: () => void
   readonly #holds = new Map<string, Hold>()
   #lastHold = 0
   readonly #hold: Ask<null, Held>
@@ -69,16 +70,18 @@ export class BackupMoments {
     time: Pick<Time, 'monotonicMs'>,
     groups: GroupAccess,
     coordinators: Pick<Coordinators, 'numbers'>,
+    released: () => void,
   ) {
     this.#time = time
     this.#groups = groups
     this.#coordinators = coordinators
-    this.#hold = groups.define('hold', (replica, _, timeoutMs) => this.#holdHere(replica, timeoutMs))
-    this.#awaitEnded = groups.define('ended', awaitEnded)
-    this.#readRows = groups.define('coordinatorRows', ({ log }, slots) =>
+    this.#released = released
+    this.#hold = groups.defineAtLeader('hold', (replica, _, timeoutMs) => this.#holdHere(replica, timeoutMs))
+    this.#awaitEnded = groups.defineAtLeader('ended', awaitEnded)
+    this.#readRows = groups.defineAtLeader('coordinatorRows', ({ log }, slots) =>
       rowsOf(log, (group) => slots.includes(slotOf(group)), []),
     )
-    this.#release = groups.define('release', (replica, hold, timeoutMs) =>
+    this.#release = groups.defineAtLeader('release', (replica, hold, timeoutMs) =>
       this.#releaseHere(replica, hold, timeoutMs),
     )
   }
@@ -102,6 +105,11 @@ export class BackupMoments {
       await awaitEnded(first, ending, leftMs())
       return { undecided: { after, open }, rows }
     }
+    return await this.takeAndHold(leftMs, async () => undefined)
+  }
+
+  /** Runs `work` after the offsets are read, and before any client learns of a later outcome. Errors: those of `take`. */
+  async takeAndHold(leftMs: () => number, work: () => Promise<void>): Promise<Moment> {
     const holding = this.#coordinators.numbers.map(async (number) => ({
       number,
       ...(await this.#hold(number, null, leftMs())),
@@ -110,10 +118,14 @@ export class BackupMoments {
       Promise.all(
         holding.map((held) => held.then(({ number, hold }) => this.#release(number, hold, leftMs()))),
       )
-    const moment = await this.#read(holding, leftMs).catch(async (error: unknown) => {
+    let moment: Moment
+    try {
+      moment = await this.#read(holding, leftMs)
+      await work()
+    } catch (error) {
       await release().catch(() => undefined)
       throw error
-    })
+    }
     if ((await release()).includes(false)) throw changed()
     return moment
   }
@@ -160,6 +172,7 @@ export class BackupMoments {
   async #releaseHere(replica: Replica, id: string, timeoutMs: number): Promise<boolean> {
     const hold = this.#holds.get(id)
     this.#holds.delete(id)
+    this.#released()
     if (hold === undefined || hold.untilMs <= this.#time.monotonicMs()) return false
     await replica.confirm(timeoutMs)
     return replica.term === hold.term && replica.log.coordinator.slots === hold.slots

@@ -39,7 +39,7 @@ export function openCoordination(options: CoordinationOptions): Coordination {
   const { time, coordinators, replicas, awaitLeader } = options
   const access = new GroupAccess(options)
   const producerIds = new ProducerIds(access, (timeoutMs) => awaitLeader(firstGroupNumber, timeoutMs))
-  const moments = new BackupMoments(time, access, coordinators)
+  const moments: BackupMoments = new BackupMoments(time, access, coordinators, () => transactions.poll())
   const transactions = new TransactionCoordinator({
     ...options,
     groups: access,

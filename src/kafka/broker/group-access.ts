@@ -90,8 +90,8 @@ const partitionsMax = 1_000
 const movedRetryMs = 50
 
 /**
- * Partition groups, here or elsewhere. A group that is not placed is used through its local replica, so such a cluster sends no
- * calls. Any other is used at its leader, because a replica that joins or leaves may be far behind.
+ * Partition groups, here or elsewhere. A group that is not placed is used through its local replica, because other members may
+ * run a release without calls. Any other is used at its leader, because a replica that joins or leaves may be far behind.
  *
  * Shape of a call: `sized name | JSON`, or `sized "propose" | sized kind of the result | command`. Its response is JSON.
  */
@@ -138,7 +138,7 @@ export class GroupAccess {
     kind: Kind,
     timeoutMs: number,
   ): Promise<Extract<EventResult, { kind: Kind }>> {
-    const near = this.near(number)
+    const near = this.#nearUnlessPlaced(number)
     if (near !== undefined) return await near.propose(command, kind, timeoutMs)
     const body = named(kind, encodeEventCommand(command))
     const isIdempotent = command.kind !== 'append' && command.kind !== 'saveShare'
@@ -148,17 +148,28 @@ export class GroupAccess {
 
   /** Defines work that needs a replica of a group, and returns the function that has it done. */
   define<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
+    const askLeader = this.defineAtLeader(name, run)
+    return async (number, question, timeoutMs) => {
+      const near = this.#nearUnlessPlaced(number)
+      return await (near === undefined
+        ? askLeader(number, question, timeoutMs)
+        : run(near, question, timeoutMs))
+    }
+  }
+
+  /** The same for work that needs the leader. For a group that is not placed, the caller must check `allServeGroupCalls`. */
+  defineAtLeader<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
     assert(!this.#handlers.has(name), 'a call has one definition')
     this.#handlers.set(name, (replica, body, timeoutMs) => run(replica, parse(body) as Question, timeoutMs))
     return async (number, question, timeoutMs) => {
-      const near = this.near(number)
-      if (near !== undefined) return await run(near, question, timeoutMs)
+      const local = this.local(number)
+      if (local?.isReady === true) return await run(local, question, timeoutMs)
       const request = named(name, utf8Encode(JSON.stringify(question)))
       return (await this.#call(number, request, { timeoutMs, isIdempotent: true })) as Response
     }
   }
 
-  /** The same for a read of partitions, which finds their groups also during a split. */
+  /** Defines a read of partitions, which finds their groups also during a split. */
   defineForPartitions<Question extends object, Response>(
     name: CallName,
     run: Run<Question & { readonly partitions: readonly PartitionName[] }, Response>,
@@ -196,15 +207,20 @@ export class GroupAccess {
     return askAll
   }
 
+  /** Like `near`, but undefined only if the group may be called. */
+  #nearUnlessPlaced(number: number): Replica | undefined {
+    const near = this.near(number)
+    if (near === undefined && this.isEverywhere(number))
+      throw new QuorateError('not-leader', `this node does not run partition group ${number}`)
+    return near
+  }
+
   async #call(
     number: number,
     request: Uint8Array,
     options: Parameters<GroupCalls['call']>[3],
   ): Promise<unknown> {
-    const { calls, isEverywhere } = this.#options
-    // The other members may run a release without calls.
-    if (isEverywhere(number))
-      throw new QuorateError('not-leader', `this node does not run partition group ${number}`)
+    const { calls } = this.#options
     const reply = parse(await calls.call(number, groupCallKinds.partitionGroup, request, options)) as Reply
     if ('moved' in reply) throw new QuorateError('not-leader', reply.moved)
     return reply.value

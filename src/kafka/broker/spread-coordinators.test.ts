@@ -349,7 +349,9 @@ test('a transaction that is committed while a backup reads the coordinators is n
   let ending: Promise<void> | undefined
   t.mock.method(calls, 'call', async (...request: Parameters<typeof call>) => {
     if (latin1FromBytes(request[2]).includes('coordinatorRows')) {
-      ending ??= worker.end(true)
+      ending ??= Promise.race([worker.end(true), cluster.scheduler.wait(1_500)]).then(() =>
+        assert.equal(worker.committed, 0, 'the commit is acknowledged only after the hold'),
+      )
       await ending
     }
     return await call(...request)

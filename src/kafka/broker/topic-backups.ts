@@ -8,11 +8,11 @@ import {
   utf8Decode,
 } from '../../base/util/index.ts'
 import type { Catalog, CatalogChange, CatalogEntry } from '../../cluster/catalog/index.ts'
-import type { GroupDirectory } from '../../cluster/placement/index.ts'
+import { allServeGroupCalls, type GroupDirectory } from '../../cluster/placement/index.ts'
 import { decodeMemberList, type QuorateNode } from '../../replication/groups/index.ts'
 import type { BackupRow, HeadRow } from '../backup/index.ts'
 import type { PartitionName } from '../state/index.ts'
-import type { BackupMoments } from './backup-moment.ts'
+import type { BackupMoments, Moment } from './backup-moment.ts'
 import {
   type BackupPart,
   type BackupRange,
@@ -32,7 +32,7 @@ interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsP
   readonly directory: Pick<GroupDirectory, 'locate'>
   readonly time: Time
   readonly table: TopicTable
-  readonly moments: Pick<BackupMoments, 'take'>
+  readonly moments: Pick<BackupMoments, 'take' | 'takeAndHold'>
   /** Resolves when the records of all transactions on keys that this node knows are in their partitions. */
   drainOutbox(timeoutMs: number): Promise<void>
   awaitLeader(number: number, timeoutMs: number): Promise<unknown>
@@ -87,7 +87,7 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  * belongs to it only in part:
  *
  * 1. The records of all transactions on keys that had happened when `open` was called are in their partitions.
- * 2. Then the offsets of consumer groups are read, together with the transactions that are still undecided. The others get their
+ * 2. The offsets of consumer groups are read, together with the transactions that are still undecided. The others get their
  *    markers before the ends of the partitions are read. The restore aborts the undecided ones everywhere.
  * 3. The replicas do not compact meanwhile. Otherwise a value could be missing because a newer one has replaced it that is not
  *    in the backup. If one is lost, the leader takes over, unless it has other compacted files. Then the backup fails.
@@ -95,7 +95,8 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  * 5. The schema registry is read last, so it has the schemas of all saved records.
  *
  * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it. It also
- * names the records of transactions on keys that came too late for rule 1, so that a restore leaves them out.
+ * names the records of transactions on keys that came too late for rule 1, so that a restore leaves them out. It cuts the keys
+ * after rule 2, while the coordinators hold back later outcomes. So a saved offset has the keys that its consumer wrote before.
  */
 export class TopicBackups {
   readonly #options: TopicBackupsOptions
@@ -245,16 +246,15 @@ export class TopicBackups {
   }
 
   async #rows(reading: Reading, leftMs: () => number, cutKeys?: CutKeys): Promise<readonly BackupRow[]> {
-    const { catalog, moments, drainOutbox, producerId } = this.#options
+    const { catalog, drainOutbox, producerId } = this.#options
     const from = formatId(this.#self)
     const numbers = await this.#awaitGroups(leftMs)
     const paused = reading.increment === undefined ? numbers : []
     const pauses = await Promise.all(paused.map((number) => this.#source.pause(number, { from }, leftMs())))
     for (const { node } of pauses) reading.nodes.add(BigInt(`0x${node}`))
-    const keysPlace = await cutKeys?.()
-    await drainOutbox(leftMs())
     const hasGroups = numbers.length > 0
-    const moment = hasGroups ? await moments.take(leftMs) : { undecided: { after: 0, open: [] }, rows: [] }
+    const { moment, keysPlace } = await this.#takeMoment(hasGroups, leftMs, cutKeys)
+    await drainOutbox(leftMs())
     const head = this.#headRow(moment.undecided, hasGroups ? await producerId(leftMs()) : 0)
     // The transactions of the moment may have used topics that were created just before.
     await catalog.confirm(leftMs())
@@ -268,6 +268,25 @@ export class TopicBackups {
       }),
     )
     return [head, ...(await Promise.all(positions)), ...rows, ...moment.rows]
+  }
+
+  async #takeMoment(
+    hasGroups: boolean,
+    leftMs: () => number,
+    cutKeys: CutKeys | undefined,
+  ): Promise<{ readonly moment: Moment; readonly keysPlace: string | undefined }> {
+    const { catalog, moments, node } = this.#options
+    if (!hasGroups)
+      return { keysPlace: await cutKeys?.(), moment: { undecided: { after: 0, open: [] }, rows: [] } }
+    if (cutKeys === undefined || !allServeGroupCalls(decodeMemberList(node.raft.configuration.context)))
+      return { keysPlace: await cutKeys?.(), moment: await moments.take(leftMs) }
+    let keysPlace: string | undefined
+    const moment = await moments.takeAndHold(leftMs, async () => {
+      // The catalog is in the group of the keys.
+      await catalog.confirm(leftMs())
+      keysPlace = await cutKeys()
+    })
+    return { moment, keysPlace }
   }
 
   /** The rows of the partitions and of the catalog, and the groups that they name. */

@@ -66,7 +66,10 @@ export class TransactionCoordinator implements TransactionStore {
     const result = await this.#propose(group, { ...command, term: group.term }, timeoutMs)
     if (command.kind === 'endTransaction' && result.errorCode === errorCodes.none) {
       this.#endDecided(group)
-      await this.#waitEnded(group, command.transactionalId, Math.min(timeoutMs, endWaitMs))
+      const { number = 0 } = group.log.transaction(command.transactionalId)?.transaction ?? {}
+      // The producer must not act on an outcome that a backup leaves out.
+      const waitMs = this.#options.isHeld(group.number, number) ? timeoutMs : Math.min(timeoutMs, endWaitMs)
+      await this.#waitEnded(group, command.transactionalId, waitMs)
     }
     return result
   }

@@ -13,10 +13,12 @@ import {
 import {
   encodeCommand,
   everyKey,
+  type KeyValue,
   type Operation,
   plainRange,
   type WriteCommand,
 } from '../../../src/etcd/mvcc/index.ts'
+import { partitionName } from '../../../src/kafka/broker/index.ts'
 import { KafkaClient, RecordReader } from '../../../src/kafka/client/index.ts'
 import { writeBatch } from '../../../src/kafka/codec/index.ts'
 import type { Reply } from '../../../src/redis/codec/index.ts'
@@ -74,6 +76,16 @@ export class Clients {
       ({ node }) => node.group.propose(encodeCommand({ session: undefined, write }), { timeoutMs }),
       true,
     )
+  }
+
+  async pairs(prefix: string): Promise<KeyValue[]> {
+    const result = await this.anywhere(async ({ core }) => finish(core.range(plainRange(everyKey))))
+    assert.ok(result.kind === 'range')
+    return result.pairs.filter(({ key }) => utf8Decode(key)?.startsWith(prefix))
+  }
+
+  async versionOf(key: string): Promise<number> {
+    return (await this.pairs(key))[0]?.version ?? 0
   }
 
   /** The reply to the last of the commands. */
@@ -134,24 +146,28 @@ function put(key: string, lease: number): Operation {
   return { kind: 'put', key: utf8Encode(key), value: emptyBytes, lease: BigInt(lease), ...plain }
 }
 
+/** Raises the version of `key` if that is `number`, so a retry changes nothing. */
+function raising(key: string, number: number, ...more: Operation[]): WriteCommand & { kind: 'transaction' } {
+  const compare = {
+    key: utf8Encode(key),
+    rangeEnd: emptyBytes,
+    target: 'version',
+    result: 'equal',
+    number,
+    value: emptyBytes,
+    lease: 0n,
+  } as const
+  return { kind: 'transaction', compare: [compare], success: [put(key, 0), ...more], failure: [] }
+}
+
 /** A step raises the version of `count`, adds a key with a lease and a record, and then revokes the lease before. */
 export function keyCounter(clients: Clients): Counter {
   return {
     name: 'keys',
     async step(number) {
       await clients.propose({ kind: 'leaseGrant', id: BigInt(number + 1), ttlSeconds: 3_600 })
-      const compare = {
-        key: utf8Encode('count'),
-        rangeEnd: emptyBytes,
-        target: 'version',
-        result: 'equal',
-        number,
-        value: emptyBytes,
-        lease: 0n,
-      } as const
-      const success = [put('count', 0), put(`leased ${number + 1}`, number + 1)]
       const record = { topic: 'linked', partition: 0, value: utf8Encode(`${number}`) }
-      const transaction = { kind: 'transaction', compare: [compare], success, failure: [] } as const
+      const transaction = raising('count', number, put(`leased ${number + 1}`, number + 1))
       const { revision } = await clients.anywhere(
         (wired) => wired.transact(transaction, [record], { timeoutMs }),
         true,
@@ -162,11 +178,8 @@ export function keyCounter(clients: Clients): Counter {
     },
     async countIn(restored) {
       const core = await restored.anywhere(async (wired) => wired.core)
-      const result = finish(core.range(plainRange(everyKey)))
-      assert.ok(result.kind === 'range')
-      const [first, ...leased] = result.pairs
-      const count = first?.version ?? 0
-      const leases = leased.map(({ lease }) => Number(lease))
+      const count = await restored.versionOf('count')
+      const leases = (await restored.pairs('leased ')).map(({ lease }) => Number(lease))
       assert.deepEqual(
         leases.filter((id) => id !== count - 1),
         [count],
@@ -184,13 +197,14 @@ export function keyCounter(clients: Clients): Counter {
   }
 }
 
-/** A step is a transaction with records and an offset. Some follow an aborted one. */
+/** A step changes a key, and then commits a transaction with records and an offset. Some follow an aborted one. */
 export function transactionCounter(clients: Clients, name: string): Counter {
   const worker = new CountingWorker(clients.kafka(), name)
   return {
     name,
     async step(number) {
       if (number === 0) await worker.open()
+      await clients.propose(raising(name, number))
       for (const isCommitted of number % 3 === 0 ? [false, true] : [true]) {
         await worker.begin()
         await worker.end(isCommitted)
@@ -198,6 +212,11 @@ export function transactionCounter(clients: Clients, name: string): Counter {
     },
     async countIn(restored) {
       const count = await new CountingWorker(restored.kafka(), name).stableOffset()
+      const version = await restored.versionOf(name)
+      assert.ok(
+        [count, count + 1].includes(version),
+        `${name} has ${count} commits and ${version} changes of its key`,
+      )
       for (const partition of countedPartitions) {
         const values = await restored.values('orders', partition)
         assert.deepEqual(
@@ -205,6 +224,30 @@ export function transactionCounter(clients: Clients, name: string): Counter {
           countedValues(name, count),
         )
       }
+      return count
+    },
+  }
+}
+
+/** A step changes a key, and then commits an offset without a transaction. */
+export function offsetCounter(clients: Clients, name: string): Counter {
+  return {
+    name,
+    async step(number) {
+      await clients.propose(raising(name, number))
+      await clients.anywhere(async (wired) => {
+        const partition = partitionName(topicAt(wired, 'orders'), 0)
+        await wired.broker.groups.commit(
+          name,
+          [{ partition, offset: number + 1, leaderEpoch: -1, metadata: '' }],
+          timeoutMs,
+        )
+      })
+    },
+    async countIn(restored) {
+      const count = await new CountingWorker(restored.kafka(), name).stableOffset()
+      const version = await restored.versionOf(name)
+      assert.ok(count <= version, `${name} has the offset ${count} and ${version} changes of its key`)
       return count
     },
   }
