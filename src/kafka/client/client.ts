@@ -192,8 +192,11 @@ export class KafkaClient {
     timer.cancel()
     const gapsOf = ({ topics }: BrokerReport): number =>
       [...topics].filter(([name, view]) => !this.#isUseful(name, view)).length
+    // A broker that is cut off lists all others, but they leave it out.
+    const listed = reports.flatMap(({ brokers }) => [...brokers.values()].map(nameOf))
+    const mentionsOf = (address: Address): number => listed.filter((name) => name === nameOf(address)).length
     const ranked = reports.toSorted(
-      (left, right) => right.brokers.size - left.brokers.size || gapsOf(left) - gapsOf(right),
+      (left, right) => gapsOf(left) - gapsOf(right) || mentionsOf(right.address) - mentionsOf(left.address),
     )
     const [best] = ranked
     if (best !== undefined) {

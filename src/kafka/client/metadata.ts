@@ -12,7 +12,7 @@ import { refusalOf } from './refusals.ts'
 /** The cluster as one broker sees it. */
 export interface BrokerReport {
   readonly clusterId: string | undefined
-  /** Those that it can reach, by node id. */
+  /** Those that it can reach, or all if it is cut off itself. By node id. */
   readonly brokers: ReadonlyMap<number, Address>
   readonly topics: ReadonlyMap<string, TopicView>
 }

@@ -172,6 +172,22 @@ test('a client leaves a broker that responds but is cut off from the others', as
   assert.equal(await publish({ value: 'b' }), '0:1')
 })
 
+test('a new client finds leaders and coordinators through a broker that the others no longer list', async () => {
+  const story = await Story.start(3, 1)
+  story.cluster.network.partition(['n1'], ['n2', 'n3'], 'both')
+  await story.cluster.pass(20_000)
+  const [reader, member] = [story.client(), story.client()]
+  const [leader] = await story.complete(
+    reader.atLeaders([{ topic, partition: 0 }], async (broker) => [reader.brokerAddress(broker)]),
+  )
+  assert.match(leader ?? '', /^n[23]:/)
+  await story.complete(member.topics([]))
+  const coordinator = await story.complete(
+    member.atCoordinator('billing', async (broker) => member.brokerAddress(broker)),
+  )
+  assert.match(coordinator ?? '', /^n[23]:/)
+})
+
 test('a reader does not continue at its offset in a new topic of the same name', async () => {
   const story = await Story.start(1, 1)
   await story.publisher()({ value: 'old' })
