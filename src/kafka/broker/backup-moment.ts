@@ -50,9 +50,11 @@ const slotsPerCall = 8
 /**
  * Chooses the moment of a backup among the coordinators.
  *
- * One local coordinator is read at once. Several would be read at different times, so that the offsets of a transaction, or
- * another one that has read its records, could be in a backup that aborts it. So each first holds back the outcomes that it
- * decides from now on. When all have ended the earlier ones, their offsets are read. The holds last for a few round trips.
+ * Coordinators are read at different times, so that the offsets of a transaction, or another one that has read its records,
+ * could be in a backup that aborts it. So each first holds back the outcomes that it decides from now on. When all have ended
+ * the earlier ones, their offsets are read. The holds last for a few round trips. An increment cuts its keys within them.
+ *
+ * `take` needs no hold if the only coordinator has a replica on this node: it reads that one in one turn.
  */
 export class BackupMoments {
   readonly #time: Pick<Time, 'monotonicMs'>
