@@ -1,5 +1,4 @@
-import type { Address, Listener } from '../../base/io/index.ts'
-import { advertisedAs } from '../../base/io/index.ts'
+import { type Address, advertisedAs } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { AclDirectory, planAccessChange } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
@@ -51,11 +50,9 @@ export async function serveKafka(
     limits: overrides?.kafkaLimits ?? {},
   })
   const addresses: Address[] = []
-  const listeners: Listener[] = []
   for (const wanted of config.isKafkaTemporary && !holdsPartitions(cluster) ? [] : config.kafkaAddresses) {
     try {
       const listener = await server.listen(wanted, wanted.isLoginRequired)
-      listeners.push(listener)
       addresses.push(listener.address)
       logger.log('info', 'serving-kafka', { ...listener.address })
     } catch (error) {
@@ -82,15 +79,17 @@ export async function serveKafka(
   const { host, port } = advertisedAs(first, config.advertisedKafka)
   broker.register({ host, port, rack: config.zone || undefined })
   if (config.isKafkaTemporary) {
+    let stopping: Promise<void> | undefined
     const stopWaiting = afterLastPartition(cluster, () => {
       logger.log('info', 'not-serving-kafka', { cause: 'all partitions have moved to the role processes' })
       addresses.length = 0
       broker.register(undefined)
-      for (const listener of listeners) void listener.close()
+      // Clients keep asking on an open connection, and only a broker responds to Metadata.
+      stopping = server.stop()
     })
     const stop = (): Promise<void> => {
       stopWaiting()
-      return server.stop()
+      return stopping ?? server.stop()
     }
     return { ...served(undefined), own: undefined, stop }
   }

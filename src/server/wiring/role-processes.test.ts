@@ -7,6 +7,7 @@ import { type WiredHost, WiredHosts } from '../../../test/support/wired-hosts.ts
 import { formatId, isQuorateError, present } from '../../base/util/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
 import * as codec from '../../etcd/codec/index.ts'
+import { KafkaClient } from '../../kafka/client/index.ts'
 import { assignmentProblem } from '../../kafka/server/topic-assignments.ts'
 import { rootPassword, rootToken } from '../../testing/simulator/authenticator.ts'
 import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
@@ -106,7 +107,7 @@ test('one host stores each group once, however many processes it has, and is one
   )
 })
 
-test('the main process is a broker until its last partition has moved', async () => {
+test('the main process is a broker until its last partition has moved, and its clients then leave it', async () => {
   const cluster = await start(1, 'off')
   const host = cluster.host(0)
   const ports = (): string =>
@@ -119,8 +120,20 @@ test('the main process is a broker until its last partition has moved', async ()
     )
   host.restart('auto')
   await cluster.until(() => ports() === '9092,9192', 'both are brokers')
+  const client = new KafkaClient({
+    ...cluster.createMachine('client').boot(),
+    brokers: [9192, 9092].map((port) => ({ host: 'n1', port })),
+    clientId: 'test',
+    timeoutMs: 2_000,
+  })
+  await cluster.scheduler.complete(client.topics([]))
   await cluster.settled()
   await cluster.until(() => ports() === '9092', 'the role process is the only broker')
+  await cluster.scheduler.complete(client.topics(['orders']), 1_000)
+  assert.deepEqual(
+    client.brokerIds().map((id) => client.brokerAddress(id)),
+    ['n1:9092'],
+  )
 })
 
 test('a partition with assigned brokers stays on their hosts while these switch on and off', async (t) => {
