@@ -2,7 +2,6 @@ import { redisVersion, redisVersionNumber } from '../commands/index.ts'
 import {
   type Arguments,
   costs,
-  formatGeneral,
   joinStrings,
   LuaError,
   type Machine,
@@ -11,6 +10,7 @@ import {
   Table,
   type Value,
 } from '../lua/index.ts'
+import { numberArgument } from './number-argument.ts'
 import { valueFromReply } from './replies.ts'
 import type { ScriptRun } from './script-run.ts'
 
@@ -116,11 +116,10 @@ function requestOf({ values, machine }: Arguments): readonly string[] | string {
   for (const value of values) {
     if (typeof value === 'string') request.push(value)
     else if (typeof value !== 'number') return 'Lua redis lib command arguments must be strings or integers'
-    else if (Number.isSafeInteger(value) && !Object.is(value, -0)) request.push(`${value}`)
+    else if (Number.isSafeInteger(value)) request.push(`${value}`)
     else {
       machine.meter.spend(6 * costs.conversion)
-      // 17 digits identify every double.
-      request.push(formatGeneral(value, 17, false))
+      request.push(numberArgument(value))
     }
   }
   return request

@@ -13,6 +13,21 @@ test('replies become values of Lua, and values become replies', () => {
   assert.equal(run('return cmsgpack.unpack(cmsgpack.pack({a = -70000})).a'), -70_000)
 })
 
+test('a command gets the fewest digits of a Lua number, in the form of Redis 8.8', () => {
+  const { run } = start()
+  const passed = (number: string): unknown =>
+    run(`redis.call('set', 'a', ${number}) return redis.call('get', 'a')`)
+  const unchanged =
+    '19.99 -0.1 0.000123 1.234e-5 0.0012345678 1e-7 1.23456789012e+4 1e+19 12345678901230000000'
+  for (const number of unchanged.split(' ')) assert.equal(passed(number), number)
+  assert.deepEqual(['2^62', '1e17', '-1/(1/0)', '-1/0'].map(passed), [
+    '4611686018427387904',
+    `1${'0'.repeat(17)}`,
+    '0',
+    '-inf',
+  ])
+})
+
 test('a script that fails keeps what it has changed, and its error names it', () => {
   const { run } = start()
   const location = 'on @user_script:1.'

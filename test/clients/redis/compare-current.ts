@@ -95,6 +95,33 @@ for (const { product, variable, subjects, commands } of comparisons) {
   }
 }
 
+test('a command gets the same text for a Lua number as in Redis 8.8', async (t) => {
+  const [real, own] = [
+    await RealRedis.start(present(process.env.REDIS_SERVER, 'REDIS_SERVER is set')),
+    await startOwn(),
+  ]
+  t.after(() => real.stop())
+  t.after(() => own.stop())
+  const random = new SeededRandom(1)
+  const numbers = Array.from({ length: 2_000 }, () => {
+    const digits = Array.from({ length: random.between(1, 18) }, () => random.between(0, 10)).join('')
+    return `${random.pick(['', '-'])}${digits}e${random.between(-25, 15)}`
+  })
+  const requests = numbers.map((number) => [
+    'EVAL',
+    "return redis.call('echo', tonumber(ARGV[1]))",
+    '0',
+    number,
+  ])
+  const [ours, theirs] = [await own.ask(requests), await real.ask(requests)]
+  for (const [at, number] of numbers.entries()) {
+    const [actual = '', expected = ''] = [ours[at], theirs[at]].map((reply) => reply?.split('\r\n')[1])
+    // Redis' algorithm, Grisu2, sometimes finds other or more digits for the same number.
+    if (/[0-9]{16}/.test(expected.replace('.', ''))) assert.equal(Number(actual), Number(expected), number)
+    else assert.equal(actual, expected, number)
+  }
+})
+
 async function compare(real: RealRedis, subject: Subject, seed: number): Promise<void> {
   const random = new SeededRandom(seed)
   const requests = Array.from({ length: 200 }, () => drawCurrentRequest(random, subject))
