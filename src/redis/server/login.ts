@@ -25,6 +25,7 @@ import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts
 import { hasPassword } from '../acl/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { noLogin, notAllowed } from './errors.ts'
+import type { needsOf } from './needs.ts'
 import { type Denial, denialOf, mayAdminister } from './permissions.ts'
 import type { Request } from './request.ts'
 
@@ -205,7 +206,7 @@ export class Login {
   }
 
   /** The same, in steps where there can be many keys. */
-  check(request: Request): Refusal | undefined | Steps<Refusal | undefined> {
+  check(request: Request, findNeeds?: typeof needsOf): Refusal | undefined | Steps<Refusal | undefined> {
     const control = this.access?.control
     if (control?.isEnabled !== true) return undefined
     const { flags, kind } = request.command
@@ -217,7 +218,7 @@ export class Login {
     if (!hasRules && control.isRoot(user)) return undefined
     // The server refuses it anyway. Libraries that try a new command expect that error.
     if (kind === 'unknown') return hasRules ? undefined : notAllowed((request.args[0] ?? '').toLowerCase())
-    return afterSteps(denialOf(control, user, request), refusalFor)
+    return afterSteps(denialOf(control, user, request, findNeeds), refusalFor)
   }
 
   /** The key or channel for which a request was refused, if it is among its first ones. */

@@ -11,17 +11,23 @@ export interface Need extends NameUse {
 
 /** `nothing`: not even a login. `root`: the role root, which is the default for a command without a rule. */
 export function needsOf(request: Request): Iterable<Need> | 'nothing' | 'root' {
-  const { facts, flags, data, access } = request.command
+  const { facts, flags, data } = request.command
   if (flags.has('noLogin')) return 'nothing'
   if (flags.has('anyUser')) return []
   if (facts.needs !== undefined) {
     const { kind, of, names, arePatterns: isPattern = false } = facts.needs(request.args)
     return needsFor(names, (name) => [{ of, name, isPattern, type: isPattern ? kind : 'any', kinds: [kind] }])
   }
-  const { pops, keys } = request
+  const { pops } = request
   if (pops !== undefined) return needsFor(pops, (pop) => needsOf(pop) as Iterable<Need>)
-  if (data === undefined) return 'root'
-  const kinds: readonly AccessKind[] = access === 'write' ? ['read', 'write'] : ['read']
+  return data === undefined ? 'root' : keyNeedsOf(request)
+}
+
+/** What a data command needs of its keys. For a script, it is what Redis demands of those that it declares. */
+export function keyNeedsOf(request: Request): Iterable<Need> {
+  const { keys } = request
+  const { access } = request.command
+  const kinds: readonly AccessKind[] = access === 'read' ? ['read'] : ['read', 'write']
   if (keys === undefined)
     return [
       { of: 'keys', name: '*', isPattern: true, type: access === 'write' ? 'readwrite' : 'read', kinds },

@@ -50,6 +50,30 @@ test('rules decide about commands, keys and channels', async (t) => {
   }
 })
 
+test('a script that declares a forbidden key runs whole or not at all', async (t) => {
+  const { root, logIn } = await serveWithUsers(t)
+  const debit = "redis.call('decrby', 'own', 10)"
+  await root.run('ACL SETUSER ann on nopass ~own %R~seen +@all', 'SET own 100')
+  const client = await logIn('ann any')
+  for (const [credit, keys] of [
+    ["redis.call('incr', KEYS[2])", '2 own other'],
+    ["redis.pcall('incr', KEYS[2])", '2 own other'],
+    ["coroutine.resume(coroutine.create(function() redis.call('incr', KEYS[2]) end))", '2 own other'],
+    ["redis.call('incr', KEYS[2])", '2 own seen'],
+    ["redis.call('incr', 'undeclared')", '2 own other'],
+  ]) {
+    const script = `EVAL "${debit} ${credit}" ${keys}`
+    assert.match(await client.run(script), /^-NOPERM .* keys used as arguments$/, script)
+    assert.match(await client.run('MULTI', script, 'EXEC'), /\*1 -NOPERM/, script)
+    assert.equal(await root.run('GET own'), '$3 100', script)
+  }
+  assert.equal(await client.run(`EVAL "return redis.call('strlen', KEYS[1])" 2 seen other`), ':0')
+  // As in Redis, a refusal is the script's own error if it may use all that it has declared.
+  for (const keys of ['1 own', '0'])
+    assert.match(await client.run(`EVAL "${debit} redis.call('incr', 'other')" ${keys}`), /^-NOPERM/)
+  assert.equal(await root.run('GET own'), '$2 80')
+})
+
 test('ACL LIST, GETUSER and LOG show the rules and their refusals', async (t) => {
   const { root, logIn } = await serveWithUsers(t)
   const rules = `#${hashOf('pen')} %R~a* &c -@all +get +echo (~b resetchannels -@all +set)`

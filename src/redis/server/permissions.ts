@@ -16,13 +16,18 @@ const withoutRules: RedisRules['selectors'] = [allCommands]
 const compiled = new WeakMap<RedisRules['selectors'], readonly Selector[]>()
 
 /** Undefined if a selector allows all of the request. There is a step for each key. */
-export function* denialOf(users: Users, user: string, request: Request): Steps<Denial | undefined> {
+export function* denialOf(
+  users: Users,
+  user: string,
+  request: Request,
+  findNeeds: typeof needsOf = needsOf,
+): Steps<Denial | undefined> {
   const sent = request.origin ?? request
   const name = sent === 'server' ? request.fullName : sent.fullName
   let denial: Denial = name
   for (const [at, selector] of selectorsOf(users, user).entries()) {
     if (sent !== 'server' && selector.grantOf(name, sent.args[1]) === 'none') continue
-    const needs = needsOf(request)
+    const needs = findNeeds(request)
     if (needs === 'nothing') return undefined
     if (needs === 'root') return mayAdminister(users, user, name) ? undefined : request.command.lowerName
     const isMet = (need: Need): boolean => selector.allows(need) || (at === 0 && isGranted(users, user, need))

@@ -1,11 +1,13 @@
-import { afterSteps, assert, type Steps } from '../../base/util/index.ts'
+import { afterSteps, assert, finish, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { whyLeftOut } from '../commands/index.ts'
 import { slotOf } from '../crdt/index.ts'
+import { LimitError } from '../lua/index.ts'
 import type { Caller, Scripts } from '../scripting/index.ts'
 import type { Call } from './client.ts'
 import type { Login } from './login.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
+import { keyNeedsOf } from './needs.ts'
 import { rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 import { Request } from './request.ts'
@@ -21,21 +23,30 @@ const otherSlot: Reply = {
 }
 
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
-export function runScript(call: Call, { args, command }: Request, start: Start): Reply {
+export function runScript(call: Call, script: Request, start: Start): Reply {
+  const { args, command } = script
   const { client, database } = call
   const { login, server } = client
   const slot = Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
+  let areKeysChecked = false
+  // Redis checks the declared keys before a script begins. Here that waits for the first refusal, so a script that stays within
+  // its permissions runs, whatever it declares.
+  const run = (request: Request): Reply | Steps<Reply> => {
+    const refusal = login.refusalOf(request)
+    if (refusal === undefined) return runCommand(call, request, start)
+    rejected(client, request, refusal, 'lua')
+    if (!areKeysChecked) abortIfKeyIsForbidden(login, script)
+    areKeysChecked = true
+    return refusal
+  }
   const caller: Caller = {
     user: login.user,
     isAlone: server.peers.isAlone(),
     system: systemKeysOf(client),
     call: (called) => {
       const request = new Request(called)
-      if (client.sharding !== undefined)
-        return refusalInScript(request, slot) ?? runCommand(call, request, start)
-      return server.peers.isSharded() && isOutside(request, slot)
-        ? otherSlot
-        : runCommand(call, request, start)
+      if (client.sharding !== undefined) return refusalInScript(request, slot) ?? run(request)
+      return server.peers.isSharded() && isOutside(request, slot) ? otherSlot : run(request)
     },
     refused: (called, refusal) => rejected(client, new Request(called), refusal, 'lua'),
     mayCall: (called) => {
@@ -79,6 +90,12 @@ export function restoreScriptOrigin(login: Login, request: Request): void {
     request.origin = new Request([name.replace('EVAL', 'EVALSHA')])
 }
 
+/** Undoes the script, as if it had not begun. */
+function abortIfKeyIsForbidden(login: Login, script: Request): void {
+  const refusal = script.keys === undefined ? undefined : finish(login.check(script, keyNeedsOf))
+  if (refusal !== undefined) throw new LimitError(refusal.error)
+}
+
 /** Whether a request can touch keys of other slots. */
 function isOutside(request: Request, slot: number | undefined): boolean {
   if (request.command.data === undefined || request.problem !== undefined) return false
@@ -87,11 +104,6 @@ function isOutside(request: Request, slot: number | undefined): boolean {
 
 function runCommand(call: Call, request: Request, start: Start): Reply | Steps<Reply> {
   const { command } = request
-  const refusal = call.client.login.refusalOf(request)
-  if (refusal !== undefined) {
-    rejected(call.client, request, refusal, 'lua')
-    return refusal
-  }
   if (command.kind === 'unknown') return unknownCommand(command.name)
   if (command.name === 'MIGRATE') return migrateIsNotAtomic
   if (command.data === undefined && !command.flags.has('inScripts'))
