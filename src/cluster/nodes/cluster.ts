@@ -17,6 +17,7 @@ import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { NodeRpc, PiecedRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
 import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
+import { ClusterVersion } from './cluster-version.ts'
 import { encodeCoreMembers } from './core-members.ts'
 import { DataNode, serveDescriptions } from './data-node.ts'
 import { processEntry } from './members-view.ts'
@@ -29,7 +30,9 @@ import { type ProcessOptions, processFields } from './role-processes.ts'
 const gossipMembersMax = 1_000
 const publishTimeoutMs = 5_000
 
-export interface ClusterOptions extends Pick<CopyOptions, 'applied' | 'copiedEntries'>, ProcessOptions {
+export interface ClusterOptions extends Pick<CopyOptions, 'copiedEntries'>, ProcessOptions {
+  /** The state machine of this node's group 0. */
+  readonly applied: CopyOptions['applied'] & { readonly commandVersion: number }
   readonly disk: Disk
   readonly time: Time
   readonly entropy: Entropy
@@ -66,6 +69,7 @@ export interface Cluster extends PlacementServices {
   /** Only a data node has it. */
   readonly coreCalls: CoreCalls | undefined
   readonly nodes: NodeTable
+  readonly clusterVersion: ClusterVersion
   readonly liveness: Liveness
   /** The caller starts it when the node serves its clients. */
   readonly gossip: GossipMember
@@ -84,12 +88,14 @@ export function openCluster(given: ClusterOptions): Cluster {
   const self = node.group.nodeId
   const pieced = new PiecedRpc(node.rpc, time, () => randomU64(entropy))
   const rpc = new NodeRpc(pieced)
+  const versionMax = given.applied.commandVersion
   let clientUrls = given.advertisedClientUrls ?? []
   const description = (): NodeDescription => ({
     roles,
     zone,
     host,
     clientUrls: isDataMember ? clientUrls : [],
+    versionMax: isDataMember ? versionMax : undefined,
     ...processFields(given),
   })
   const dataNode = copy && new DataNode({ ...given, rpc, copy, description, seed: Number(self % 1_000n) })
@@ -118,6 +124,7 @@ export function openCluster(given: ClusterOptions): Cluster {
     catalog,
     coreCalls: dataNode?.core,
     nodes,
+    clusterVersion: new ClusterVersion({ node, nodes, rpc, isDataMember, versionMax }),
     liveness,
     gossip,
     async ready() {

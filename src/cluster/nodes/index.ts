@@ -16,11 +16,12 @@
  * 2. A data member never replaces its copy of the catalog with an older one.
  * 3. A role of a member is held by its main process or by its role processes, never by both or by none.
  *
- * Files in reading order: `cluster`, `node-table`, `own-record`, `role-processes`,
+ * Files in reading order: `cluster`, `node-table`, `own-record`, `role-processes`, `cluster-version`,
  * `data-node`, `catalog-copy` (data members), `members-view`,
  * `recovery` (after `--force-new-cluster`), and the catalog entries `data-members`, `node-records` and `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'
+export type { ClusterVersion } from './cluster-version.ts'
 export { membersViewOf } from './members-view.ts'
 export { encodeDescription, type NodeRole, nodeRoles } from './node-records.ts'
 export type { NodeTable } from './node-table.ts'

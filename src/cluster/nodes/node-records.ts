@@ -1,5 +1,5 @@
 import { formatId, type NodeId, utf8Encode } from '../../base/util/index.ts'
-import { type CatalogChange, type CatalogReads, objectOf, stringsOf } from '../catalog/index.ts'
+import { type CatalogChange, type CatalogReads, countOf, objectOf, stringsOf } from '../catalog/index.ts'
 
 export const nodeRoles = ['etcd', 'kafka', 'redis'] as const
 export type NodeRole = (typeof nodeRoles)[number]
@@ -17,6 +17,8 @@ export interface NodeDescription {
   readonly process?: string | undefined
   /** The names of the role processes that this member wants. Undefined: none. */
   readonly processes?: readonly string[] | undefined
+  /** The newest cluster version that a data node knows. Undefined: 5 or an earlier one, or it is a core node. */
+  readonly versionMax?: number | undefined
 }
 
 /** The catalog entry `node/ID`. A node with the default description has none, until it is drained. */
@@ -45,13 +47,14 @@ export function decodeRecord(value: Uint8Array | undefined): NodeRecord {
     partOf,
     process,
     processes: json.processes === undefined ? undefined : stringsOf(json.processes),
+    versionMax: countOf(json.versionMax) || undefined,
     isDraining: json.isDraining === true,
   }
 }
 
 export function encodeDescription(description: NodeDescription): Uint8Array {
-  const { roles, zone, host, clientUrls, partOf, process, processes } = description
-  return utf8Encode(JSON.stringify({ roles, zone, host, clientUrls, partOf, process, processes }))
+  const { roles, zone, host, clientUrls, partOf, process, processes, versionMax } = description
+  return utf8Encode(JSON.stringify({ roles, zone, host, clientUrls, partOf, process, processes, versionMax }))
 }
 
 /** The changes that set these fields and keep all others. None if the entry has them already. */

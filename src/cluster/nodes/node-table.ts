@@ -64,6 +64,8 @@ export interface ClusterNode extends ProcessFacts {
   readonly process?: string | undefined
   /** The names of the role processes that this member wants. Undefined: none. */
   readonly processes?: readonly string[] | undefined
+  /** Only a data node has it: the newest cluster version that it knows. */
+  readonly versionMax?: number | undefined
 }
 
 interface NodeTableOptions {

@@ -38,6 +38,7 @@ export const rpcKinds = {
   processHealth: 45,
   processReport: 46,
   replicaCheck: 47,
+  clusterVersion: 48,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -35,9 +35,9 @@ import type {
 export const commandVersion = 3
 /**
  * The later cluster versions add no command, but something that older builds would ignore: 4 the consistent Redis databases and
- * placement, 5 role processes.
+ * placement, 5 role processes, 6 settings in the logs of partition groups.
  */
-export const clusterVersionMax = 5
+export const clusterVersionMax = 6
 /** Maximum depth of nested transactions. The API refuses deeper ones. */
 export const transactionDepthMax = 128
 

@@ -60,6 +60,7 @@
 export { leaseTtlSecondsMax } from './applier.ts'
 export { additionName, currentAccessVersion } from './catalog.ts'
 export {
+  clusterVersionMax,
   commandVersion,
   decodeCommand,
   encodeCommand,

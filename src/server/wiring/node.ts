@@ -12,6 +12,7 @@ import {
   processFields,
   recoverCatalog,
 } from '../../cluster/nodes/index.ts'
+import { clusterVersionMax } from '../../etcd/mvcc/index.ts'
 import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
@@ -110,6 +111,7 @@ export class WiredNode implements GroupZero {
       zone,
       host,
       clientUrls,
+      versionMax: clusterVersionMax,
       ...processFields({ roleProcess: config.roleProcess }),
     }
     const joinDescription = isDataNode ? encodeDescription(description) : undefined
