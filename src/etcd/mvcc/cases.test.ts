@@ -145,7 +145,7 @@ function createHandler(): CaseHandler {
     // Leases. `hold` keeps proposed commands back until `apply-held` or `refuse-held`.
     'leader-start': (words) => quiet(() => main.core.leaderTasks.start(Number(words.at(0)))),
     'leader-stop': () => quiet(() => main.core.leaderTasks.stop()),
-    suspend: () => quiet(() => main.core.leaderTasks.suspend()),
+    stall: (words) => quiet(() => main.core.leaderTasks.postpone(Number(words.at(0)), Number(words.at(1)))),
     tick: (words) => {
       const proposed = main.core.leaderTasks.tick(Number(words.at(0)))
       const text = proposed.map((encoded) => describeCommand(decodeCommand(encoded).write))

@@ -370,8 +370,8 @@ export interface LeaderTasks {
   /** Starts the deadlines of a new leader. Each lease gets its full time, or what its last checkpoint left. */
   start(nowMs: number): void
   stop(): void
-  /** Stops expiry until the next `start`. Called when the event loop was late by more than an election timeout. */
-  suspend(): void
+  /** Adds the length of a stall of this process to each lease, up to its full time. */
+  postpone(nowMs: number, stalledMs: number): void
   /** Returns the commands to propose now: checkpoints, and a bounded number of revokes. Each is at least `graceMs` overdue. */
   tick(nowMs: number, graceMs?: number): readonly Uint8Array[]
   /** Takes back a command of `tick` that was not proposed. A later `tick` returns it again. */

@@ -55,8 +55,8 @@ const nothingDue: DueLeases = { revokes: [], checkpoints: [] }
  * 3. From the proposal of a revoke until its outcome is known, renewals of the lease get no response. Otherwise a
  *    client could rely on a lease whose end is already in the log, or give up a lease that survives under the next
  *    leader. A leader proposes one revoke per lease.
- * 4. After a long pause of the process, nothing expires until `start` is called again. Clients may have renewed their
- *    leases with another leader.
+ * 4. A stall of the process adds its length to each lease, whose renewal may wait in a socket. It never adds more, so
+ *    leases age between repeated stalls.
  * 5. Revokes have a maximum rate, however many leases expire at once.
  * 6. A renewal changes one number and not the heap. Each lease has one valid entry in the heap.
  *
@@ -66,7 +66,6 @@ export class LeaseDeadlines {
   readonly #options: LeaseDeadlinesOptions
   #clocks: Map<LeaseId, LeaseClock> | undefined
   #heap = new WakeHeap()
-  #isSuspended = false
   /** Leases granted since the last call with a time. */
   #granted: LeaseRecord[] = []
   #nowMs = 0
@@ -87,7 +86,6 @@ export class LeaseDeadlines {
     this.#clocks = new Map()
     this.#heap = new WakeHeap()
     this.#granted = []
-    this.#isSuspended = false
     this.#allowance = 0
     this.#allowanceMs = nowMs
     this.#nowMs = nowMs
@@ -100,9 +98,13 @@ export class LeaseDeadlines {
     this.#granted = []
   }
 
-  /** Stops expiry until the next `start`. */
-  suspend(): void {
-    this.#isSuspended = true
+  /** Adds the length of a stall to each lease. One that was renewed since the stall keeps its full time, and gets no more. */
+  postpone(nowMs: number, stalledMs: number): void {
+    for (const { id, ttlSeconds } of this.#options.table.values()) {
+      const clock = this.#clocks?.get(id)
+      if (clock === undefined) continue
+      clock.deadlineMs = Math.min(clock.deadlineMs + stalledMs, nowMs + ttlSeconds * 1000)
+    }
   }
 
   granted(lease: LeaseRecord): void {
@@ -164,7 +166,6 @@ export class LeaseDeadlines {
     if (clocks === undefined) return nothingDue
     this.#allow(nowMs)
     this.#setNow(nowMs)
-    if (this.#isSuspended) return nothingDue
     const dueMs = nowMs - graceMs
     const revokes: LeaseId[] = []
     const checkpoints: { id: LeaseId; remainingSeconds: number }[] = []
@@ -268,7 +269,7 @@ export function createLeaderTasks(deadlines: LeaseDeadlines): LeaderTasks {
   return {
     start: (nowMs) => deadlines.start(nowMs),
     stop: () => deadlines.stop(),
-    suspend: () => deadlines.suspend(),
+    postpone: (nowMs, stalledMs) => deadlines.postpone(nowMs, stalledMs),
     tick(nowMs, graceMs) {
       const { revokes, checkpoints } = deadlines.take(nowMs, graceMs)
       const commands = revokes.map((id) =>

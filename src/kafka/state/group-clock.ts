@@ -39,9 +39,8 @@ export class ClockTasks {
     this.#last = undefined
   }
 
-  suspend(): void {
-    this.#last = undefined
-  }
+  /** Nothing waits for a renewal here, so a stall counts like any other time. */
+  postpone(): void {}
 
   tick(nowMs: number): readonly Uint8Array[] {
     if (this.#last === undefined) return []

@@ -217,7 +217,7 @@ export class GroupTurn<Result> {
     const mayLead = !host.disk.isFull && !host.disk.isHung && this.#context.condition.phase !== 'lost'
     if (!mayLead && this.#raft.role === 'leader') this.#raft.resign()
     state.tick()
-    leaderTasks.tick(nowMs, lateMs > electionMs)
+    leaderTasks.tick(nowMs, lateMs > electionMs ? lateMs - limits.tickMs : 0)
     votes.tick()
     if (!isSettledLeader()) return
     changes.promoteReadyLearner()

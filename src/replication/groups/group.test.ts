@@ -421,28 +421,22 @@ test('after a pause, a lease is not renewed before a revoke in the log is applie
   assert.equal(core.lease(7n, time.nowMs), undefined)
 })
 
-test('after a pause, a leader resumes its tasks only when a quorum round has confirmed it', async () => {
+test('each stall of the leader adds its own length to a lease, and no more', async () => {
   const fixture = await openLeader()
-  const { group, core, time, sent } = fixture
+  const { core, time } = fixture
+  const granted = propose(fixture, { kind: 'leaseGrant', id: 7n, ttlSeconds: 2 })
+  await agree(fixture)
+  await granted
   await pass(fixture, 2)
-  let starts = 0
-  const start = core.leaderTasks.start.bind(core.leaderTasks)
-  core.leaderTasks.start = (nowMs) => {
-    starts++
-    start(nowMs)
-  }
-  time.advance(2 * defaultGroupLimits.electionTicks * defaultGroupLimits.tickMs)
-  await time.settle()
-  // The peers do not answer, because they may have another leader by now.
-  for (let tick = 0; tick < 3; tick++) {
-    time.advance(defaultGroupLimits.tickMs)
+  // The lease has 19 ticks left. Each round uses six, one of them the late one.
+  for (let round = 0; round < 3; round++) {
+    time.advance(5_000)
     await time.settle()
+    await pass(fixture, 5)
   }
-  assert.ok(group.isSettledLeader, 'the node still considers itself the leader')
-  assert.equal(starts, 0)
-  sent.splice(0)
+  assert.notEqual(core.lease(7n, time.nowMs), undefined)
   await pass(fixture, 3)
-  assert.equal(starts, 1)
+  assert.equal(core.lease(7n, time.nowMs), undefined)
 })
 
 test('a snapshot contains the configuration of its state, and the index of that configuration', async () => {

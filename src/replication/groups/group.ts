@@ -117,7 +117,6 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       ...context,
       isSettledLeader: () => this.isSettledLeader,
       propose: (command) => proposals.proposeOwn(command),
-      confirmLeadership: () => this.confirmLeadership({ timeoutMs: limits.electionTicks * limits.tickMs }),
     })
     this.#leadership = new LeadershipTransfer({ ...context, waiters: this.#appliedWaiters })
     const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }

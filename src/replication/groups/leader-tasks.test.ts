@@ -9,15 +9,17 @@ class Fixture {
   readonly runner: LeaderTaskRunner
   appliedIndex = 7
   isSettled = true
-  #response: { resolve(): void; reject(error: Error): void } | undefined
 
   constructor() {
     const time: Pick<Time, 'monotonicMs' | 'wallMs'> = { monotonicMs: () => 1_000, wallMs: () => 0 }
     const leaderTasks = {
       start: () => this.calls.push('start'),
       stop: () => this.calls.push('stop'),
-      suspend: () => this.calls.push('suspend'),
-      tick: () => [],
+      postpone: (_: number, stalledMs: number) => this.calls.push(`postpone ${stalledMs}`),
+      tick: () => {
+        this.calls.push('tick')
+        return []
+      },
       refused: () => undefined,
     }
     this.runner = new LeaderTaskRunner({
@@ -29,25 +31,11 @@ class Fixture {
       host: { pauses: { graceMs: () => 0 } },
       isSettledLeader: () => this.isSettled,
       propose: () => undefined,
-      confirmLeadership: () =>
-        new Promise((resolve, reject) => {
-          this.#response = { resolve, reject }
-        }),
-      event: (action) => action(),
     })
   }
 
-  tick(wasPaused = false): void {
-    this.runner.tick(1_000, wasPaused)
-  }
-
-  /** Ends the quorum round that the runner has requested. */
-  async endRound(isConfirmed: boolean): Promise<void> {
-    assert.ok(this.#response, 'a round was requested')
-    if (isConfirmed) this.#response.resolve()
-    else this.#response.reject(new Error('not confirmed'))
-    this.#response = undefined
-    await new Promise(setImmediate)
+  tick(stalledMs = 0): void {
+    this.runner.tick(1_000, stalledMs)
   }
 }
 
@@ -64,24 +52,19 @@ test('leader tasks start when the leadership is settled and the log of that time
   assert.deepEqual(fixture.calls, ['start'])
 })
 
-test('after a pause, leader tasks are suspended until a new quorum round confirms the leadership', async () => {
+test('a stall postpones leader tasks before they run, also if every tick is late', () => {
   const fixture = new Fixture()
   fixture.tick()
-  fixture.tick(true)
+  fixture.tick(1_500)
+  fixture.tick(2_000)
   fixture.tick()
-  assert.deepEqual(fixture.calls, ['start', 'suspend'])
-  await fixture.endRound(false)
-  fixture.tick()
-  assert.deepEqual(fixture.calls, ['start', 'suspend'])
-  await fixture.endRound(true)
-  fixture.tick()
-  assert.deepEqual(fixture.calls, ['start', 'suspend', 'start'])
+  assert.deepEqual(fixture.calls, ['start', 'postpone 1500', 'tick', 'postpone 2000', 'tick', 'tick'])
 })
 
-test('a leader that is deposed while its tasks are suspended stops them, so that their deadlines are not used again', () => {
+test('a leader that is deposed stops its tasks, and starts them anew when it leads again', () => {
   const fixture = new Fixture()
   fixture.tick()
-  fixture.tick(true)
   fixture.runner.deposed()
-  assert.deepEqual(fixture.calls, ['start', 'suspend', 'stop'])
+  fixture.tick(1_500)
+  assert.deepEqual(fixture.calls, ['start', 'stop', 'start'])
 })

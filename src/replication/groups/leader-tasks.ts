@@ -12,51 +12,37 @@ export interface LeaderTaskOptions {
   isSettledLeader(): boolean
   /** Returns the reason if the command was not accepted. */
   propose(command: Uint8Array): ErrorCode | undefined
-  /** Resolves when a quorum round that begins now has confirmed the leadership. */
-  confirmLeadership(): Promise<void>
-  /** Runs `action` in the next turn of the group. */
-  event(action: () => void): void
 }
 
 /**
  * Runs the leader tasks of the state machine, such as the expiry of leases. They start when
  *
  * 1. the leadership is settled;
- * 2. the log is applied as far as it reached at that time, because it may contain a revoke or a checkpoint of a lease, from an
- *    earlier leader or from this one before a pause;
- * 3. after a pause of this process, a quorum round has confirmed that this node still leads.
+ * 2. the log is applied as far as it reached at that time, because it may contain a revoke or a checkpoint of a lease from an
+ *    earlier leader.
+ *
+ * A stall of this process postpones them by its length, because renewals may wait in its sockets. Another node may lead by then.
+ * That is harmless: their commands go only into this node's own log, where a replaced leader commits nothing.
  */
 export class LeaderTaskRunner {
   readonly #options: LeaderTaskOptions
   #isRunning = false
   /** The tasks start when this index is applied. */
   #startIndex: number | undefined
-  /** Pauses of this process since the last confirmation of the leadership. */
-  #pauses = 0
-  #isConfirming = false
 
   constructor(options: LeaderTaskOptions) {
     this.#options = options
   }
 
-  /** Called with every tick. `wasPaused`: the tick is so late that another node may lead by now. */
-  tick(nowMs: number, wasPaused: boolean): void {
+  /** Called with every tick. `stalledMs`: how long this process has stood still since the last one, or 0. */
+  tick(nowMs: number, stalledMs: number): void {
     const tasks = this.#options.machine.leaderTasks
     if (tasks === undefined || !this.#options.isSettledLeader()) return
-    if (wasPaused) {
-      if (this.#isRunning) tasks.suspend()
-      this.#isRunning = false
-      this.#startIndex = undefined
-      this.#pauses++
-    }
-    if (this.#pauses > 0) {
-      this.#confirmLeadership()
-      return
-    }
     if (!this.#isRunning) {
       this.#tryToStart()
       return
     }
+    if (stalledMs > 0) tasks.postpone(nowMs, stalledMs)
     const graceMs = this.#options.host.pauses.graceMs(nowMs)
     for (const command of tasks.tick(nowMs, graceMs)) {
       if (this.#options.propose(command) !== undefined) tasks.refused(command)
@@ -69,27 +55,9 @@ export class LeaderTaskRunner {
     this.#startIndex = undefined
   }
 
-  /** Also ends suspended tasks, because their deadlines must not be used in a later leadership. */
   end(): void {
     this.#options.machine.leaderTasks?.stop()
     this.#isRunning = false
-  }
-
-  #confirmLeadership(): void {
-    if (this.#isConfirming) return
-    this.#isConfirming = true
-    const pauses = this.#pauses
-    const finish = (isConfirmed: boolean): void => {
-      this.#options.event(() => {
-        this.#isConfirming = false
-        // After another pause, the confirmation is stale.
-        if (isConfirmed && this.#pauses === pauses) this.#pauses = 0
-      })
-    }
-    this.#options.confirmLeadership().then(
-      () => finish(true),
-      () => finish(false),
-    )
   }
 
   #tryToStart(): void {

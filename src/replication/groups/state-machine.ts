@@ -171,8 +171,8 @@ export interface LeaderTasks {
   /** The leadership is settled. Deadlines count from now. */
   start(nowMs: number): void
   stop(): void
-  /** The process was paused for more than an election timeout. Nothing may expire until `start` is called again. */
-  suspend(): void
+  /** The process has stood still for `stalledMs`, which is about an election timeout or more. Renewals could not arrive. */
+  postpone(nowMs: number, stalledMs: number): void
   /** Returns the commands to propose now. Their number is limited. Nothing expires before it is `graceMs` overdue. */
   tick(nowMs: number, graceMs?: number): readonly Uint8Array[]
   /** A command of `tick` was not accepted. A later `tick` returns it again. */

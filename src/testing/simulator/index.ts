@@ -44,7 +44,7 @@
  * which compares a consistent-history.ts with consistent-model.ts. Some runs add the loads of redis-extras.ts: blocking commands
  * (blocked-workers.ts), eviction (cache-user.ts), functions (function-user.ts), or the conversion of a database with its data.
  *
- * Locks and elections: lock-load.ts and check-owners.ts.
+ * Locks and elections: lock-load.ts and check-owners.ts. The bounds of leases and TTLs: expiry-load.ts and check-expiry.ts.
  *
  * Access control: administrator.ts with authenticator.ts, guest-clients.ts (logins in all three protocols), dismissals.ts
  * (permissions that are taken away), and check-access.ts.

@@ -115,6 +115,10 @@ const clusterMarks: readonly Mark[] = [
 const clientMarks: readonly Mark[] = [
   { name: 'lease-checkpoint', meaning: 'a leader stored the remaining time of a lease' },
   { name: 'lease-expired', meaning: 'a leader ended a lease that was not renewed' },
+  {
+    name: 'all stalled',
+    meaning: 'all servers stood still for more than an election timeout, while a TTL ran',
+  },
   { name: 'session-asked-again', meaning: 'a session answered a repeated request with the stored answer' },
   { name: 'lock-retried', meaning: 'a client got a lock after an earlier call with its lease had failed' },
   { name: 'watch-compacted', meaning: 'a watch was cancelled because its next revision was compacted' },

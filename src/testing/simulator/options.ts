@@ -105,6 +105,8 @@ export interface SimulationOptions {
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
   readonly checksGossip?: boolean
+  /** Check that TTLs end within their bounds in the healed cluster, under stalls and an outage. Default: false. */
+  readonly checksExpiry?: boolean
 }
 
 export const optionNames: readonly (keyof SimulationOptions)[] = [
@@ -119,6 +121,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
     'lockClients',
     'users',
     'checksGossip',
+    'checksExpiry',
   ] as const),
 ]
 
@@ -131,6 +134,8 @@ const consistentChance = 0.3
 const lockChance = 0.4
 /** Share of the runs with a topic, with or without data nodes. */
 const topicUsersChance = 0.5
+/** Share of the runs with leases or a consistent database. */
+const expiryChance = 0.3
 /** Gives the draw for Redis clients numbers of its own, so that all others stay as they are. */
 const redisStream = 0x5ed15
 const copiesStream = 0xc091e5
@@ -139,6 +144,7 @@ const clusterStream = 0xc1a57e
 const lockStream = 0x10c5
 const placementStream = 0x91ace
 const usersStream = 0xacce55
+const expiryStream = 0xe8954
 
 /**
  * Draws the options of a run. Swarm testing: some runs have one kind of fault at a high rate, some have all kinds, and the
@@ -159,6 +165,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
     lockClients: hasRedis || run.partitions ? 0 : drawLockClients(seed),
     users,
     checksGossip,
+    checksExpiry: (run.leases || run.consistentRedis === true) && drawExpiry(seed),
     ...(dataMembers > 0 && { members: false, healsMajority: false }),
   }
 }
@@ -174,6 +181,7 @@ export function drawPlacedOptions(seed: number, dataNodes: number): SimulationOp
     members: false,
     healsMajority: false,
     checksGossip: false,
+    checksExpiry: false,
     users: drawTopicUsers(seed),
     nodes: random.pick([1, 3, 3, 3]),
     thinkMs: 300,
@@ -243,6 +251,10 @@ function drawLoad(seed: number, redisClients?: number, isConsistent?: boolean): 
 function drawLockClients(seed: number): number {
   const random = new SeededRandom(seed ^ lockStream)
   return random.chance(lockChance) ? random.between(2, 5) : 0
+}
+
+function drawExpiry(seed: number): boolean {
+  return new SeededRandom(seed ^ expiryStream).chance(expiryChance)
 }
 
 function drawTopicUsers(seed: number): boolean {

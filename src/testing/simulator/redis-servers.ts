@@ -5,7 +5,7 @@ import type { MachineClock } from './time.ts'
 export const redisPort = 6379
 const startMs = 1_700_000_000_000
 /** The time service of the machines is as exact as this. */
-const clockErrorMsMax = 100
+export const clockErrorMsMax = 100
 /** Jumps of wall clocks are smaller by this factor: members refuse the data of one that is a minute ahead. */
 const jumpShare = 1 / 3_600
 

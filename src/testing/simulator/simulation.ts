@@ -16,6 +16,7 @@ import { type CallResult, ClientPaths, type Recorder } from './client-paths.ts'
 import { SimulatedCluster } from './cluster.ts'
 import { ConsistentLoad } from './consistent-load.ts'
 import { DataMemberOperator } from './data-members.ts'
+import { ExpiryLoad } from './expiry-load.ts'
 import type { RecordedCall, Violation } from './history.ts'
 import type { Journal } from './journal.ts'
 import { LockLoad } from './lock-load.ts'
@@ -171,6 +172,7 @@ class Run {
       this.#workloads.push(new PlacementOperator(this.#cluster, placed, this.#random.fork()))
     if (topics !== undefined && createWorkload !== undefined)
       this.#workloads.push(createWorkload(this.#cluster, topics, this.#random.fork()))
+    if (options.checksExpiry) this.#workloads.push(new ExpiryLoad(this.#cluster, seed))
   }
 
   async execute(): Promise<SimulationResult> {
