@@ -293,9 +293,9 @@ function manageGroup(outcome: Outcome): KeyEvent[] {
 }
 
 export function newConsumers({ keys, before, after }: Outcome): KeyEvent[] {
-  return keys
-    .filter((_, at) => sizeOf(after[at]) > sizeOf(before[at]))
-    .map((key) => ({ class: 't', name: 'xgroup-createconsumer', key }))
+  // A read can name a stream twice.
+  const grown = new Set(keys.filter((_, at) => sizeOf(after[at]) > sizeOf(before[at])))
+  return Array.from(grown, (key) => ({ class: 't', name: 'xgroup-createconsumer', key }))
 }
 
 /** The value of an option that can be repeated: none, or the last one. */

@@ -19,9 +19,10 @@ import {
   type GroupName,
   groupState,
   noGroup,
+  noteAttempt,
+  noteDelivery,
   saveGroup,
   showDeliveryCount,
-  touchConsumer,
 } from './stream-groups.ts'
 import { firstId, noId, readBound, readId, showId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
@@ -156,6 +157,7 @@ function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     deliver(keyspace, name, { id, consumer, atMs: options.atMs, count })
     claimed.push(options.isOnlyIds ? showId(id) : show(entry))
   }
+  noteAttempt(keyspace, name, consumer)
   return claimed
 }
 
@@ -226,6 +228,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
       claimed.push(isOnlyIds ? showId(id) : showEntry(entry))
     }
   }
+  noteAttempt(keyspace, name, consumer)
   return [next, claimed, deleted]
 }
 
@@ -260,8 +263,12 @@ export function* claimIdle(
 
 /** Makes the consumer the only owner of a pending entry. */
 export function deliver(keyspace: Keyspace, name: GroupName, delivery: Delivery): void {
-  touchConsumer(keyspace, name, delivery.consumer)
-  keyspace.setStreamValue(name.key, deliveryField(name.group, delivery.id), encodeDelivery(delivery))
+  noteDelivery(keyspace, name, delivery.consumer)
+  saveDelivery(keyspace, name, delivery)
+}
+
+export function saveDelivery(keyspace: Keyspace, { key, group }: GroupName, delivery: Delivery): void {
+  keyspace.setStreamValue(key, deliveryField(group, delivery.id), encodeDelivery(delivery))
 }
 
 function isIdle({ atMs, release }: Delivery, nowMs: number, idleMs: number): boolean {

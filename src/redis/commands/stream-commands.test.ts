@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { countWork } from '../../../test/support/count-work.ts'
 import { heal, Member } from '../../../test/support/redis-member.ts'
+import { Replica } from '../../../test/support/redis-replica.ts'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 
 test('an entry costs the same in a long stream as in a short one', () => {
@@ -47,6 +48,27 @@ test('with ~, trimming removes batches of a hundred entries', () => {
   assert.equal(member.run('XTRIM', 's', 'MAXLEN', '~', '10', 'LIMIT', '150'), ':100')
   assert.equal(member.run('XTRIM', 's', 'MAXLEN', '~', '10'), ':100')
   assert.equal(member.run('XLEN', 's'), ':50')
+})
+
+test('with ~, a batch of large entries has about 4 KiB', () => {
+  for (const [size, lengthMax] of [
+    [20_000, 10],
+    [1_000, 13],
+  ] as const) {
+    const member = new Member()
+    const lengths = Array.from({ length: 30 }, () => {
+      member.run('XADD', 's', 'MAXLEN', '~', '10', '*', 'f', 'v'.repeat(size))
+      return member.reply('XLEN', 's') as number
+    })
+    assert.deepEqual([Math.min(...lengths.slice(9)), Math.max(...lengths)], [10, lengthMax])
+  }
+})
+
+test('LIMIT 0 lifts the limit of trimming', () => {
+  const replica = new Replica()
+  for (let i = 0; i < 10_200; i++)
+    replica.dataset.keyspace(0).setStreamValue('s', `g${5_000_000 + i}a0`, '1,1,1 1fv')
+  assert.equal(replica.run('XTRIM s MAXLEN ~ 100 LIMIT 0'), ':10100')
 })
 
 test('while several nodes write the data, streams can only be read', () => {

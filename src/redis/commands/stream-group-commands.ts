@@ -9,10 +9,10 @@ import { saveState, stateOf } from './stream.ts'
 import {
   findGroup,
   type GroupName,
+  noteAttempt,
   removeConsumer,
   removeGroup,
   saveGroup,
-  touchConsumer,
 } from './stream-groups.ts'
 import { noId, readId, readLooseId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
@@ -84,7 +84,7 @@ function* manage(keyspace: Keyspace, [action = '', key, group, ...args]: readonl
   if (name === 'DESTROY') return Number(yield* removeGroup(keyspace, named))
   if (findGroup(keyspace, named) === undefined) return noGroupFor(named)
   if (name === 'SETID') return setId(keyspace, named, arg, options)
-  if (name === 'CREATECONSUMER') return Number(touchConsumer(keyspace, named, arg))
+  if (name === 'CREATECONSUMER') return createConsumer(keyspace, named, arg)
   return yield* removeConsumer(keyspace, named, arg)
 }
 
@@ -119,15 +119,26 @@ function create(keyspace: Keyspace, name: GroupName, arg: string, { readCount }:
   if (keyspace.typeOf(name.key) === undefined) saveState(keyspace, name.key, state)
   if (findGroup(keyspace, name) !== undefined)
     return { error: 'BUSYGROUP Consumer Group name already exists' }
-  saveGroup(keyspace, name, { lastId: id, readCount })
+  moveGroup(keyspace, name, id, readCount)
   return ok
 }
 
 function setId(keyspace: Keyspace, name: GroupName, arg: string, { readCount }: GroupOptions): Reply {
   const id = arg === '$' ? stateOf(keyspace, name.key).lastId : readLooseId(arg)
   if (id === undefined) return noId
-  saveGroup(keyspace, name, { lastId: id, readCount })
+  moveGroup(keyspace, name, id, readCount)
   return ok
+}
+
+function moveGroup(keyspace: Keyspace, name: GroupName, lastId: string, readCount: number | undefined): void {
+  const { addedCount } = stateOf(keyspace, name.key)
+  saveGroup(keyspace, name, { lastId, readCount: readCount && Math.min(readCount, addedCount) })
+}
+
+function createConsumer(keyspace: Keyspace, name: GroupName, consumer: string): Reply {
+  if (findGroup(keyspace, name)?.consumers.has(consumer) === true) return 0
+  noteAttempt(keyspace, name, consumer)
+  return 1
 }
 
 export function noGroupFor({ key, group }: GroupName): Refusal {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Member } from '../../../test/support/redis-member.ts'
+import { Replica } from '../../../test/support/redis-replica.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 
 function run(member: Member, line: string): string {
@@ -64,4 +65,40 @@ test('XGROUP SETID takes - for the start of the stream and + for its end', () =>
   }
   assert.match(readAfter('-'), /1-0/)
   assert.equal(readAfter('+'), '*-1')
+})
+
+test('the lag is right after trimming has overtaken a group, and the end of the stream corrects a wrong count', () => {
+  const replica = new Replica()
+  const lagAfter = (line: string): string | undefined => {
+    replica.run(line)
+    return /lag (\S+)/.exec(replica.run('XINFO GROUPS s'))?.[1]
+  }
+  const read = 'XREADGROUP GROUP g c COUNT 1 STREAMS s >'
+  replica.run('XGROUP CREATE s g 0 MKSTREAM')
+  replica.run('XADD s 1 f v')
+  assert.equal(lagAfter(read), ':0')
+  const lags = [2, 3, 4, 5, 6].map((id) => lagAfter(`XADD s MAXLEN 3 ${id} f v`))
+  assert.deepEqual(lags, [':1', ':2', ':3', ':3', ':3'])
+  assert.deepEqual([read, read, read].map(lagAfter), [':2', ':1', ':0'])
+  assert.deepEqual(['XGROUP SETID s g 5 ENTRIESREAD 2', read].map(lagAfter), [':4', ':0'])
+})
+
+test('idle counts from the last attempt of a consumer, and inactive from its last delivery', () => {
+  const replica = new Replica()
+  const timesAfter = (line: string): string | undefined => {
+    replica.nowMs += 1_000
+    replica.run(line)
+    replica.nowMs += 7
+    return /idle (\S+) \S+ inactive (\S+)/.exec(replica.run('XINFO CONSUMERS s g'))?.slice(1).join(' ')
+  }
+  const read = 'XREADGROUP GROUP g c STREAMS s'
+  replica.run('XGROUP CREATE s g 0 MKSTREAM')
+  assert.equal(timesAfter(`${read} >`), ':7 :-1')
+  assert.equal(timesAfter('XADD s 1 f v'), ':1014 :-1')
+  assert.equal(timesAfter(`${read} >`), ':7 :7')
+  const attempts = [`${read} >`, `${read} 0`, 'XAUTOCLAIM s g c 99999 0', 'XCLAIM s g c 99999 1']
+  assert.deepEqual(attempts.map(timesAfter), [':7 :1014', ':7 :2021', ':7 :3028', ':7 :4035'])
+  assert.equal(timesAfter('XGROUP CREATECONSUMER s g c'), ':1014 :5042')
+  const stored = replica.dataset.keyspace(0).streamValue('s', 'C1 gc')
+  assert.equal(Number(stored), replica.nowMs - 1_014, 'as an earlier release reads it')
 })

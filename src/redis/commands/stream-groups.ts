@@ -1,8 +1,10 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import {
   consumerField,
+  decodeConsumer,
   deliveryCountMax,
   deliveryField,
+  encodeConsumer,
   groupField,
   type StreamGroup,
 } from '../structures/index.ts'
@@ -24,6 +26,9 @@ interface GroupState {
   readonly readCount: number | undefined
 }
 
+/** An attempt that finds nothing is stored at most so often, so a consumer that polls in a loop does not flood the log. */
+const attemptResolutionMs = 50
+
 /** Undefined if there is no such group. */
 export function findGroup(keyspace: Keyspace, { key, group }: GroupName): StreamGroup | undefined {
   const found = keyspace.groups(key).get(group)
@@ -39,11 +44,20 @@ export function saveGroup(keyspace: Keyspace, { key, group }: GroupName, state: 
   keyspace.setStreamValue(key, groupField(group), pack([state.lastId, `${state.readCount ?? ''}`]))
 }
 
-/** Updates the consumer's seen-time. Returns whether it is new. */
-export function touchConsumer(keyspace: Keyspace, { key, group }: GroupName, consumer: string): boolean {
-  const [seen, now] = [keyspace.groups(key).get(group)?.consumers.get(consumer)?.value, `${keyspace.nowMs}`]
-  if (seen !== now) keyspace.setStreamValue(key, consumerField(group, consumer), now)
-  return seen === undefined
+/** The consumer has tried to read or claim. This creates it. */
+export function noteAttempt(keyspace: Keyspace, { key, group }: GroupName, consumer: string): void {
+  const [field, { nowMs }] = [consumerField(group, consumer), keyspace]
+  const value = keyspace.streamValue(key, field)
+  const before = value === undefined ? undefined : decodeConsumer(value)
+  if (before !== undefined && Math.abs(nowMs - before.seenMs) < attemptResolutionMs) return
+  keyspace.setStreamValue(key, field, encodeConsumer({ seenMs: nowMs, activeMs: before?.activeMs }))
+}
+
+/** An entry has become pending for the consumer. This creates it. */
+export function noteDelivery(keyspace: Keyspace, { key, group }: GroupName, consumer: string): void {
+  const [field, { nowMs }] = [consumerField(group, consumer), keyspace]
+  const value = encodeConsumer({ seenMs: nowMs, activeMs: nowMs })
+  if (keyspace.streamValue(key, field) !== value) keyspace.setStreamValue(key, field, value)
 }
 
 /** Returns the number of its pending entries, which are dropped. */
@@ -95,28 +109,32 @@ export function countsOf(keyspace: Keyspace, key: string): Counted {
 }
 
 /** The state of a group that has passed one more entry. */
-export function afterEntry(stream: Counted, { readCount }: GroupState, id: string): GroupState {
-  const isCounted = readCount !== undefined && !hasDeletedAfter(stream, id)
+export function afterEntry(stream: Counted, { lastId: last, readCount }: GroupState, id: string): GroupState {
+  // The end of the stream corrects any count, also one that an earlier release got wrong.
+  if (id === stream.lastId) return { lastId: id, readCount: stream.addedCount }
+  // Before the first entry, trimming may have removed some that the group has not counted.
+  const isCounted = readCount !== undefined && last >= stream.firstEntry && !hasDeletedFrom(stream, last)
   return { lastId: id, readCount: isCounted ? readCount + 1 : countThrough(stream, id) }
 }
 
 /** How many entries the group has not read. Undefined if deleted entries hide that. */
 export function lagOf(stream: Counted, { lastId: last, readCount }: GroupState): number | undefined {
-  if (stream.addedCount === 0) return 0
-  const isKnown = readCount !== undefined && !hasDeletedAfter(stream, last)
+  if (stream.count === 0) return 0
+  if (last < stream.firstEntry && stream.deletedId < stream.firstEntry) return stream.count
+  const isKnown = readCount !== undefined && !hasDeletedFrom(stream, last)
   const count = isKnown ? readCount : countThrough(stream, last)
   return count === undefined ? undefined : stream.addedCount - count
 }
 
-/** Whether an entry was deleted between those that exist, and not before `id`. */
-function hasDeletedAfter({ count, firstEntry, deletedId }: Counted, id: string): boolean {
-  return count > 0 && deletedId >= firstEntry && id <= deletedId
+function hasDeletedFrom({ deletedId }: Counted, id: string): boolean {
+  return deletedId !== firstId && id <= deletedId
 }
 
-/** How many entries were added up to an id. As in Redis, undefined between entries that still exist. */
+/** How many entries were added up to an id, if the stream has some. As in Redis, undefined between those that still exist. */
 function countThrough(stream: Counted, id: string): number | undefined {
   const { lastId: last, addedCount, deletedId, count, firstEntry } = stream
-  if (addedCount === 0 || id === last || (count === 0 && id < last)) return addedCount
-  if (id > last || id > firstEntry || deletedId >= firstEntry) return undefined
+  if (id < deletedId) return undefined
+  if (id === last) return addedCount
+  if (id > firstEntry || deletedId >= firstEntry) return undefined
   return addedCount - count + Number(id === firstEntry)
 }

@@ -1,6 +1,6 @@
 import { filterInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { StreamConsumer, StreamGroup } from '../structures/index.ts'
+import { decodeConsumer, type StreamConsumer, type StreamGroup } from '../structures/index.ts'
 import { type Command, errors } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
@@ -105,15 +105,17 @@ export function* describeGroups(keyspace: Keyspace, key: string, countMax?: numb
 function* describeConsumers(keyspace: Keyspace, key: string, group: string): Steps<Reply> {
   const found = findGroup(keyspace, { key, group })
   if (found === undefined) return noGroupFor({ key, group })
-  return yield* mapInSteps(yield* consumersOf(found), ([name, { value, deliveries }]) => ({
-    map: [
-      ...['name', name],
-      ...['pending', deliveries.count],
-      ...['idle', Math.max(0, keyspace.nowMs - Number(value))],
-      // A consumer has one time, which a read that finds no new entry does not change.
-      ...['inactive', Math.max(0, keyspace.nowMs - Number(value))],
-    ],
-  }))
+  return yield* mapInSteps(yield* consumersOf(found), ([name, { value, deliveries }]) => {
+    const { seenMs, activeMs } = decodeConsumer(value)
+    return {
+      map: [
+        ...['name', name],
+        ...['pending', deliveries.count],
+        ...['idle', Math.max(0, keyspace.nowMs - seenMs)],
+        ...['inactive', activeMs === undefined ? -1 : Math.max(0, keyspace.nowMs - activeMs)],
+      ],
+    }
+  })
 }
 
 /** XINFO STREAM FULL. */
@@ -129,8 +131,8 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
     const consumers = yield* mapInSteps(yield* consumersOf(group), ([consumer, { value, deliveries }]) => ({
       map: [
         ...['name', consumer],
-        ...['seen-time', Number(value)],
-        ...['active-time', Number(value)],
+        ...['seen-time', decodeConsumer(value).seenMs],
+        ...['active-time', decodeConsumer(value).activeMs ?? -1],
         ...['pel-count', deliveries.count],
         ...[
           'pending',

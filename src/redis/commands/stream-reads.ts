@@ -6,16 +6,16 @@ import { allKeys, newConsumers } from './event-rules.ts'
 import type { Args } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { entriesIn, findEntry, showEachOnce } from './stream.ts'
-import { claimIdle, deliver } from './stream-claims.ts'
+import { claimIdle, deliver, saveDelivery } from './stream-claims.ts'
 import {
   afterEntry,
   countsOf,
   findGroup,
   type GroupName,
   groupState,
+  noteAttempt,
   saveGroup,
   showDeliveryCount,
-  touchConsumer,
 } from './stream-groups.ts'
 import { firstId, lastId, nextId, noId, readId, showId } from './stream-ids.ts'
 import { readStreamsRequest, type StreamsRequest } from './stream-requests.ts'
@@ -26,7 +26,8 @@ const reading = {
   keys: undefined,
   hasMovableKeys: true,
   findKeys,
-  withTimeout: (args: Args, timeoutMs: number) => args.with(blockOptionAt(args) + 1, `${timeoutMs}`),
+  withTimeout: (args: Args, timeoutMs: number) =>
+    args.with((blockOptionsAt(args).at(-1) ?? 0) + 1, `${timeoutMs}`),
 } as const
 
 /** They reply at once. `redis/server` implements BLOCK. */
@@ -83,6 +84,9 @@ function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply>
     const entries = yield* reader === undefined
       ? mapInSteps(entriesAfter(keyspace, stream, request), show)
       : readForGroup(keyspace, stream, { ...request, reader }, show)
+    // With BLOCK, this is the retry of a blocked consumer. It follows each change, so it must make none without entries.
+    if (reader !== undefined && (blockMs === undefined || entries.length > 0))
+      noteAttempt(keyspace, { key: stream.key, group: reader.group }, reader.consumer)
     count += entries.length
     // A read of the pending entries lists its stream even if there are none.
     const isHistory = reader !== undefined && stream.after !== '>'
@@ -135,7 +139,6 @@ function* readForGroup(
   const name = { key: stream.key, group }
   if (stream.after !== '>') {
     const found = findGroup(keyspace, name) as StreamGroup
-    touchConsumer(keyspace, name, consumer)
     return yield* readAgain(keyspace, name, found.consumers.get(consumer), { ...stream, ...request }, show)
   }
   const { claimIdleMs: idleMs } = request
@@ -162,9 +165,7 @@ function* readNew(
   const { consumer } = request.reader
   let state = groupState(findGroup(keyspace, name) as StreamGroup)
   const entries = entriesAfter(keyspace, { key: name.key, after: showId(state.lastId) }, request)
-  // Must change nothing: a blocked consumer retries after each change.
   if (entries.length === 0) return []
-  touchConsumer(keyspace, name, consumer)
   const counts = countsOf(keyspace, name.key)
   yield* eachInSteps(entries, ({ id }) => {
     state = afterEntry(counts, state, id)
@@ -190,7 +191,7 @@ function* readAgain(
     const entry = findEntry(keyspace, name.key, delivery.id)
     // Its consumer can still acknowledge it.
     if (entry === undefined) return [showId(delivery.id), nothing]
-    deliver(keyspace, name, { ...delivery, atMs: keyspace.nowMs, count: delivery.count + 1 })
+    saveDelivery(keyspace, name, { ...delivery, atMs: keyspace.nowMs, count: delivery.count + 1 })
     return show(entry)
   })
 }
@@ -206,12 +207,17 @@ function consumersOfRead(args: Args): readonly Args[] {
   return request.streams.map(({ key }) => ['XINFO', 'CONSUMERS', key, request.reader?.group ?? ''])
 }
 
+export function withoutBlockOption(args: Args): Args {
+  const places = new Set(blockOptionsAt(args))
+  return args.filter((_, at) => !places.has(at) && !places.has(at - 1))
+}
+
 /** The last one counts. A group, a consumer or a stream may have the name of an option. */
-function blockOptionAt(args: readonly string[]): number {
-  let found = 0
+function blockOptionsAt(args: Args): readonly number[] {
+  const found: number[] = []
   for (let at = 1; !/^streams$/i.test(args[at] ?? 'streams'); ) {
     const option = (args[at] ?? '').toUpperCase()
-    if (option === 'BLOCK') found = at
+    if (option === 'BLOCK') found.push(at)
     at += option === 'NOACK' ? 1 : option === 'GROUP' ? 3 : 2
   }
   return found

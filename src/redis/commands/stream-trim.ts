@@ -1,4 +1,5 @@
 import type { Steps } from '../../base/util/index.ts'
+import type { StreamEntries } from '../structures/index.ts'
 import { errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
@@ -28,9 +29,9 @@ export interface TrimOptions {
   readonly rest: readonly string[]
 }
 
-/** Redis's node size, so that MAXLEN ~ leaves the same length. */
-const batchSize = 100
-const limitDefault = 100 * batchSize
+/** The limits of a node in Redis, so that MAXLEN ~ leaves about the same length. */
+const [batchCountMax, batchBytesMax] = [100, 4_096]
+const limitDefault = 100 * batchCountMax
 
 const both = 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible'
 const limitAlone = 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy'
@@ -75,7 +76,7 @@ export function readTrimOptions(args: readonly string[], command: 'XADD' | 'XTRI
   return {
     keep,
     isApproximate,
-    limit: limit || limitDefault,
+    limit: limit === 0 ? Number.POSITIVE_INFINITY : (limit ?? limitDefault),
     policy: policy ?? 'KEEPREF',
     idempotency,
     needsStream,
@@ -100,11 +101,23 @@ export function trim(
   const surplus =
     typeof keep === 'number' ? Math.max(0, entries.count - keep) : entries.countBefore(({ id }) => id < keep)
   const most = isApproximate ? Math.min(surplus, limit) : surplus
-  const count = isApproximate && most < entries.count ? Math.floor(most / batchSize) * batchSize : most
+  const count = isApproximate && most < entries.count ? countInBatches(entries, most) : most
   if (count === 0) return 0
   // An exact MAXLEN takes later entries in place of those that must stay.
   const end = typeof keep === 'number' && !isApproximate ? entries.count : surplus
   return removeOldest(keyspace, key, policy, { count, end })
+}
+
+/** How many of the first `most` entries form whole batches. Another entry must follow them. */
+function countInBatches(entries: StreamEntries, most: number): number {
+  let [count, bytes] = [0, 0]
+  for (const [at, { value }] of entries.slice(0, most + 1).entries()) {
+    bytes += value.length
+    if (at - count < batchCountMax && bytes < batchBytesMax) continue
+    count = at
+    bytes = value.length
+  }
+  return count
 }
 
 function* removeOldest(

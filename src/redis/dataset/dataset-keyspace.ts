@@ -15,6 +15,7 @@ import {
 import {
   type HashOrder,
   hashed,
+  isConsumerField,
   isEntryField,
   orderByHash,
   orderByScore,
@@ -453,7 +454,11 @@ export class DatasetKeyspace implements Keyspace {
   setStreamValue(key: string, field: string, value: string): void {
     this.#prepare(key, 'stream')
     if (isEntryField(field)) this.#write('stream', key, field, value)
-    else this.#writeUnwatched('stream', key, field, value)
+    else if (isConsumerField(field)) {
+      // Each poll writes here, and gives blocked clients nothing to take.
+      this.#watches.touchGroups(key, this.#number)
+      this.#perform('stream', key, field, value)
+    } else this.#writeUnwatched('stream', key, field, value)
   }
 
   #stream(key: string): Stream | undefined {

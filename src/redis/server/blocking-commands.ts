@@ -1,6 +1,11 @@
 import { finish, type Steps, StringMap, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type BlockingOperation, parseIndex, readStreamsRequest } from '../commands/index.ts'
+import {
+  type BlockingOperation,
+  parseIndex,
+  readStreamsRequest,
+  withoutBlockOption,
+} from '../commands/index.ts'
 import type { Call } from './client.ts'
 import { Request } from './request.ts'
 import type { Database, Replies } from './store.ts'
@@ -63,7 +68,8 @@ function* parseStreamRead(database: Database, args: readonly string[]): Steps<Bl
     type: 'stream',
     timeoutMs: blockMs,
     timeoutReply: { noList: true },
-    probe: args,
+    // The first read of a consumer counts as its attempt, even if it finds nothing.
+    probe: reader === undefined ? args : withoutBlockOption(args),
     ...(reader !== undefined && ofConsumer(reader.group, claimIdleMs)),
     take: (key) => [...args.slice(0, streamsAt), key, after.get(key) ?? ''],
   }

@@ -16,6 +16,14 @@ export interface Delivery {
 /** The greatest number of 16 digits that a double holds. It stands for the greatest count of Redis. */
 export const deliveryCountMax = 9_999_999_999_999_998
 
+/** In Unix milliseconds. */
+export interface ConsumerTimes {
+  /** Its last attempt to read or claim. */
+  readonly seenMs: number
+  /** The last entry that became pending for it. Undefined if there was none. */
+  readonly activeMs: number | undefined
+}
+
 /** By their ids. */
 export type Deliveries = Order<Delivery>
 
@@ -48,12 +56,28 @@ const consumerStart = /^C([0-9]{1,8}) /
 const deliveryFieldStart = /^D((?:[a-t][0-9]{1,20}){2})/
 const deliveryValueStart = /^([0-9]{1,16}) ([0-9]{1,16}) /
 
+/** Between the times of a consumer. An older build reads both as one number, which is the first. */
+const timesSeparator = `.${'0'.repeat(20)}`
+
 export function groupField(group: string): string {
   return `G${group}`
 }
 
 export function consumerField(group: string, consumer: string): string {
   return `C${group.length} ${group}${consumer}`
+}
+
+export function isConsumerField(field: string): boolean {
+  return field.startsWith('C')
+}
+
+export function encodeConsumer({ seenMs, activeMs }: ConsumerTimes): string {
+  return activeMs === seenMs ? `${seenMs}` : `${Math.max(1, seenMs)}${timesSeparator}${activeMs ?? ''}`
+}
+
+export function decodeConsumer(value = '0'): ConsumerTimes {
+  const [seen, active = seen] = value.split(timesSeparator)
+  return { seenMs: Number(seen), activeMs: active === '' ? undefined : Number(active) }
 }
 
 export function deliveryField(group: string, id: string): string {

@@ -34,7 +34,7 @@ const comparisons: readonly Comparison[] = [
   {
     product: 'redis-8.8',
     variable: 'REDIS_SERVER',
-    subjects: ['strings', 'counters', 'hashes', 'sortedSets', 'streams'],
+    subjects: ['strings', 'counters', 'hashes', 'sortedSets', 'streams', 'groups'],
     commands: 'DELEX DIGEST HGETDEL HGETEX HSETEX INCREX MSETEX XACKDEL XCFGSET XDELEX XNACK ZRANK ZREVRANK',
   },
   { product: 'valkey-9.1', variable: 'VALKEY_SERVER', subjects: ['valkey'], commands: 'DELIFEQ' },
@@ -159,10 +159,12 @@ function comparable(args: Args, { reply, events }: Observed): string {
     // Quorate replies with doubles. GET compares all digits.
     return lineOf(args, { reply: reply.replace(/^-?[0-9.]+$/gm, (digits) => `${Number(digits)}`), events })
   }
-  if (args[0] !== 'XREADGROUP') return lineOf(args, { reply, events })
+  // Redis 8.8 describes a stream with more fields.
+  if (args[0] === 'XINFO' && args[1] === 'STREAM') return ''
+  if (args[0] === 'XINFO')
+    return lineOf(args, { reply: reply.replace(/((idle|inactive)\r\n):[0-9]+/g, '$1:any'), events })
+  if (args[0] !== 'XREADGROUP' && args[0] !== 'XPENDING') return lineOf(args, { reply, events })
   // Idle times differ, and with them the order of claimed entries.
   const entries = reply.replace(/:[0-9]+(\r\n:[0-9]+)/g, ':any$1').split('*4\r\n')
-  // As in Redis 7.0, a read that finds nothing creates no consumer.
-  const others = events.filter((event) => !event.startsWith('xgroup-createconsumer'))
-  return lineOf(args, { reply: entries.sort().join(''), events: others })
+  return lineOf(args, { reply: entries.sort().join(''), events })
 }

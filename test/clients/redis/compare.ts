@@ -54,7 +54,7 @@ async function compare(draw: (random: SeededRandom) => readonly string[]): Promi
       keep: () => undefined,
     })
     const replica = Object.assign(new Replica(), { nowMs: keyspace.nowMs })
-    const requests = Array.from({ length: 400 }, () => draw(random))
+    const requests = Array.from({ length: 400 }, () => draw(random)).flatMap(withConsumer)
     const watchedIn = (request: readonly string[]): string => requestKeys(request)?.at(-(seed % 2)) ?? 'none'
     const answers = await server.ask([
       ['FLUSHALL'],
@@ -84,6 +84,14 @@ async function compare(draw: (random: SeededRandom) => readonly string[]): Promi
   }
 }
 
+/** Redis 7.0 creates no consumer that finds nothing. `compare-current.ts` compares that, and the lag, with a later one. */
+function withConsumer(request: readonly string[]): readonly (readonly string[])[] {
+  const [name, first = '', group = '', consumer = ''] = request
+  const reads = name === 'XREADGROUP' && first === 'GROUP'
+  const keys = reads || name === 'XCLAIM' || name === 'XAUTOCLAIM' ? (requestKeys(request) ?? []) : []
+  return [...keys.map((key) => ['XGROUP', 'CREATECONSUMER', key, group, consumer]), request]
+}
+
 /** Redis 7.2 added one field to each description of a consumer. */
 function withoutActiveTimes(reply: Reply): Reply {
   if (Array.isArray(reply)) return reply.map(withoutActiveTimes)
@@ -100,6 +108,7 @@ function comparable([name = '']: readonly string[], reply: string): string {
   if (/^X(INFO|PENDING)$/.test(name)) {
     return reply
       .replace(/((radix-tree-[a-z]+|idle|seen-time)\r\n):[0-9]+/g, '$1:any')
+      .replace(/((entries-read|lag)\r\n)[:$]-?[0-9]+/g, '$1:any')
       .replace(/:[0-9]+(\r\n:[0-9]+)/g, ':any$1')
   }
   // Redis 7.0 writes 17 digits. The last ones of a stored distance, whose member has a number, depend on the library of sines.

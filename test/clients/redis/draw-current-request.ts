@@ -1,8 +1,9 @@
 // Requests with the commands and options that came after Redis 7.0.
 import type { SeededRandom } from '../../../src/base/util/index.ts'
+import { drawGroupRequest } from './draw-group-request.ts'
 import { drawWords, type Kinds } from './draw-request.ts'
 
-export type Subject = 'strings' | 'counters' | 'hashes' | 'sortedSets' | 'streams' | 'valkey'
+export type Subject = 'strings' | 'counters' | 'hashes' | 'sortedSets' | 'streams' | 'groups' | 'valkey'
 
 // An item may have several words, or none. Times are absolute, because the clocks of the two sides differ a little.
 const future = ['', '', 'EXAT 4000000000', 'pxat 4100000000123']
@@ -32,7 +33,7 @@ const kinds: Kinds = {
   policy: ['', 'KEEPREF', 'delref', 'ACKED', 'ACKED'],
 }
 
-const forms: Readonly<Record<Subject, readonly string[]>> = {
+const forms: Readonly<Record<Exclude<Subject, 'groups'>, readonly string[]>> = {
   strings: [
     'SET key value presence old ttl',
     'SET key value byValue value old ttl',
@@ -131,5 +132,14 @@ const forms: Readonly<Record<Subject, readonly string[]>> = {
 }
 
 export function drawCurrentRequest(random: SeededRandom, subject: Subject): readonly string[] {
+  if (subject === 'groups') return drawCountedRequest(random)
   return drawWords(random, forms[subject], kinds).join(' ').trim().split(/ +/)
+}
+
+/** Some requests falsify the count of entries that a group has read. Redis keeps it so, and Quorate corrects it. */
+function drawCountedRequest(random: SeededRandom): readonly string[] {
+  const request = drawGroupRequest(random)
+  return request.some((word) => /^(XSETID|ENTRIESREAD|LASTID)$/.test(word))
+    ? drawCountedRequest(random)
+    : request
 }
