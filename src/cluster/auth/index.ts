@@ -18,7 +18,7 @@
  *
  * Files in reading order: entries and redis-rules (the values in the catalog), key-ranges (unions of permissions),
  * access-control (the checks), administration (changes), credentials, acls and acls-catalog (Kafka's ACLs), authorizer (the
- * one place that applies them), provider-tokens (OpenID Connect).
+ * one place that applies them), provider-tokens with token-watch (OpenID Connect).
  *
  * Not included: hashing and tokens (`authenticator`), and the choice of checks for a request (`etcd/server`, `kafka/server`).
  *
@@ -76,3 +76,4 @@ export {
   usersOfClaims,
 } from './provider-tokens.ts'
 export type { RedisKeyRule, RedisRules, RedisSelector } from './redis-rules.ts'
+export { watchToken } from './token-watch.ts'

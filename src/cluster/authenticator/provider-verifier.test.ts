@@ -73,6 +73,16 @@ const cases: readonly (readonly [claim: string, token: string, result: RegExp])[
   ],
   ['an unknown key is refused', tokenOf({}, { kid: 'second' }), /key is unknown/],
   ['a critical extension is refused', tokenOf({}, { crit: ['x'] }), /crit/],
+  ['an access token may name its type', tokenOf({}, { typ: 'at+jwt' }), /^sub=ann$/],
+  ['a logout token is refused by its type', tokenOf({}, { typ: 'logout+jwt' }), /logout token/],
+  [
+    'a logout token is refused by its event',
+    tokenOf({ events: { 'http://schemas.openid.net/event/backchannel-logout': {} } }),
+    /logout token/,
+  ],
+  ['another claim named events is no obstacle', tokenOf({ events: ['concert'] }), /^sub=ann$/],
+  ['a token that is bound to a key is refused', tokenOf({ cnf: { jkt: 'A' } }), /bound to a key/],
+  ['one that is bound to a certificate too', tokenOf({ cnf: { 'x5t#S256': 'A' } }), /bound to a key/],
   ['a huge token is refused', tokenOf({ more: 'x'.repeat(16_384) }), /more than 16384 characters/],
 ]
 

@@ -32,6 +32,9 @@ const cachedLengthMax = 8 * 1024 * 1024
 /** For `nbf`, because the provider's clock may be ahead. The expiry gets no allowance. */
 const clockSkewSeconds = 60
 const causeLengthMax = 300
+/** The marks of a logout token (OpenID Connect Back-Channel Logout): its header `typ`, which is optional, and its event. */
+const logoutType = /^(application\/)?logout\+jwt$/i
+const logoutEvent = 'http://schemas.openid.net/event/backchannel-logout'
 
 /** Verifies JSON Web Tokens with the provider's published keys, so a request never waits for the provider. */
 export class ProviderVerifier implements ProviderTokens {
@@ -80,6 +83,9 @@ export class ProviderVerifier implements ProviderTokens {
     const { keys, users, userClaims } = this.#options
     const claims = this.#claimsOf(token)
     if (typeof claims.exp !== 'number') throw refused('it has no expiry')
+    if (isLogoutToken(token, claims)) throw refused('it is a logout token')
+    // Its holder must prove that it has a key or certificate, and no protocol here checks that proof.
+    if (claims.cnf !== undefined && claims.cnf !== null) throw refused('it is bound to a key (claim cnf)')
     const names = usersOfClaims(claims, userClaims)
     if (names.length === 0) throw refused(`it has none of the claims ${userClaims.join(', ')}`)
     const user = names.find((name) => users.user(name) !== undefined)
@@ -133,6 +139,13 @@ export class ProviderVerifier implements ProviderTokens {
       this.#cachedLength -= oldest.length
     }
   }
+}
+
+/** The provider signs it with the same keys, and for the same audience and subject. */
+function isLogoutToken(token: string, { events }: Readonly<Record<string, unknown>>): boolean {
+  const { typ } = decodePart(token.slice(0, token.indexOf('.'))) ?? {}
+  if (typeof typ === 'string' && logoutType.test(typ)) return true
+  return typeof events === 'object' && events !== null && logoutEvent in events
 }
 
 /** The cause can quote the token's claims, and goes into replies and logs. */

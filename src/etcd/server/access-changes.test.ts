@@ -4,6 +4,7 @@ import test from 'node:test'
 import { type Answer, type EtcdApi, openEtcdApi, settle } from '../../../test/support/etcd-api.ts'
 import { openTestCore } from '../../../test/support/etcd-core.ts'
 import { encodeText } from '../../../test/support/etcd-text.ts'
+import { timedTokens } from '../../../test/support/timed-tokens.ts'
 import { GrpcError } from '../../net/grpc/index.ts'
 import { decodeWatchResponse } from '../codec/index.ts'
 
@@ -91,6 +92,20 @@ test('a watcher ends with its permission, whatever id its client has chosen', as
       [[true, 0]],
     )
   }
+})
+
+test('a watch stream ends when the token of a provider expires, also without an event', async () => {
+  const api = await openGuardedApi()
+  await enable(api)
+  const provider = timedTokens(api.time)
+  Object.assign(api.node.access?.authenticator ?? {}, { provider, userOfToken: provider.userOf })
+  const token = `alice@${api.time.monotonicMs() + 25_000}`
+  const stream = api.open('/etcdserverpb.Watch/Watch', new Map([['token', token]]))
+  stream.write(encodeText('WatchRequest', '{createRequest: {key: a}}'))
+  await api.time.advance(24_999)
+  assert.equal(stream.ending, 'open')
+  await api.time.advance(1)
+  assert.match(String(stream.ending), /the token has expired/)
 })
 
 test('a range stream ends when its client loses the permission', async () => {

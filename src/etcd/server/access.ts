@@ -3,8 +3,15 @@
  * it takes effect: `propose` calls `checkWrite`, and each read calls `checkRead` after its read barrier.
  */
 
+import type { Time, Timer } from '../../base/io/index.ts'
 import { emptyBytes } from '../../base/util/index.ts'
-import { type Credentials, isSamePassword, type LeaseKeys, stillProves } from '../../cluster/auth/index.ts'
+import {
+  type Credentials,
+  isSamePassword,
+  type LeaseKeys,
+  stillProves,
+  watchToken,
+} from '../../cluster/auth/index.ts'
 import { type GrpcCall, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import {
   type Applied,
@@ -162,13 +169,25 @@ export class StreamUser {
   requireUnexpired(): void {
     const { provider } = this.#access.authenticator
     if (provider === undefined || this.#providerToken === undefined) return
-    if (!stillProves(provider, this.#providerToken, this.#name ?? ''))
-      throw new GrpcError(grpcStatus.unavailable, 'quorate: the token has expired: open the stream again')
+    if (!stillProves(provider, this.#providerToken, this.#name ?? '')) throw tokenExpired()
+  }
+
+  /** Calls `end` with the error of `requireUnexpired` when it applies. Undefined if `name` has found no provider's token. */
+  watchToken(time: Time, end: (error: GrpcError) => void): Timer | undefined {
+    const { control, authenticator } = this.#access
+    if (authenticator.provider === undefined || this.#providerToken === undefined) return undefined
+    return watchToken(authenticator.provider, this.#providerToken, time, () => {
+      if (control.isEnabled) end(tokenExpired())
+    })
   }
 
   get #current(): Credentials | undefined {
     return this.#name === undefined ? undefined : this.#access.control.user(this.#name)?.credentials
   }
+}
+
+function tokenExpired(): GrpcError {
+  return new GrpcError(grpcStatus.unavailable, 'quorate: the token has expired: open the stream again')
 }
 
 export function streamOutdated(): GrpcError {

@@ -16,7 +16,7 @@ interface Watched extends KeyInterval {
  */
 export class WatchAccess {
   readonly #access: NodeAccess
-  readonly #user: StreamUser
+  readonly user: StreamUser
   /**
    * The watchers whose creation is not acknowledged yet, in the order of the responses. Undefined: created while access control
    * was off. Those are not remembered, because there can be a million.
@@ -29,7 +29,7 @@ export class WatchAccess {
   constructor(access: NodeAccess, stream: GrpcStream, watchersMax: number) {
     this.#access = access
     this.#created = new RingQueue(watchersMax)
-    this.#user = new StreamUser(access, stream)
+    this.user = new StreamUser(access, stream)
   }
 
   /** Returns why a watcher must not be created, in etcd's words. Otherwise it must be created now. */
@@ -75,7 +75,7 @@ export class WatchAccess {
   #isPermitted(watchId: number): boolean {
     const { control } = this.#access
     if (!control.isEnabled) return true
-    this.#user.requireUnexpired()
+    this.user.requireUnexpired()
     const watched = this.#watched.get(watchId)
     if (watched === undefined) throw streamOutdated()
     if (watched.version === control.version) return true
@@ -87,7 +87,7 @@ export class WatchAccess {
 
   #refusalOf(interval: KeyInterval): string | undefined {
     try {
-      this.#access.control.checkInterval(this.#user.name, 'read', interval)
+      this.#access.control.checkInterval(this.user.name, 'read', interval)
       return undefined
     } catch (error) {
       if (!isQuorateError(error)) throw error

@@ -49,6 +49,8 @@ class WatchConnection implements GrpcStreamHandlers {
   readonly #watch: WatchStream
   readonly #access: WatchAccess | undefined
   #progressTimer: Timer | undefined
+  /** Ends the stream at the expiry of its token, and not in place of its next event. */
+  #tokenWatch: Timer | undefined
   #isScheduled = false
   #isBlocked = false
   #isClosed = false
@@ -95,6 +97,7 @@ class WatchConnection implements GrpcStreamHandlers {
   onClose(): void {
     this.#isClosed = true
     this.#progressTimer?.cancel()
+    this.#tokenWatch?.cancel()
     this.#watch.close()
   }
 
@@ -119,6 +122,7 @@ class WatchConnection implements GrpcStreamHandlers {
     this.#watchers++
     this.#creations++
     this.#watch.create(create)
+    this.#tokenWatch ??= this.#access?.user.watchToken(this.#node.time, this.#fail)
     if (request.progressNotify) this.#progressTimer ??= this.#startProgressTimer()
   }
 

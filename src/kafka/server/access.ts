@@ -56,6 +56,10 @@ export interface Caller {
   readonly remote: string
 }
 
+export interface ConnectedCaller extends Caller {
+  endConnection(cause: string): void
+}
+
 /**
  * The current permissions of the client. `Call.permissions` is as of the start of the request, and some requests wait for a long
  * time.
@@ -65,6 +69,16 @@ export function currentPermissions(caller: Caller): Permissions {
   if (access === undefined || !access.users.isEnabled) return everything
   if (session.login?.isValid() === false) return nothing
   return session.login?.user === memberUser ? everything : authorize(access, clientOf(caller))
+}
+
+/**
+ * The current permissions of a client whose request has waited. It loses its connection if its login has ended meanwhile, and
+ * then logs in again. An error about permissions would stop it.
+ */
+export function permissionsAfterWait(call: ConnectedCaller): Permissions {
+  const problem = call.session.problem(call.access)
+  if (problem !== undefined) call.endConnection(`it waited for an answer, but ${problem}`)
+  return currentPermissions(call)
 }
 
 /** Whether the client has yet to log in before it may write. Until then it gets little memory. */

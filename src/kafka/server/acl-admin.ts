@@ -19,7 +19,7 @@ import {
   type DescribeAclsResponseResource,
   nameOfNumber,
 } from '../codec/index.ts'
-import { currentPermissions } from './access.ts'
+import { permissionsAfterWait } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import { forbidden } from './permissions.ts'
@@ -134,7 +134,7 @@ async function change(
   try {
     await access.change((catalog) => {
       // The client may have lost its permission since the request arrived.
-      refused = forbidden({ permissions: currentPermissions(call) }, 'alter', 'cluster')
+      refused = forbidden({ permissions: permissionsAfterWait(call) }, 'alter', 'cluster')
       if (refused !== undefined) return []
       const before = readAcls(catalog)
       return aclChanges(before, replace(before))

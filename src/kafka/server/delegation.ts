@@ -9,7 +9,7 @@
 import { type AclClient, type AclOperation, authorize } from '../../cluster/auth/index.ts'
 import type { Configuration } from '../broker/index.ts'
 import { deadLetterTopic } from '../webhook-rules/index.ts'
-import { type Caller, clientOf, currentPermissions, type KafkaAccess } from './access.ts'
+import { type ConnectedCaller, clientOf, type KafkaAccess, permissionsAfterWait } from './access.ts'
 import type { Failure } from './error-map.ts'
 import { forbidden } from './permissions.ts'
 
@@ -49,7 +49,7 @@ export function withoutOwners(configuration: Configuration): Configuration {
 }
 
 /** The configuration to store, with its owners; or why the client may not make the servers do this. */
-export function delegate(call: Caller, change: GroupChange): Configuration | Failure {
+export function delegate(call: ConnectedCaller, change: GroupChange): Configuration | Failure {
   const { before, after } = change
   const refused = changeRefusal(call, change)
   if (refused !== undefined) return refused
@@ -72,9 +72,9 @@ function isTaken(
 }
 
 /** A client needs the permissions for what it changes, whoever the owner is. */
-function changeRefusal(call: Caller, change: GroupChange): Failure | undefined {
+function changeRefusal(call: ConnectedCaller, change: GroupChange): Failure | undefined {
   const { group, before, after } = change
-  const client = { permissions: currentPermissions(call) }
+  const client = { permissions: permissionsAfterWait(call) }
   const isChanged = (name: string): boolean => after[name] !== before[name]
   const { 'webhook.topic': topic, 'webhook.url': url, 'webhook.replay.ends': ends = '' } = after
   const { [shareTarget]: target = '' } = after

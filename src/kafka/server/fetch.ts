@@ -10,7 +10,7 @@ import {
   lastOffsetOf,
 } from '../codec/index.ts'
 import type { AbortedTransaction, PartitionState } from '../state/index.ts'
-import { currentPermissions } from './access.ts'
+import { permissionsAfterWait } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
@@ -177,13 +177,13 @@ class BatchReader {
   async read(): Promise<void> {
     const call = this.#call
     // The permissions may have ended, and the topic may have been deleted, while the request waited.
-    let permissions = currentPermissions(call)
+    let permissions = permissionsAfterWait(call)
     let count = 0
     for (const position of this.#positions) {
       if (position.topic === undefined || position.failure !== undefined) continue
       if (++count % itemsPerTurn === 0) {
         await call.time.yieldTurn()
-        permissions = currentPermissions(call)
+        permissions = permissionsAfterWait(call)
       }
       position.failure =
         forbidden({ permissions }, 'read', 'topic', position.topic.name) ??

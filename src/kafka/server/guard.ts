@@ -1,4 +1,4 @@
-import { currentPermissions } from './access.ts'
+import { permissionsAfterWait } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import type { Failure } from './error-map.ts'
 import { everything } from './permissions.ts'
@@ -40,10 +40,7 @@ export function guardTwice<Request, Response>(
 ): GuardedHandler<Request, Response> {
   const handle: typeof handler.handle = async (call, request) => {
     const response = await handler.handle(call, request)
-    // A client whose token has ended connects again. An error about permissions would stop it.
-    const problem = call.session.problem(call.access)
-    if (problem !== undefined) call.endConnection(`it waited for an answer, but ${problem}`)
-    const refused = refusalOf({ ...call, permissions: currentPermissions(call) }, request)
+    const refused = refusalOf({ ...call, permissions: permissionsAfterWait(call) }, request)
     return refused === undefined || response === undefined ? response : handler.fail(request, refused, call)
   }
   return guardWhole({ ...handler, handle }, refusalOf)

@@ -13,7 +13,7 @@ import {
   type DescribeUserScramCredentialsResponse,
   errorCodes,
 } from '../codec/index.ts'
-import { currentPermissions, type KafkaAccess } from './access.ts'
+import { type KafkaAccess, permissionsAfterWait } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import { everything, forbidden, type Permissions } from './permissions.ts'
@@ -100,7 +100,7 @@ export const alterUserScramCredentials: Handler<
       await access.change(() => {
         failures.clear()
         // The client may have lost its permission since the request arrived.
-        const permissions = currentPermissions(call)
+        const permissions = permissionsAfterWait(call)
         const refused = forbidden({ permissions }, 'alter', 'cluster')
         return users.flatMap((user) => {
           const own = { deletions: deletions.get(user) ?? [], upsertions: upsertions.get(user) ?? [] }

@@ -5,7 +5,7 @@ import {
   type ShareAcknowledgeRequest,
   type ShareAcknowledgeResponse,
 } from '../codec/index.ts'
-import { currentPermissions } from './access.ts'
+import { permissionsAfterWait } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import type { HostedShare, SharePlace } from './hosted-share.ts'
@@ -69,7 +69,7 @@ export async function openShare(
 
 /** With the permissions of this moment, because a member may have waited for a long time. */
 export function readRefusal(call: Call, { topic, group }: SharePlace): Failure | undefined {
-  const client = { permissions: currentPermissions(call) }
+  const client = { permissions: permissionsAfterWait(call) }
   return forbidden(client, 'read', 'topic', topic.name) ?? forbidden(client, 'read', 'group', group)
 }
 

@@ -1,3 +1,4 @@
+import type { Timer } from '../../base/io/index.ts'
 import type { Monitor } from '../administration/index.ts'
 
 /** What CLIENT shows and changes about a connection, besides its name and its subscriptions. */
@@ -12,6 +13,8 @@ export class ClientStatus {
   /** Its request waits for the end of CLIENT PAUSE. */
   isPaused = false
   monitor: Monitor | undefined
+  /** For the last token with which it has logged in. */
+  tokenWatch: Timer | undefined
   /** What REPLCONF has said about the next SYNC. */
   readonly sync = { takesMark: false, isFileOnly: false, hasKeys: true }
 

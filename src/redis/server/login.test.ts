@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
 import { time } from '../../../test/support/local-store.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
+import { timedTokens } from '../../../test/support/timed-tokens.ts'
 import { utf8Encode } from '../../base/util/index.ts'
 
 const noLogin = '-NOAUTH Authentication required.'
@@ -227,4 +229,30 @@ test('only root may run MIGRATE', async (t) => {
   const migrate = 'MIGRATE target.invalid 1 app/a 0 0'
   assert.match(await client.run('AUTH ann pencil', migrate), /^\+OK -NOPERM /)
   assert.match(await client.run('AUTH root secret', migrate), /^\+OK -ERR .* connects to no other/)
+})
+
+test('a listener loses its connection when its token expires, and other clients can log in again', {
+  timeout: 20_000,
+}, async (t) => {
+  const { users: control, authenticator } = await usersWithAnn()
+  const clock = new ManualTime()
+  const provided = Object.create(authenticator, { provider: { value: timedTokens(clock) } })
+  const open = await serveRedis(t, { access: { control, authenticator: provided }, time: clock })
+  const [subscriber, monitor, renewed, idle] = await Promise.all([open(), open(), open(), open()])
+  subscriber.send('auth oidc root@25000\r\nsubscribe news\r\n')
+  renewed.send('hello 3 auth oidc root@25000\r\nsubscribe news\r\n')
+  await Promise.all([subscriber, renewed].map((client) => client.read('news\r\n:1\r\n')))
+  assert.equal(await renewed.run('auth oidc root@50000'), '+OK')
+  assert.equal(await idle.run('auth oidc root@25000'), '+OK')
+  clock.advance(24_999)
+  assert.equal(await idle.run('publish news early'), ':2')
+  await subscriber.read('early\r\n')
+  monitor.send('auth oidc root@25000\r\nmonitor\r\n')
+  await monitor.read('+OK\r\n+OK\r\n')
+  clock.advance(1)
+  assert.deepEqual(await Promise.all([subscriber.closed(), monitor.closed()]), ['', ''])
+  assert.equal(await idle.run('auth oidc root@90000', 'publish news late'), '+OK :1')
+  await renewed.read('late\r\n')
+  clock.advance(25_000)
+  assert.equal(await renewed.closed(), '')
 })

@@ -1,3 +1,4 @@
+import type { Time, Timer } from '../../base/io/index.ts'
 import {
   afterSteps,
   bytesFromLatin1,
@@ -20,6 +21,7 @@ import {
   providerFor,
   stillProves,
   type UserEntry,
+  watchToken,
 } from '../../cluster/auth/index.ts'
 import type { CatalogChange, CatalogReads } from '../../cluster/catalog/index.ts'
 import { hasPassword } from '../acl/index.ts'
@@ -64,7 +66,7 @@ interface Proof {
   readonly hashes?: readonly string[] | undefined
   readonly isNopass?: boolean | undefined
   /** For the token of a provider. */
-  readonly isValid?: () => boolean
+  readonly token?: { readonly provider: ProviderTokens; readonly text: string }
 }
 
 /** Clients that send only a password mean this user. */
@@ -196,6 +198,12 @@ export class Login {
     }
   }
 
+  /** Calls `ended` when the token of this login ends. Undefined if it has none. */
+  watchToken(time: Pick<Time, 'startTimer'>, ended: () => void): Timer | undefined {
+    const token = this.#proved?.token
+    return token && watchToken(token.provider, token.text, time, ended)
+  }
+
   end(): void {
     this.#proved = undefined
   }
@@ -237,7 +245,7 @@ export class Login {
   async #proveToken(provider: ProviderTokens, token: string): Promise<Reply | undefined> {
     try {
       const name = await provider.logIn(token)
-      const proof = { name, isValid: () => stillProves(provider, token, name) }
+      const proof = { name, token: { provider, text: token } }
       if (!holds(proof, this.access?.control.user(name))) return wrongPassword
       this.#proved = proof
       return undefined
@@ -261,8 +269,9 @@ export class Login {
   }
 }
 
-function holds({ credentials, hashes, isNopass, isValid }: Proof, user: UserEntry | undefined): boolean {
-  if (user === undefined || user.redis?.isOn === false || isValid?.() === false) return false
+function holds({ name, credentials, hashes, isNopass, token }: Proof, user: UserEntry | undefined): boolean {
+  if (user === undefined || user.redis?.isOn === false) return false
+  if (token !== undefined && !stillProves(token.provider, token.text, name)) return false
   if (credentials !== undefined && !isSamePassword(user.credentials, credentials)) return false
   if (isNopass === true && user.redis?.isNopass !== true) return false
   return hashes === undefined || hashes.every((hash) => user.redis?.hashes.includes(hash))

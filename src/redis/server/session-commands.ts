@@ -13,6 +13,7 @@ import { scriptSubcommands } from './script-cache-commands.ts'
 import { ok, type Replies, type Work } from './store.ts'
 import { runSubcommand } from './subcommands.ts'
 import { configureSync } from './sync-command.ts'
+import { closeListenerAtExpiry } from './token-expiry.ts'
 
 /** `args` are the arguments after the name. */
 type Handler = (client: Client, args: readonly string[]) => Work
@@ -80,9 +81,15 @@ function ping(client: Client, [text, extra]: readonly string[]): readonly Reply[
 function authenticate(client: Client, args: readonly string[]): Replies {
   const [first = '', second] = args
   if (args.length > 2) return [syntaxError]
-  const { login } = client
-  const proved = second === undefined ? login.prove(undefined, first) : login.prove(first, second)
+  const proved = second === undefined ? logIn(client, undefined, first) : logIn(client, first, second)
   return proved.then((refusal) => [refusal ?? ok])
+}
+
+/** Resolves with the error, or undefined on success. */
+async function logIn(client: Client, user: string | undefined, password: string): Promise<Reply | undefined> {
+  const refusal = await client.login.prove(user, password)
+  if (refusal === undefined) closeListenerAtExpiry(client)
+  return refusal
 }
 
 function hello(client: Client, [version, ...options]: readonly string[]): Replies {
@@ -106,7 +113,7 @@ function hello(client: Client, [version, ...options]: readonly string[]): Replie
   if (name !== undefined && !isClientName(name)) return [clientNameError]
   const { login } = client
   if (account !== undefined) {
-    return login.prove(...account).then((refusal) => [refusal ?? greet(client, number, name)])
+    return logIn(client, ...account).then((refusal) => [refusal ?? greet(client, number, name)])
   }
   if (login.isMissing) {
     const parts = [
