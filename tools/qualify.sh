@@ -20,6 +20,7 @@ slow-processes   shared  3600  slow tests of real processes, with rolling upgrad
 slow-tests       shared  5400  slow tests of the modules, with more seeds
 kernel           shared  1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         shared   900  real clusters under every real fault
+hangs            shared  1500  real clients of all protocols while each node and role process hangs or is cut off
 engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
 streams-packages shared  1300  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
@@ -215,6 +216,7 @@ stage_fuzz() {
 
 stage_kernel() { npm run suite -- kernel --minutes 6 --seed "$seed"; }
 stage_clusters() { npm run suite -- clusters --system quorate --histories 3 --samples 1 --seed "$seed"; }
+stage_hangs() { npm run suite -- hangs --seed "$seed"; }
 
 stage_etcd_compare() {
   need_newer_etcd

@@ -59,6 +59,18 @@ export class Arguments {
       .filter((part) => part !== '')
   }
 
+  /** A list of some of the known names; by default, all of them. */
+  choices<Name extends string>(
+    name: string,
+    known: readonly Name[],
+    otherwise: string = known.join(),
+  ): Name[] {
+    const refuse = (): never => this.fail(`--${name} knows ${known.join(', ')}`)
+    const words = this.list(name, otherwise)
+    if (words.length === 0) refuse()
+    return words.map((word) => known.find((each) => each === word) ?? refuse())
+  }
+
   /** The positional words in order. A word after a switch counts as its value and is not included. */
   words(): readonly string[] {
     this.#acceptsWords = true

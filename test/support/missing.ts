@@ -9,6 +9,7 @@ const packages = {
   'mkfs.ext4': 'e2fsprogs',
   mount: 'mount',
   etcd: 'etcd-server',
+  kcat: 'kcat',
 } as const
 
 /** Returns what is missing of Linux, root and the given tools. */

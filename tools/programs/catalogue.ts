@@ -147,6 +147,11 @@ const suites: Program[] = [
     summary: 'real clusters under real faults',
   },
   {
+    name: 'hangs',
+    file: 'test/hangs/main.ts',
+    summary: 'real clients while nodes hang and are cut off',
+  },
+  {
     name: 'kernel',
     file: 'test/kernel/main.ts',
     summary: 'disk faults on a real kernel',

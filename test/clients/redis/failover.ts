@@ -33,8 +33,8 @@ const jobsBetween = 100
 const progressMsMax = 90_000
 
 const options = new Arguments(usage)
-const chosen = listOf('systems', systems, 'quorate')
-const faults = listOf('faults', faultKinds, faultKinds.join())
+const chosen = options.choices('systems', systems, 'quorate')
+const faults = options.choices('faults', faultKinds)
 const rounds = options.number('rounds', 2)
 const faultMs = 1_000 * options.number('fault-seconds', 6)
 options.refuseUnknown()
@@ -142,12 +142,4 @@ async function strike(fault: Fault, system: System, servers: ServerSet, load: Jo
 async function progressOf(load: JobLoad): Promise<void> {
   const wanted = load.completed() + jobsBetween
   await eventually('completed jobs', () => load.completed() >= wanted || undefined, progressMsMax)
-}
-
-function listOf<Name extends string>(option: string, known: readonly Name[], otherwise: string): Name[] {
-  return options
-    .list(option, otherwise)
-    .map(
-      (word) => known.find((name) => name === word) ?? options.fail(`--${option} knows ${known.join(', ')}`),
-    )
 }
