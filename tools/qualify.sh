@@ -116,11 +116,11 @@ stage_order_flow() { suite test/clients/order-flow.ts; }
 stage_redis_compare() {
   need_redis
   SEEDS=300 suite test/clients/redis/compare.ts test/clients/redis/compare-scripts.ts
-  suite test/clients/redis/moving.ts
   cached redis-8.8.0 micromamba create -y -q -c conda-forge redis-server=8.8.0 -p
   cached valkey-9.1.0 micromamba create -y -q -c conda-forge valkey-server=9.1.0 -p
   export REDIS_SERVER=$tools/redis-8.8.0/bin/redis-server VALKEY_SERVER=$tools/valkey-9.1.0/bin/valkey-server
   suite test/clients/redis/compare-current.ts test/clients/redis/compare-acl.ts
+  suite test/clients/redis/moving.ts
 }
 
 stage_redis_split() { suite test/clients/redis/cluster.ts; }

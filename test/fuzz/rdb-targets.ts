@@ -12,6 +12,7 @@ const commands = [
   'ZADD k 1 a inf b',
   'HSET k f v g w',
   'XADD k 1-1 a b; XADD k 2-1 c d e f; XGROUP CREATE k g 0; XREADGROUP GROUP g c STREAMS k >',
+  'XADD k 1-1 a b; XADD k IDMP p i * a b; XGROUP CREATE k g 0; XNACK k g FAIL IDS 1 1-1 FORCE',
 ]
 
 const seal = (input: Uint8Array): Uint8Array =>

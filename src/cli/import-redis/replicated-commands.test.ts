@@ -20,9 +20,14 @@ const cases: readonly (readonly [sent: string, written: string])[] = [
   ['HGETDEL h FIELDS 2 f g', 'HDEL h f g'],
   ['XADD s KEEPREF MAXLEN = 5 LIMIT 10 1-1 limit 2', 'XADD s MAXLEN 5 1-1 limit 2'],
   ['XTRIM s MINID = 5-0 LIMIT 10', 'XTRIM s MINID 5-0'],
-  ['XADD s ACKED IDMP p i MAXLEN = 5 LIMIT 10 1-1 f v', 'XADD s ACKED MAXLEN 5 1-1 f v'],
+  [
+    'XADD s ACKED IDMP p i MAXLEN = 5 LIMIT 10 1-1 f v',
+    'XADD s 1-1 f v; XIDMPRECORD s p i 1-1; XTRIM s ACKED MAXLEN 5',
+  ],
+  ['XADD s IDMP p i * f v', ''],
+  ['XADD s IDMPAUTO p 1-1 f v', `XADD s 1-1 f v; XIDMPRECORD s p ${atob('bpVynucn8IFK7f+6VXMAeQ==')} 1-1`],
   ['XTRIM s DELREF MAXLEN = 5 LIMIT 10', 'XTRIM s DELREF MAXLEN 5'],
-  ['XCFGSET s IDMP-DURATION 5', ''],
+  ['XCFGSET s IDMP-DURATION 5', 'XCFGSET s IDMP-DURATION 5'],
 ]
 
 test('a replicated command loses its conditions, and its expiry is held', () => {

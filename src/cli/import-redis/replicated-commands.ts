@@ -1,4 +1,6 @@
 /** The commands that Redis 5 to 8 and Valkey send to a replica, as commands for Quorate. */
+import { finish } from '../../base/util/index.ts'
+import { redisDigestOf } from '../../redis/commands/index.ts'
 import type { Command } from '../shared/redis-connection.ts'
 import type { HeldTtls } from './held-ttls.ts'
 
@@ -71,11 +73,7 @@ export function translate(command: Command, ttls: HeldTtls, nowMs: number): read
       return [['HDEL', key, ...command.slice(4)]]
     case 'XADD':
     case 'XTRIM':
-      return [withoutReplicaOptions(command)]
-    // The deduplication state of streams is not copied.
-    case 'XCFGSET':
-    case 'XIDMPRECORD':
-      return []
+      return changeStream(command)
     default:
       return [command]
   }
@@ -95,20 +93,44 @@ const setFieldKeepingTtl = `local at = redis.call('HPEXPIRETIME', KEYS[1], 'FIEL
 redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
 if at > 0 then redis.call('HPEXPIREAT', KEYS[1], string.format('%.0f', at), 'FIELDS', 1, ARGV[1]) end`
 
+/** XADD and XTRIM. Only a replica accepts an idempotent id together with the id of its entry. */
+function changeStream(command: Command): readonly Command[] {
+  const [name = '', key = ''] = command
+  const { trim, idempotency, entry } = readStreamOptions(command)
+  if (idempotency === undefined) return [[name, key, ...trim, ...entry]]
+  const [id = '', ...fields] = entry
+  // Redis has found a duplicate, and added nothing.
+  if (id === '*') return []
+  const [producer = '', idempotentId = finish(redisDigestOf(fields))] = idempotency
+  const added = [
+    ['XADD', key, ...entry],
+    ['XIDMPRECORD', key, producer, idempotentId, id],
+  ]
+  return trim.some((option) => /^(MAXLEN|MINID)$/.test(option)) ? [...added, ['XTRIM', key, ...trim]] : added
+}
+
 /** Redis makes an approximate trim exact and leaves its LIMIT, which only a replica accepts. KEEPREF is the default. */
-function withoutReplicaOptions(command: Command): Command {
-  const kept = command.slice(0, 2)
-  for (let at = 2; at < command.length; at++) {
+function readStreamOptions(command: Command): {
+  trim: Command
+  idempotency: Command | undefined
+  entry: Command
+} {
+  const trim: string[] = []
+  let idempotency: Command | undefined
+  let at = 2
+  for (; at < command.length; at++) {
     const option = (command[at] as string).toUpperCase()
     if (option === 'LIMIT') at++
     else if (option === 'MAXLEN' || option === 'MINID') {
       if (/^[=~]$/.test(command[at + 1] ?? '')) at++
-      kept.push(option, command[++at] ?? '')
-    } else if (option === 'IDMP' || option === 'IDMPAUTO') at += option === 'IDMP' ? 2 : 1
-    else if (option === 'DELREF' || option === 'ACKED') kept.push(option)
-    else if (option !== 'KEEPREF' && option !== 'NOMKSTREAM') return [...kept, ...command.slice(at)]
+      trim.push(option, command[++at] ?? '')
+    } else if (option === 'IDMP' || option === 'IDMPAUTO') {
+      idempotency = command.slice(at + 1, at + (option === 'IDMP' ? 3 : 2))
+      at += idempotency.length
+    } else if (option === 'DELREF' || option === 'ACKED') trim.push(option)
+    else if (option !== 'KEEPREF' && option !== 'NOMKSTREAM') break
   }
-  return kept
+  return { trim, idempotency, entry: command.slice(at) }
 }
 
 function pairsIn(args: Command): readonly Command[] {

@@ -1,6 +1,6 @@
 import { finish, QuorateError } from '../../base/util/index.ts'
 import { alwaysWritableStringSizeMax, stringSizeMax } from '../../redis/commands/index.ts'
-import { dumpValue, type FileItem, type Group } from '../../redis/rdb/index.ts'
+import { type Deduplication, dumpValue, type FileItem, type Group } from '../../redis/rdb/index.ts'
 import type { Visitor } from './rdb-file.ts'
 import { type Abilities, databaseCount, shownName, tooManyDatabases } from './target.ts'
 
@@ -17,6 +17,7 @@ export class Survey implements Visitor {
   /** By the number of the key in the file. */
   readonly #emptyStreams = new Map<number, string>()
   #groups: Group[] = []
+  #deduplication: Deduplication | undefined
   #keyCount = 0
   #key = ''
   #isAlwaysWritable = false
@@ -26,11 +27,11 @@ export class Survey implements Visitor {
   }
 
   /**
-   * A payload for RESTORE with the groups of a stream and no entries. Commands could not add a pending entry that was deleted,
-   * and the file has the groups last.
+   * A payload for RESTORE with the groups and idempotent ids of a stream, and no entries. Commands could not add those of a
+   * deleted entry, and the file has them last.
    */
   emptyStream(keyNumber: number): string {
-    return this.#emptyStreams.get(keyNumber) ?? payloadWith([])
+    return this.#emptyStreams.get(keyNumber) ?? payloadWith([], undefined)
   }
 
   visit(item: FileItem): void {
@@ -64,6 +65,9 @@ export class Survey implements Visitor {
       case 'group':
         this.#groups.push(item)
         break
+      case 'deduplication':
+        this.#deduplication = item
+        break
       case 'module':
         this.notes.add(`Data of the module ${item.name} outside of keys, such as an index, is left out.`)
         break
@@ -78,14 +82,15 @@ export class Survey implements Visitor {
 
   /** Call it after the last item. */
   end(): void {
-    if (this.#groups.length === 0) return
-    const payload = payloadWith(this.#groups)
+    if (this.#groups.length === 0 && this.#deduplication === undefined) return
+    const payload = payloadWith(this.#groups, this.#deduplication)
     if (payload.length > this.#sizeMax)
       throw refusal(
-        `the stream "${shownName(this.#key)}" has too many pending entries: acknowledge some first`,
+        `the stream "${shownName(this.#key)}" has too many pending entries or idempotent ids: acknowledge some first`,
       )
     this.#emptyStreams.set(this.#keyCount, payload)
     this.#groups = []
+    this.#deduplication = undefined
   }
 
   get #sizeMax(): number {
@@ -107,10 +112,13 @@ export class Survey implements Visitor {
   }
 }
 
-function payloadWith(groups: readonly Group[]): string {
+function payloadWith(groups: readonly Group[], deduplication: Deduplication | undefined): string {
   const state = { lastId: '0-0', addedCount: 0, deletedId: '0-0' }
   return finish(
-    dumpValue({ type: 'stream', count: 0, items: [], groups, ...state }, Number.POSITIVE_INFINITY),
+    dumpValue(
+      { type: 'stream', count: 0, items: [], groups, deduplication, ...state },
+      Number.POSITIVE_INFINITY,
+    ),
   ) as string
 }
 

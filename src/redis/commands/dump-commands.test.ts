@@ -99,7 +99,32 @@ test('in a consistent database, a payload keeps the TTLs of fields, and only the
   assert.deepEqual([expiries?.get('copy', 'b'), expiries?.get('copy', 'c')], [replica.nowMs + 5, Infinity])
 })
 
-test('RESTORE keeps the entries pending that XNACK has released in Redis 8.8', () => {
+test('a payload keeps the idempotent ids and released entries of a stream, and only then needs Redis 8.8', () => {
+  const [source, target] = [new Replica(), new Replica()]
+  const dump = (): string => source.reply('DUMP', 's') as string
+  source.run('XGROUP CREATE s g 0 MKSTREAM')
+  assert.equal(dump().at(-10), '\x0a')
+  source.run('XCFGSET s IDMP-DURATION 5 IDMP-MAXSIZE 7')
+  const retries = ['IDMP p 1 * f v', 'IDMPAUTO p * a 1 b 2', 'IDMPAUTO q * gone 1'].map(
+    (rest) => `XADD s ${rest}`,
+  )
+  const replies = retries.map((line) => source.run(line))
+  const [first, second, third] = replies.map((reply) => reply.split(' ')[1])
+  const lines = ['XREADGROUP GROUP g c STREAMS s >', 'XGROUP CREATECONSUMER s g new', `XDEL s ${third}`]
+  for (const line of [...lines, `XNACK s g FATAL IDS 2 ${second} ${first}`]) source.run(line)
+  assert.equal(dump().at(-10), '\x0e')
+  assert.deepEqual(target.reply('RESTORE', 's', '0', dump()), { status: 'OK' })
+  assert.deepEqual(
+    retries.map((line) => target.run(line)),
+    retries.map((line) => source.run(line)),
+  )
+  for (const line of ['XINFO STREAM s FULL', 'XREADGROUP GROUP g d CLAIM 1 STREAMS s >'])
+    assert.equal(target.run(line), source.run(line))
+  target.nowMs += 5_001
+  assert.notEqual(target.run(retries[0] as string), replies[0])
+})
+
+test('RESTORE keeps the idempotent id and the released entries of a payload from Redis 8.8', () => {
   // Its DUMP of three entries that the consumer c has read. XNACK has released the first two, and the third has an idempotent id.
   const base64 = [
     'GwEQAAAAAAAAAAEAAAAAAAAAAMMzOxE7AAAAFAADAQABAQGBYQIAAQIgCgUAAYFiAgQgCgAB4AEKCfRHqe3JogEAAAmAHQEB',
@@ -115,4 +140,5 @@ test('RESTORE keeps the entries pending that XNACK has released in Redis 8.8', (
     pending.map(([id, consumer]) => `${id} ${consumer}`),
     ['1-0 ', '2-0 ', '1798684125512-0 c'],
   )
+  assert.equal(member.reply('XADD', 's', 'IDMP', 'p', 'i', '*', 'a', 'b'), '1798684125512-0')
 })

@@ -1,6 +1,6 @@
 import { isQuorateError, type Steps, StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { dumpValue, type Group, openPayload, type Part, type Payload, readPayload } from '../rdb/index.ts'
+import { dumpValue, openPayload, type Part, type Payload, readPayload } from '../rdb/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
 import { restoresKey } from './event-rules.ts'
 import { TooLargeError, tooMuchWritten } from './journal.ts'
@@ -8,6 +8,7 @@ import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
 import { addGroup, addPart, copyValue } from './rdb-values.ts'
+import { addDeduplication, deduplicationProblem } from './stream-idempotency.ts'
 import { nameProblem } from './stream-requests.ts'
 import { stringSizeMax } from './string-sizes.ts'
 
@@ -72,11 +73,14 @@ function* restore(
   yield* keyspace.remove(key)
   const expiresAt = ttlMs === 0 ? Number.POSITIVE_INFINITY : ttlMs + (options.isAbsolute ? 0 : keyspace.nowMs)
   if (expiresAt <= keyspace.nowMs) return ok
-  const groups: Group[] = []
-  yield* readPayload(payload, stringSizeMax, (part) =>
-    part.kind === 'group' ? groups.push(part) : addPart(keyspace, key, part),
-  )
-  for (const group of groups) yield* addGroup(keyspace, key, group)
+  // These parts need steps of their own.
+  const later: Steps<void>[] = []
+  yield* readPayload(payload, stringSizeMax, (part) => {
+    if (part.kind === 'group') later.push(addGroup(keyspace, key, part))
+    else if (part.kind === 'deduplication') later.push(addDeduplication(keyspace, key, part))
+    else addPart(keyspace, key, part)
+  })
+  for (const steps of later) yield* steps
   // All fields of a hash can have expired.
   if (keyspace.peekType(key) === undefined) return ok
   keyspace.setExpiry(key, expiresAt)
@@ -144,6 +148,7 @@ function refusalOfPart(keyspace: Keyspace, part: Part, longest: number): Refusal
   if (part.kind === 'state' && !keyspace.isOnlyWriter) return errors.noStreams
   if (part.kind === 'field' && Number.isFinite(part.expiresAt) && keyspace.fieldExpiries === undefined)
     return noFieldTtls
+  if (part.kind === 'deduplication') return deduplicationProblem(part)
   if (part.kind !== 'group') return undefined
   return nameProblem(part.name) ?? part.consumers.map(({ name }) => nameProblem(name)).find(Boolean)
 }
@@ -164,10 +169,19 @@ function sizeOf(part: Part): { count: number; bytes: number; longest: number } {
     case 'state':
       return { count: 1, bytes: 0, longest: 0 }
     case 'group': {
-      let [count, bytes] = [1, part.name.length]
+      let count = 1 + part.released.length
+      let bytes = count * part.name.length
       for (const { name, pending } of part.consumers) {
         count += 1 + pending.length
         bytes += (1 + pending.length) * (part.name.length + name.length)
+      }
+      return { count, bytes, longest: 0 }
+    }
+    case 'deduplication': {
+      let [count, bytes] = [1, 0]
+      for (const { name, ids } of part.producers) {
+        count += ids.length
+        for (const [idempotentId] of ids) bytes += name.length + idempotentId.length
       }
       return { count, bytes, longest: 0 }
     }

@@ -12,7 +12,6 @@ const rows: readonly (readonly [names: string, reason: string])[] = [
       'ARRING ARSCAN ARSEEK ARSET',
     'Quorate leaves out arrays',
   ],
-  ['XIDMPRECORD', 'it is internal to the append-only file of Redis. Use XADD with IDMP'],
   ['HOTKEYS', 'Quorate does not measure the load of single keys. OBJECT FREQ shows how often one is used'],
   ['COMMANDLOG', 'Quorate records only slow commands. Use SLOWLOG'],
   ['CLUSTERSCAN', 'a cursor belongs to one node. Use SCAN at each primary'],

@@ -1,12 +1,13 @@
 /** Converts between the keys of a keyspace and the values of `redis/rdb`. */
 
-import { eachInSteps, filterInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
-import type { Group, Part, StreamValue, Value } from '../rdb/index.ts'
-import { withReleased } from '../rdb/index.ts'
+import { eachInSteps, filterInSteps, mapInSteps, type Steps, sortInSteps } from '../../base/util/index.ts'
+import type { Deduplication, Group, Part, StreamValue, Value } from '../rdb/index.ts'
 import {
   consumerField,
   type Delivery,
+  decodeConsumer,
   deliveryField,
+  encodeConsumer,
   encodeDelivery,
   type StreamEntry,
 } from '../structures/index.ts'
@@ -14,6 +15,7 @@ import { inRedisEncoding } from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
 import { pack, saveState, stateOf, unpack } from './stream.ts'
 import { groupState, saveGroup } from './stream-groups.ts'
+import { copyDeduplication } from './stream-idempotency.ts'
 import { readId, showId } from './stream-ids.ts'
 
 const never = Number.POSITIVE_INFINITY
@@ -57,18 +59,20 @@ function* copyStream(keyspace: Keyspace, key: string): Steps<StreamValue> {
     const consumers: Group['consumers'][number][] = []
     for (const [consumer, { value, deliveries }] of group.consumers) {
       const pending = yield* mapInSteps(deliveries, asPending)
-      consumers.push({ name: consumer, seenMs: Number.parseInt(value ?? '0', 10), pending })
+      consumers.push({ name: consumer, ...decodeConsumer(value), pending })
       yield
     }
     const { lastId, readCount } = groupState(group)
-    const released = yield* filterInSteps(group.deliveries, ({ release }) => release !== undefined)
-    const all = withReleased(consumers, yield* mapInSteps(released, asPending))
-    groups.push({ name, lastId: showId(lastId), readCount, consumers: all })
+    const unowned = yield* filterInSteps(group.deliveries, ({ release }) => release !== undefined)
+    const inOrder = yield* sortInSteps(unowned, (one, other) => (one.release ?? 0) - (other.release ?? 0))
+    const released = yield* mapInSteps(inOrder, asPending)
+    groups.push({ name, lastId: showId(lastId), readCount, consumers, released })
     yield
   }
   const { lastId, addedCount, deletedId } = stateOf(keyspace, key)
   const state = { lastId: showId(lastId), addedCount, deletedId: showId(deletedId) }
-  return { type: 'stream', count: entries.length, items: unpacked(entries), groups, ...state }
+  const deduplication = yield* copyDeduplication(keyspace, key)
+  return { type: 'stream', count: entries.length, items: unpacked(entries), groups, deduplication, ...state }
 }
 
 function asPending({ id, atMs, count }: Delivery): Omit<Delivery, 'consumer'> {
@@ -80,7 +84,7 @@ function* unpacked(entries: readonly StreamEntry[]): StreamValue['items'] {
 }
 
 /** Adds a part to the key. A field that has expired is left out. */
-export function addPart(keyspace: Keyspace, key: string, part: Exclude<Part, Group>): void {
+export function addPart(keyspace: Keyspace, key: string, part: Exclude<Part, Group | Deduplication>): void {
   switch (part.kind) {
     case 'string':
       keyspace.setString(key, part.value)
@@ -110,8 +114,8 @@ export function addPart(keyspace: Keyspace, key: string, part: Exclude<Part, Gro
 
 export function* addGroup(keyspace: Keyspace, key: string, group: Group): Steps<void> {
   saveGroup(keyspace, { key, group: group.name }, { lastId: ownId(group.lastId), readCount: group.readCount })
-  for (const { name: consumer, seenMs, pending } of group.consumers) {
-    keyspace.setStreamValue(key, consumerField(group.name, consumer), `${seenMs}`)
+  for (const { name: consumer, pending, ...times } of group.consumers) {
+    keyspace.setStreamValue(key, consumerField(group.name, consumer), encodeConsumer(times))
     yield* eachInSteps(pending, ({ id, atMs, count }) =>
       keyspace.setStreamValue(
         key,
@@ -121,6 +125,14 @@ export function* addGroup(keyspace: Keyspace, key: string, group: Group): Steps<
     )
     yield
   }
+  let release = 0
+  yield* eachInSteps(group.released, ({ id, count }) =>
+    keyspace.setStreamValue(
+      key,
+      deliveryField(group.name, ownId(id)),
+      encodeDelivery({ atMs: 0, count, consumer: '', release: ++release }),
+    ),
+  )
 }
 
 function ownId(id: string): string {

@@ -1,14 +1,22 @@
 // XADD with IDMP or IDMPAUTO: a stream remembers the last ids of each producer, and a retry gets the entry of the first try.
-import { eachInSteps, mapInSteps, type Steps, sortInSteps, stepsOf } from '../../base/util/index.ts'
+import { eachInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { encodeProduction, type Production, productionField } from '../structures/index.ts'
+import { type Deduplication, noDeduplication, type Producer } from '../rdb/index.ts'
+import {
+  encodeProduction,
+  idempotentIdOf,
+  type Production,
+  productionField,
+  type StreamEntry,
+} from '../structures/index.ts'
 import { type Command, errors, ok, type Refusal } from './command.ts'
 import { noEvents } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
-import { pack, unpack } from './stream.ts'
-import { xxh3 } from './xxh3.ts'
+import { findEntry, pack, unpack } from './stream.ts'
+import { ownDigestOf, redisDigestOf } from './stream-digests.ts'
+import { noId, partsOf, readId, showId } from './stream-ids.ts'
 
 export interface Idempotency {
   readonly producer: string
@@ -16,19 +24,13 @@ export interface Idempotency {
   readonly idempotentId: string | undefined
 }
 
-interface State {
-  readonly seconds: number
-  /** For each producer. */
-  readonly countMax: number
-  readonly addedCount: number
-  readonly duplicateCount: number
-}
+type State = Omit<Deduplication, 'producers'>
 
 const stateField = 'P'
 const idSizeMax = 1_024
 /** Each new id removes up to so many that have expired. */
 const sweptCountMax = 16
-const settings = new Map([
+const settings = new Map<string, { name: 'seconds' | 'countMax'; max: number; unit: string }>([
   ['IDMP-DURATION', { name: 'seconds', max: 86_400, unit: 'seconds' }],
   ['IDMP-MAXSIZE', { name: 'countMax', max: 10_000, unit: 'entries' }],
 ])
@@ -45,6 +47,7 @@ export const streamIdempotency: Readonly<Record<string, Command>> = {
     events: noEvents,
     run: configure,
   },
+  XIDMPRECORD: { ...update, arity: 5, flags: ['fast'], merge: 'none', events: noEvents, run: record },
 }
 
 export function readIdempotency(option: string, producer = '', next = ''): Idempotency | Refusal {
@@ -63,23 +66,58 @@ export function* appendOnce(
   { producer, idempotentId, fields }: Idempotency & { readonly fields: readonly string[] },
   append: () => string | Refusal | Steps<string>,
 ): Steps<string | Refusal> {
-  const field = productionField(producer, idempotentId ?? (yield* digestOf(fields)))
-  const state = stateOf(keyspace, key)
-  const hasExpired = ({ atMs }: Production): boolean => keyspace.nowMs - atMs > 1_000 * state.seconds
-  const known = keyspace.producers(key)?.byField.get(field)
-  if (known !== undefined && !hasExpired(known)) {
+  const ownId = idempotentId ?? (yield* ownDigestOf(fields))
+  let known = find(keyspace, key, producer, ownId)
+  // The first try may have reached Redis, or come here in a payload.
+  if (idempotentId === undefined && keyspace.producers(key)?.mayHaveRedisDigests === true)
+    known ??= find(keyspace, key, producer, yield* redisDigestOf(fields))
+  if (known !== undefined) {
+    const state = stateOf(keyspace, key)
     saveState(keyspace, key, { ...state, duplicateCount: state.duplicateCount + 1 })
     return known.id
   }
   const id = yield* stepsOf<string | Refusal>(append())
-  if (typeof id === 'object') return id
+  if (typeof id === 'string')
+    yield* remember(keyspace, key, { producer, idempotentId: ownId }, { id, atMs: keyspace.nowMs })
+  return id
+}
+
+function find(
+  keyspace: Keyspace,
+  key: string,
+  producer: string,
+  idempotentId: string,
+): Production | undefined {
+  const known = keyspace.producers(key)?.byField.get(productionField(producer, idempotentId))
+  return known === undefined || hasExpired(keyspace, stateOf(keyspace, key), known) ? undefined : known
+}
+
+function* remember(
+  keyspace: Keyspace,
+  key: string,
+  { producer, idempotentId }: { readonly producer: string; readonly idempotentId: string },
+  entry: Pick<Production, 'id' | 'atMs'>,
+): Steps<void> {
+  const state = stateOf(keyspace, key)
   const sequence = state.addedCount + 1
   saveState(keyspace, key, { ...state, addedCount: sequence })
-  keyspace.setStreamValue(key, field, encodeProduction({ sequence, atMs: keyspace.nowMs, id }))
+  keyspace.setStreamValue(
+    key,
+    productionField(producer, idempotentId),
+    encodeProduction({ ...entry, sequence }),
+  )
   const own = keyspace.producers(key)?.byProducer.get(producer)
   yield* forget(keyspace, key, own?.slice(0, Math.max(0, own.count - state.countMax)))
-  yield* forget(keyspace, key, keyspace.producers(key)?.all.slice(0, sweptCountMax).filter(hasExpired))
-  return id
+  const oldest = keyspace.producers(key)?.all.slice(0, sweptCountMax)
+  yield* forget(
+    keyspace,
+    key,
+    oldest?.filter((one) => hasExpired(keyspace, state, one)),
+  )
+}
+
+function hasExpired({ nowMs }: Keyspace, { seconds }: State, { atMs }: Pick<Production, 'atMs'>): boolean {
+  return nowMs - atMs > 1_000 * seconds
 }
 
 /** For XINFO STREAM. A stream that has never used the feature has the fields of Redis 7. */
@@ -96,13 +134,84 @@ export function describeIdempotency(keyspace: Keyspace, key: string): readonly R
   ]
 }
 
-/** As in Redis, the order of the fields does not count. */
-function* digestOf(fields: readonly string[]): Steps<string> {
-  const places = new Array(fields.length / 2).keys()
-  const pairs = yield* mapInSteps(places, (at) => pack(fields.slice(2 * at, 2 * at + 2)))
-  const content = (yield* sortInSteps(pairs, (one, other) => (one < other ? -1 : 1))).join('')
-  // A collision would drop an entry, so there are two hashes.
-  return (yield* xxh3(content)) + (yield* xxh3(` ${content}`))
+/** For DUMP. Undefined if the stream has never used the feature. */
+export function* copyDeduplication(keyspace: Keyspace, key: string): Steps<Deduplication | undefined> {
+  if (keyspace.streamValue(key, stateField) === undefined) return undefined
+  const state = stateOf(keyspace, key)
+  const producers: Producer[] = []
+  for (const [name, productions] of keyspace.producers(key)?.byProducer ?? []) {
+    const ids: Producer['ids'][number][] = []
+    for (const production of productions) {
+      const { id } = production
+      if (!hasExpired(keyspace, state, production))
+        ids.push([
+          yield* asInRedis(idempotentIdOf(production, name), findEntry(keyspace, key, id)),
+          showId(id),
+        ])
+      yield
+    }
+    if (ids.length > 0) producers.push({ name, ids })
+  }
+  return { ...state, producers }
+}
+
+/** Redis derives another id from the same fields. Without the entry, only Quorate will recognise a retry. */
+function* asInRedis(idempotentId: string, entry: StreamEntry | undefined): Steps<string> {
+  if (entry === undefined || !/^[0-9a-f]{32}$/.test(idempotentId)) return idempotentId
+  const fields = unpack(entry.value).slice(1)
+  return idempotentId === (yield* ownDigestOf(fields)) ? yield* redisDigestOf(fields) : idempotentId
+}
+
+/** Why RESTORE cannot store it. */
+export function deduplicationProblem(state: Deduplication): Refusal | undefined {
+  const isInRange = [...settings.values()].every(({ name, max }) => state[name] >= 1 && state[name] <= max)
+  if (!isInRange) return { error: 'ERR Bad data format' }
+  for (const { name, ids } of state.producers) {
+    for (const [idempotentId] of ids) {
+      const found = readIdempotency('IDMP', name, idempotentId)
+      if ('error' in found) return found
+    }
+  }
+  return undefined
+}
+
+/** For RESTORE. */
+export function* addDeduplication(keyspace: Keyspace, key: string, state: Deduplication): Steps<void> {
+  let sequence = 0
+  for (const { name, ids } of state.producers) {
+    yield* eachInSteps(ids, ([idempotentId, shownId]) => {
+      const production = { ...copied(keyspace, readId(shownId) as string), sequence: ++sequence }
+      if (!hasExpired(keyspace, state, production))
+        keyspace.setStreamValue(key, productionField(name, idempotentId), encodeProduction(production))
+    })
+    yield
+  }
+  saveState(keyspace, key, { ...state, addedCount: Math.max(state.addedCount, sequence) })
+}
+
+/** As in Redis, the id of an entry from another server tells its age. */
+function copied({ nowMs }: Keyspace, id: string): Pick<Production, 'id' | 'atMs'> {
+  return { id, atMs: Math.min(nowMs, Number(partsOf(id)[0])) }
+}
+
+/** XIDMPRECORD gives an idempotent id to an entry that exists. */
+function* record(
+  keyspace: Keyspace,
+  [key = '', producer = '', idempotentId = '', arg = '']: readonly string[],
+): Steps<Reply> {
+  if (keyspace.typeOf(key) === undefined) return errors.noKey
+  const id = readId(arg)
+  if (id === undefined) return noId
+  const idempotency = readIdempotency('IDMP', producer, idempotentId)
+  if ('error' in idempotency) return idempotency
+  if (!keyspace.has(key, 'stream', id)) return { error: 'ERR No such message in stream' }
+  const known = find(keyspace, key, producer, idempotentId)
+  // The source of an import may have forgotten the id a moment before this server would.
+  if (known === undefined || known.id < id)
+    yield* remember(keyspace, key, { producer, idempotentId }, copied(keyspace, id))
+  else if (known.id !== id)
+    return { error: 'ERR IID already exists for this producer with a different stream ID' }
+  return ok
 }
 
 /** As in Redis, a changed setting makes the stream forget all ids. */
@@ -136,7 +245,12 @@ function forget(keyspace: Keyspace, key: string, productions: readonly Productio
 
 function stateOf(keyspace: Keyspace, key: string): State {
   const stored = unpack(keyspace.streamValue(key, stateField)).map(Number)
-  const [seconds = 100, countMax = 100, addedCount = 0, duplicateCount = 0] = stored
+  const [
+    seconds = noDeduplication.seconds,
+    countMax = noDeduplication.countMax,
+    addedCount = 0,
+    duplicateCount = 0,
+  ] = stored
   return { seconds, countMax, addedCount, duplicateCount }
 }
 

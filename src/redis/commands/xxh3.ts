@@ -1,9 +1,9 @@
 /**
- * XXH3 with 64 bits, the seed 0 and the default secret. Clients compute it themselves for IFDEQ, so no other hash will do.
+ * XXH3 with the seed 0 and the default secret. Clients compute it for IFDEQ, and Redis for IDMPAUTO, so no other hash will do.
  *
  * Source: doc/xxhash_spec.md of github.com/Cyan4973/xxHash, which has the constants and the offsets into the secret.
  */
-import { bytesFromLatin1, type Steps } from '../../base/util/index.ts'
+import { assert, bytesFromLatin1, type Steps } from '../../base/util/index.ts'
 
 const primes32 = [0x9e3779b1n, 0x85ebca77n, 0xc2b2ae3dn] as const
 const primes64 = [
@@ -27,10 +27,23 @@ const stripeSize = 64
 const blockSize = 1_024
 const laneCount = 8
 
+type Halves = readonly [low: bigint, high: bigint]
+
 /** The hash of the bytes, as 16 hexadecimal digits in lower case. */
 export function* xxh3(bytes: string): Steps<string> {
-  const hash = bytes.length > 240 ? yield* hashBlocks(bytes) : hashShort(viewOf(bytes))
+  const hash = bytes.length > 240 ? lowHalfOf(yield* lanesOf(bytes), bytes.length) : hashShort(viewOf(bytes))
   return hash.toString(16).padStart(16, '0')
+}
+
+/** The hash with 128 bits, of at least 4 bytes. */
+export function* xxh3Wide(bytes: string): Steps<Halves> {
+  const size = bytes.length
+  assert(size >= 4, 'shorter inputs have rules of their own')
+  if (size <= 8) return wideUpTo8(viewOf(bytes), size)
+  if (size <= 16) return wideUpTo16(viewOf(bytes), size)
+  if (size <= 240) return wideUpTo240(viewOf(bytes), size)
+  const lanes = yield* lanesOf(bytes)
+  return [lowHalfOf(lanes, size), mergeLanes(lanes, ~(BigInt(size) * primes64[1]), 117)]
 }
 
 function hashShort(input: DataView): bigint {
@@ -78,7 +91,43 @@ function hashUpTo240(input: DataView, size: number): bigint {
   return avalanche(sum + mixChunk(input, size - 16, 119))
 }
 
-function* hashBlocks(bytes: string): Steps<bigint> {
+function wideUpTo8(input: DataView, size: number): Halves {
+  const ends = BigInt(input.getUint32(0, true)) | (BigInt(input.getUint32(size - 4, true)) << 32n)
+  const product = (ends ^ secretPair(16)) * (primes64[0] + BigInt(4 * size))
+  const high = u64((product >> 64n) + (product << 1n))
+  return [xorShift(xorShift(product ^ (high >> 3n), 35n) * mixers[1], 28n), avalanche(high)]
+}
+
+function wideUpTo16(input: DataView, size: number): Halves {
+  const last = wordAt(input, size - 8)
+  const first = (wordAt(input, 0) ^ last ^ secretPair(32)) * primes64[0]
+  const keyed = last ^ secretPair(48)
+  const high = u64((first >> 64n) + keyed + BigInt.asUintN(32, keyed) * (primes32[1] - 1n))
+  const product = (u64(first + (BigInt(size - 1) << 54n)) ^ swapBytes(high)) * primes64[1]
+  return [avalanche(product), avalanche((product >> 64n) + high * primes64[1])]
+}
+
+function wideUpTo240(input: DataView, size: number): Halves {
+  let [one, other] = [BigInt(size) * primes64[0], 0n]
+  const sumAt = (at: number): bigint => wordAt(input, at) + wordAt(input, at + 8)
+  const mix = (oneAt: number, otherAt: number, secretAt: number): void => {
+    one = (one + mixChunk(input, oneAt, secretAt)) ^ sumAt(otherAt)
+    other = (other + mixChunk(input, otherAt, secretAt + 16)) ^ sumAt(oneAt)
+  }
+  if (size <= 128) {
+    for (let at = 16 * ((size - 1) >> 5); at >= 0; at -= 16) mix(at, size - at - 16, 2 * at)
+  } else {
+    for (let at = 0; at < 128; at += 32) mix(at, at + 16, at)
+    one = avalanche(one)
+    other = avalanche(other)
+    for (let at = 128; at + 32 <= size; at += 32) mix(at, at + 16, at - 125)
+    mix(size - 16, size - 32, 103)
+  }
+  const high = one * primes64[0] + other * primes64[3] + BigInt(size) * primes64[1]
+  return [avalanche(one + other), u64(-avalanche(high))]
+}
+
+function* lanesOf(bytes: string): Steps<DataView> {
   const lanes = new DataView(new ArrayBuffer(stripeSize))
   const initial = [primes32[2], ...primes64.slice(0, 4), primes32[1], primes64[4], primes32[0]]
   for (const [lane, prime] of initial.entries()) lanes.setBigUint64(8 * lane, prime, true)
@@ -93,8 +142,16 @@ function* hashBlocks(bytes: string): Steps<bigint> {
     yield
   }
   addStripe(lanes, viewOf(bytes.slice(-stripeSize)), 0, 121)
-  let sum = BigInt(bytes.length) * primes64[0]
-  for (let at = 0; at < stripeSize; at += 16) sum += mixChunk(lanes, at, 11 + at)
+  return lanes
+}
+
+function lowHalfOf(lanes: DataView, size: number): bigint {
+  return mergeLanes(lanes, BigInt(size) * primes64[0], 11)
+}
+
+function mergeLanes(lanes: DataView, initial: bigint, secretAt: number): bigint {
+  let sum = initial
+  for (let at = 0; at < stripeSize; at += 16) sum += mixChunk(lanes, at, secretAt + at)
   return avalanche(sum)
 }
 
@@ -134,6 +191,12 @@ function xorShift(number: bigint, bitCount: bigint): bigint {
 
 function rotateLeft(word: bigint, bitCount: bigint): bigint {
   return fold(word << bitCount)
+}
+
+function swapBytes(word: bigint): bigint {
+  const view = new DataView(new ArrayBuffer(8))
+  view.setBigUint64(0, word)
+  return wordAt(view, 0)
 }
 
 /** From 128 bits to 64. */

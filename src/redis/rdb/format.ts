@@ -30,6 +30,8 @@ export interface Pending {
 export interface Consumer {
   readonly name: string
   readonly seenMs: number
+  /** Undefined if it has never got an entry. */
+  readonly activeMs: number | undefined
   readonly pending: readonly Pending[]
 }
 
@@ -39,9 +41,36 @@ export interface Group {
   /** Undefined if unknown. */
   readonly readCount: number | undefined
   readonly consumers: readonly Consumer[]
+  /** The pending entries that XNACK has released, the earliest first. */
+  readonly released: readonly Pending[]
 }
 
-/** What the reader emits for a value. A stream has its entries, then its state, then its groups. */
+/** The idempotent ids of one producer with their entries, the oldest first. */
+export interface Producer {
+  readonly name: string
+  readonly ids: readonly (readonly [idempotentId: string, id: string])[]
+}
+
+/** The state of XADD IDMP. */
+export interface Deduplication {
+  readonly seconds: number
+  /** For each producer. */
+  readonly countMax: number
+  readonly addedCount: number
+  readonly duplicateCount: number
+  readonly producers: readonly Producer[]
+}
+
+/** Of a stream that has never used the feature. */
+export const noDeduplication: Deduplication = {
+  seconds: 100,
+  countMax: 100,
+  addedCount: 0,
+  duplicateCount: 0,
+  producers: [],
+}
+
+/** What the reader emits for a value. A stream has its entries, its state, its groups, and perhaps its deduplication. */
 export type Part =
   | { readonly kind: 'string' | 'element' | 'member'; readonly value: string }
   | { readonly kind: 'scored'; readonly member: string; readonly score: number }
@@ -49,6 +78,7 @@ export type Part =
   | ({ readonly kind: 'entry' } & Entry)
   | ({ readonly kind: 'state' } & StreamState)
   | ({ readonly kind: 'group' } & Group)
+  | ({ readonly kind: 'deduplication' } & Deduplication)
 
 export type Emit = (part: Part) => void
 
@@ -60,6 +90,7 @@ interface Collection<Type extends ValueType, Item> {
 
 export interface StreamValue extends Collection<'stream', Entry>, StreamState {
   readonly groups: readonly Group[]
+  readonly deduplication: Deduplication | undefined
 }
 
 /** What the writer takes. It reads `items` once, as far as it has written. */
@@ -127,17 +158,4 @@ export function damaged(problem: string): QuorateError {
 
 export function unsupported(problem: string): QuorateError {
   return new QuorateError('format-unsupported', problem)
-}
-
-/** In the format of Redis 7, each pending entry has a consumer. Those that XNACK has released go to the one without a name. */
-export function withReleased(
-  consumers: readonly Consumer[],
-  released: readonly Pending[],
-): readonly Consumer[] {
-  if (released.length === 0) return consumers
-  const nameless = consumers.find(({ name }) => name === '') ?? { name: '', seenMs: 0, pending: [] }
-  return [
-    ...consumers.filter((one) => one !== nameless),
-    { ...nameless, pending: nameless.pending.concat(released) },
-  ]
 }

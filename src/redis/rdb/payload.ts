@@ -1,6 +1,14 @@
 import { bytesFromLatin1, isQuorateError, type Steps, someInSteps } from '../../base/util/index.ts'
 import { Crc64 } from './crc64.ts'
-import { codes, damaged, type Emit, isKnownVersion, opcodes, type Value, type ValueType } from './format.ts'
+import {
+  damaged,
+  type Emit,
+  isKnownVersion,
+  opcodes,
+  type Value,
+  type ValueType,
+  versions,
+} from './format.ts'
 import { Input } from './input.ts'
 import { writeByte, writeInteger } from './output.ts'
 import { encodingOf } from './read-value.ts'
@@ -32,16 +40,16 @@ export function* dumpValue(value: Value, sizeMax: number): Steps<string | undefi
     }
     return size > sizeMax
   })
-  return isTooLarge ? undefined : yield* seal([...chunks, pieces.join('')], code === codes.hashWithTtls)
+  return isTooLarge ? undefined : yield* seal([...chunks, pieces.join('')], versionFor(code))
 }
 
 /** The payload of FUNCTION DUMP, for the code of each library. */
 export function dumpLibraries(libraries: readonly string[]): Steps<string> {
-  return seal(libraries.map(writeLibrary), false)
+  return seal(libraries.map(writeLibrary), versions.redis70)
 }
 
-function* seal(body: readonly string[], hasFieldTtls: boolean): Steps<string> {
-  const chunks = [...body, writeInteger(versionFor(hasFieldTtls), versionSize)]
+function* seal(body: readonly string[], version: number): Steps<string> {
+  const chunks = [...body, writeInteger(version, versionSize)]
   const crc = new Crc64()
   for (const chunk of chunks) yield* crc.addInSteps(chunk)
   return [...chunks, crc.text].join('')

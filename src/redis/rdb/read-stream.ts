@@ -1,15 +1,25 @@
 /**
  *     stream   = length (string base id, string node)*, count, last id, [2: first id, deleted id, added count], length group*,
- *                [4: idempotent producers]
+ *                [4: seconds, count to keep, length producer*, added count, duplicate count]
  *     node     = a listpack: count, deleted count, count of names, name*, 0, entry*
  *     entry    = flags, id minus base id, (value* | count (name value)*), count of its items
  *     group    = name, last id, [2: read count], length (id, time, count)*, length consumer*, [5: length id* without an owner]
  *     consumer = name, seen time, [3: active time], length id*
+ *     producer = name, length (idempotent id, id)*
  *
  * Brackets have the first version with these items.
  */
 import { type Steps, StringSet } from '../../base/util/index.ts'
-import { type Consumer, damaged, type Emit, type Entry, type Pending, withReleased } from './format.ts'
+import {
+  type Consumer,
+  damaged,
+  type Emit,
+  type Entry,
+  type Group,
+  noDeduplication,
+  type Pending,
+  type Producer,
+} from './format.ts'
 import { type Input, viewOf } from './input.ts'
 import { type Items, listpackItems, nextInteger, nextOf } from './packed.ts'
 
@@ -54,11 +64,11 @@ export function* readStream(input: Input, emit: Emit, version: number): Steps<vo
       name,
       lastId: showId(groupId),
       readCount,
-      consumers: yield* readConsumers(input, version),
+      ...(yield* readConsumers(input, version)),
     })
     yield
   }
-  if (version >= 4) yield* skipProducers(input)
+  if (version >= 4) yield* readDeduplication(input, emit)
 }
 
 /** Version 1 has no count of the entries that a group has read. As in Redis, it is known at the ends of the stream. */
@@ -104,7 +114,7 @@ function* entriesOf(
 }
 
 /** Each pending entry of the group must belong to exactly one consumer, or be released. */
-function* readConsumers(input: Input, version: number): Steps<readonly Consumer[]> {
+function* readConsumers(input: Input, version: number): Steps<Pick<Group, 'consumers' | 'released'>> {
   const unowned = new Map<string, Pending>()
   for (let left = yield* input.length(); left > 0; left--) {
     const id = showId(idIn(yield* input.raw(16)))
@@ -116,13 +126,14 @@ function* readConsumers(input: Input, version: number): Steps<readonly Consumer[
   const names = new StringSet()
   for (let left = yield* input.length(); left > 0; left--) {
     const [name, seenMs] = [yield* readNewName(input, names), clamp(yield* input.time())]
-    if (version >= 3) yield* input.time()
-    consumers.push({ name, seenMs, pending: yield* takePending(input, unowned) })
+    const active = version >= 3 ? yield* input.time() : seenMs
+    const activeMs = active < 0 ? undefined : clamp(active)
+    consumers.push({ name, seenMs, activeMs, pending: yield* takePending(input, unowned) })
     yield
   }
   const released = version >= 5 ? yield* takePending(input, unowned) : []
   expect(unowned.size === 0)
-  return withReleased(consumers, released)
+  return { consumers, released }
 }
 
 function* takePending(input: Input, unowned: Map<string, Pending>): Steps<readonly Pending[]> {
@@ -137,19 +148,26 @@ function* takePending(input: Input, unowned: Map<string, Pending>): Steps<readon
   return pending
 }
 
-/** The state of XADD IDMP, which is not copied: two settings, the producers with their ids, and two counters. */
-function* skipProducers(input: Input): Steps<void> {
-  yield* readId(input)
+/** Redis writes it for every stream. It is emitted only if the stream has used it. */
+function* readDeduplication(input: Input, emit: Emit): Steps<void> {
+  const [seconds, countMax] = [yield* input.length(), yield* input.length()]
+  const producers: Producer[] = []
+  const names = new StringSet()
   for (let left = yield* input.length(); left > 0; left--) {
-    yield* input.blob()
+    const name = yield* readNewName(input, names)
+    const ids: Producer['ids'][number][] = []
     for (let idsLeft = yield* input.length(); idsLeft > 0; idsLeft--) {
-      yield* input.blob()
-      yield* readId(input)
+      ids.push([yield* input.string(), showId(yield* readId(input))])
       yield
     }
+    producers.push({ name, ids })
     yield
   }
-  yield* readId(input)
+  const [addedCount, duplicateCount] = [yield* input.length(), yield* input.length()]
+  expect([seconds, countMax, addedCount, duplicateCount].every(Number.isSafeInteger))
+  const hasDefaults = seconds === noDeduplication.seconds && countMax === noDeduplication.countMax
+  if (!hasDefaults || addedCount > 0 || producers.length > 0)
+    emit({ kind: 'deduplication', seconds, countMax, addedCount, duplicateCount, producers })
 }
 
 function* readNewName(input: Input, names: StringSet): Steps<string> {

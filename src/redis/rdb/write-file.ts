@@ -1,8 +1,8 @@
 import { bytesFromLatin1 } from '../../base/util/index.ts'
 import { Crc64 } from './crc64.ts'
-import { opcodes, type Value } from './format.ts'
+import { opcodes, type Value, versions } from './format.ts'
 import { writeByte, writeLength, writeString, writeTime } from './output.ts'
-import { codeOf, versionFor, writeValue } from './write-value.ts'
+import { codeOf, writeValue } from './write-value.ts'
 
 /** The bytes of a key in a file, in pieces. */
 export function* writeKey(key: string, value: Value, expiresAt: number): Iterable<string> {
@@ -34,7 +34,9 @@ export class FileWriter {
   readonly #crc = new Crc64()
 
   begin(hasFieldTtls: boolean, libraries: readonly string[]): string {
-    return this.add(`REDIS00${versionFor(hasFieldTtls)}${libraries.map(writeLibrary).join('')}`)
+    return this.add(
+      `REDIS00${hasFieldTtls ? versions.redis74 : versions.redis70}${libraries.map(writeLibrary).join('')}`,
+    )
   }
 
   /** For keys and databases. */

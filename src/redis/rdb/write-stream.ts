@@ -1,5 +1,12 @@
-/** Version 2 of the grammar in `read-stream`. */
-import type { Entry, Group, StreamValue } from './format.ts'
+/** Versions 2 and 5 of the grammar in `read-stream`. */
+import {
+  type Deduplication,
+  type Entry,
+  type Group,
+  noDeduplication,
+  type Pending,
+  type StreamValue,
+} from './format.ts'
 import { writeBigEndian, writeByte, writeInteger, writeLength, writeString, writeTime } from './output.ts'
 import { backwardSizeBytes } from './packed.ts'
 import { sameNamesFlag } from './read-stream.ts'
@@ -7,6 +14,12 @@ import { sameNamesFlag } from './read-stream.ts'
 /** Redis' default. The count of nodes comes first, so their size in bytes cannot decide. */
 const entriesPerNode = 100
 const unknownCount = 2n ** 64n - 1n
+const deliveryCountMax = 2n ** 63n - 1n
+
+/** Whether it has state that only version 5 holds. */
+export function needsVersion5({ deduplication, groups }: StreamValue): boolean {
+  return deduplication !== undefined || groups.some(({ released }) => released.length > 0)
+}
 
 export function* writeStream(stream: StreamValue): Iterable<string> {
   yield writeLength(Math.ceil(stream.count / entriesPerNode))
@@ -21,7 +34,9 @@ export function* writeStream(stream: StreamValue): Iterable<string> {
   if (node.length > 0) yield* writeNode(node)
   const ids = [stream.lastId, firstId ?? '0-0', stream.deletedId].map(writeId).join('')
   yield writeLength(stream.count) + ids + writeLength(stream.addedCount) + writeLength(stream.groups.length)
-  for (const group of stream.groups) yield* writeGroup(group)
+  const isVersion5 = needsVersion5(stream)
+  for (const group of stream.groups) yield* writeGroup(group, isVersion5)
+  if (isVersion5) yield* writeDeduplication(stream.deduplication ?? noDeduplication)
 }
 
 /** Empty pieces are steps. */
@@ -80,20 +95,40 @@ function withBackwardSize(item: string): string {
   return item + size
 }
 
-function* writeGroup({ name, lastId, readCount, consumers }: Group): Iterable<string> {
-  const pendingCount = consumers.reduce((sum, { pending }) => sum + pending.length, 0)
+function* writeGroup(
+  { name, lastId, readCount, consumers, released }: Group,
+  isVersion5: boolean,
+): Iterable<string> {
+  const lists = [released, ...consumers.map(({ pending }) => pending)]
+  const pendingCount = lists.reduce((sum, { length }) => sum + length, 0)
   yield writeString(name) +
     writeId(lastId) +
     writeLength(readCount ?? unknownCount) +
     writeLength(pendingCount)
   // Redis sorts them when it loads them.
-  for (const { pending } of consumers)
-    for (const { id, atMs, count } of pending) yield rawId(id) + writeTime(atMs) + writeLength(count)
+  for (const pending of lists)
+    for (const { id, atMs, count } of pending)
+      yield rawId(id) + writeTime(atMs) + writeLength(Number.isSafeInteger(count) ? count : deliveryCountMax)
   yield writeLength(consumers.length)
-  for (const consumer of consumers) {
-    yield writeString(consumer.name) + writeTime(consumer.seenMs) + writeLength(consumer.pending.length)
-    for (const { id } of consumer.pending) yield rawId(id)
+  for (const { name: consumer, seenMs, activeMs = -1, pending } of consumers) {
+    yield writeString(consumer) + writeTime(seenMs) + (isVersion5 ? writeTime(activeMs) : '')
+    yield* writeIds(pending)
   }
+  if (isVersion5) yield* writeIds(released)
+}
+
+function* writeIds(pending: readonly Pending[]): Iterable<string> {
+  yield writeLength(pending.length)
+  for (const { id } of pending) yield rawId(id)
+}
+
+function* writeDeduplication(state: Deduplication): Iterable<string> {
+  yield writeLength(state.seconds) + writeLength(state.countMax) + writeLength(state.producers.length)
+  for (const { name, ids } of state.producers) {
+    yield writeString(name) + writeLength(ids.length)
+    for (const [idempotentId, id] of ids) yield writeString(idempotentId) + writeId(id)
+  }
+  yield writeLength(state.addedCount) + writeLength(state.duplicateCount)
 }
 
 function halvesOf(id: string): readonly [ms: bigint, number: bigint] {

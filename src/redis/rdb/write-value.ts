@@ -1,15 +1,17 @@
 import { codes, type Value, versions } from './format.ts'
 import { writeDouble, writeLength, writeString, writeTime } from './output.ts'
-import { writeStream } from './write-stream.ts'
+import { needsVersion5, writeStream } from './write-stream.ts'
 
 /** The type byte. Redis chooses a compact encoding itself when it loads a plain one. */
 export function codeOf(value: Value): number {
-  if (value.type === 'stream') return codes.stream2
+  if (value.type === 'stream') return needsVersion5(value) ? codes.stream5 : codes.stream2
   return value.type === 'hash' && Number.isFinite(value.firstExpiry) ? codes.hashWithTtls : codes[value.type]
 }
 
-export function versionFor(hasFieldTtls: boolean): number {
-  return hasFieldTtls ? versions.redis74 : versions.redis70
+/** The version of a payload with this type byte. */
+export function versionFor(code: number): number {
+  if (code === codes.stream5) return versions.redis88
+  return code === codes.hashWithTtls ? versions.redis74 : versions.redis70
 }
 
 /** The bytes after the type, in pieces of about one item. */

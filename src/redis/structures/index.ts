@@ -29,6 +29,7 @@ export {
 } from './stream-groups.ts'
 export {
   encodeProduction,
+  idempotentIdOf,
   isProductionField,
   type Production,
   productionField,

@@ -12,11 +12,16 @@ export interface Production {
   readonly id: string
 }
 
+const redisDigestSize = 16
 const fieldStart = /^I([0-9]{1,8}) /
 const valuePattern = /^([0-9]{1,16}) ([0-9]{1,16}) ((?:[a-t][0-9]{1,20}){2})$/
 
 export function productionField(producer: string, idempotentId: string): string {
   return `I${producer.length} ${producer}${idempotentId}`
+}
+
+export function idempotentIdOf({ field }: Production, producer: string): string {
+  return field.slice(productionField(producer, '').length)
 }
 
 export function isProductionField(field: string): boolean {
@@ -32,6 +37,8 @@ export class StreamProducers {
   readonly all: Order<Production> = newOrder()
   readonly byField: StringMap<Production> = new StringMap()
   readonly byProducer: StringMap<Order<Production>> = new StringMap()
+  /** It has had an id of the size that IDMPAUTO has in Redis. */
+  mayHaveRedisDigests = false
 
   /** `value` is undefined if the field was removed. */
   set(field: string, value: string | undefined): void {
@@ -48,6 +55,7 @@ export class StreamProducers {
     if (id !== undefined) {
       const production = { field, sequence: Number(sequence), atMs: Number(atMs), id }
       this.byField.set(field, production)
+      this.mayHaveRedisDigests ||= field.length - start.length - producer.length === redisDigestSize
       for (const order of [this.all, own]) order.add(production)
     }
     if (own.count === 0) this.byProducer.delete(producer)

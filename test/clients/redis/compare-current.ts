@@ -35,7 +35,8 @@ const comparisons: readonly Comparison[] = [
     product: 'redis-8.8',
     variable: 'REDIS_SERVER',
     subjects: ['strings', 'counters', 'hashes', 'sortedSets', 'streams', 'groups'],
-    commands: 'DELEX DIGEST HGETDEL HGETEX HSETEX INCREX MSETEX XACKDEL XCFGSET XDELEX XNACK ZRANK ZREVRANK',
+    commands:
+      'DELEX DIGEST HGETDEL HGETEX HSETEX INCREX MSETEX XACKDEL XCFGSET XDELEX XIDMPRECORD XNACK ZRANK ZREVRANK',
   },
   { product: 'valkey-9.1', variable: 'VALKEY_SERVER', subjects: ['valkey'], commands: 'DELIFEQ' },
 ]
@@ -95,13 +96,45 @@ for (const { product, variable, subjects, commands } of comparisons) {
   }
 }
 
-test('a command gets the same text for a Lua number as in Redis 8.8', async (t) => {
-  const [real, own] = [
-    await RealRedis.start(present(process.env.REDIS_SERVER, 'REDIS_SERVER is set')),
-    await startOwn(),
+test('a stream keeps its idempotent ids and released entries on its way to Redis 8.8 and from there', async (t) => {
+  const [real, own] = await startBoth(t)
+  const long = 'x'.repeat(300)
+  const retries = ['IDMP p 1 * f v', 'IDMPAUTO p * a 1 bb 22', `IDMPAUTO q * a ${long} b ${long.slice(100)}`]
+  const ids = ['1', '2', '3'].map((number) => `9000000000000-${number}`)
+  const adds = retries.map((rest) => `XADD s ${rest}`)
+  const before = [
+    'XADD s 9000000000000-0 f v',
+    'XCFGSET s IDMP-MAXSIZE 7',
+    ...adds,
+    'XGROUP CREATE s g 0',
+    'XREADGROUP GROUP g c STREAMS s >',
+    `XNACK s g FATAL IDS 2 ${ids[2]} ${ids[0]}`,
   ]
-  t.after(() => real.stop())
-  t.after(() => own.stop())
+  const after = [
+    ...adds,
+    'XLEN s',
+    'XPENDING s g',
+    'XPENDING s g IDLE 100000 - + 9',
+    'XREADGROUP GROUP g d CLAIM 100000 STREAMS s >',
+  ]
+  const askLines = async (server: typeof own | RealRedis, lines: Args): Promise<Args> =>
+    (await server.ask(lines.map((line) => line.split(' ')))).map((reply) =>
+      reply.replace(/:[0-9]{13}\r/g, ':any\r'),
+    )
+  for (const [source, target] of [
+    [own, real],
+    [real, own],
+  ] as const) {
+    await askLines(source, ['DEL s', ...before])
+    const [payload = ''] = await source.ask([['DUMP', 's']])
+    const restore = ['RESTORE', 's', '0', payload.slice(payload.indexOf('\n') + 1, -2), 'REPLACE']
+    assert.deepEqual(await target.ask([restore]), ['+OK\r\n'])
+    assert.deepEqual(await askLines(target, after), await askLines(source, after))
+  }
+})
+
+test('a command gets the same text for a Lua number as in Redis 8.8', async (t) => {
+  const [real, own] = await startBoth(t)
   const random = new SeededRandom(1)
   const numbers = Array.from({ length: 2_000 }, () => {
     const digits = Array.from({ length: random.between(1, 18) }, () => random.between(0, 10)).join('')
@@ -121,6 +154,16 @@ test('a command gets the same text for a Lua number as in Redis 8.8', async (t) 
     else assert.equal(actual, expected, number)
   }
 })
+
+async function startBoth(
+  t: TestContext,
+): Promise<readonly [RealRedis, Awaited<ReturnType<typeof startOwn>>]> {
+  const real = await RealRedis.start(present(process.env.REDIS_SERVER, 'REDIS_SERVER is set'))
+  t.after(() => real.stop())
+  const own = await startOwn()
+  t.after(() => own.stop())
+  return [real, own]
+}
 
 async function compare(real: RealRedis, subject: Subject, seed: number): Promise<void> {
   const random = new SeededRandom(seed)

@@ -1,6 +1,7 @@
 // Moves data from a running Redis to Quorate with `quorate import`, and back with `redis-cli --rdb`:
 //   node --test --test-force-exit test/clients/redis/moving.ts
-// `redis-server` and `redis-cli` must be in the path. They can be those of Redis 6.2 to 8, or of Valkey.
+// `redis-server` and `redis-cli` must be in the path. They can be those of Redis 6.2 to 8, or of Valkey. One test needs
+// the Redis 8.8 that REDIS_SERVER names.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -8,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { promisify } from 'node:util'
-import { finish, SeededRandom } from '../../../src/base/util/index.ts'
+import { finish, present, SeededRandom } from '../../../src/base/util/index.ts'
 import { openQuorate } from '../../../src/index.ts'
 import { openPayload, type Part, readPayload } from '../../../src/redis/rdb/index.ts'
 import { eventually, Program, startProgram } from '../../processes/harness.ts'
@@ -33,7 +34,11 @@ async function connect(t: TestContext, redisPort: number): Promise<RedisClient> 
   return client
 }
 
-async function startRedis(t: TestContext, directory: string = temporaryDirectory(t)) {
+async function startRedis(
+  t: TestContext,
+  directory: string = temporaryDirectory(t),
+  program = 'redis-server',
+) {
   const [port = 0] = await freePorts(1)
   const options = [
     '--port',
@@ -47,7 +52,7 @@ async function startRedis(t: TestContext, directory: string = temporaryDirectory
     '--repl-diskless-sync-delay',
     '0',
   ]
-  const server = new Program(['redis-server', ...options, '--sanitize-dump-payload', 'yes'], {
+  const server = new Program([program, ...options, '--sanitize-dump-payload', 'yes'], {
     environment: process.env,
   })
   t.after(() => server.kill())
@@ -108,7 +113,9 @@ async function contentOf(client: RedisClient): Promise<Record<string, unknown>> 
           if (name === 'consumers')
             return (value as { pending: [] }[])
               .filter(({ pending }) => pending.length > 0)
-              .map((one) => JSON.stringify({ ...one, seenMs: 0, pending: one.pending.map(({ id }) => id) }))
+              .map((one) =>
+                JSON.stringify({ ...one, seenMs: 0, activeMs: 0, pending: one.pending.map(({ id }) => id) }),
+              )
               .sort()
           return ['readCount', 'addedCount', 'deletedId'].includes(name) ? undefined : value
         }),
@@ -189,4 +196,27 @@ test('Redis loads the file of redis-cli --rdb, with both modes of databases and 
     assert.equal(await redis.client.must('FCALL f 0'), 7)
     assert.deepEqual(await contentOf(redis.client), flag === '--rdb' ? await contentOf(quorate.client) : {})
   }
+})
+
+test('retries of XADD add nothing after an import from Redis 8.8, or after the way back', async (t) => {
+  const program = present(process.env.REDIS_SERVER, 'REDIS_SERVER is set')
+  const [redis, quorate] = [await startRedis(t, undefined, program), await startQuorate(t)]
+  const addsOf = (name: string): readonly string[] =>
+    [`IDMP p ${name} * f v`, `IDMPAUTO p MAXLEN ~ 99 * f ${name}`].map((rest) => `XADD s ${rest}`)
+  const add = (client: RedisClient, ...names: readonly string[]): Promise<unknown[]> =>
+    Promise.all(names.flatMap(addsOf).map((line) => client.must(line)))
+  const ids = await add(redis.client, 'early')
+  const importer = startImport(t, `redis://${host}:${redis.port}`, quorate.port)
+  await importer.printed('has caught up')
+  ids.push(...(await add(redis.client, 'late')))
+  await add(redis.client, 'early', 'late')
+  await stop(importer)
+  assert.deepEqual(await add(quorate.client, 'early', 'late'), ids)
+  ids.push(...(await add(quorate.client, 'own')))
+
+  const directory = temporaryDirectory(t)
+  await promisify(execFile)('redis-cli', ['-p', `${quorate.port}`, '--rdb', join(directory, 'dump.rdb')])
+  const { client } = await startRedis(t, directory, program)
+  assert.deepEqual(await add(client, 'early', 'late', 'own'), ids)
+  assert.equal(await client.must('XLEN s'), ids.length)
 })
