@@ -1,6 +1,6 @@
 // Runs the tests with node:test. Without arguments it runs what fits into two minutes, and with `--rest` the other tests that are
-// not marked as slow. `--all` runs everything, and `--slow` only the files that do more then, without test/package and
-// test/released. Other arguments are parts of paths: all tests of these files run.
+// not marked as slow. `--all` runs everything, and `--slow` only the files that do more then, without test/package.
+// Other arguments are parts of paths: all tests of these files run.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync, readFileSync } from 'node:fs'
@@ -31,8 +31,8 @@ const isThorough = wanted.length > 0 || leavesOutQuick || process.argv.includes(
 const files = globSync('{src,test}/**/*.test.ts')
   .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
   .filter((path) => !leavesOutQuick || readFileSync(path, 'utf8').includes("/support/slow.ts'"))
-  // The tests of the package build dist/ again, which suites beside this one may be running. The gate runs all of released/.
-  .filter((path) => !leavesOutQuick || !/^test\/(package|released)\//.test(path))
+  // The tests of the package build dist/ again, which suites beside this one may be running.
+  .filter((path) => !leavesOutQuick || !path.startsWith('test/package/'))
   .filter((path) => isThorough || isOfRest(path) === process.argv.includes('--rest'))
   .sort()
 

@@ -5,7 +5,8 @@ import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
-import { freePorts } from '../support/ports.ts'
+import { present } from '../../src/base/util/index.ts'
+import { freePorts, freeStep } from '../support/ports.ts'
 import { type ProcessNode, temporaryDirectory } from './harness.ts'
 
 export type Feature =
@@ -20,6 +21,11 @@ export type Feature =
   | 'schemas'
   | 'jobs'
   | 'streams'
+  | 'job ids'
+  | 'redis rules'
+  | 'growing sources'
+  | 'role processes'
+  | 'continuous backup'
 
 export interface Release {
   readonly commit: string
@@ -29,12 +35,28 @@ export interface Release {
   readonly tests: readonly string[]
 }
 
-/** Oldest first. A new release needs only a row here. */
+const featuresOfA06c8b13: readonly Feature[] = ['users', 'backups', 'topics', 'redis']
+const featuresOf8022855a: readonly Feature[] = [
+  ...featuresOfA06c8b13,
+  ...(['whole backups', 'data nodes', 'consistent redis', 'sharded redis'] as const),
+  ...(['schemas', 'jobs', 'streams'] as const),
+]
+const testsOf8022855a: readonly string[] = [
+  'src/sdk/embedded/{kafka,leases,node,records,redis,versions,watch}.test.ts',
+  'src/sdk/client/store.test.ts',
+  'src/sdk/topics/schemas.test.ts',
+  'src/streams/start/{start,batch}.test.ts',
+  'src/testing/cluster/{channels,cluster,redis-mode}.test.ts',
+  'test/{embedding,examples}.test.ts',
+  'test/processes/{command-line,http,topic-commands}.test.ts',
+]
+
+/** Oldest first. A new release needs a row here, and a sample in test/released for each new kind of data. */
 export const releases: readonly [Release, ...Release[]] = [
   { commit: 'f2847b4', features: [], tests: ['src/index.test.ts', 'test/processes/http.test.ts'] },
   {
     commit: 'a06c8b13',
-    features: ['users', 'backups', 'topics', 'redis'],
+    features: featuresOfA06c8b13,
     tests: [
       'src/embedded/{kafka,leases,node,records,redis,versions,watch}.test.ts',
       'src/client/store.test.ts',
@@ -43,23 +65,28 @@ export const releases: readonly [Release, ...Release[]] = [
       'test/processes/{command-line,http}.test.ts',
     ],
   },
+  { commit: '8022855a', features: featuresOf8022855a, tests: testsOf8022855a },
+  { commit: 'cbf059ea', features: featuresOf8022855a, tests: testsOf8022855a },
   {
-    commit: '8022855a',
+    commit: '245cfcbf',
     features: [
-      ...(['users', 'backups', 'topics', 'redis', 'whole backups', 'data nodes'] as const),
-      ...(['consistent redis', 'sharded redis', 'schemas', 'jobs', 'streams'] as const),
+      ...featuresOf8022855a,
+      ...(['job ids', 'redis rules', 'growing sources', 'role processes', 'continuous backup'] as const),
     ],
-    tests: [
-      'src/sdk/embedded/{kafka,leases,node,records,redis,versions,watch}.test.ts',
-      'src/sdk/client/store.test.ts',
-      'src/sdk/topics/schemas.test.ts',
-      'src/streams/start/{start,batch}.test.ts',
-      'src/testing/cluster/{channels,cluster,redis-mode}.test.ts',
-      'test/{embedding,examples}.test.ts',
-      'test/processes/{command-line,http,topic-commands}.test.ts',
-    ],
+    tests: [...testsOf8022855a, 'test/processes/{job,schema}-commands.test.ts'],
   },
 ]
+
+/** The merge gate has no time for every release. It sets TEST_RELEASES=newest, which leaves only the last one here. */
+export const chosenReleases: readonly Release[] =
+  process.env.TEST_RELEASES === 'newest' ? releases.slice(-1) : releases
+
+export function lastReleaseWithout(feature: Feature): Release {
+  return present(
+    releases.findLast(({ features }) => !features.includes(feature)),
+    'the first release has no features',
+  )
+}
 
 export const presentTree: string = join(import.meta.dirname, '../..')
 
@@ -141,4 +168,17 @@ export async function serveAllProtocols(
     ...(hasShards && { QUORATE_LISTEN_REDIS_CLUSTER_URLS: `redis://${host}:${shardPort}` }),
   }
   return { host, kafkaPort, broker, redisPort, shardPort }
+}
+
+/** Lets a node that serves all protocols start with a process for Kafka and one for Redis. */
+export async function useRoleProcesses(
+  node: ProcessNode,
+  { kafkaPort, shardPort }: OtherPorts,
+): Promise<void> {
+  const step = await freeStep([node.peerPort, kafkaPort, shardPort], 2)
+  node.environment = {
+    ...node.environment,
+    QUORATE_PROCESSES: 'kafka=1,redis=1',
+    QUORATE_PROCESS_PORT_STEP: `${step}`,
+  }
 }

@@ -24,7 +24,7 @@ import { pidListeningAt, processTree } from '../support/processes.ts'
 import { errorOf, withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, type ProcessNode, planCluster, runToEnd } from './harness.ts'
-import { releasedBuild, releases, serveAllProtocols } from './released.ts'
+import { lastReleaseWithout, releasedBuild, serveAllProtocols } from './released.ts'
 import { Writers } from './writers.ts'
 
 const deadlineMs = 120_000
@@ -297,7 +297,7 @@ test('with TLS and users, transactions, webhooks, HTTP routes and backups cover 
 
 test('a released cluster is upgraded, and switches on and off host by host under load', async (t) => {
   if (isLeftOut(t)) return
-  const released = await releasedBuild(t, present(releases.at(-1), 'there is a release'))
+  const released = await releasedBuild(t, lastReleaseWithout('role processes'))
   const { cluster, servers, first } = await planHosts(t, 3)
   for (const node of cluster.nodes) node.build = released
   await cluster.start()

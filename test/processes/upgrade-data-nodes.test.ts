@@ -1,9 +1,13 @@
-// A rolling upgrade of a cluster that has grown: voters and data nodes, with every kind of data and the programs that use it.
+// A rolling upgrade of a cluster that has grown by data nodes or role processes, with every kind of data, the programs that use it,
+// and a continuous backup if the release has one.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { restoreArguments, untilSaved } from '../clients/backup/sample.ts'
 import { auth, users } from '../released/key-samples.ts'
 import { presentLibrary, releasedLibrary } from '../released/library.ts'
+import { assertRulesHold, redisRules } from '../released/rule-sample.ts'
 import { runCommand, type Server } from '../released/sample.ts'
 import { samplesOf } from '../released/samples.ts'
 import {
@@ -18,29 +22,44 @@ import {
 import { freePorts } from '../support/ports.ts'
 import { withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, ProcessNode, planCluster } from './harness.ts'
-import { releasedBuild, releases, serveAllProtocols } from './released.ts'
+import { eventually, ProcessNode, planCluster, temporaryDirectory } from './harness.ts'
+import { chosenReleases, releasedBuild, serveAllProtocols, useRoleProcesses } from './released.ts'
 import { Writers } from './writers.ts'
 
+type Growth = 'data nodes' | 'role processes'
+
 /** The other samples read all keys or all topics, which the load changes. */
-const sampleNames = ['consistent redis', 'sharded redis', 'schemas', 'jobs', 'streams']
+const sampleNames = ['consistent redis', 'sharded redis', 'schemas', 'jobs', 'job ids', 'streams']
 const commonFlags = ['--join-token=for-a-rolling-upgrade', '--redis-mode=consistent']
 const alice = { user: 'alice', password: 'password of alice' }
 
-for (const release of releases.filter(({ features }) => features.includes('data nodes'))) {
-  test(`a rolling upgrade from ${release.commit} with data nodes loses nothing`, async (t) => {
+const growths: readonly Growth[] = ['data nodes', 'role processes']
+const upgrades = chosenReleases.flatMap((release) =>
+  growths.filter((growth) => release.features.includes(growth)).map((growth) => ({ release, growth })),
+)
+
+for (const { release, growth } of upgrades) {
+  test(`a rolling upgrade from ${release.commit} with ${growth} loses nothing`, async (t) => {
     if (isLeftOut(t)) return
     const library = await releasedLibrary(t, release)
-    const { cluster, servers } = await startGrownCluster(t, await releasedBuild(t, release))
-    const [n1, n2, n3, d1, d2] = servers as [Server, Server, Server, Server, Server]
+    const hasBackup = release.features.includes('continuous backup')
+    const backupUrl = pathToFileURL(temporaryDirectory(t)).href
+    const flags = hasBackup ? [`--backup-url=${backupUrl}`, '--backup-period=2s'] : []
+    const { cluster, servers, order } = await startGrownCluster(
+      t,
+      await releasedBuild(t, release),
+      growth,
+      flags,
+    )
+    const [n1, n2, n3, ...dataNodes] = servers as [Server, Server, Server, ...Server[]]
     const samples = samplesOf(release).filter(([name]) => sampleNames.includes(name))
     const expected = new Map<string, unknown>()
     for (const [name, sample] of samples) {
       await sample.write(n1, library)
       expected.set(name, await sample.read(n1, library))
     }
-    await eventually('replicas on both data nodes', async () => {
-      for (const { node } of [d1, d2])
+    await eventually('replicas on all data nodes', async () => {
+      for (const { node } of dataNodes)
         assert.match((await node.http('/metrics')).text, /^quorate_node_replicas [1-9]/m)
       return true
     })
@@ -57,23 +76,24 @@ for (const release of releases.filter(({ features }) => features.includes('data 
       shardedLoad(t, servers),
       schemaLoad(t, servers),
       eventLoad(t, servers, () => current),
-      jobLoad(t, servers, () => current, finishedJobs),
+      jobLoad(t, servers, () => current, finishedJobs, release.features.includes('job ids')),
     ]
     t.after(() => Promise.all([oldService.client.close(), newService.client.close()]))
     const progress = async (when: string): Promise<void> => {
       await Promise.all([writers.more(20), ...loads.map(({ load }) => load.more(2 * servers.length, when))])
     }
     await progress('before the upgrade')
+    if (hasBackup) await untilSaved(n1.node)
 
-    // A new data node meets old voters first, and an old data node meets new voters last.
-    for (const server of [d1, n1, n2, n3, d2]) {
+    for (const server of order) {
       const { node } = server
       assert.equal((await node.end('SIGTERM')).code, 0)
       node.build = undefined
       await node.startReady()
       await progress(`after the upgrade of ${node.name}`)
+      if (hasBackup) await untilSaved(n1.node)
       // Reading takes long, so only the first and the last node do it.
-      for (const [name, sample] of server === d1 || server === d2 ? samples : []) {
+      for (const [name, sample] of server === order[0] || server === order.at(-1) ? samples : []) {
         const read = () => sample.read(server, presentLibrary)
         const found = await eventually(`${name} at ${node.name}`, async () => [await read()])
         assert.deepEqual(found, [expected.get(name)], `${name} at ${node.name}`)
@@ -95,26 +115,39 @@ for (const release of releases.filter(({ features }) => features.includes('data 
     for (const { check } of loads) await check()
     for (const node of cluster.nodes) await writers.check(node)
     await newService.stop()
+    if (hasBackup) await untilSaved(n1.node)
+    const savedMs = Date.now()
     for (const [, sample] of samples) await sample.resume(n1, presentLibrary)
     assert.deepEqual(
       cluster.nodes.filter((node) => node.endedByItself).map(({ name }) => name),
       [],
     )
     t.diagnostic(loads.map(({ load }) => `${load.name}: ${load.acknowledged.length}`).join(', '))
+    if (!hasBackup) return
+
+    // The base is the release's. Its increments come from both builds, and from clusters that had both.
+    await untilSaved(n1.node)
+    await cluster.stop(true)
+    const restored = await restoreAlone(t, backupUrl, savedMs)
+    await writers.check(restored.node)
+    for (const [name, sample] of samples)
+      assert.deepEqual(await sample.read(restored, presentLibrary), expected.get(name), `restored ${name}`)
   })
 
-  test(`a rolling upgrade from ${release.commit} keeps users served, and revocations hold at upgraded nodes`, async (t) => {
+  test(`a rolling upgrade from ${release.commit} with ${growth} keeps users served, and revocations hold at upgraded nodes`, async (t) => {
     if (isLeftOut(t)) return
-    const { servers } = await startGrownCluster(t, await releasedBuild(t, release))
-    const [n1, n2, n3, d1, d2] = servers as [Server, Server, Server, Server, Server]
+    const { servers, order } = await startGrownCluster(t, await releasedBuild(t, release), growth)
+    const [n1] = servers as [Server]
+    const hasRules = release.features.includes('redis rules')
     await users.write(n1, presentLibrary)
+    if (hasRules) await redisRules.write(n1, presentLibrary)
     await runCommand(n1, 'topic', 'create', 'events')
     await runCommand(n1, 'acl', 'allow', 'alice', 'write', 'topic', 'events')
     await auth(n1, 'enable', {})
     const { token } = await auth(n1, 'authenticate', { name: 'root', password: 'password of root' })
 
     const upgraded: Server[] = []
-    for (const server of [d1, n1, n2, n3, d2]) {
+    for (const server of order) {
       assert.equal((await server.node.end('SIGTERM')).code, 0)
       server.node.build = undefined
       await server.node.startReady()
@@ -127,9 +160,10 @@ for (const release of releases.filter(({ features }) => features.includes('data 
           withRedis(one, (client) => client.must('SET key/1 anonymous')),
           /NOAUTH/,
         )
+        if (hasRules) await assertRulesHold(one)
       }
       // An old voter acknowledges a change without waiting for the other nodes.
-      if (server === d1) continue
+      if (!upgraded.includes(n1)) continue
       await auth(n1, 'user/revoke', { name: 'alice', role: 'alice' }, String(token))
       for (const one of upgraded) await assert.rejects(setAsAlice(one), /NOPERM/)
       await auth(n1, 'user/grant', { user: 'alice', role: 'alice' }, String(token))
@@ -156,20 +190,38 @@ function setAsAlice(server: Server): Promise<unknown> {
   })
 }
 
-/** Three voters and two data nodes, which all run `build` and serve all protocols. */
-async function startGrownCluster(t: TestContext, build: string) {
-  const cluster = await planCluster(t, 3, commonFlags)
+/** Three voters, with two data nodes or with role processes. All run `build`, and serve all protocols. */
+async function startGrownCluster(
+  t: TestContext,
+  build: string,
+  growth: Growth,
+  voterFlags: readonly string[] = [],
+) {
+  const cluster = await planCluster(t, 3, [...commonFlags, ...voterFlags])
   const seed = cluster.node(0).peerUrl
-  for (const name of ['d1', 'd2']) {
+  for (const name of growth === 'data nodes' ? ['d1', 'd2'] : []) {
     const flags = [...commonFlags, `--join=${seed}`, '--roles=kafka,redis']
     cluster.nodes.push(new ProcessNode(name, join(cluster.directory, name), await freePorts(3), flags))
   }
   const servers: Server[] = []
   for (const node of cluster.nodes) {
     node.build = build
-    servers.push({ node, ...(await serveAllProtocols(node, undefined, true)) })
+    const ports = await serveAllProtocols(node, undefined, true)
+    if (growth === 'role processes') await useRoleProcesses(node, ports)
+    servers.push({ node, ...ports })
   }
   await Promise.all(cluster.nodes.slice(0, 3).map((node) => node.startReady()))
   for (const node of cluster.nodes.slice(3)) await node.startReady()
-  return { cluster, servers }
+  // A new data node meets old voters first, and an old data node meets new voters last.
+  const order = [...servers.slice(3, 4), ...servers.slice(0, 3), ...servers.slice(4)]
+  return { cluster, servers, order }
+}
+
+/** A single node of the present build, with the state that the backup had at that time. */
+async function restoreAlone(t: TestContext, url: string, atMs: number): Promise<Server> {
+  const node = (await planCluster(t, 1, commonFlags)).node(0)
+  const server = { node, ...(await serveAllProtocols(node, undefined, true)) }
+  await runCommand(server, ...restoreArguments(url, node), `--at=${new Date(atMs).toISOString()}`)
+  await node.startReady()
+  return server
 }

@@ -6,7 +6,7 @@ import test from 'node:test'
 import { pathToFileURL } from 'node:url'
 import * as present from '../../src/index.ts'
 import { temporaryDirectory } from '../processes/harness.ts'
-import { releasedTree, releases } from '../processes/released.ts'
+import { chosenReleases, releasedTree } from '../processes/released.ts'
 import { bytes } from '../support/keys.ts'
 import { isLeftOut } from '../support/slow.ts'
 
@@ -110,7 +110,7 @@ test('calls have the results and error codes that they had in each release', asy
   const found = await outcomesOf(present, temporaryDirectory(t))
   /** Where releases differ, the later one broke the promise of the earlier one, or accepts more. */
   const promised = new Map<string, Outcome>()
-  for (const release of releases) {
+  for (const release of chosenReleases) {
     const old: Package = await import(pathToFileURL(join(releasedTree(t, release), 'src/index.ts')).href)
     for (const [name, outcome] of await outcomesOf(old, temporaryDirectory(t))) {
       const earlier = promised.get(name)

@@ -1,12 +1,14 @@
-// A queue with jobs in every state: done, waiting, delayed, waiting for a retry, and dead.
+// Queues with jobs in every state: done, waiting, delayed, waiting for a retry, cancelled and dead.
 import assert from 'node:assert/strict'
-import type { Job } from '../../src/index.ts'
+import type { Job, JobCounts, Jobs } from '../../src/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { withClient } from './library.ts'
 import type { Sample } from './sample.ts'
 
 const hourMs = 3_600_000
 const waiting = ['waiting 1', 'waiting 2']
+
+const ids = ['done', 'dead', 'cancelled', 'delayed', 'waiting']
 
 export const jobs: Sample = {
   write: (server, library) =>
@@ -26,10 +28,7 @@ export const jobs: Sample = {
         retryIf: (_, { data }) => data === 'retried',
         onError: () => undefined,
       })
-      await eventually('settled jobs', async () => {
-        assert.deepEqual(await mails.counts(), { pending: 0, delayed: 2, dead: 1 })
-        return true
-      })
+      await untilCounts(mails, { pending: 0, delayed: 2, dead: 1 })
       await worker.stop()
       for (const data of waiting) await add(data)
     }),
@@ -48,14 +47,63 @@ export const jobs: Sample = {
       const idsOfRuns = new Map<string, string>()
       assert.equal(await mails.retryDeadLetters(), 1)
       const worker = await mails.work(({ id, data }) => idsOfRuns.set(data, id))
-      await eventually('finished jobs', async () => {
-        assert.deepEqual(await mails.counts(), { pending: 0, delayed: 2, dead: 0 })
-        return true
-      })
+      await untilCounts(mails, { pending: 0, delayed: 2, dead: 0 })
       await worker.stop()
       // Handlers use the id as an idempotency key, so it must be the one that `add` returned.
       const added = new Map<string, string | undefined>()
       for (const data of ['dead', ...waiting]) added.set(data, await client.getText(`job-ids/${data}`))
       assert.deepEqual(idsOfRuns, added)
     }),
+}
+
+/** The queue also has a schedule and a rate limit, and is paused. */
+export const jobsWithIds: Sample = {
+  write: (server, library) =>
+    withClient(server, library, async (client) => {
+      const bills = client.jobs<string>('bills')
+      for (const id of ['done', 'dead']) await bills.add(id, { id })
+      const handle = ({ id }: Job<string>): void => assert.equal(id, 'done')
+      const worker = await bills.work(handle, { attempts: 1, onError: () => undefined })
+      await untilCounts(bills, { pending: 0, delayed: 0, dead: 1 })
+      await worker.stop()
+      for (const id of ['cancelled', 'waiting']) await bills.add(id, { id })
+      await bills.add('delayed', { id: 'delayed', delayMs: hourMs })
+      await bills.cancel('cancelled')
+      await bills.schedule('rare', 'scheduled', { cron: '0 3 29 2 *', timeZone: 'Europe/Oslo' })
+      await bills.setRateLimit({ count: 100, perMs: 1_000 })
+      await bills.pause()
+    }),
+
+  read: (server, library) =>
+    withClient(server, library, async (client) => {
+      const bills = client.jobs<string>('bills')
+      const statuses = await Promise.all(ids.map((id) => bills.get(id)))
+      assert.deepEqual(
+        statuses.map((status) => status?.state),
+        ['finished', 'dead', 'cancelled', 'waiting', 'waiting'],
+      )
+      return { statuses, schedules: await bills.schedules(), settings: await bills.settings() }
+    }),
+
+  resume: (server, library) =>
+    withClient(server, library, async (client) => {
+      const bills = client.jobs<string>('bills')
+      for (const id of ['done', 'delayed', 'waiting'])
+        assert.equal((await bills.add('again', { id })).isNew, false, id)
+      assert.equal(await bills.retryDeadLetters(), 1)
+      await bills.resume()
+      const runs: string[] = []
+      const worker = await bills.work(({ id, data }) => runs.push(`${id}: ${data}`))
+      await untilCounts(bills, { pending: 0, delayed: 1, dead: 0 })
+      await worker.stop()
+      assert.deepEqual(runs.sort(), ['dead: dead', 'waiting: waiting'])
+      assert.equal((await bills.get('waiting'))?.state, 'finished')
+    }),
+}
+
+function untilCounts(queue: Jobs<string>, wanted: JobCounts): Promise<boolean> {
+  return eventually('settled jobs', async () => {
+    assert.deepEqual(await queue.counts(), wanted)
+    return true
+  })
 }

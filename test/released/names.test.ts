@@ -8,11 +8,11 @@ import { pathToFileURL } from 'node:url'
 import { connectKafkajs, createTopic } from '../clients/kafka/kafkajs.ts'
 import { eventually, type ProcessNode, planCluster, startProgram } from '../processes/harness.ts'
 import {
+  chosenReleases,
   presentTree,
   type Release,
   releasedBuild,
   releasedTree,
-  releases,
   serveAllProtocols,
 } from '../processes/released.ts'
 import { bytes } from '../support/keys.ts'
@@ -36,7 +36,7 @@ const probes = [
 ]
 const pages = ['/', '/patterns', '/page/status', '/page/keys', '/page/locks', '/page/topics']
 
-for (const release of releases) {
+for (const release of chosenReleases) {
   test(`the names of ${release.commit} exist`, async (t) => {
     if (isLeftOut(t)) return
     const tree = releasedTree(t, release)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import test from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { bundleLibrary, presentTree, releasedTree, releases } from '../processes/released.ts'
+import { bundleLibrary, chosenReleases, presentTree, releasedTree } from '../processes/released.ts'
 import { program } from '../support/program.ts'
 import { isLeftOut } from '../support/slow.ts'
 
@@ -39,7 +39,7 @@ const withdrawn: Readonly<Record<string, readonly string[]>> = {
   'test/support/key-store-claims.ts': ["['invalid-argument', () => store.list(at, { limit: -1 })],"],
 }
 
-for (const release of releases) {
+for (const release of chosenReleases) {
   test(`the tests of ${release.commit} pass with the present build`, async (t) => {
     if (isLeftOut(t)) return
     const tree = releasedTree(t, release)

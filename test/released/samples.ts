@@ -1,8 +1,9 @@
 // The sample data that each release can write.
 import type { Feature, Release } from '../processes/released.ts'
-import { jobs } from './job-sample.ts'
+import { jobs, jobsWithIds } from './job-sample.ts'
 import { keys, users } from './key-samples.ts'
 import { consistentRedis, redis, shardedRedis } from './redis-sample.ts'
+import { redisRules } from './rule-sample.ts'
 import type { Sample } from './sample.ts'
 import { schemas } from './schema-sample.ts'
 import { streams } from './stream-sample.ts'
@@ -10,7 +11,7 @@ import { topics } from './topic-sample.ts'
 
 export type NamedSample = readonly [name: Feature | 'keys', sample: Sample]
 
-/** `users` is last, because its `resume` turns on access control. */
+/** The `resume` of `users` turns on access control. Only `redis rules`, which needs that, comes later. */
 const samples: readonly NamedSample[] = [
   ['keys', keys],
   ['topics', topics],
@@ -19,8 +20,10 @@ const samples: readonly NamedSample[] = [
   ['sharded redis', shardedRedis],
   ['schemas', schemas],
   ['jobs', jobs],
+  ['job ids', jobsWithIds],
   ['streams', streams],
   ['users', users],
+  ['redis rules', redisRules],
 ]
 
 export function samplesOf({ features }: Release): readonly NamedSample[] {

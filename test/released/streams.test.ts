@@ -6,7 +6,7 @@ import { linkOf } from '../../src/streams/start/options.ts'
 import type { Program } from '../../src/streams.ts'
 import { startTestCluster } from '../../src/testing.ts'
 import { eventually } from '../processes/harness.ts'
-import { type Release, releases } from '../processes/released.ts'
+import { chosenReleases, type Release } from '../processes/released.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { type Library, presentLibrary, releasedLibrary } from './library.ts'
 
@@ -60,7 +60,10 @@ async function connectBoth(t: TestContext, release: Release) {
 const caughtUp = (worker: { status(): Promise<{ lag: number }> }) =>
   eventually('no lag', async () => (await worker.status()).lag === 0 || undefined, deadlineMs)
 
-for (const release of releases.filter(({ features }) => features.includes('streams'))) {
+for (const release of chosenReleases.filter(({ features }) => features.includes('streams'))) {
+  /** The same release brought the present format of joins. */
+  const hasGrowingSources = release.features.includes('growing sources')
+
   test(`a stream program of ${release.commit} is upgraded worker by worker, with open windows and joins`, async (t) => {
     if (isLeftOut(t)) return
     const { released, oldClient, client } = await connectBoth(t, release)
@@ -104,10 +107,12 @@ for (const release of releases.filter(({ features }) => features.includes('strea
     await present.stop()
 
     const again = await released.startWorker(oldClient, timedProgram(released), workerOptions)
-    await assert.rejects(again.done, { code: 'format-unsupported' })
+    if (!hasGrowingSources) return await assert.rejects(again.done, { code: 'format-unsupported' })
+    await caughtUp(again)
+    await again.stop()
   })
 
-  test(`workers of ${release.commit} share a group under either leader, until a source grows`, async (t) => {
+  test(`workers of ${release.commit} share a group under either leader, and follow a growing source or stop`, async (t) => {
     if (isLeftOut(t)) return
     const { released, oldClient, client } = await connectBoth(t, release)
     const words = client.topic<string>('words')
@@ -134,7 +139,8 @@ for (const release of releases.filter(({ features }) => features.includes('strea
     await oldLeader.stop()
     const old = await working(startOld)
 
-    const stopped = assert.rejects(old.done, { code: /invalid-argument|format-unsupported/ })
+    const stopped =
+      hasGrowingSources || assert.rejects(old.done, { code: /invalid-argument|format-unsupported/ })
     await setPartitionCount(await linkOf(client, 'the client').client(), 'words', 4)
     await words.publish('a', { partition: 3 })
     await stopped
@@ -145,6 +151,6 @@ for (const release of releases.filter(({ features }) => features.includes('strea
     )
     await caughtUp(present)
     assert.equal(await present.get('counts', 'a', { timeoutMs: deadlineMs }), count + 1)
-    await assert.rejects(startOld(), /words is to have 4 partitions/)
+    if (!hasGrowingSources) await assert.rejects(startOld(), /words is to have 4 partitions/)
   })
 }

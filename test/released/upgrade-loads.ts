@@ -204,17 +204,19 @@ export function eventLoad(t: Context, servers: readonly Server[], current: () =>
   }
 }
 
+/** With `hasIds`, every third job has an id of the caller. */
 export function jobLoad(
   t: Context,
   servers: readonly Server[],
   current: () => Service,
   finishedJobs: ReadonlySet<string>,
+  hasIds = false,
 ): CheckedLoad {
+  const queue = () => current().client.jobs<number>('chores')
+  const idOf = (i: number): string | undefined => (hasIds && i % 3 === 0 ? `chore-${i}` : undefined)
   const added: string[] = []
   const load = new Load(t, 'jobs', servers, async (_, i) => {
-    const { id } = await current()
-      .client.jobs<number>('chores')
-      .add(i, { delayMs: i % 2 === 0 ? 0 : 500 })
+    const { id } = await queue().add(i, { id: idOf(i), delayMs: i % 2 === 0 ? 0 : 500 })
     added.push(`${id} ${i}`)
   })
   const areFinished = (): true => {
@@ -224,5 +226,15 @@ export function jobLoad(
     )
     return true
   }
-  return { load, check: async () => void (await eventually('run of each job', areFinished, deadlineMs)) }
+  return {
+    load,
+    async check() {
+      await eventually('run of each job', areFinished, deadlineMs)
+      for (const id of load.acknowledged.flatMap((i) => idOf(i) ?? [])) {
+        const isFinished = async () => (await queue().get(id))?.state === 'finished' || undefined
+        await eventually(`status of ${id}`, isFinished, deadlineMs)
+        assert.equal((await queue().add(-1, { id })).isNew, false, id)
+      }
+    },
+  }
 }

@@ -6,7 +6,7 @@ import test, { type TestContext } from 'node:test'
 import { present } from '../../../src/base/util/index.ts'
 import { connect, type Jobs } from '../../../src/index.ts'
 import { eventually, ProcessNode, planCluster } from '../../processes/harness.ts'
-import { releasedBuild, releases, serveAllProtocols } from '../../processes/released.ts'
+import { lastReleaseWithout, releasedBuild, releases, serveAllProtocols } from '../../processes/released.ts'
 import { freePorts } from '../../support/ports.ts'
 import { withRedis } from '../../support/redis-client.ts'
 import { connectKafkajs } from '../kafka/kafkajs.ts'
@@ -141,7 +141,7 @@ test('a new prefix and a base of 200 small partitions take at most 30 requests',
 
 test('the backup begins with the first member of a rolling upgrade, and outlasts it', async (t) => {
   const url = 's3://backups/upgrade'
-  const old = await releasedBuild(t, present(releases.at(-1), 'there is a release'))
+  const old = await releasedBuild(t, lastReleaseWithout('continuous backup'))
   const cluster = await planCluster(t, 3)
   const served = new Map<ProcessNode, Ports>()
   for (const node of cluster.nodes) {
@@ -204,7 +204,7 @@ test('the backup runs while the coordinator has a release that cannot hold back 
 test('the backup outlasts the upgrade of a data node, and the conversion of database 0', async (t) => {
   const url = 's3://backups/conversion'
   const token = '--join-token=sixteen-characters'
-  const old = await releasedBuild(t, present(releases.at(-1), 'there is a release'))
+  const old = await releasedBuild(t, lastReleaseWithout('continuous backup'))
   const cluster = await planCluster(t, 3, [token])
   const voter = cluster.node(0)
   const dataNode = new ProcessNode('d1', join(cluster.directory, 'd1'), await freePorts(3), [
