@@ -457,8 +457,9 @@ export class TopicBroker implements Broker {
     const [first] = appends
     if (first === undefined) return []
     const group = this.#ledGroup(first.topic, first.partition)
+    // The next leader may already have later batches of the same connection, which a retry there would follow.
     const commands = commandsOf(appends).map((command) =>
-      group.propose({ kind: 'append', appends: command }, 'appended', timeoutMs),
+      group.propose({ kind: 'append', appends: command }, 'appended', timeoutMs, group.term),
     )
     const results = (await Promise.all(commands)).flatMap((appended) => appended.results)
     this.traffic.appended(appends, results)
