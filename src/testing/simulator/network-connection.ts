@@ -42,6 +42,10 @@ export interface Side {
 /** Limit for the bytes in flight to one side. Beyond it the sender is asked to pause. */
 const bufferedBytesMax = 64 * 1024
 
+const endedByPeer = 'ended by peer'
+/** A half-closed connection closes after this time, as in production. */
+const lingerMs = 5_000
+
 interface Chunk {
   bytes: Uint8Array
   readonly checksum: number
@@ -77,6 +81,8 @@ export class Endpoint {
   #wasFull = false
   #handlers: ConnectionHandlers | undefined
   #isReadingPaused = false
+  /** The other side has half-closed the connection. */
+  #hasReadEnd = false
   #closeReason: string | undefined
 
   constructor(network: NetworkAccess, side: Side, remote: Side) {
@@ -181,19 +187,29 @@ export class Endpoint {
   #end(): void {
     if (this.#state !== 'open') return
     this.#state = 'ended'
-    if (this.#marker === undefined) this.#sendMarker('ended by peer')
+    if (this.#marker === undefined) this.#sendMarker(endedByPeer)
+    if (this.#hasReadEnd) this.#close('ended')
   }
 
   #destroy(): void {
     if (this.#state === 'closed' || this.#state === 'gone') return
-    this.#cutStream('reset by peer')
+    this.#cutStream('reset by peer', this.#heldBytes)
     this.#close('destroyed')
   }
 
+  /** The bytes that wait at the other host for its paused program. */
+  get #heldBytes(): number {
+    if (!this.#other.process.isPaused || this.#side.link.isBlocked) return 0
+    const late = this.#outgoing.findIndex(({ arriveAt }) => arriveAt > this.#network.scheduler.now)
+    const arrived = late < 0 ? this.#outgoing : this.#outgoing.slice(0, late)
+    return arrived.reduce((sum, { bytes }) => sum + bytes.length, 0)
+  }
+
   /** Cuts the stream. Some of the bytes in flight still arrive, followed by the end of the stream. */
-  #cutStream(reason: string): void {
+  #cutStream(reason: string, keptBytesMin = 0): void {
     const { random } = this.#network
-    let left = random.pick([0, this.#bufferedBytes, random.between(0, this.#bufferedBytes + 1)])
+    const drawn = random.pick([0, this.#bufferedBytes, random.between(0, this.#bufferedBytes + 1)])
+    let left = Math.max(drawn, keptBytesMin)
     const kept: Chunk[] = []
     for (const chunk of this.#outgoing) {
       if (left === 0) break
@@ -253,8 +269,14 @@ export class Endpoint {
     const isAtEnd = sender.#outgoing.length === 0 && marker !== undefined
     if (!isAtEnd || marker.arriveAt > this.#network.scheduler.now) return
     sender.#marker = undefined
-    if (this.#state === 'open') this.#end()
-    this.#close(marker.reason)
+    if (marker.reason === endedByPeer && this.#state === 'open' && this.#handlers.onEnd !== undefined) {
+      this.#hasReadEnd = true
+      this.#side.process.after(lingerMs, () => this.#destroy())
+      this.#handlers.onEnd()
+    } else {
+      if (this.#state === 'open') this.#end()
+      this.#close(marker.reason)
+    }
     sender.#finishWhenDone()
   }
 

@@ -14,6 +14,8 @@ const connectTimeoutMs = 1_000
 export class RedisConnection {
   /** What was published to the channels of its subscription. */
   readonly messages: string[] = []
+  /** `close` sends a FIN after all requests, instead of a reset. */
+  halfCloses = false
   readonly #scheduler: ClientTime
   readonly #connection: Connection
   /** Requests without a reply, oldest first. Replies have the same order. */
@@ -60,7 +62,8 @@ export class RedisConnection {
   close(reason: string): void {
     if (this.#isClosed) return
     this.#end(reason)
-    this.#connection.destroy()
+    if (this.halfCloses) this.#connection.end()
+    else this.#connection.destroy()
   }
 
   #end(reason: string): void {
