@@ -78,14 +78,14 @@ export class CoreCalls {
   }
 
   /** A call that is sent once, and fails with `connection-lost` when its response can no longer be expected. */
-  at(to: NodeId, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+  at(to: NodeId, request: Uint8Array, timeoutMs: number, isPerishable = false): Promise<Uint8Array> {
     const { rpc, time } = this.#options
     return new Promise((resolve, reject) => {
       const pending = { to, reject }
       this.#pending.add(pending)
       this.#watcher ??= time.startTimer(watchMs, () => this.#watch())
       rpc
-        .call(to, request, { timeoutMs, isSentOnce: true })
+        .call(to, request, { timeoutMs, isSentOnce: true, isPerishable })
         .then(resolve, reject)
         .finally(() => this.#pending.delete(pending))
     })

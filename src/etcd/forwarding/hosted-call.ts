@@ -33,6 +33,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   isCancelled = false
   bufferedBytes = 0
   readonly #time: Time
+  readonly #openedMs: number
   readonly #parcelBytesMax: number
   readonly #trailers = new Map<string, string>()
   readonly #cancelCallbacks: (() => void)[] = []
@@ -52,6 +53,7 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
     this.clientName = clientName
     this.timeoutMs = timeoutMs
     this.#time = time
+    this.#openedMs = time.monotonicMs()
     this.#parcelBytesMax = acceptsParts === true ? parcelBytesMax : Number.POSITIVE_INFINITY
   }
 
@@ -107,6 +109,10 @@ export class HostedCall implements GrpcStream, GrpcUnaryCall {
   }
 
   // ---- for the service --------------------------------------------------------------------------------------------
+
+  get ageMs(): number {
+    return this.#time.monotonicMs() - this.#openedMs
+  }
 
   onCancel(callback: () => void): void {
     if (this.isCancelled) callback()

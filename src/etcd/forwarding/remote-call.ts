@@ -1,4 +1,5 @@
 import { type Entropy, randomU64, sleep, type Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { type ErrorCode, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
 import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
@@ -73,7 +74,18 @@ export class RemoteCall {
   async open(messages: readonly Uint8Array[], mayRunTwice: boolean): Promise<Parcel<StepResponse>> {
     const { core, time } = this.#options
     const startMs = time.monotonicMs()
+    const guard = mayRunTwice ? undefined : WriteGuard.ofCall(time, () => this.#isCancelled, this.#call.ageMs)
     while (!this.#isCancelled) {
+      const verdict = guard?.check(time.monotonicMs())
+      if (verdict === 'unseen')
+        throw new QuorateError(
+          'leader-wait-timeout',
+          'this data node was cut off meanwhile: nothing was done',
+        )
+      if (verdict === 'wait') {
+        await guard?.inputRead()
+        continue
+      }
       let voter: NodeId | undefined
       try {
         voter = core.current()
@@ -87,6 +99,7 @@ export class RemoteCall {
         this.#leaveVoter()
         this.#throwIfSearchIsOver(time.monotonicMs() - startMs, error)
       }
+      guard?.delay()
       await sleep(time, retryMs)
     }
     throw new QuorateError('cancelled', '')
@@ -157,7 +170,9 @@ export class RemoteCall {
   async #send(voter: NodeId, step: Step, messages: readonly Uint8Array[]): Promise<Parcel<StepResponse>> {
     const { core } = this.#options
     const request = requestOf(rpcKinds.etcdCall, encodeParcel(step, messages))
-    const parcel = decodeParcel<StepResponse>(await core.at(voter, request, stepTimeoutMs))
+    const parcel = decodeParcel<StepResponse>(
+      await core.at(voter, request, stepTimeoutMs, step.kind === 'open'),
+    )
     // The response to a cancellation may come when the call is open at another voter.
     if (step.kind === 'cancel' || step.kind === 'send') return parcel
     const { ending } = parcel.head

@@ -4,6 +4,7 @@
  */
 
 import type { Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import {
   type CallMetadata,
@@ -234,7 +235,9 @@ export function propose<Kind extends Outcome['kind']>(
   write: WriteCommand,
   session?: SessionStamp,
 ): Promise<{ revision: number; result: Extract<Outcome, { kind: Kind }> }> {
+  const guard = guardOf(node, call)
   const attempt = (number: number): ReturnType<typeof propose<Kind>> => {
+    if (number > 1) guard.delay()
     try {
       checkWrite(node, call, write, session)
     } catch (error) {
@@ -245,7 +248,7 @@ export function propose<Kind extends Outcome['kind']>(
     const accessVersion = currentAccessVersion(node.core.catalog)
     node.quota?.reserve(costOf(write))
     const command = encodeCommand({ session, accessVersion, write })
-    return node.group.propose(command, waitOptions(node, call)).then(
+    return node.group.propose(command, { timeoutMs: waitOptions(node, call).timeoutMs, guard }).then(
       ({ result }) => {
         const isOld = result.result.kind === 'refused' && result.result.code === 'access-changed'
         if (isOld && number < attemptsMax) return attempt(number + 1)
@@ -259,6 +262,11 @@ export function propose<Kind extends Outcome['kind']>(
     )
   }
   return attempt(1)
+}
+
+/** Keeps the write of a call from starting after its client has given up. */
+export function guardOf(node: EtcdNode, call: GrpcCall): WriteGuard {
+  return WriteGuard.ofCall(node.time, () => call.isCancelled, call.ageMs)
 }
 
 /** A read barrier before a write. Its errors say that the write has had no effect. */

@@ -1,4 +1,5 @@
 import type { Entropy, Time } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { AccessLease } from '../../cluster/access-lease/index.ts'
 import type { AccessControl, Authenticator } from '../../cluster/auth/index.ts'
@@ -80,6 +81,7 @@ export type TransactRecords = (
   options: CallOptions & {
     /** Default: no limit. */
     readonly commandBytesMax?: number
+    readonly guard?: WriteGuard | undefined
     /** Checks the permission, and returns the version of permissions at which the client had it. Default: no check. */
     accessVersion?(): number | undefined
   },

@@ -5,7 +5,7 @@ import { decodeTransactRequest, encodeTransactResponse } from '../codec/index.ts
 import { currentAccessVersion } from '../mvcc/index.ts'
 import { awaitPermissions, checkUser, checkWrite } from './access.ts'
 import { checkedTransaction, transactionResponse } from './kv.ts'
-import { headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
+import { guardOf, headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 import { checkReadsOfWrite } from './transaction-reads.ts'
 
@@ -26,6 +26,7 @@ async function transact(
   bytes: Uint8Array,
   call: GrpcCall,
 ): Promise<Uint8Array> {
+  const guard = guardOf(node, call)
   const { txn, records } = decodeTransactRequest(bytes)
   const transaction = checkedTransaction(txn ?? { compare: [], success: [], failure: [] }, node.options)
   const accessVersion = (): number | undefined => {
@@ -49,6 +50,7 @@ async function transact(
     ...waitOptions(node, call),
     commandBytesMax: node.options.requestBytesMax,
     accessVersion,
+    guard,
   }
   await checkReadsOfWrite(node, call, transaction)
   const done = await node.transact(transaction, topicRecords, options)

@@ -1,4 +1,5 @@
 import { type Connection, type Share, schedulerOf, type Time, type Timer } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { assert, isQuorateError, QuorateError, RingQueue } from '../../base/util/index.ts'
 import { apiKeys } from '../codec/index.ts'
 import type { ClientSession } from './client-session.ts'
@@ -95,12 +96,14 @@ const lateMs = 1_000
  * Invariants
  * - A request is covered by the request memory from its first byte until its response is known.
  * - While too many response bytes are unsent, no request is started, so a slow reader delays only itself.
+ * - A request starts only if the `WriteGuard` of the connection allows it.
  */
 export class ClientConnection {
   readonly remote: string
   readonly #options: ClientConnectionOptions
   readonly #share: Share
   readonly #reader: RequestReader
+  readonly #guard: WriteGuard
   /** All requests without a sent response, oldest first. */
   readonly #requests: RingQueue<Request>
   /** The requests that have not started. */
@@ -127,6 +130,8 @@ export class ClientConnection {
   #blockedMs: number | undefined
   #isStopping = false
   #isClosed = false
+  /** The client has closed its side, which is known some turns before the connection has closed. */
+  #hasLeft = false
   #isFirstData = true
   /** Bytes of responses that wait for an earlier response. */
   #heldBytes = 0
@@ -147,10 +152,15 @@ export class ClientConnection {
     this.#requests = new RingQueue(limits.requestCountMax)
     this.#waiting = new RingQueue(limits.requestCountMax)
     this.#lastTrafficMs = time.monotonicMs()
+    this.#guard = WriteGuard.ofConnection(time, () => this.#hasLeft || this.#isClosed)
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
       borrowsData: true,
       onDrain: () => this.#drained(),
+      onEnd: () => {
+        this.#hasLeft = true
+        connection.end()
+      },
       onClose: () => {
         const unfinished = this.#isStopping ? undefined : this.#reader.unfinished
         if (!this.#isClosed && unfinished !== undefined)
@@ -265,6 +275,7 @@ export class ClientConnection {
     this.#options.counts.bytesReceived += bytes.length
     this.#lastTrafficMs = this.#options.time.monotonicMs()
     if (this.#requests.size === 0) this.#sliceStartMs = this.#lastTrafficMs
+    this.#guard.heard(this.#lastTrafficMs, this.#waiting.size === 0 && this.#claim === undefined)
     if (this.#isFirstData) {
       this.#isFirstData = false
       const foreign = foreignProtocol(bytes)
@@ -449,13 +460,26 @@ export class ClientConnection {
       if (request === undefined || this.#isYielding) break
       const nowMs = time.monotonicMs()
       if (!isDue && this.#mustYield(nowMs)) this.#yield()
-      else {
+      else if (this.#isWanted(nowMs)) {
         this.#waiting.shift()
         this.#serve(request)
         if (this.#share.isContended) this.#share.spend(time.monotonicMs() - nowMs)
       }
     }
     this.#isStarting = false
+  }
+
+  /** Whether the client still wants its next request. If that is not known yet, the requests start later. */
+  #isWanted(nowMs: number): boolean {
+    const verdict = this.#guard.check(nowMs)
+    if (verdict === 'wait') {
+      this.#isYielding = true
+      void this.#guard.inputRead().then(() => this.#goOn())
+    } else if (verdict !== 'start') {
+      this.#dropWaiting(false)
+      this.close()
+    }
+    return verdict === 'start'
   }
 
   #serve(request: Request): void {
@@ -483,11 +507,13 @@ export class ClientConnection {
 
   #yield(): void {
     this.#isYielding = true
-    this.#share.wait(() => {
-      this.#isYielding = false
-      this.#sliceStartMs = this.#options.time.monotonicMs()
-      this.#start(true)
-    })
+    this.#share.wait(() => this.#goOn())
+  }
+
+  #goOn(): void {
+    this.#isYielding = false
+    this.#sliceStartMs = this.#options.time.monotonicMs()
+    this.#start(true)
   }
 
   // ---- responses --------------------------------------------------------------------------------------------

@@ -54,6 +54,8 @@ export interface GrpcCall {
   readonly clientName?: string | undefined
   /** The client's timeout in milliseconds, measured from the start of the call. Undefined without a deadline. */
   readonly timeoutMs: number | undefined
+  /** Time since the call arrived. Default: 0. */
+  readonly ageMs?: number
   /** The client cancelled the call or disconnected, or the deadline passed. */
   readonly isCancelled: boolean
   /** Calls `callback` once if the call is cancelled before it has a response. */

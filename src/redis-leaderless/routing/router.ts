@@ -1,4 +1,5 @@
 import { sleep, type Time } from '../../base/io/index.ts'
+import { readPendingInput } from '../../base/outages/index.ts'
 import { type NodeId, StringMap, StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { parseIndex } from '../../redis/commands/index.ts'
@@ -9,7 +10,6 @@ import {
   ok,
   type Replies,
   type Request,
-  readPendingInput,
   type Store,
   type Work,
   waitMsMax,

@@ -1,5 +1,5 @@
 import { isSteps, type Steps } from '../../base/util/index.ts'
-import type { PipelineCall } from '../../redis/server/index.ts'
+import { hasWrite, type PipelineCall } from '../../redis/server/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 
 /** A pipeline on its way to the leader. */
@@ -51,9 +51,7 @@ export function mayBlock({ batches: [first] }: Call): boolean {
 }
 
 export function mayWrite({ batches }: Call): boolean {
-  return batches.some(({ requests }) =>
-    requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait'),
-  )
+  return batches.some(hasWrite)
 }
 
 /** Whether the shard has given slots away that the caller takes for its own. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { outagesOf } from '../../base/outages/index.ts'
 import { alone, executeOn, Request } from '../../redis/server/index.ts'
 import { type CallingClient, ClientStore, type Routes } from './client-store.ts'
 
@@ -13,9 +14,9 @@ test('after a stall, a blocking pop does not run if the end of its connection is
       },
     },
     isConsistent: () => true,
-    hasJustStalled: () => true,
     leadership: () => assert.fail('the pop looks for the leader'),
   }
+  outagesOf((routes as unknown as Routes).time).ticked(-1_000, 100)
   const store = new ClientStore(routes as unknown as Routes, client as unknown as CallingClient)
   assert.deepEqual(await executeOn(store, [alone(new Request(['BLPOP', 'jobs', '0']))]), [
     { error: 'ERR The connection has ended while this node stalled. Nothing was changed.' },

@@ -1,16 +1,19 @@
 import type { Time } from '../../base/io/index.ts'
+import { outagesOf, readPendingInput } from '../../base/outages/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
+  abandoned,
   alone,
   type Batch,
   type Client,
   type ConsistentStore,
   type Done,
+  type GuardedClient,
   isError,
+  mayStartWrite,
   type Replies,
   type Request,
-  readPendingInput,
   type ServerState,
   StandIn,
   watchBroken,
@@ -41,8 +44,8 @@ export interface Routes {
   /** Undefined unless this node can execute writes now. */
   leadership(): Leadership | undefined
   followerReads(): FollowerReads | undefined
-  /** The process has not run for a while, and may be reading the input of that time. */
-  hasJustStalled(): boolean
+  /** The group is new, or this node has not used it for a while. So a healthy node needs a moment to find a route. */
+  readonly isOpening: boolean
   /** This node is the only voter, and its disk is full. */
   readonly isStalled: boolean
   /** Rises when another route may have opened. */
@@ -55,9 +58,11 @@ export interface Routes {
 export type CallingClient = Pick<
   Client,
   'databaseNumber' | 'version' | 'name' | 'isReadOnly' | 'login' | 'gone' | 'hasLeft'
-> & { readonly link: Pick<Client['link'], 'id' | 'remote'>; readonly isInternal?: true } & Partial<
-    Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server'>
-  >
+> &
+  GuardedClient & {
+    readonly link: Pick<Client['link'], 'id' | 'remote'>
+    readonly isInternal?: true
+  } & Partial<Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server'>>
 
 /** A shorter attempt was turned away, and has not blocked. */
 const blockedMsMin = 1_000
@@ -102,7 +107,7 @@ export class ClientStore implements ConsistentStore {
       const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount, beganMs)
       done(isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies))
     }
-    const mayBeAbandoned = mayBlock(call) && mayWrite(call) && this.#routes.hasJustStalled()
+    const mayBeAbandoned = mayBlock(call) && mayWrite(call) && outagesOf(time).hasJustStalled(beganMs)
     if (mayBeAbandoned) attempted(this.#attemptIfConnected(call))
     else this.#attempt(call, this.#client.isReadOnly, attempted)
   }
@@ -165,13 +170,28 @@ export class ClientStore implements ConsistentStore {
     const routes = this.#routes
     const call = mayBlock(whole) ? restOf(whole, routes.time.monotonicMs()) : whole
     const leadership = routes.leadership()
-    if (leadership === undefined) {
+    const mayStart = this.#mayStart(call, leadership)
+    if (mayStart === false) done(call.batches.map(() => abandoned))
+    else if (mayStart !== true)
+      passOn(
+        mayStart.then(() => this.#outcomeOf(whole, mayBeStale)),
+        done,
+      )
+    else if (leadership === undefined) {
       const attempt = this.#attemptAsFollower(call, mayBeStale)
       // `#persist` measures how long a call has blocked, so it needs the promise.
       if (mayBlock(call)) done(attempt)
       else passOn(attempt, done)
     } else if (mayBlock(call)) done(this.#blockAt(leadership, call))
     else leadership.execute(call, this.#standInOn(leadership.server), done)
+  }
+
+  /** See `mayStartWrite`. Without a route, a write goes on waiting. A blocking pop has roll calls instead. */
+  #mayStart(call: Call, leadership: Leadership | undefined): boolean | Promise<void> {
+    const { forwarder, time } = this.#routes
+    if (this.#client.guard === undefined || !mayWrite(call) || mayBlock(call)) return true
+    if (leadership === undefined && forwarder.target() === undefined) return true
+    return mayStartWrite(this.#client, time.monotonicMs())
   }
 
   #outcomeOf(call: Call, mayBeStale: boolean): Promise<Outcome<readonly Reply[]>> {
@@ -234,6 +254,7 @@ export class ClientStore implements ConsistentStore {
     const routes = this.#routes
     const { time } = routes
     const forAll = (error: Reply): readonly Reply[] => call.batches.map(() => error)
+    const wasOpening = routes.isOpening
     let endMs = beganMs + waitMsMax
     for (let [attempt, since] = [first, changeCount]; ; ) {
       const startMs = time.monotonicMs()
@@ -241,6 +262,7 @@ export class ClientStore implements ConsistentStore {
       if (typeof outcome !== 'string') return outcome
       // Invariant 3. Past this line no attempt has had an effect, so the errors below may say that nothing was changed.
       if (outcome === 'unknown' && mayWrite(call)) return forAll(outcomeUnknown)
+      if (!wasOpening) this.#client.guard?.delay()
       // The time for which a call was blocked does not count towards its deadline.
       if (mayBlock(call) && time.monotonicMs() - startMs >= blockedMsMin)
         endMs = time.monotonicMs() + waitMsMax

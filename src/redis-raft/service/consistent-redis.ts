@@ -133,7 +133,7 @@ export class ConsistentRedis implements ConsistentDatabases {
       hasLeft: false,
       login: this.#options.server.loginOf(undefined, true),
       gone: new AbortController().signal,
-      link: { id: 0, remote: '' },
+      link: { id: 0, remote: '', close: () => undefined },
     })
     const parsed = requests.map((args) => new Request(args))
     const batches: readonly Batch[] = isTransaction

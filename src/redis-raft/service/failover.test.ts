@@ -103,6 +103,8 @@ test('a deposed leader replies to what was committed, and retries what was lost'
     story.isolate(leader, how)
     const reply = send('incr count')
     await story.pass(5_000)
+    // This shows that the client was not cut off too.
+    void send('ping')
     assert.equal(await story.run(follower, 'incrby count 10'), how === 'deaf' ? ':11' : ':10')
     story.cluster.network.heal()
     assert.equal(await story.end(reply), how === 'deaf' ? ':1' : ':11')

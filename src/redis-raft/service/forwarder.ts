@@ -1,8 +1,8 @@
 import { sleep, type Time } from '../../base/io/index.ts'
+import { delayMsMin, readPendingInput } from '../../base/outages/index.ts'
 import { assert, isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
-import { readPendingInput } from '../../redis/server/index.ts'
 import type { CallResult } from '../log/index.ts'
 import { type Call, type Outcome, waitMsMax } from './call.ts'
 import { pollMs } from './forwarded-calls.ts'
@@ -46,6 +46,7 @@ interface Attempt extends Target, NumberedCall {
 /** The attempts of one turn, which travel in one message. */
 interface Bundle extends Target {
   readonly attempts: Attempt[]
+  readonly beganMs: number
   bytes: number
 }
 
@@ -158,7 +159,7 @@ export class Forwarder {
       return
     }
     if (this.#bundle === undefined) void this.#options.time.yieldTurn().then(() => this.#flush())
-    this.#bundle ??= { leader, term, attempts: [], bytes: 0 }
+    this.#bundle ??= { leader, term, attempts: [], beganMs: this.#options.time.monotonicMs(), bytes: 0 }
     this.#bundle.bytes += bytes
     if (this.#bundle.attempts.push(attempt) >= bundleCountMax || this.#bundle.bytes >= bundleBytesMax)
       this.#flush()
@@ -167,9 +168,13 @@ export class Forwarder {
   #flush(): void {
     const attempts = this.#bundle?.attempts.filter(({ sequence }) => this.#attempts.has(sequence)) ?? []
     const [first] = attempts
+    const beganMs = this.#bundle?.beganMs ?? 0
     this.#bundle = undefined
     if (first === undefined) return
-    if (attempts.length === 1) this.#sendAlone(first)
+    // Their clients may have given up during a stall, which a retry finds out.
+    if (this.#options.time.monotonicMs() - beganMs >= delayMsMin)
+      for (const attempt of attempts) this.#end(attempt, 'retry')
+    else if (attempts.length === 1) this.#sendAlone(first)
     else
       this.#sendTogether(first, attempts).catch((error: unknown) => {
         for (const { reject } of attempts) reject(error)
@@ -178,7 +183,7 @@ export class Forwarder {
 
   #sendAlone(attempt: Attempt): void {
     const { term, sequence, call, reject } = attempt
-    this.#ask(attempt, this.#message('call', term, sequence, { call }))
+    this.#ask(attempt, this.#message('call', term, sequence, { call }), true)
       .then((response) => this.#responded(attempt, response))
       .catch(reject)
   }
@@ -186,7 +191,7 @@ export class Forwarder {
   async #sendTogether({ leader, term }: Target, calls: readonly Attempt[]): Promise<void> {
     let responses: readonly CallResponse[] = []
     try {
-      responses = readResponses(await this.#call(leader, this.#message('calls', term, 0, { calls })))
+      responses = readResponses(await this.#call(leader, this.#message('calls', term, 0, { calls }), true))
     } catch (error) {
       if (!isQuorateError(error)) throw error
       // These attempts count as lost, so they are fenced and retried.
@@ -223,18 +228,18 @@ export class Forwarder {
     return this.#options.catchUp()
   }
 
-  async #ask({ leader }: Target, message: Uint8Array): Promise<CallResponse> {
+  async #ask({ leader }: Target, message: Uint8Array, isPerishable = false): Promise<CallResponse> {
     try {
-      return readResponse(await this.#call(leader, message))
+      return readResponse(await this.#call(leader, message, isPerishable))
     } catch (error) {
       if (isQuorateError(error)) return 'elsewhere'
       throw error
     }
   }
 
-  #call(leader: NodeId, message: Uint8Array): Promise<Uint8Array> {
+  #call(leader: NodeId, message: Uint8Array, isPerishable: boolean): Promise<Uint8Array> {
     const timeoutMs = responseMsMax + message.length / bytesPerMs
-    return this.#options.rpc.call(leader, message, { timeoutMs, isSentOnce: true })
+    return this.#options.rpc.call(leader, message, { timeoutMs, isSentOnce: true, isPerishable })
   }
 
   #message(

@@ -9,6 +9,7 @@
  * 2. An attempt is sent once, and runs only in the term that it names.
  * 3. A call is retried only if its last attempt can have no effect. The log decides that: it names each forwarded call in the
  *    commit unit of its effects, with its replies.
+ *    An attempt of a write begins only if the `WriteGuard` of its client allows it.
  * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, with the rest of their
  *    timeouts, and aborts the transactions.
  * 5. A follower read shows a prefix of the committed log.
@@ -17,7 +18,7 @@
  *    A node that does not respond loses that turn for its clients, and delays the others once.
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
- * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `stand-ins`, `roll-calls` with `waking`, `stall-watch`,
+ * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `stand-ins`, `roll-calls` with `waking`,
  * `follower-reads`, `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a replica:
  * `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */

@@ -26,7 +26,6 @@ import { readImage } from './read-image.ts'
 import { writeTailResponse } from './recent-events.ts'
 import { Replica } from './replica.ts'
 import type { Roll, RollCallsOptions } from './roll-calls.ts'
-import { StallWatch } from './stall-watch.ts'
 
 export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' | 'directory'> {
   readonly number: number
@@ -82,7 +81,6 @@ export class RedisGroup implements Routes {
   readonly #tail: LogTail
   readonly #events: LogEvents
   readonly #images: ImageTransfers
-  readonly #stalls = new StallWatch()
   readonly #fences = new Map<number, number>()
   readonly #stopListening: () => void
   #replica: Replica | undefined
@@ -96,8 +94,6 @@ export class RedisGroup implements Routes {
   #lagMs: number | undefined
   #fullDiskTicks = 0
   #imageCount = 0
-  /** Then the ticker also runs without a replica. */
-  #watchesStalls = false
   #isStopped = false
 
   constructor(options: RedisGroupOptions) {
@@ -241,10 +237,8 @@ export class RedisGroup implements Routes {
     return this.#events.isLocal ? this.#lead(this.#running) : undefined
   }
 
-  hasJustStalled(): boolean {
-    this.#watchesStalls = true
-    this.#startTicker()
-    return this.#stalls.hasStalled(this.time.monotonicMs())
+  get isOpening(): boolean {
+    return this.location.term === 0 || (!this.#events.isLocal && this.#tail.position === undefined)
   }
 
   followerReads(): FollowerReads | undefined {
@@ -519,12 +513,10 @@ export class RedisGroup implements Routes {
 
   #startTicker(): void {
     if (this.#ticker !== undefined || this.#isStopped) return
-    this.#stalls.expect(this.time.monotonicMs() + tickMs)
     this.#ticker = this.time.startTimer(tickMs, () => {
       this.#ticker = undefined
-      this.#stalls.ticked(this.time.monotonicMs())
-      if (this.#running !== undefined || this.#watchesStalls) this.#startTicker()
       if (this.#running !== undefined) {
+        this.#startTicker()
         this.#watchDisk(this.#running)
         this.#chooseEvents(this.#running)
       }

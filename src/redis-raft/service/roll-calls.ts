@@ -2,8 +2,9 @@
 // connection close. So before it runs a call that may wake such a client, it asks the other nodes whose clients are still there.
 // The call and the pops that it causes then run in one task, as on one Redis.
 import type { Time } from '../../base/io/index.ts'
+import { readPendingInput } from '../../base/outages/index.ts'
 import { assert, type NodeId, type Steps, stepsOf } from '../../base/util/index.ts'
-import { type Presence, readPendingInput } from '../../redis/server/index.ts'
+import type { Presence } from '../../redis/server/index.ts'
 
 export interface RollCallsOptions {
   readonly time: Time

@@ -1,4 +1,5 @@
 import type { NodeBudget } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { Administration, MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
@@ -171,6 +172,8 @@ export class Client implements Subscriber {
   /** The connection closes after the reply. */
   isEnding = false
   hasLeft = false
+  /** Only the client of a connection has one. */
+  guard: WriteGuard | undefined
   /** Made on first use: most stand-ins never block. */
   #gone: AbortController | undefined
   #taskWithRoom = -1

@@ -1,4 +1,5 @@
-import type { Connection, Logger } from '../../base/io/index.ts'
+import type { Connection, Logger, Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/index.ts'
 import { countError } from '../admin/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
@@ -67,6 +68,8 @@ export class ClientConnection {
   readonly #connection: Connection
   readonly #storage: Storage
   readonly #turns: Turns
+  readonly #time: Time
+  readonly #guard: WriteGuard
   readonly #reader = new RequestReader(limits)
   readonly #counts: RedisCounts
   readonly #logger: Logger
@@ -123,6 +126,9 @@ export class ClientConnection {
       },
     }
     this.client = new Client(server, link, new Login(access, connection.clientName))
+    this.#time = server.admin.options.time
+    this.#guard = WriteGuard.ofConnection(this.#time, () => this.client.hasLeft)
+    this.client.guard = this.#guard
     this.#session = new Session(this.client, storeFor(new Executor(this.client)))
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
@@ -204,6 +210,7 @@ export class ClientConnection {
       this.close()
       return
     }
+    this.#guard.heard(this.#time.monotonicMs(), !this.#isWaiting && this.#reader.heldBytes === 0)
     this.#reader.push(bytes)
     if (!this.#isWaiting) this.#takeTurn()
     // The task has measured.
@@ -254,6 +261,7 @@ export class ClientConnection {
   #run(): void {
     this.#reader.limits = this.client.login.isMissing ? limitsBeforeLogin : limits
     this.client.status.activeMs = this.#turns.beganMs
+    this.#guard.advance(this.#turns.beganMs)
     this.#quickCount = 0
     let text = ''
     this.#heldPushes ??= ''

@@ -29,7 +29,7 @@
  * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`. The web console: `visit`.
  * Sentinel: `sentinel-port`, `empty-backend`.
  * Permissions: `login`, `needs`. Commands: `session-commands`, `channel-commands` with
- * `channels`, `blocking-commands` with `blocking`, `waiting-clients`, `time-left` and `pending-input`.
+ * `channels`, `blocking-commands` with `blocking`, `waiting-clients`, `time-left` and `abandoned-writes`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`, `busy-script`.
  * MIGRATE: `migrate-request`, `migration`, `migrate-target`.
  * Pushes: `publisher`, `tracking` with `tracking-commands`.
@@ -37,6 +37,7 @@
  * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command` with
  * `acl-changes`.
  */
+export { abandoned, type GuardedClient, hasWrite, mayStartWrite } from './abandoned-writes.ts'
 export { waitMsMax } from './blocking-commands.ts'
 
 export { inAttempts, replyBeforeTurn, runsInAttempts } from './busy-script.ts'
@@ -48,7 +49,6 @@ export { holdsTooMuch } from './errors.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
 export type { RedisAccess } from './login.ts'
 export type { TargetRule } from './migrate-target.ts'
-export { readPendingInput } from './pending-input.ts'
 export { Pipeline } from './pipeline.ts'
 export { noticeKinds, type SharedChannels } from './publisher.ts'
 export { commonSlot, Request } from './request.ts'

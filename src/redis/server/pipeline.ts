@@ -1,5 +1,6 @@
 import { present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
 import type { Client } from './client.ts'
 import { observed } from './observation.ts'
 import { withLoadedScripts } from './replicated-scripts.ts'
@@ -103,6 +104,10 @@ export class Pipeline {
   async #forward(batches: readonly Batch[]): Promise<readonly Reply[]> {
     const [client, store] = [this.#client, this.#alwaysWritable]
     const first = batches[0] as Batch
+    const mayStart =
+      !batches.some(hasWrite) || mayStartWrite(client, client.server.admin.options.time.monotonicMs())
+    if (mayStart === false) return batches.map(() => abandoned)
+    if (mayStart !== true) return mayStart.then(() => this.#forward(batches))
     const destination = batches.length > 1 ? store.destinationOf?.(first.requests[0] as Request) : undefined
     if (destination !== undefined) {
       const requests = batches.map(({ requests }) => requests[0] as Request)

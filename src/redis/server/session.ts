@@ -1,6 +1,7 @@
 import { assert, finish, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
+import { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
 import type { Client, EarlyReplier } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
@@ -265,13 +266,21 @@ export class Session {
   }
 
   #send(batch: Batch): Replies {
-    if (!this.client.isConsistent && !this.#isGathering)
-      return executeWithLibraries(this.client, this.#store, batch)
+    if (!this.client.isConsistent && !this.#isGathering) return this.#runHere(batch)
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
     if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)
     this.pipeline.add(batch)
     return noReplies
+  }
+
+  /** In the always-writable database. */
+  #runHere(batch: Batch): Replies {
+    const { client } = this
+    const { turns } = client.server
+    const mayStart = !hasWrite(batch) || mayStartWrite(client, turns.beganMs)
+    if (mayStart === true) return executeWithLibraries(client, this.#store, batch)
+    return mayStart === false ? [abandoned] : mayStart.then(() => turns.run(() => this.#runHere(batch)))
   }
 
   #refuse(request: Request, refusal: Reply): Replies {

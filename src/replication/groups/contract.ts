@@ -1,3 +1,4 @@
+import type { WriteGuard } from '../../base/outages/index.ts'
 import type { ClusterId, NodeId } from '../../base/util/index.ts'
 import type { PeerProgress, RaftView, Role } from '../raft/index.ts'
 
@@ -9,6 +10,11 @@ export interface CallOptions {
 export interface RpcOptions extends CallOptions {
   /** No retries, so a lost request ends with `timeout`. */
   readonly isSentOnce?: boolean
+  /**
+   * The request has the write of a client, who may give up. If a partition or a stall holds it up on its way, it fails with
+   * `no-leader` and is not run. Only with `isSentOnce`.
+   */
+  readonly isPerishable?: boolean
 }
 
 /** May get a request more than once. Its QuorateErrors are sent to the caller. */
@@ -33,6 +39,8 @@ export interface ProposeOptions extends CallOptions {
    * later leader, which may already have acted without it.
    */
   readonly leaderTerm?: number | undefined
+  /** The command is the write of a client. It fails with `leader-wait-timeout` instead of starting after that has given up. */
+  readonly guard?: WriteGuard | undefined
 }
 
 /** The result of a command, as this replica computed it when it applied the command. */

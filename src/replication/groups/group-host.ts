@@ -1,6 +1,8 @@
 import { type Logger, type Maybe, type Time, type Timer, wholeSliceMs } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
+import type { RaftView } from '../raft/index.ts'
 import { ApplyPauses } from './apply-pauses.ts'
+import type { Quorum } from './contact-watch.ts'
 import { MovePace } from './move-pace.ts'
 import { memoryShareOf } from './options.ts'
 import type { PeerMessage } from './peer-codec.ts'
@@ -13,6 +15,7 @@ export interface HostedGroup {
   readonly tickMs: number
   /** What its next snapshot will cost, in bytes written. */
   readonly snapshotCost?: number
+  readonly raftView?: Pick<RaftView, 'configuration'>
   /** Handles everything that waits. Never throws: a group reports its failure itself. */
   runTurn(): void
   tick(): void
@@ -50,6 +53,8 @@ export class GroupHost {
   memoryShare = 1
   /** How often the groups were asked to release their log. */
   shortenings = 0
+  /** Called before the groups get their ticks. */
+  onTick: (() => void) | undefined
   #bytesAtShortening: number = Number.NEGATIVE_INFINITY
   readonly #time: Time
   readonly #maybe: Maybe | undefined
@@ -76,6 +81,11 @@ export class GroupHost {
     this.#time = options.time
     this.#maybe = options.maybe
     this.#tickMs = options.tickMs
+  }
+
+  *quorums(): Iterable<Quorum> {
+    for (const { number, raftView } of this.#groups.values())
+      yield { group: number, voters: raftView?.configuration.voters ?? [] }
   }
 
   /** Asks the groups to release their log, unless it has hardly grown since the last time. */
@@ -135,6 +145,7 @@ export class GroupHost {
       this.#startTicker()
       this.#ticks++
       this.pauses.tick()
+      this.onTick?.()
       this.snapshotCost = 0
       for (const group of this.#groups.values()) {
         this.snapshotCost += group.snapshotCost ?? 0

@@ -22,8 +22,8 @@ export interface Hello {
   readonly peerUrls: readonly string[]
 }
 
-/** Version of the messages that this build understands. Version 1 adds `forwardInTerm`, and 2 `logPositions`. */
-export const peerMessagesVersion = 2
+/** Version of the messages that this build understands. Version 1 adds `forwardInTerm`, 2 `logPositions`, and 3 send times. */
+export const peerMessagesVersion = 3
 
 export type HelloResponse =
   | { readonly kind: 'welcome'; readonly directoryId: bigint; readonly messagesVersion?: number }

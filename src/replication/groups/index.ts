@@ -61,6 +61,7 @@ export type {
   MemberIds,
   PeerRpc,
   Proposed,
+  ProposeOptions,
   RpcOptions,
 } from './contract.ts'
 export { clearMark, hasMark, setMark } from './directory-marks.ts'

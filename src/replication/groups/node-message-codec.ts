@@ -33,6 +33,8 @@ export type NodeMessage =
       readonly kind: 'rpcRequest'
       readonly id: number
       readonly audience: Audience
+      /** See `RpcOptions`. It is not encoded: only such a request gets a send time. */
+      readonly isPerishable?: true
       readonly bytes: Uint8Array
     }
   | {

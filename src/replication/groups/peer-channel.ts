@@ -44,6 +44,8 @@ export interface PeerChannelOptions {
   onDialFailed(cause: string): void
   /** The peer refused the handshake. */
   onRefused(refusal: Refusal): void
+  /** A ping has had no pong for an interval. */
+  onSilent?(): void
   /** The channel is no longer needed. */
   onUnused?(): void
 }
@@ -79,6 +81,7 @@ export class PeerChannel {
   #messagesVersion = 0
   #isBlocked = false
   #isPumpDue = false
+  #isResting = false
   #isClosed = false
   #backoffMs = backoffMsMin
   #failedDialCount = 0
@@ -107,6 +110,16 @@ export class PeerChannel {
     return this.#isOpen
   }
 
+  /** There is no connection, or a ping has had no pong for an interval. */
+  get isSilent(): boolean {
+    return !this.#isOpen || this.#silentIntervals > 1
+  }
+
+  /** Ends a rest with a ping, so that a silent peer is noticed in the usual time. */
+  wake(): void {
+    if (this.#isResting && this.#isOpen) this.#ping()
+  }
+
   /** Newest version of the messages that the peer understands, from its last handshake. 0 before the first one. */
   get messagesVersion(): number {
     return this.#messagesVersion
@@ -119,9 +132,10 @@ export class PeerChannel {
   /** Queues a message. False: the peer is not connected or its queue is full, and the message is dropped. */
   send(group: number, message: PeerMessage): boolean {
     const nowMs = this.#options.time.monotonicMs()
-    if (message.kind !== 'ping' && message.kind !== 'logPositions') this.#lastUsedMs = nowMs
+    if (!isPing(message)) this.#lastUsedMs = nowMs
     if (this.#isOpen && this.#maybe?.('peer-reconnect')) this.#lost('closed by an injected fault')
     if (!this.#isOpen) return false
+    if (this.#isResting && isPerishable(message)) this.wake()
     if (this.#maybe?.('peer-message-lost')) return true
     return this.notices.holds(group, message, nowMs) || this.#queue(group, message)
   }
@@ -129,7 +143,10 @@ export class PeerChannel {
   #queue(group: number, message: PeerMessage): boolean {
     const kind = classOf(message)
     const queue = kind === frameClass.control ? this.#control : this.#bulk
-    const frames = framesOf({ frameClass: kind, group, payload: encodePeerMessage(message) })
+    // The times of pings tell the peer how long a message usually takes.
+    const isTimed = this.#messagesVersion >= 3 && (isPerishable(message) || isPing(message))
+    const payload = encodePeerMessage(message, isTimed ? this.#options.time.monotonicMs() : undefined)
+    const frames = framesOf({ frameClass: kind, group, payload })
     const overBytes = kind === frameClass.bulk && this.#queuedBytes > this.#options.queueBytesMax
     if (overBytes || queue.size + frames.length > queue.capacity) return false
     for (const frame of frames) {
@@ -227,7 +244,7 @@ export class PeerChannel {
     this.#messagesVersion = response.messagesVersion ?? 0
     this.#backoffMs = backoffMsMin
     const positions = this.#logPositions()
-    if (positions !== undefined) this.#queue(0, positions)
+    if (positions !== undefined || this.#messagesVersion >= 3) this.#queue(0, positions ?? { kind: 'ping' })
     this.#options.onOpen()
   }
 
@@ -276,17 +293,22 @@ export class PeerChannel {
   #schedulePing(intervals = 1): void {
     const { time, pingIntervalMs, mayRest } = this.#options
     this.#pinger?.cancel()
+    this.#isResting = intervals > 1
     this.#pinger = time.startTimer(intervals * pingIntervalMs, () => {
       const isQuiet =
         this.#isOpen && mayRest?.() === true && time.monotonicMs() - this.#lastUsedMs > pingIntervalMs
       if (this.#isUnused) this.#options.onUnused?.()
       else if (isQuiet && intervals === 1 && this.#silentIntervals === 0) this.#schedulePing(restingIntervals)
-      else if (++this.#silentIntervals > 4) this.#lost('the peer sends nothing')
-      else {
-        this.send(0, this.#logPositions() ?? { kind: 'ping' })
-        this.#schedulePing()
-      }
+      else if (this.#silentIntervals >= 4) this.#lost('the peer sends nothing')
+      else this.#ping()
     })
+  }
+
+  #ping(): void {
+    this.#silentIntervals++
+    this.send(0, this.#logPositions() ?? { kind: 'ping' })
+    this.#schedulePing()
+    if (this.#silentIntervals === 2) this.#options.onSilent?.()
   }
 
   get #isUnused(): boolean {
@@ -327,6 +349,15 @@ export class PeerChannel {
     this.#queuedBytes = 0
     if (wasOpen) this.#options.onLost(reason)
   }
+}
+
+function isPing({ kind }: PeerMessage): boolean {
+  return kind === 'ping' || kind === 'logPositions'
+}
+
+/** It may have the write of a client, and can be refused. */
+function isPerishable(message: PeerMessage): boolean {
+  return message.kind === 'forwardInTerm' || (message.kind === 'rpcRequest' && message.isPerishable === true)
 }
 
 /** Group 0 is alone, and its reads wait for heartbeats. The others may be many, and mostly idle. */

@@ -41,6 +41,10 @@ const nodeKinds: ReadonlyMap<number, NodeMessage['kind']> = new Map(
   Object.entries(nodeTypes).map(([kind, type]) => [type, kind as NodeMessage['kind']]),
 )
 
+/** Precedes a message that has a send time: `u8 33 | u53 monotonic time in ms | message`. */
+const timedType = 33
+const timeBytes = 9
+
 const bulkKinds: ReadonlySet<PeerMessage['kind']> = new Set([
   'appendRequest',
   'forward',
@@ -64,8 +68,12 @@ const scratch = new Uint8Array(1088 * 1024)
  * Encodes a message, in the format of docs/internals/formats/peers.md. `from` and `to` are not encoded: the connection
  * implies them. The result is valid until the next call, so the caller must copy it into frames at once.
  */
-export function encodePeerMessage(message: PeerMessage): Uint8Array {
+export function encodePeerMessage(message: PeerMessage, sentMs?: number): Uint8Array {
   const writer = new ByteWriter(scratch)
+  if (sentMs !== undefined) {
+    writer.u8(timedType)
+    writer.u53(Math.floor(sentMs))
+  }
   if (isRaftMessage(message)) {
     writer.u8(raftTypes[message.kind])
     writeRaftMessage(writer, message)
@@ -82,6 +90,7 @@ export function encodePeerMessage(message: PeerMessage): Uint8Array {
  */
 export function decodePeerMessage(payload: Uint8Array, route: { from: NodeId; to: NodeId }): PeerMessage {
   const reader = new ByteReader(payload)
+  if (payload[0] === timedType) reader.raw(timeBytes)
   const type = reader.u8()
   const raftKind = raftKinds.get(type)
   const nodeKind = nodeKinds.get(type)
@@ -91,6 +100,11 @@ export function decodePeerMessage(payload: Uint8Array, route: { from: NodeId; to
   else throw new QuorateError('format-unsupported', `a peer sent the unknown message type ${type}`)
   reader.finish(`a peer message of kind ${message.kind}`)
   return message
+}
+
+/** The send time in `payload`, on the monotonic clock of its sender. Error: `frame-malformed`. */
+export function sentMsOf(payload: Uint8Array): number | undefined {
+  return payload[0] === timedType ? new ByteReader(payload, 1).u53() : undefined
 }
 
 function isRaftMessage(message: PeerMessage): message is Message {

@@ -11,8 +11,9 @@ import {
   type WhoAmI,
   type YouAre,
 } from './handshake.ts'
-import { decodePeerMessage, encodePeerMessage, type PeerMessage } from './peer-codec.ts'
+import { decodePeerMessage, encodePeerMessage, type PeerMessage, sentMsOf } from './peer-codec.ts'
 import { FrameReader, frameClass, framesOf } from './peer-frame.ts'
+import { TransitWatch } from './transit-watch.ts'
 
 export interface PeerListenerOptions {
   readonly network: Network
@@ -37,7 +38,8 @@ export interface PeerListenerOptions {
    * with another error if this node cannot find out now.
    */
   identify(request: WhoAmI): Promise<YouAre | undefined>
-  onMessage(from: NodeId, group: number, message: PeerMessage): void
+  /** `isHeldUp`: it has a send time, and a partition or a stall of this node has delayed it. */
+  onMessage(from: NodeId, group: number, message: PeerMessage, isHeldUp: boolean): void
 }
 
 const checksPerIdleTimeout = 10
@@ -94,6 +96,7 @@ class IncomingPeer {
   readonly #connection: Connection
   readonly #all: Set<IncomingPeer>
   readonly #reader: FrameReader
+  readonly #transit = new TransitWatch()
   /** Undefined until the peer is accepted. */
   #hello: Hello | undefined
   /** Checks since the peer last sent something. A pause of this process counts as one, however long it is. */
@@ -156,6 +159,7 @@ class IncomingPeer {
     if (this.#isClosed) return
     try {
       this.#silentChecks = 0
+      this.#transit.heard(this.#options.time.monotonicMs())
       for (const message of this.#reader.push(bytes)) {
         if (this.#isClosed) return
         this.#handle(message.group, message.payload)
@@ -183,7 +187,9 @@ class IncomingPeer {
     }
     const { from } = this.#hello
     const message = decodePeerMessage(payload, { from, to: this.#options.nodeId })
-    if (message.kind === 'logPositions') this.#options.onMessage(from, group, message)
+    const sentMs = sentMsOf(payload)
+    const isHeldUp = sentMs !== undefined && this.#transit.wasHeldUp(sentMs)
+    if (message.kind === 'logPositions') this.#options.onMessage(from, group, message, isHeldUp)
     if (message.kind === 'ping' || message.kind === 'logPositions') {
       // A member may be removed after its hello. When it dials again, the response to its hello tells it the reason.
       const refusal = this.#options.refusalOf(this.#hello)
@@ -193,7 +199,7 @@ class IncomingPeer {
       }
       if (this.#isBlocked) return
       for (const frame of pongFrames) this.#isBlocked = !this.#connection.write(frame)
-    } else this.#options.onMessage(from, group, message)
+    } else this.#options.onMessage(from, group, message, isHeldUp)
   }
 
   async #identify(request: WhoAmI): Promise<void> {

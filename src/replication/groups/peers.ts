@@ -1,5 +1,6 @@
 import { type Address, type Logger, withoutRepeats } from '../../base/io/index.ts'
 import {
+  emptyBytes,
   formatId,
   isQuorateError,
   type NodeId,
@@ -7,6 +8,7 @@ import {
   QuorateError,
   type SeededRandom,
 } from '../../base/util/index.ts'
+import { type Quorum, watchContact } from './contact-watch.ts'
 import type { CallOptions, JoinRequest, OutsideMember, OutsideMembers } from './contract.ts'
 import type { GroupHost } from './group-host.ts'
 import type { Hello, Refusal, WhoAmI, YouAre } from './handshake.ts'
@@ -114,6 +116,13 @@ export class Peers {
       send: (to, message) => this.send(to, rpcGroup, message),
       failed: options.failed,
     })
+    options.groups.onTick = watchContact({
+      time: options.node.time,
+      tickMs: options.node.limits.tickMs,
+      quorums: () => this.#quorums(),
+      hasPeers: () => this.#channels.size > 0,
+      isSilent: (id) => this.#channels.get(id)?.isSilent === true,
+    })
   }
 
   /** Accepts connections from now on. Errors: `address-in-use`, `address-invalid`. */
@@ -138,7 +147,12 @@ export class Peers {
       onAccepted: (hello) => this.#accepted(hello),
       onClosed: (from) => this.#connectionEnded(from),
       identify: (request) => this.#identify(request, source),
-      onMessage: (from, group, message) => {
+      onMessage: (from, group, message, isHeldUp) => {
+        const refusal = isHeldUp ? refusalOfHeldUp(message) : undefined
+        if (refusal !== undefined) {
+          this.send(from, group, refusal)
+          return
+        }
         const isRpc = message.kind === 'rpcRequest' || message.kind === 'rpcResponse'
         if (message.kind === 'forward' || message.kind === 'forwardInTerm')
           this.#channels.get(from)?.notices.peerForwarded()
@@ -278,6 +292,12 @@ export class Peers {
     await this.#listener?.close()
   }
 
+  *#quorums(): Iterable<Quorum> {
+    yield* this.#options.groups.quorums()
+    if (this.#options.identity.isDataMember === true)
+      yield { group: 0, voters: this.outside.members.flatMap(({ id, isInCore }) => (isInCore ? id : [])) }
+  }
+
   get #electionMs(): number {
     const { tickMs, electionTicks } = this.#options.node.limits
     return tickMs * electionTicks
@@ -325,6 +345,10 @@ export class Peers {
       queueBytesMax,
       unusedMsMax,
       mayRest: () => this.#outsideMember(id)?.isStanding === true,
+      // This node may be the one that is cut off.
+      onSilent: () => {
+        for (const channel of this.#channels.values()) channel.wake()
+      },
       onUnused: () => {
         this.#channels.get(id)?.close()
         this.#channels.delete(id)
@@ -520,5 +544,20 @@ export class Peers {
       nodeId: request.id,
       members: encodeMemberList(source.appliedMembers),
     }
+  }
+}
+
+/** The client of such a write may have given up meanwhile. Only its own node can tell, which then sends the write again. */
+function refusalOfHeldUp(message: PeerMessage): PeerMessage | undefined {
+  const code = 'no-leader'
+  if (message.kind === 'forwardInTerm')
+    return { kind: 'forwardRefused', code, sequences: message.commands.map(({ sequence }) => sequence) }
+  if (message.kind !== 'rpcRequest') return undefined
+  return {
+    kind: 'rpcResponse',
+    id: message.id,
+    code,
+    text: 'the request was held up on its way',
+    bytes: emptyBytes,
   }
 }

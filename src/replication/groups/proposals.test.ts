@@ -55,6 +55,7 @@ class Environment {
       condition: { phase: 'serving' },
       machine: { clusterVersionFor: () => this.neededVersion },
       clusterVersion: () => 1,
+      schedule: () => undefined,
     })
   }
 

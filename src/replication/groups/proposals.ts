@@ -1,4 +1,5 @@
 import type { Maybe, Time } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import {
   assert,
   ByteReader,
@@ -15,7 +16,14 @@ import type { Proposed, ProposeOptions } from './contract.ts'
 import type { DiskCondition } from './group-host.ts'
 import type { ForwardedCommand, NodeMessage } from './node-message-codec.ts'
 import type { GroupLimits } from './options.ts'
-import { leaderWaitError, notLeaderError, refusalText, stateLostText, stoppedError } from './refusals.ts'
+import {
+  abandonedError,
+  leaderWaitError,
+  notLeaderError,
+  refusalText,
+  stateLostText,
+  stoppedError,
+} from './refusals.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { StateMachine } from './state-machine.ts'
 
@@ -30,6 +38,8 @@ export interface ProposalsOptions {
   readonly incarnation: Incarnation
   readonly machine: Pick<StateMachine<unknown>, 'clusterVersionFor'>
   clusterVersion(): number
+  /** Requests another turn. */
+  schedule(): void
   send(to: NodeId, message: NodeMessage): boolean
   /** Whether this peer accepts a forwarded command only in the term in which it was sent. */
   comparesTerms(id: NodeId): boolean
@@ -42,6 +52,7 @@ interface Proposal<Result> {
   /** See `ProposeOptions`. False once an entry was made there, because entries never change. */
   hasHeadSpace: boolean
   readonly leaderTerm: number | undefined
+  readonly guard: WriteGuard | undefined
   readonly deadlineMs: number
   resolve(response: Proposed<Result>): void
   reject(error: QuorateError): void
@@ -65,6 +76,7 @@ const inQueue = 0
  *    A leader accepts a forwarded command only in the term in which it was sent, so the command cannot arrive later.
  * 3. The caller gets `outcome-unknown` if this is not certain: the leader runs a build that does not compare terms, a snapshot
  *    replaced entries, or the deadline has passed.
+ * 4. The write of a client is proposed or forwarded only in a turn in which its `WriteGuard` lets it start.
  *
  * `propose` only queues and may be called at any time until `end`. The other methods run in the group's turn.
  */
@@ -110,6 +122,7 @@ export class Proposals<Result> {
         isTraced: false,
         hasHeadSpace: options.hasHeadSpace === true,
         leaderTerm: options.leaderTerm,
+        guard: options.guard,
       }
       this.#enqueue({ ...state, command, deadlineMs, resolve, reject })
     })
@@ -120,7 +133,7 @@ export class Proposals<Result> {
     if (this.#queue.size === 0) return
     const { raft, incarnation, condition } = this.#options
     if (condition.phase !== 'lost' && (this.#isHeldBack || raft.leader === noNode)) return
-    const batch = this.#takeQueue()
+    const batch = this.#startable(this.#takeQueue())
     if (batch.length === 0) return
     if (condition.phase === 'lost') this.#refuseAll(batch, 'no-leader')
     else if (raft.role === 'leader') {
@@ -283,6 +296,23 @@ export class Proposals<Result> {
     return batch
   }
 
+  /** Refuses the abandoned writes. One that must wait goes back into the queue, with all that follow it. */
+  #startable(batch: readonly Proposal<Result>[]): Proposal<Result>[] {
+    const nowMs = this.#options.time.monotonicMs()
+    const startable: Proposal<Result>[] = []
+    const errors: { left?: QuorateError; unseen?: QuorateError } = {}
+    for (const proposal of batch) {
+      const verdict = proposal.guard?.check(nowMs) ?? 'start'
+      if (verdict === 'left' || verdict === 'unseen') {
+        errors[verdict] ??= abandonedError(verdict)
+        this.#reject(proposal, errors[verdict])
+      } else if (verdict === 'wait' || this.#queue.size > 0) this.#putIntoQueue(proposal)
+      else startable.push(proposal)
+    }
+    if (this.#queue.size > 0) this.#options.schedule()
+    return startable
+  }
+
   #append(
     batch: readonly (ForwardedCommand & { hasHeadSpace?: boolean })[],
     incarnation: Incarnation,
@@ -359,6 +389,7 @@ export class Proposals<Result> {
 
   #proposeAgain(proposal: Proposal<Result>): void {
     this.#open.delete(proposal.sequence)
+    proposal.guard?.delay()
     if (!this.#enqueue(proposal)) proposal.reject(new QuorateError('overloaded', refusalText('overloaded')))
   }
 

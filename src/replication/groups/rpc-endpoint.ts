@@ -66,7 +66,8 @@ export class RpcEndpoint {
     if (to === noNode) return Promise.reject(new QuorateError('no-leader', refusalText('no-leader')))
     if (this.#waiting.isFull)
       return Promise.reject(new QuorateError('overloaded', 'too many RPCs are pending'))
-    const request = { kind: 'rpcRequest', id: ++this.#lastId, audience, bytes } as const
+    const plain = { kind: 'rpcRequest', id: ++this.#lastId, audience, bytes } as const
+    const request: Request = options.isPerishable === true ? { ...plain, isPerishable: true } : plain
     if (!send(to, request)) {
       const target = audience === 'replica' ? 'the member' : 'the leader'
       return Promise.reject(new QuorateError('no-leader', `${target} cannot be reached`))

@@ -1,4 +1,5 @@
 import { schedulerOf, type Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { assert, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import {
   type Applied,
@@ -13,6 +14,7 @@ import {
 } from '../../etcd/mvcc/index.ts'
 import { askAboutLeases } from '../../etcd/server/index.ts'
 import type { TopicRecord } from '../../kafka/broker/index.ts'
+import type { ProposeOptions } from '../../replication/groups/index.ts'
 import type { Server } from '../../server/main/index.ts'
 import { type Calls, cancelled, stopped } from './calls.ts'
 import type { Settings } from './settings.ts'
@@ -57,8 +59,9 @@ export class Requests {
     return this.#calls.run(signal, async () => {
       this.#noteRequest()
       if (isOperation(write)) this.check(write)
+      const guard = this.#guardOf(signal)
       for (let attempt = 1; ; attempt++) {
-        const { result: applied } = await this.#propose(write, timeoutMs)
+        const { result: applied } = await this.#propose(write, { timeoutMs, guard })
         const { revision, result } = applied
         // The program needs no permission, so a change of permissions only means that the command had an old version.
         if (result.kind === 'refused' && result.code === 'access-changed' && attempt < attemptsMax) continue
@@ -73,7 +76,12 @@ export class Requests {
     schedulerOf(this.#time).etcd.noteRequest(this.#time.monotonicMs())
   }
 
-  #propose(write: WriteCommand, timeoutMs: number): Promise<{ readonly result: Applied }> {
+  /** An aborted write that has waited must not undo what the program has written since. */
+  #guardOf(signal: AbortSignal | undefined): WriteGuard | undefined {
+    return signal && WriteGuard.ofLocalCall(this.#time, () => signal.aborted)
+  }
+
+  #propose(write: WriteCommand, options: ProposeOptions): Promise<{ readonly result: Applied }> {
     const { node, core } = this.#server
     const accessVersion = currentAccessVersion(core.catalog)
     const command = encodeCommand({ session: undefined, accessVersion, write })
@@ -83,7 +91,7 @@ export class Requests {
       throw new QuorateError('request-too-large', text)
     }
     this.#server.reserveSpace(write)
-    return node.group.propose(command, { timeoutMs })
+    return node.group.propose(command, options)
   }
 
   /** Changes keys and appends records to topics. */
@@ -95,7 +103,11 @@ export class Requests {
     return this.#calls.run(signal, () => {
       this.check(transaction)
       const commandBytesMax = this.#settings.requestBytesMax ?? Infinity
-      return this.#server.transact(transaction, records, { timeoutMs, commandBytesMax })
+      return this.#server.transact(transaction, records, {
+        timeoutMs,
+        commandBytesMax,
+        guard: this.#guardOf(signal),
+      })
     })
   }
 

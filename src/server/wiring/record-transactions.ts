@@ -36,7 +36,7 @@ export function recordTransactions({
           throw new QuorateError('request-too-large', text)
         }
         quota?.reserve(costOf(write))
-        const proposed = await group.propose(command, { timeoutMs })
+        const proposed = await group.propose(command, { timeoutMs, guard: options.guard })
         const { revision, result } = proposed.result
         if (result.kind === 'refused') throw new QuorateError(result.code, result.detail)
         assert(result.kind === 'transaction', 'a command has the result of its kind')

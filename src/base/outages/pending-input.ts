@@ -1,4 +1,4 @@
-import type { Time } from '../../base/io/index.ts'
+import type { Time } from '../io/index.ts'
 
 /**
  * Resolves when the input that has arrived by now was processed, such as the end of a connection. One turn would not do: the

@@ -1,0 +1,64 @@
+import type { Time } from '../io/index.ts'
+
+/** A tick that is so late shows that the process has not run. */
+export const stallMsMin = 250
+/** The input that has piled up during a stall is read within this time. */
+const backlogMsMax = 500
+/** A partition is noticed about this long after it began. */
+const noticeMs = 2_000
+/** TCP doubles the pause between two retransmissions up to this. */
+const retransmissionMsMax = 120_000
+
+/**
+ * The times at which this node was out of touch: its process did not run, or it was cut off from the majority of a group. Input
+ * from such a time may be much older than it looks. Times are monotonic.
+ */
+export class Outages {
+  /** This node has no peer, so its clients have nowhere else to write. */
+  isAlone = true
+  /** When this node last noticed that it was cut off. */
+  cutOffAtMs: number = Number.NEGATIVE_INFINITY
+  #tickDueMs = Number.POSITIVE_INFINITY
+  #resumedMs = Number.NEGATIVE_INFINITY
+  /** The groups from which this node is cut off. */
+  #lostGroups: readonly number[] = []
+  /** Until then, TCP may deliver what clients sent during the last partition. */
+  #retransmittedByMs = Number.NEGATIVE_INFINITY
+
+  /** The node's timer has fired, and is due again after `intervalMs`. */
+  ticked(nowMs: number, intervalMs: number): void {
+    if (nowMs - this.#tickDueMs >= stallMsMin) this.#resumedMs = nowMs
+    this.#tickDueMs = nowMs + intervalMs
+  }
+
+  /** `groups`: those whose majority does not respond now. */
+  reportCutOff(nowMs: number, groups: readonly number[]): void {
+    if (groups.some((group) => !this.#lostGroups.includes(group))) this.cutOffAtMs = nowMs
+    this.#lostGroups = groups
+    if (groups.length === 0) return
+    // The next retransmission follows at most as long after a partition as that has lasted.
+    this.#retransmittedByMs = nowMs + Math.min(nowMs - this.cutOffAtMs + noticeMs, retransmissionMsMax)
+  }
+
+  /** After a stall, input may be read before the timer fires. */
+  hasJustStalled(nowMs: number): boolean {
+    return nowMs - this.#tickDueMs >= stallMsMin || nowMs - this.#resumedMs < backlogMsMax
+  }
+
+  /** Whether input that is read now may have waited, if its connection was last heard at `heardMs`. */
+  mayHaveDelayed(heardMs: number, nowMs: number): boolean {
+    return this.hasJustStalled(nowMs) || (heardMs < this.cutOffAtMs && nowMs < this.#retransmittedByMs)
+  }
+}
+
+const all = new WeakMap<Time, Outages>()
+
+/** All parts of a node use the same `Time`, so they find the same outages. */
+export function outagesOf(time: Time): Outages {
+  let outages = all.get(time)
+  if (outages === undefined) {
+    outages = new Outages()
+    all.set(time, outages)
+  }
+  return outages
+}

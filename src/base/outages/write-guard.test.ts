@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
+import { outagesOf } from './outages.ts'
+import { type Verdict, WriteGuard } from './write-guard.ts'
+
+const tickMs = 100
+
+/** A node with peers, and one connection to it. */
+class Story {
+  readonly time = new ManualTime()
+  readonly outages = outagesOf(this.time)
+  hasLeft = false
+  guard = this.connect()
+
+  constructor() {
+    this.outages.isAlone = false
+    this.run(tickMs)
+  }
+
+  connect(): WriteGuard {
+    return WriteGuard.ofConnection(this.time, () => this.hasLeft)
+  }
+
+  /** The node ticks, and is cut off from these groups. */
+  run(ms: number, lostGroups: readonly number[] = []): void {
+    for (let passedMs = 0; passedMs < ms; passedMs += tickMs) {
+      this.time.advance(tickMs)
+      this.outages.ticked(this.time.monotonicMs(), tickMs)
+      this.outages.reportCutOff(this.time.monotonicMs(), lostGroups)
+    }
+  }
+
+  read(isIdle = true): void {
+    this.guard.heard(this.time.monotonicMs(), isIdle)
+  }
+
+  check(): Verdict {
+    return this.guard.check(this.time.monotonicMs())
+  }
+}
+
+test('a client that writes and closes at a healthy node is served, also after a long silence', () => {
+  const story = new Story()
+  story.run(60_000)
+  story.read()
+  story.hasLeft = true
+  for (let request = 0; request < 10; request++) {
+    story.run(400)
+    assert.equal(story.check(), 'start')
+  }
+})
+
+test('a write that is read after a stall waits for the close that may follow it', async () => {
+  for (const hasLeft of [false, true]) {
+    const story = new Story()
+    story.time.advance(1_000)
+    story.read()
+    assert.equal(story.check(), 'wait')
+    story.hasLeft = hasLeft
+    await story.guard.inputRead()
+    assert.equal(story.check(), hasLeft ? 'left' : 'start')
+  }
+})
+
+test('a client that has outlasted a delay may write and close afterwards', async () => {
+  const story = new Story()
+  story.read()
+  story.guard.delay()
+  assert.equal(story.check(), 'wait')
+  await story.guard.inputRead()
+  assert.equal(story.check(), 'start')
+  story.hasLeft = true
+  assert.equal(story.check(), 'start')
+})
+
+test('no write starts behind a slow request of a client that has left, although it went on sending', () => {
+  const story = new Story()
+  story.read()
+  assert.equal(story.check(), 'start')
+  story.run(2_000)
+  story.read(false)
+  story.hasLeft = true
+  assert.deepEqual([story.check(), story.check()], ['left', 'left'])
+})
+
+test('a write does not outlast a partition that may have hidden the close of its client', () => {
+  const story = new Story()
+  story.read()
+  story.run(3_000, [0])
+  story.run(tickMs)
+  assert.equal(story.check(), 'unseen')
+})
+
+test('a client that was heard during the partition is not cut off, so its write may wait', async () => {
+  const story = new Story()
+  story.run(1_000, [0])
+  story.read()
+  story.run(3_000, [0])
+  assert.equal(story.check(), 'wait')
+  await story.guard.inputRead()
+  assert.equal(story.check(), 'start')
+})
+
+test('a group that stays offline does not hide a partition', () => {
+  const story = new Story()
+  story.run(1_000, [7])
+  story.read()
+  story.run(3_000, [0, 7])
+  assert.equal(story.check(), 'unseen')
+})
+
+test('after a partition, an old connection may deliver an abandoned write for as long again', () => {
+  const verdictAfter = (healedMs: number, isNew: boolean): Verdict => {
+    const story = new Story()
+    story.run(10_000, [0])
+    story.run(healedMs)
+    if (isNew) story.guard = story.connect()
+    story.read()
+    story.hasLeft = true
+    return story.check()
+  }
+  assert.equal(verdictAfter(9_000, false), 'left')
+  assert.equal(verdictAfter(9_000, true), 'start')
+  assert.equal(verdictAfter(20_000, false), 'start')
+})
+
+test('a call from the same process outlasts a partition', async () => {
+  const story = new Story()
+  story.guard = WriteGuard.ofLocalCall(story.time, () => false)
+  story.run(3_000, [0])
+  assert.equal(story.check(), 'wait')
+  await story.guard.inputRead()
+  assert.equal(story.check(), 'start')
+})
+
+test('a call is as old as its arrival, not as its guard', () => {
+  const story = new Story()
+  story.guard = WriteGuard.ofCall(story.time, () => true, 800)
+  assert.equal(story.check(), 'left')
+})
+
+test('a single node serves every write that it has read, as Redis does', () => {
+  const story = new Story()
+  story.outages.isAlone = true
+  story.time.advance(5_000)
+  story.read()
+  story.hasLeft = true
+  assert.equal(story.check(), 'start')
+})

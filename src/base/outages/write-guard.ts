@@ -1,0 +1,113 @@
+import type { Time } from '../io/index.ts'
+import { type Outages, outagesOf } from './outages.ts'
+import { readPendingInput } from './pending-input.ts'
+
+/**
+ * - `start`: the write may be executed, proposed or forwarded in this turn.
+ * - `wait`: ask again after the pending input was read.
+ * - `left`: the client has given up.
+ * - `unseen`: the client may have given up while this node was cut off.
+ */
+export type Verdict = 'start' | 'wait' | 'left' | 'unseen'
+
+/** A client may give up on a write that has waited so long. */
+export const delayMsMin = 500
+
+/**
+ * The rule for a write that may have outlived its client. That client may have written something newer through another node,
+ * which the old write would undo. A guard serves one connection, or one call.
+ *
+ * 1. A write that was not delayed starts, also if its client has left: programs write and close.
+ * 2. A delayed write starts only if its client is still there after all pending input was read.
+ * 3. It does not start if this node was cut off after it last heard the client, because the close may not have arrived.
+ *
+ * A write is delayed if it is retried, if it has waited for `delayMsMin`, or if an outage may have held it in the network.
+ */
+export class WriteGuard {
+  readonly #time: Time
+  readonly #outages: Outages
+  readonly #hasLeft: () => boolean
+  #heardMs: number
+  /** When the client's work last moved on. */
+  #advancedMs: number
+  /** Of a delayed write: whether the input since the delay was read. */
+  #input: 'unread' | 'reading' | 'read' | undefined
+  #reading: Promise<void> | undefined
+
+  private constructor(time: Time, hasLeft: () => boolean) {
+    this.#time = time
+    this.#outages = outagesOf(time)
+    this.#hasLeft = hasLeft
+    this.#heardMs = time.monotonicMs()
+    this.#advancedMs = this.#heardMs
+  }
+
+  /** For a connection that has just been accepted. */
+  static ofConnection(time: Time, hasLeft: () => boolean): WriteGuard {
+    return new WriteGuard(time, hasLeft)
+  }
+
+  /** For a call that was read `ageMs` ago, from a connection of unknown age. */
+  static ofCall(time: Time, hasLeft: () => boolean, ageMs = 0): WriteGuard {
+    const guard = new WriteGuard(time, hasLeft)
+    if (guard.#outages.mayHaveDelayed(Number.NEGATIVE_INFINITY, guard.#heardMs)) guard.delay()
+    guard.#heardMs -= ageMs
+    guard.#advancedMs -= ageMs
+    return guard
+  }
+
+  /** For a call from this process, whose end no partition can hide. */
+  static ofLocalCall(time: Time, hasLeft: () => boolean): WriteGuard {
+    const guard = new WriteGuard(time, hasLeft)
+    guard.#heardMs = Number.POSITIVE_INFINITY
+    return guard
+  }
+
+  /** Bytes of the client were read. `isIdle`: none of its earlier requests waits to be started or retried. */
+  heard(nowMs: number, isIdle: boolean): void {
+    if (isIdle) {
+      this.#input = undefined
+      this.#advancedMs = nowMs
+    }
+    if (this.#input === undefined && this.#outages.mayHaveDelayed(this.#heardMs, nowMs)) this.delay()
+    this.#heardMs = nowMs
+  }
+
+  /** An attempt has had no effect, and the write will be tried again. */
+  delay(): void {
+    this.#input = 'unread'
+  }
+
+  /** The next requests of the client have their turn. `check` includes this. */
+  advance(nowMs: number): void {
+    if (nowMs - this.#advancedMs >= delayMsMin) this.delay()
+    this.#advancedMs = nowMs
+  }
+
+  check(nowMs: number): Verdict {
+    this.advance(nowMs)
+    if (this.#input === undefined || this.#outages.isAlone) return 'start'
+    if (this.#hasLeft()) return 'left'
+    if (this.#heardMs < this.#outages.cutOffAtMs) return 'unseen'
+    if (this.#input === 'unread') this.#read()
+    if (this.#input === 'reading') return 'wait'
+    this.#input = undefined
+    return 'start'
+  }
+
+  /** Resolves when a `check` that has returned `wait` is worth repeating. */
+  async inputRead(): Promise<void> {
+    await this.#reading
+  }
+
+  #read(): void {
+    this.#input = 'reading'
+    const reading = readPendingInput(this.#time).then(() => {
+      if (this.#reading !== reading || this.#input !== 'reading') return
+      this.#input = 'read'
+      // Otherwise a node with long turns would never get to the write.
+      this.#advancedMs = this.#time.monotonicMs()
+    })
+    this.#reading = reading
+  }
+}

@@ -1,0 +1,24 @@
+// Applies the rule of `WriteGuard` to the writes of a Redis client.
+import type { Reply } from '../codec/index.ts'
+import type { Client } from './client.ts'
+import type { Batch } from './store.ts'
+
+export type GuardedClient = Partial<Pick<Client, 'guard'>> & { readonly link: Pick<Client['link'], 'close'> }
+
+export const abandoned: Reply = {
+  error: 'ERR The connection has ended while this request was delayed. Nothing was changed.',
+}
+
+export function hasWrite({ requests }: Batch): boolean {
+  return requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait')
+}
+
+/** Whether the client's next write may start now. After a promise, ask again. */
+export function mayStartWrite({ guard, link }: GuardedClient, nowMs: number): boolean | Promise<void> {
+  if (guard === undefined) return true
+  const verdict = guard.check(nowMs)
+  if (verdict === 'wait') return guard.inputRead()
+  // A client that is still there connects again. Most then repeat their requests, which they would not after an error.
+  if (verdict === 'unseen') link.close()
+  return verdict === 'start'
+}

@@ -1,0 +1,238 @@
+// Clients give up at a node that hangs or is cut off, and write something newer elsewhere. Whole nodes in virtual time.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { lineOf, Story } from '../../../test/support/consistent-story.ts'
+import { methods } from '../../../test/support/etcd-messages.ts'
+import { errorOf, valuesOf, WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
+import { bytes, messagesOf } from '../../../test/support/keys.ts'
+import { decode, encode, type Message } from '../../../test/support/protobuf.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
+import { writeBatch } from '../../kafka/codec/index.ts'
+import { type GrpcServices, noMetadata } from '../../net/grpc/index.ts'
+import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
+import { SimulatedProcess } from '../../testing/simulator/index.ts'
+import { KafkaConnection } from '../../testing/simulator/kafka-connection.ts'
+import { topicName } from '../../testing/simulator/topic-client.ts'
+import { produce, produceRequest } from '../../testing/simulator/topic-producer.ts'
+import { etcdServicesOf } from './index.ts'
+
+/** Each begins a fault, and returns the function that ends it. */
+const faults = {
+  hangs(_: WiredCluster, { machine }: StoryNode): () => void {
+    machine.pause()
+    return () => machine.resume()
+  },
+  'is cut off': (cluster: WiredCluster, node: StoryNode) => cut(cluster, node, []),
+}
+
+function cut({ network, nodes }: WiredCluster, node: StoryNode, clients: readonly string[]): () => void {
+  const peers = nodes.filter((other) => other !== node).map(({ name }) => name)
+  network.partition([node.name], [...peers, ...clients], 'both')
+  return () => network.heal()
+}
+
+const ignore = (): void => undefined
+
+// ---- Redis ----------------------------------------------------------------------------------------------------
+
+for (const [fault, begin] of Object.entries(faults)) {
+  test(`an abandoned SET does not undo a later one if its node ${fault}`, async () => {
+    const story = await Story.begin()
+    // A follower returns before its connections are given up, so its forwarded call still arrives.
+    for (const [at, faultMs] of [
+      [0, 4_000],
+      [1, 1_000],
+      [1, 4_000],
+    ] as const) {
+      const [node, other] = [story.roles[at], story.roles[2]]
+      const connection = await story.end(story.cluster.connect(node))
+      const end = begin(story.cluster, node)
+      connection.call(['SET', 'order', 'pending'], faultMs - 200).catch(ignore)
+      await story.pass(faultMs - 100)
+      assert.equal(await story.run(other, 'SET order paid'), '+OK')
+      end()
+      await story.pass(5_000)
+      assert.equal(await story.run(other, 'GET order'), 'paid', `node ${at}, ${faultMs} ms`)
+    }
+  })
+}
+
+test('a SET does not outlast a partition that has hidden the close of its client', async () => {
+  const story = await Story.begin()
+  const [leader, , other] = story.roles
+  const connection = await story.end(story.cluster.connect(leader))
+  story.isolate(leader)
+  connection.call(['SET', 'order', 'pending'], 2_000).catch(ignore)
+  await story.pass(10)
+  cut(story.cluster, leader, ['clients'])
+  const heal = (): void => {
+    // TCP delivers the close only with its next retransmission.
+    story.cluster.network.heal()
+    story.cluster.network.partition([leader.name], ['clients'], 'both')
+  }
+  await story.pass(4_000)
+  assert.equal(await story.run(other, 'SET order paid'), '+OK')
+  heal()
+  await story.pass(5_000)
+  assert.equal(await story.run(other, 'GET order'), 'paid')
+})
+
+test('a client that waits for its hanging node gets its reply', async () => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  const send = await story.clientAt(leader)
+  leader.machine.pause()
+  const replies = send('SET order pending', 'GET order')
+  await story.pass(4_000)
+  leader.machine.resume()
+  assert.equal(await story.end(replies), '+OK pending')
+})
+
+test('a client that writes and half-closes is served by a healthy node, and refused after a stall', async () => {
+  // Database 0 is always writable here, and database 1 is consistent.
+  const cluster = new WiredCluster(3)
+  await cluster.startAll()
+  const node = cluster.node(1)
+  const writeAndClose = async (database: number, value: string, stallMs: number): Promise<string> => {
+    const connection = await cluster.scheduler.complete(cluster.connect(node))
+    await cluster.scheduler.complete(connection.call(['SELECT', `${database}`], 1_000))
+    connection.halfCloses = true
+    if (stallMs > 0) node.machine.pause()
+    connection.call(['SET', 'order', value], 60_000).catch(ignore)
+    connection.close('the client ends')
+    await cluster.scheduler.run(stallMs)
+    node.machine.resume()
+    await cluster.scheduler.run(1_000)
+    return lineOf(await cluster.run(node, `SELECT ${database}`, 'GET order'))
+  }
+  await cluster.scheduler.run(2_000)
+  for (const database of [0, 1]) {
+    assert.equal(await writeAndClose(database, 'served', 0), '+OK served')
+    assert.equal(await writeAndClose(database, 'abandoned', 700), '+OK served')
+  }
+})
+
+// ---- etcd -----------------------------------------------------------------------------------------------------
+
+const servicesByNode = new WeakMap<StoryNode, GrpcServices>()
+
+/** A call with a long deadline, which its client cancels. */
+function call(
+  node: StoryNode,
+  name: 'put' | 'range',
+  message: Message,
+): { response: Promise<Message>; cancel(): void } {
+  const unused = { openSnapshot: () => assert.fail(), createSha256: () => assert.fail() }
+  const services = servicesByNode.get(node) ?? etcdServicesOf(present(node.wired, 'it runs'), unused)
+  servicesByNode.set(node, services)
+  const { path, request, response } = methods[name]
+  const { process } = node.machine
+  const cancels: (() => void)[] = []
+  const terms = { timeoutMs: 60_000, onCancel: (cancel: () => void) => void cancels.push(cancel) }
+  const called = new Promise<Uint8Array>((resolve) =>
+    process.after(0, () => resolve(callUnary(services, path, encode(message, request), noMetadata, terms))),
+  )
+  return {
+    response: called.then((encoded) => decode(encoded, response)),
+    cancel: () =>
+      process.after(0, () => {
+        for (const cancel of cancels) cancel()
+      }),
+  }
+}
+
+for (const [fault, begin] of Object.entries(faults)) {
+  test(`a cancelled put does not undo a later one if its node ${fault}`, async (t) => {
+    if (fault === 'hangs' && isLeftOut(t)) return
+    const cluster = new WiredCluster(3, ['--listen-redis-urls='])
+    const { scheduler } = cluster
+    await cluster.startAll()
+    const voters = [...cluster.nodes]
+    const dataNode = present(
+      (await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0],
+      'it was added',
+    )
+    const key = bytes('order')
+    // A voter serves data nodes once it has its services.
+    for (const voter of voters) await scheduler.complete(call(voter, 'range', { key }).response)
+    for (const [role, faultMs] of [
+      ['leader', 4_000],
+      ['follower', 1_000],
+      ['data node', 1_000],
+      ['data node', 4_000],
+    ] as const) {
+      const leads = ({ wired }: StoryNode): number => Number(wired?.node.group.isSettledLeader)
+      const [leader, follower, other] = voters.toSorted((one, two) => leads(two) - leads(one)) as [
+        StoryNode,
+        StoryNode,
+        StoryNode,
+      ]
+      const node = { leader, follower, 'data node': dataNode }[role]
+      const end = begin(cluster, node)
+      const abandoned = call(node, 'put', { key, value: bytes('pending') })
+      abandoned.response.catch(ignore)
+      await scheduler.run(faultMs - 200)
+      abandoned.cancel()
+      await scheduler.complete(call(other, 'put', { key, value: bytes('paid') }).response)
+      end()
+      await scheduler.run(4_000)
+      const { kvs } = await scheduler.complete(call(other, 'range', { key }).response)
+      assert.equal(utf8Decode(messagesOf(kvs)[0]?.value as Uint8Array), 'paid', `${role}, ${faultMs} ms`)
+    }
+  })
+}
+
+// ---- Kafka ----------------------------------------------------------------------------------------------------
+
+/** Three brokers, and a connection to the leader of a partition. */
+async function connectToLeader() {
+  const cluster = await WiredBrokers.start(3)
+  const { scheduler } = cluster
+  assert.equal(await cluster.create(topicName, 'numPartitions: 1, replicationFactor: 3'), 'none')
+  await cluster.produce(topicName, 0, 'k=first')
+  const leader = cluster.nodeOf((await cluster.partition(topicName)).leaderId)
+  const network = cluster.network.attach('producer', new SimulatedProcess(scheduler), true)
+  const address = { host: leader.name, port: 9092 }
+  const connection = await scheduler.complete(
+    KafkaConnection.open({ scheduler, network, clientId: 'test' }, address),
+  )
+  const send = async (value: string): Promise<string | undefined> => {
+    const batch = writeBatch([{ value: utf8Encode(value) }], { timestamp: 1_700_000_000_000 })
+    const { responses } = await connection.call(
+      produce,
+      { ...produceRequest(0, batch), timeoutMs: 30_000 },
+      60_000,
+    )
+    return errorOf(responses[0]?.partitionResponses[0])
+  }
+  const stored = async (): Promise<string[]> => {
+    await cluster.produce(topicName, 0, 'k=last')
+    return valuesOf(await cluster.fetch((await cluster.partition(topicName)).leaderId, topicName))
+  }
+  return { cluster, leader, connection, send, stored }
+}
+
+test('a batch that its leader has lost is refused, and does not follow later ones at the next leader', async () => {
+  const { cluster, leader, send, stored } = await connectToLeader()
+  const heal = cut(cluster, leader, [])
+  const lost = send('lost')
+  await cluster.pass(4_000)
+  heal()
+  assert.equal(await cluster.scheduler.complete(lost), 'notLeaderOrFollower')
+  assert.deepEqual(await stored(), ['first', 'last'])
+})
+
+test('a batch whose producer has closed is appended by a healthy broker, and not after a stall', async () => {
+  for (const stallMs of [0, 700]) {
+    const { cluster, leader, connection, send, stored } = await connectToLeader()
+    if (stallMs > 0) leader.machine.pause()
+    send('closed').catch(ignore)
+    await cluster.pass(5)
+    connection.close('the client ends')
+    await cluster.pass(stallMs)
+    leader.machine.resume()
+    assert.deepEqual(await stored(), stallMs > 0 ? ['first', 'last'] : ['first', 'closed', 'last'])
+  }
+})
