@@ -13,12 +13,15 @@ import {
   simulateTwice,
   tellStory,
   type Violation,
+  withImpatientClients,
 } from '../../src/testing/simulator/index.ts'
 import type { RunPlan } from './plan.ts'
 import { serverOf } from './servers.ts'
 
 /** The search for a smaller failing run stops after this many times the events of the original run. */
 const reduceEffort = 40
+/** One of so many seeds has impatient clients. */
+const impatientEvery = 8
 
 /** The result of a seed, as plain data that can be sent between threads. */
 export interface SeedReport {
@@ -40,11 +43,7 @@ export interface SeedReport {
 /** Runs one seed. With `withStory`, a failure is reduced and gets a story; otherwise the report has only the facts. */
 export async function runSeed(seed: number, plan: RunPlan, withStory: boolean): Promise<SeedReport> {
   const startServer = serverOf(plan.server)
-  const { redisClients, consistentRedis, dataNodes } = plan.change
-  const drawn = dataNodes
-    ? drawPlacedOptions(seed, dataNodes)
-    : drawOptions(seed, redisClients, consistentRedis)
-  const options = { ...drawn, ...plan.change }
+  const options = { ...drawnFor(seed, plan.change), ...plan.change }
   const isReplayed = plan.replayEvery > 0 && seed % plan.replayEvery === 0
   let result: SimulationResult
   try {
@@ -66,6 +65,17 @@ export async function runSeed(seed: number, plan: RunPlan, withStory: boolean): 
     faults: new Map([...result.faults, ...result.changes]),
     marks: result.marks,
   }
+}
+
+function drawnFor(seed: number, change: Partial<SimulationOptions>): SimulationOptions {
+  const { redisClients, consistentRedis, dataNodes } = change
+  const drawn = dataNodes
+    ? drawPlacedOptions(seed, dataNodes)
+    : drawOptions(seed, redisClients, consistentRedis)
+  // Whoever sets further options gets the run that these describe.
+  const isFree = Object.keys(change).every((name) => name === 'dataNodes')
+  const isImpatient = change.impatient ?? (isFree && seed % impatientEvery === impatientEvery - 1)
+  return isImpatient ? withImpatientClients(drawn, seed) : drawn
 }
 
 /** Reports a run that threw an error or did not finish. */
@@ -117,9 +127,12 @@ async function explain(result: SimulationResult, startServer: StartServer, plan:
 
 /** Returns the options that differ from those that the seed draws. */
 export function changesOf(seed: number, options: SimulationOptions): Partial<SimulationOptions> {
-  const drawn: Partial<Record<string, unknown>> = options.dataNodes
-    ? { ...drawPlacedOptions(seed, options.dataNodes), dataNodes: 0 }
-    : { ...drawOptions(seed) }
+  const { dataNodes = 0, impatient = false } = options
+  const drawn: Partial<Record<string, unknown>> = {
+    ...drawnFor(seed, { dataNodes, impatient }),
+    dataNodes: 0,
+    impatient: false,
+  }
   const changed = Object.entries(options).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(drawn[name]),
   )

@@ -3,7 +3,7 @@ import type { HashReport } from './check-hash.ts'
 import type { LeaseRecord } from './check-lease.ts'
 import type { NumberedRequest } from './check-session.ts'
 import type { SimulatedCluster } from './cluster.ts'
-import type { ServerLife } from './cluster-node.ts'
+import type { ClusterNode, ServerLife } from './cluster-node.ts'
 import type { RecordedCall, Violation } from './history.ts'
 import { unlistedCode } from './refusals.ts'
 import {
@@ -25,15 +25,20 @@ export type CallResult<Response = ServerAnswer> =
   | { readonly kind: 'failed'; readonly code: string }
   | { readonly kind: 'unknown'; readonly code: string }
 
+/** Passes a request or a cancellation on to a node, at once or when that can be reached. */
+type Route = (node: ClusterNode, deliver: () => void) => void
+
 /** Carries calls from clients to servers. Calls take time, and a server that dies or stays silent leaves the outcome unknown. */
 export class ClientPaths {
   /** Errors that no client of the API knows. */
   readonly violations: Violation[] = []
   readonly #cluster: SimulatedCluster
   readonly #random: SeededRandom
+  readonly #route: Route
 
-  constructor(cluster: SimulatedCluster, random: SeededRandom) {
+  constructor(cluster: SimulatedCluster, random: SeededRandom, route: Route = (_, deliver) => deliver()) {
     this.#cluster = cluster
+    this.#route = route
     this.#random = random
   }
 
@@ -44,6 +49,13 @@ export class ClientPaths {
   /** `timeoutMs` applies to both sides. By default the server gets a shorter deadline than the client. */
   call(life: ServerLife, request: ServerRequest, timeoutMs?: number): Promise<CallResult> {
     return this.#carry(life, (server, terms) => server.execute(request, terms), timeoutMs)
+  }
+
+  /** The client cancels the call after `patienceMs`, of which the server knows nothing. */
+  callAndCancel(life: ServerLife, request: ServerRequest, patienceMs: number): Promise<CallResult> {
+    const execute = (server: SimulatedServer, terms: CallTerms): Promise<ServerAnswer> =>
+      server.execute(request, { ...terms, timeoutMs: 10 * patienceMs })
+    return this.#carry(life, execute, patienceMs)
   }
 
   /** By default it calls a random member of the core. Undefined if none runs, or if the servers of this run have no `unary`. */
@@ -66,6 +78,10 @@ export class ClientPaths {
       timeoutMs: timeoutMs ?? serverTimeoutMs,
       onCancel: (callback) => void cancelled.push(callback),
     }
+    const deliver = (act: () => void): void =>
+      this.#route(life.node, () => {
+        if (!life.isOver) life.node.machine.process.deliver(act)
+      })
     return new Promise((resolve) => {
       let isSettled = false
       const settle = (result: CallResult<Response>): void => {
@@ -79,11 +95,9 @@ export class ClientPaths {
       const onOver = (): void => settle({ kind: 'unknown', code: 'connection-lost' })
       const abandon = (): void => {
         settle({ kind: 'unknown', code: 'timeout' })
-        if (!life.isOver) {
-          life.node.machine.process.deliver(() => {
-            for (const callback of cancelled) callback()
-          })
-        }
+        deliver(() => {
+          for (const callback of cancelled) callback()
+        })
       }
       const timeout = scheduler.after(timeoutMs ?? callTimeoutMs, abandon)
       life.onOver.add(onOver)
@@ -93,7 +107,7 @@ export class ClientPaths {
           settle({ kind: 'failed', code: 'connect-failed' })
           return
         }
-        life.node.machine.process.deliver(() => {
+        deliver(() => {
           execute(server, terms).then(
             (answer) => settle({ kind: 'answered', answer }),
             (error: unknown) => settle(this.#resultOfError(error)),

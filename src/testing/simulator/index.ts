@@ -46,6 +46,8 @@
  *
  * Locks and elections: lock-load.ts and check-owners.ts. The bounds of leases and TTLs: expiry-load.ts and check-expiry.ts.
  *
+ * Clients that give up while nodes hang: impatient-load.ts with impatient-writers.ts, and check-impatient.ts.
+ *
  * Access control: administrator.ts with authenticator.ts, guest-clients.ts (logins in all three protocols), dismissals.ts
  * (permissions that are taken away), and check-access.ts.
  *
@@ -147,7 +149,13 @@ export { type MachineWorld, SimulatedMachine } from './machine.ts'
 export { type Mark, marksNotReached } from './marks.ts'
 export { SimulatedNetwork } from './network.ts'
 export type { NetworkFaults } from './network-connection.ts'
-export { drawOptions, drawPlacedOptions, type FaultKind, type SimulationOptions } from './options.ts'
+export {
+  drawOptions,
+  drawPlacedOptions,
+  type FaultKind,
+  type SimulationOptions,
+  withImpatientClients,
+} from './options.ts'
 export { SimulatedProcess } from './process.ts'
 export { startQuorate } from './quorate-server.ts'
 export { RedisConnection } from './redis-connection.ts'

@@ -28,6 +28,8 @@ const prefixBytes = 4
 
 /** A client's connection to one server, through the simulated network. It can have several requests under way. */
 export class KafkaConnection {
+  /** Differs for all connections of one client. */
+  readonly name: string
   readonly #scheduler: ClientTime
   readonly #connection: Connection
   readonly #clientId: string
@@ -39,6 +41,7 @@ export class KafkaConnection {
   #isClosed = false
 
   private constructor(scheduler: ClientTime, connection: Connection, clientId: string) {
+    this.name = `the connection to ${connection.remote} of ${scheduler.now.toFixed(3)}`
     this.#scheduler = scheduler
     this.#connection = connection
     this.#clientId = clientId

@@ -120,6 +120,10 @@ const clientMarks: readonly Mark[] = [
     meaning: 'all servers stood still for more than an election timeout, while a TTL ran',
   },
   { name: 'session-asked-again', meaning: 'a session answered a repeated request with the stored answer' },
+  {
+    name: 'impatient client moved on',
+    meaning: 'a client gave up at a hanging node, and wrote something newer at another',
+  },
   { name: 'lock-retried', meaning: 'a client got a lock after an earlier call with its lease had failed' },
   { name: 'watch-compacted', meaning: 'a watch was cancelled because its next revision was compacted' },
   { name: 'watch-progress', meaning: 'a watch without events received a progress message' },

@@ -101,6 +101,8 @@ export interface SimulationOptions {
   readonly dataNodes?: number
   /** Clients of one lock or election that close their calls and retry. Default: 0. */
   readonly lockClients?: number
+  /** Clients give up while nodes hang. `withImpatientClients` has the other options for them. Default: false. */
+  readonly impatient?: boolean
   /** Switch access control on, and change permissions. Excludes `groups`. Default: false. */
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
@@ -119,6 +121,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
     'dataMembers',
     'dataNodes',
     'lockClients',
+    'impatient',
     'users',
     'checksGossip',
     'checksExpiry',
@@ -142,6 +145,7 @@ const copiesStream = 0xc091e5
 const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
 const lockStream = 0x10c5
+const impatientStream = 0x1a9a7
 const placementStream = 0x91ace
 const usersStream = 0xacce55
 const expiryStream = 0xe8954
@@ -162,6 +166,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
     ...run,
     dataMembers,
     dataNodes: 0,
+    impatient: false,
     lockClients: hasRedis || run.partitions ? 0 : drawLockClients(seed),
     users,
     checksGossip,
@@ -213,6 +218,34 @@ export function drawLongTopicOptions(seed: number): SimulationOptions {
     chaosMs: 15_000,
     faultEveryMs: Math.max(run.faultEveryMs, 1_000),
     tuning: { ...slowed(run.tuning, 100), snapshotEntries },
+  }
+}
+
+/** A run in which `ImpatientLoad` injects all faults. Without data nodes, it has a topic, a consistent database, or both. */
+export function withImpatientClients(drawn: SimulationOptions, seed: number): SimulationOptions {
+  const random = new SeededRandom(seed ^ impatientStream)
+  const [hasTopic, hasRedis] = random.pick([
+    [true, false],
+    [false, true],
+    [true, true],
+  ])
+  const base = drawOptions(seed, hasRedis ? 1 : 0, hasRedis)
+  const loaded = hasTopic ? withTopic(base, 2) : { ...base, partitions: 0 }
+  const run = drawn.dataNodes
+    ? drawn
+    : { ...loaded, nodes: random.pick([3, 3, 3, 5]), clients: 1, thinkMs: 100 }
+  return {
+    ...run,
+    impatient: true,
+    faults: [],
+    redisExtras: [],
+    rot: false,
+    members: false,
+    healsMajority: false,
+    users: false,
+    dataMembers: 0,
+    chaosMs: Math.max(run.chaosMs, 14_000),
+    tuning: { ...slowed(run.tuning, 50), snapshotEntries: Math.max(run.tuning.snapshotEntries, 100) },
   }
 }
 

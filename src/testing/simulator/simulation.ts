@@ -18,6 +18,7 @@ import { ConsistentLoad } from './consistent-load.ts'
 import { DataMemberOperator } from './data-members.ts'
 import { ExpiryLoad } from './expiry-load.ts'
 import type { RecordedCall, Violation } from './history.ts'
+import { ImpatientLoad } from './impatient-load.ts'
 import type { Journal } from './journal.ts'
 import { LockLoad } from './lock-load.ts'
 import { clockRateMax, Nemesis } from './nemesis.ts'
@@ -168,6 +169,8 @@ class Run {
       this.#shared = new RedisLoad(this.#cluster, shared, this.#random.fork(), options.redisClients ?? 0)
       this.#workloads.push(this.#shared)
     }
+    if (options.impatient)
+      this.#workloads.push(new ImpatientLoad(this.#cluster, seed, this.#recorder.calls, journal))
     if (placed !== undefined)
       this.#workloads.push(new PlacementOperator(this.#cluster, placed, this.#random.fork()))
     if (topics !== undefined && createWorkload !== undefined)

@@ -68,17 +68,18 @@ export class TopicClient {
 
   /**
    * Calls the leader of a partition. Errors: `no-leader` and `connect-failed` if nothing was sent; after `connection-lost` the
-   * outcome is unknown.
+   * outcome is unknown. `sent` gets the name of the connection.
    */
   async callLeader<Request, Response>(
     partition: number,
     call: KafkaCall<Request, Response>,
     requestOf: (leaderEpoch: number) => Request,
+    sent?: (connection: string) => void,
   ): Promise<Response> {
     if (!this.#leaders.has(partition)) await this.#findLeaders()
     const leader = this.#leaders.get(partition)
     if (leader === undefined) throw new QuorateError('no-leader', `partition ${partition} has no leader`)
-    return await this.#call(leader.host, call, requestOf(leader.epoch))
+    return await this.#call(leader.host, call, requestOf(leader.epoch), sent)
   }
 
   /** Calls the coordinator of a consumer group or of a transactional producer. The errors are those of `callLeader`. */
@@ -142,9 +143,11 @@ export class TopicClient {
     host: string,
     call: KafkaCall<Request, Response>,
     request: Request,
+    sent?: (connection: string) => void,
   ): Promise<Response> {
     try {
       const connection = await this.#connect(host)
+      sent?.(connection.name)
       return await connection.call(call, request, responseTimeoutMs)
     } catch (error) {
       if (isQuorateError(error)) this.forget()

@@ -1,5 +1,6 @@
 import { present, type SeededRandom } from '../../base/util/index.ts'
 import { splitBatches } from '../../kafka/codec/index.ts'
+import { checkProduceOutcomes } from './check-impatient.ts'
 import type { LinkedRecord, MemberGeneration } from './check-topics.ts'
 import {
   type Deletion,
@@ -132,6 +133,7 @@ export class TopicLoad {
     await this.#until(this.#running, deadline)
     while (!this.#producers.every(({ isDone }) => isDone) && scheduler.now < deadline)
       await scheduler.wait(retryAfterMs)
+    this.violations.push(...checkProduceOutcomes(this.#producers.flatMap(({ outcomes }) => outcomes)))
     if (!(await this.#linkedWriter.settle(deadline))) {
       this.#report('a healed cluster serves', 'no transaction on keys and records succeeds')
       return

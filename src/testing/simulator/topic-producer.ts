@@ -12,6 +12,7 @@ import {
   writeInitProducerIdRequest,
   writeProduceRequest,
 } from '../../kafka/codec/index.ts'
+import type { ProduceOutcome } from './check-impatient.ts'
 import type { SentBatch } from './check-topics.ts'
 import type { Violation } from './history.ts'
 import type { KafkaCall } from './kafka-connection.ts'
@@ -45,6 +46,8 @@ export const passingCodes: ReadonlySet<number> = new Set([
 
 interface Outgoing {
   readonly record: SentBatch
+  /** Counts the batches of its partition. */
+  readonly number: number
   readonly bytes: Uint8Array
   attempts: number
   state: 'waiting' | 'under way' | 'done'
@@ -68,6 +71,7 @@ export interface ProducerSetup {
  * under way, exactly as Kafka's clients do. A plain one sends each batch once.
  */
 export class TopicProducer {
+  readonly outcomes: ProduceOutcome[] = []
   readonly #setup: ProducerSetup
   /**
    * For each partition, the oldest batch without a response and all later ones. The server remembers the last five batches, so
@@ -76,6 +80,7 @@ export class TopicProducer {
   readonly #waiting: readonly Outgoing[][]
   /** Sequence number of the next record in each partition. */
   readonly #sequences: number[]
+  readonly #batchCounts: number[]
   #producerId = -1
   #count = 0
   #isStopped = false
@@ -84,6 +89,7 @@ export class TopicProducer {
     this.#setup = setup
     this.#waiting = Array.from({ length: setup.partitions }, () => [])
     this.#sequences = this.#waiting.map(() => 0)
+    this.#batchCounts = this.#waiting.map(() => 0)
   }
 
   /** Creates no more batches. */
@@ -126,7 +132,9 @@ export class TopicProducer {
     const bytes = writeBatch(records, { timestamp: 1_700_000_000_000, ...numbers })
     this.#sequences[partition] = baseSequence + recordCount
     sent.push(record)
-    waiting.push({ record, bytes, attempts: 0, state: 'waiting' })
+    const number = this.#batchCounts[partition] ?? 0
+    this.#batchCounts[partition] = number + 1
+    waiting.push({ record, number, bytes, attempts: 0, state: 'waiting' })
     this.#pump(partition)
     return record
   }
@@ -179,17 +187,30 @@ export class TopicProducer {
   /** Sends a batch once and notes what is known of it afterwards. */
   async #attempt(
     partition: number,
-    { record, bytes }: Outgoing,
+    { record, number, bytes }: Outgoing,
     isFirst: boolean,
   ): Promise<'answered' | 'open'> {
-    const { client, scheduler, isNumbered } = this.#setup
+    const { name, client, scheduler, isNumbered } = this.#setup
     try {
       const request = produceRequest(partition, bytes)
-      const { responses } = await client.callLeader(partition, produce, () => request)
+      let connection = ''
+      const sent = (on: string): void => {
+        connection = on
+      }
+      const { responses } = await client.callLeader(partition, produce, () => request, sent)
       const { errorCode, baseOffset } = present(
         responses[0]?.partitionResponses[0],
         'the request had a batch',
       )
+      const result = resultOf(errorCode, baseOffset)
+      this.outcomes.push({
+        producer: name,
+        connection,
+        partition,
+        batch: number,
+        isIdempotent: isNumbered,
+        result,
+      })
       if (errorCode === errorCodes.none) {
         scheduler.note(baseOffset)
         record.outcome = { kind: 'answered', returnedAt: scheduler.now, baseOffset }
@@ -211,6 +232,11 @@ export class TopicProducer {
     const facts = `partition ${partition}: "${values[0]}" of ${producer} got ${nameOf(errorCode)}`
     this.#setup.violations.push({ promise: 'a correct batch is accepted', facts })
   }
+}
+
+function resultOf(errorCode: number, baseOffset: number): ProduceOutcome['result'] {
+  if (errorCode === errorCodes.none) return { baseOffset }
+  return errorCode === errorCodes.outOfOrderSequenceNumber ? 'out of order' : 'other error'
 }
 
 export function produceRequest(
