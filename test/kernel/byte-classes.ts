@@ -91,6 +91,9 @@ export function snapshotClasses(directory: string): ByteClasses {
   return classes
 }
 
+/** The bytes that a checksum of the store covers. */
+export const storeRowClass = 'store row'
+
 /** The layout of LMDB: two roots, then pages. Some of the pages may be free. */
 export function storeClasses(directory: string, suffix: string): ByteClasses {
   const classes: ByteClasses = new Map()
@@ -106,8 +109,25 @@ export function storeClasses(directory: string, suffix: string): ByteClasses {
       first: first + 24,
       end: Math.min(first + pageBytes, bytes.length),
     })
+    for (const row of rowsIn(bytes.subarray(first, first + pageBytes)))
+      add(classes, `${storeRowClass}${suffix}`, { file, first: first + row.first, end: first + row.end })
   }
   return classes
+}
+
+/** The keys and values in a leaf. src/replication/lmdb/layout.ts has the layout. */
+function rowsIn(page: Buffer): { first: number; end: number }[] {
+  if (page.length < 24 || page.readUInt16LE(18) !== 2) return []
+  const nodes = Array.from(
+    { length: page.readUInt16LE(20) / 2 },
+    (_, i) => 24 + page.readUInt16LE(24 + 2 * i),
+  )
+  // A row begins with its format, 1. The keys of LMDB's free lists have 8 bytes.
+  return nodes.flatMap((at) => {
+    const valueAt = at + 8 + page.readUInt16LE(at + 6)
+    const isRow = page.readUInt16LE(at + 4) === 0 && page[valueAt] === 1 && page.readUInt16LE(at + 6) !== 8
+    return isRow ? [{ first: at + 8, end: valueAt + page.readUInt32LE(at) }] : []
+  })
 }
 
 function add(classes: ByteClasses, name: string, stretch: Stretch): void {

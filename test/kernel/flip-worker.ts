@@ -49,17 +49,22 @@ async function answer(flip: Flip): Promise<FlipAnswer> {
   cpSync(from, to, { recursive: true })
   try {
     if (change !== undefined) flipBit(join(to, change.file), change.at, change.bit)
-    return await open(flip)
+    const noticed: string[] = []
+    const found = await open(flip, noticed)
+    // A single node stops at a damaged row, and its next start rebuilds the store.
+    return noticed.includes('store-differs') ? await open(flip, noticed) : found
   } finally {
     rmSync(to, { recursive: true, force: true })
   }
 }
 
-async function open({ to: directory, flags, applied, base: baseMin }: Flip): Promise<FlipAnswer> {
+async function open(
+  { to: directory, flags, applied, base: baseMin }: Flip,
+  noticed: string[],
+): Promise<FlipAnswer> {
   const config = configFromFlags(
     parseFlags([...flags, '--data-dir', directory, '--listen-redis-urls', 'redis://127.0.0.1:0'], {}),
   )
-  const noticed: string[] = []
   const logger = {
     log: (level: string, event: string): void => {
       if (level === 'warn' || level === 'error') noticed.push(event)

@@ -6,7 +6,14 @@ import { join } from 'node:path'
 import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { freePorts } from '../support/ports.ts'
-import { type ByteClasses, logClasses, type Stretch, snapshotClasses, storeClasses } from './byte-classes.ts'
+import {
+  type ByteClasses,
+  logClasses,
+  type Stretch,
+  snapshotClasses,
+  storeClasses,
+  storeRowClass,
+} from './byte-classes.ts'
 import type { Flip, FlipAnswer } from './flip-worker.ts'
 import { inParallel, type Lab, prepareLives, type SweepResult, untilMsOf } from './lab.ts'
 import { Life, lifeFlags, newNode } from './life.ts'
@@ -21,7 +28,8 @@ const dataCodes: readonly string[] = [
 ]
 
 /**
- * `unread`: the flip was not noticed in a store between an orderly stop and a start, which docs/operate says is not checked.
+ * `unread`: the flip was in LMDB's own structures between an orderly stop and a start, which docs/operate says only the scrub
+ * checks. A flip in a row is never that, and must not end the process either.
  */
 type Verdict = 'refused' | 'repaired' | 'harmless' | 'crashed' | 'unread' | 'silent'
 
@@ -55,7 +63,7 @@ export async function sweepFlips(lab: Lab): Promise<SweepResult> {
   await inParallel(points, options.jobs, untilMsOf(options), async (point, worker) => {
     const { state, applied, base } = present(untouched.get(point.target.name), 'each target has been opened')
     const found = await (workers[worker] as FlipWorker).ask(point.target.directory, point, { applied, base })
-    const verdict = judge(found, state, point.target.name)
+    const verdict = judge(found, state, point)
     const tally = tallies.get(point.class) ?? {
       refused: 0,
       repaired: 0,
@@ -110,11 +118,13 @@ function draw(targets: readonly FlipTarget[], random: SeededRandom): FlipPoint[]
   return points
 }
 
-function judge(found: FlipAnswer | Crash, untouched: string, target: string): Verdict {
+function judge(found: FlipAnswer | Crash, untouched: string, point: FlipPoint): Verdict {
+  const isRight = found.how === 'open' && found.state === untouched
+  if (isRight) return found.isNoticed ? 'repaired' : 'harmless'
+  if (point.class.startsWith(storeRowClass)) return 'silent'
   if (found.how === 'crashed') return 'crashed'
   if (found.how === 'refused') return dataCodes.includes(found.code) ? 'refused' : 'crashed'
-  if (found.state !== untouched) return target === 'orderly' ? 'unread' : 'silent'
-  return found.isNoticed ? 'repaired' : 'harmless'
+  return point.target.name === 'orderly' ? 'unread' : 'silent'
 }
 
 function report(tallies: ReadonlyMap<string, Record<Verdict, number>>): Record<string, number> {

@@ -4,7 +4,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeF
 import { join } from 'node:path'
 import test from 'node:test'
 import { openLmdbStore } from '../../src/replication/lmdb/index.ts'
-import { bytes } from '../support/keys.ts'
+import { allKeys, bytes } from '../support/keys.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, growLog, type ProcessNode, planCluster, runToEnd, smallFiles } from './harness.ts'
 import { Writers } from './writers.ts'
@@ -97,10 +97,26 @@ test('a start names the damaged bytes of a file, or rebuilds the file', async (t
     await node.end('SIGKILL')
     await changeStore(node)
     await node.startReady()
-    assert.match(node.program.stderr, /store-damaged.*lacks rows that were written to it/)
+    assert.match(node.program.stderr, /store-damaged.*table revisions has a wrong checksum/)
     await writers.check(node)
     await node.end('SIGTERM')
   })
+
+  await t.test(
+    'the same store after a clean stop ends the node at the first read of that value',
+    async () => {
+      restore()
+      await changeStore(node)
+      await node.startReady()
+      const { code } = await node.call('range', allKeys)
+      assert.equal(code, 14, 'the read is refused as UNAVAILABLE')
+      assert.equal((await node.ended()).code, 1)
+      assert.match(node.program.stderr, /store-differs.*table revisions has a wrong checksum/)
+      await node.startReady()
+      await writers.check(node)
+      await node.end('SIGTERM')
+    },
+  )
 
   await t.test('a store with pages that would crash the library is rebuilt after a crash', async () => {
     restore()
@@ -182,13 +198,13 @@ test('a member that was killed with a lost state gets the state from the leader 
   assert.equal(existsSync(join(node.directory, 'state-lost')), false)
 })
 
-/** Flips a bit of one value in the store of a stopped node. */
+/** Flips a bit of the newest value in the store of a stopped node. */
 async function changeStore(node: ProcessNode): Promise<void> {
   const store = await openLmdbStore(join(node.directory, 'store'))
-  const [row] = store.range('revisions', {})
+  const [row] = store.range('revisions', { reverse: true })
   assert.ok(row)
-  const value = Uint8Array.from(row.value)
-  value[value.length - 1] = (value.at(-1) ?? 0) ^ 0x40
+  const at = row.value.length >> 1
+  const value = row.value.with(at, (row.value[at] ?? 0) ^ 0x40)
   await store.commit([{ table: 'revisions', changes: [{ key: row.key, value }] }])
   await store.close()
 }

@@ -110,15 +110,24 @@ export class Catalog implements CatalogReads {
 
   /** Applies a checked command. `index` is that of its log entry. Returns a hash of all changes for the digest. */
   apply({ changes }: CatalogCommand, index: number): number {
+    // A damaged row must end the command before its first change, because readers see the entries at once.
+    const oldRows = changes.map(({ name }) =>
+      this.#entries.has(name) ? this.#tables.get('sessions', catalogKey(name)) : undefined,
+    )
     let hash = changes.length
-    for (const { name, value } of changes) hash = chainDigest(hash, this.#change(name, value, index))
+    for (const [i, { name, value }] of changes.entries())
+      hash = chainDigest(hash, this.#change(name, value, index, oldRows[i]))
     return hash
   }
 
-  #change(name: string, value: Uint8Array | undefined, version: number): number {
+  #change(
+    name: string,
+    value: Uint8Array | undefined,
+    version: number,
+    oldRow: Uint8Array | undefined,
+  ): number {
     const key = catalogKey(name)
     const old = this.#entries.get(name)
-    const oldRow = old === undefined ? undefined : this.#tables.get('sessions', key)
     assert((old === undefined) === (oldRow === undefined), 'each catalog entry has a row')
     this.#bytes += sizeOf(name, value) - sizeOf(name, old?.value)
     if (value !== undefined) {

@@ -160,6 +160,8 @@ class Core implements ConsistentCore {
   readonly #applied: AppliedPosition = { index: 0, term: 0, isRestoring: false }
   /** Defined while a command is paused between two steps: the position before it. Reads see the revision before it, too. */
   #beforePaused: Shown | undefined
+  /** An exception has left a change half done. Nothing is read or stored until a snapshot replaces the state. */
+  #isTorn = false
   /** The next batch has something to write, if only the applied index. */
   #isDirty = false
   /** The batch that is being committed, if it comes from a snapshot. */
@@ -241,19 +243,42 @@ class Core implements ConsistentCore {
   }
 
   applyInSteps(entry: CommandEntry): Applied | Steps<Applied> {
-    const { appliedIndex: index, appliedTerm: term, digest } = this
+    const { appliedIndex: index, appliedTerm: term, digest, revision } = this
     this.#advance(entry)
-    const work = this.#applier.apply(decodeCommand(entry.command))
+    let work: Applied | Steps<Applied>
+    try {
+      work = this.#applier.apply(decodeCommand(entry.command))
+    } catch (error) {
+      this.#pause({ index, term, digest })
+      this.#tear(revision)
+      throw error
+    }
     if (!isSteps(work)) return this.#publish(work)
-    this.#beforePaused = { index, term, digest }
-    this.#hub.isCommandPaused = true
-    return this.#resume(work)
+    this.#pause({ index, term, digest })
+    return this.#resume(work, revision)
   }
 
-  *#resume(work: Steps<Applied>): Steps<Applied> {
-    const applied = yield* work
+  #pause(before: Shown): void {
+    this.#beforePaused = before
+    this.#hub.isCommandPaused = true
+  }
+
+  *#resume(work: Steps<Applied>, revisionBefore: number): Steps<Applied> {
+    let applied: Applied
+    try {
+      applied = yield* work
+    } catch (error) {
+      this.#tear(revisionBefore)
+      throw error
+    }
     this.#beforePaused = undefined
     return this.#publish(applied)
+  }
+
+  /** Watchers continue after `revision` in the next state, because they have not got the events of a failed command. */
+  #tear(revision: number): void {
+    this.#isTorn = true
+    this.#keys.revision = revision
   }
 
   #publish(applied: Applied): Applied {
@@ -289,7 +314,7 @@ class Core implements ConsistentCore {
   }
 
   takeBatch(): { batch: Batch; appliedIndex: number } | undefined {
-    if (!this.#isDirty || this.isApplying) return undefined
+    if (!this.#isDirty || this.isApplying || this.#isTorn) return undefined
     this.#store.put('meta', metaKey, encodeMeta(this.#applied, this.#keys, this.#tables, this.#compaction))
     const batch = this.#store.takeBatch()
     if (batch === undefined) return undefined
@@ -306,12 +331,17 @@ class Core implements ConsistentCore {
   }
 
   maintain(): boolean {
-    if (this.#applied.isRestoring || this.isApplying) return false
+    if (this.#applied.isRestoring || this.isApplying || this.#isTorn) return false
     const isSearching = this.#hub.searching.size > 0 && this.#hub.search()
     const isCompacted = this.#compaction.finishedRevision === this.#keys.compactRevision
     // A snapshot must not contain a version of a key without the tombstone that ended it.
     if (isCompacted || this.#snapshots.size > 0 || !this.#compaction.hasWork) return isSearching
-    this.#compaction.step()
+    try {
+      this.#compaction.step()
+    } catch (error) {
+      this.#tear(this.#keys.revision)
+      throw error
+    }
     this.#isDirty = true
     return isSearching || this.#compaction.hasWork
   }
@@ -358,7 +388,7 @@ class Core implements ConsistentCore {
   }
 
   get storedState(): Uint8Array | undefined {
-    const isStored = !this.#applied.isRestoring && this.#store.pending.operations === 0
+    const isStored = !this.#applied.isRestoring && !this.#isTorn && this.#store.pending.operations === 0
     return isStored ? this.#store.get('meta', metaKey) : undefined
   }
 
@@ -380,6 +410,7 @@ class Core implements ConsistentCore {
   // ---- snapshots ------------------------------------------------------------------------------------------
 
   openSnapshot(after?: number): ReturnType<ConsistentCore['openSnapshot']> {
+    if (this.#isTorn) throw replacedError()
     assert(!this.#applied.isRestoring, 'no snapshot is taken during a restore')
     assert(!this.isApplying, 'no snapshot begins within a command')
     const { index: appliedIndex, term: appliedTerm } = this.#applied
@@ -411,6 +442,7 @@ class Core implements ConsistentCore {
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void } {
     this.#generation++
     this.#beforePaused = undefined
+    this.#isTorn = false
     this.#snapshots.clear()
     this.#tables.beforeWrite = undefined
     if (!this.#applied.isRestoring) this.#hub.beginRestore()
@@ -543,11 +575,11 @@ class Core implements ConsistentCore {
   /** During a restore, a missing row does not mean that the key, lease or revision does not exist. */
   #assertWhole(): void {
     assert(this.#isLoaded, 'the state is loaded before it is read')
-    if (this.#applied.isRestoring) throw replacedError()
+    if (this.#applied.isRestoring || this.#isTorn) throw replacedError()
   }
 
   #assertGeneration(generation: number): void {
-    if (generation !== this.#generation) throw replacedError()
+    if (generation !== this.#generation || this.#isTorn) throw replacedError()
   }
 
   openWatchStream(onReady: () => void): WatchStream {

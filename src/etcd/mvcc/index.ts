@@ -37,6 +37,7 @@
  *     its snapshots are the same as before there was a catalog.
  * 13. A command with an access version has no effect if permissions have changed since they were checked.
  * 14. A long command may be paused between two steps. Until its end, reads and watchers see the revision before it.
+ * 15. A command that throws, as for a damaged row, shows nothing and stores nothing. Reads fail until the next restore.
  *
  * Files in reading order (docs/internals/formats/keys.md describes the tables):
  * - `contract` is the interface, and `core` connects the parts.

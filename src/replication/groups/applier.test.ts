@@ -67,7 +67,7 @@ class Fixture {
       },
       appliedEnd: endAt(0),
       host: this.host,
-      comparison: { applied: (index) => this.calls.push(`compare ${index}`) },
+      comparison: { isDamaged: false, applied: (index) => this.calls.push(`compare ${index}`) },
     })
   }
 

@@ -27,7 +27,7 @@ export interface ApplierOptions<Result> {
   /** The last entry that the state contains at the start. */
   readonly appliedEnd: EntryId
   readonly host: Pick<GroupHost, 'appliedBytes' | 'pauses'>
-  readonly comparison: Pick<ReplicaComparison, 'applied'>
+  readonly comparison: Pick<ReplicaComparison, 'applied' | 'isDamaged'>
   /** The entry has split the group. */
   readonly split?: ((split: Split, entry: EntryId) => void) | undefined
 }
@@ -47,6 +47,7 @@ interface Running<Result> {
  * 3. No entries are applied while the store is too far behind (`pendingOperationsMax`, `pendingBytesMax`).
  * 4. A long command, such as the delete of a large range, is paused at the end of a slice. It counts as applied after its last
  *    step.
+ * 5. Nothing is applied to a damaged state. A command that finds the damage is abandoned.
  *
  * All methods run in the group's turn, except for `replaced`. An install of a snapshot calls it, while nothing is applied.
  */
@@ -106,7 +107,7 @@ export class Applier<Result> {
     for (let entry = this.#committed.peek(); entry !== undefined; entry = this.#committed.peek()) {
       if (this.#isHeld) break
       if (done > 0 && (maybe?.('apply-slice-short') || endMs - startMs >= applyLeftMs)) break
-      const isApplied = this.#apply(entry, endMs)
+      const isApplied = this.#applyUnlessDamaged(entry, endMs)
       endMs = time.monotonicMs()
       if (!isApplied) break
       this.#committed.shift()
@@ -136,8 +137,9 @@ export class Applier<Result> {
     this.#endRunning()
   }
 
-  /** The store is too far behind. It cannot take the changes of a paused command, so that one always goes on. */
+  /** The store is damaged, or too far behind. It cannot take the changes of a paused command, so that one never waits. */
   get #isHeld(): boolean {
+    if (this.#options.comparison.isDamaged) return true
     if (this.#running !== undefined) return false
     const { machine, limits } = this.#options
     const { operations, bytes } = machine.pending
@@ -154,6 +156,15 @@ export class Applier<Result> {
     if (storage.hasInstall) return
     assert(appliedIndex === raft.appliedIndex, 'the state machine and raft have the same applied index')
     assert(appliedIndex <= raft.durableIndex, 'applied entries are durable on this node')
+  }
+
+  #applyUnlessDamaged(entry: Entry, nowMs: number): boolean {
+    try {
+      return this.#apply(entry, nowMs)
+    } catch (error) {
+      if (!this.#options.comparison.isDamaged) throw error
+      return false
+    }
   }
 
   /** Returns false if the entry is paused. */

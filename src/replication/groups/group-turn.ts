@@ -175,15 +175,24 @@ export class GroupTurn<Result> {
   #apply(): void {
     const { state, appliedWaiters, proposals } = this.#parts
     if (this.#context.condition.phase !== 'serving') return
-    const { machine, limits } = this.#context
+    const { limits } = this.#context
     const { applier, writer } = state
     if (applier.applySlice()) {
       if (appliedWaiters.waiters.size > 0) appliedWaiters.wake()
       if (proposals.appliedUpTo(applier.appliedEnd.term)) this.#context.schedule()
     }
-    if (machine.maintain()) this.#context.schedule()
+    this.#maintain()
     if (applier.appliedEnd.index - writer.lastIndex >= limits.snapshotCount && !writer.hasFailed)
       writer.poll()
+  }
+
+  #maintain(): void {
+    try {
+      if (this.#context.machine.maintain()) this.#context.schedule()
+    } catch (error) {
+      // The end of the turn discards a damaged state.
+      if (!this.#parts.state.comparison.isDamaged) throw error
+    }
   }
 
   tick(): void {

@@ -43,14 +43,15 @@
  * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
  * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
  *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`, `invariants`.
- * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired), `store-part` (for the scrub).
+ * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired), `store-part` (found by a read or the scrub).
  * - Moves: `move-pace` (the throttle), `drop-replica`.
  * - After an operator's restore or `--force-new-cluster`: `old-copy`, `stranded`.
  * - Peers: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives), `rpc-endpoint` with `waiting-list`,
  *   `peer-url`, `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`,
  *   `node-message-codec`, `wire-fields`.
- * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store`, `recovery`, `lone-start`,
- *   `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a directory.
+ * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store` with `store-upgrade`,
+ *   `recovery`, `lone-start`, `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a
+ *   directory.
  */
 export type {
   CallOptions,

@@ -56,7 +56,7 @@ import { stoppedError } from './refusals.ts'
 import { findUnsavedChildren, reseed } from './reseed.ts'
 import { type Seed, Seeds } from './seeds.ts'
 import type { SnapshotSource, StoredStateMachine } from './state-machine.ts'
-import { storePart } from './store-part.ts'
+import { watchStore } from './store-part.ts'
 
 /** The group that replicates the member list. */
 const groupZero = 0
@@ -256,12 +256,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const first = firstMembers(this.#identity)
     const members = newestMembers({ log, snapshots, group: groupZero, first })
     checkDataOwner(this.#options, this.#identity, members)
-    const store = await openNodeStore(this.#options, isMarked)
-    const { backend } = store
-    this.#backend = backend
     const isReplicated =
       this.#options.forceNewCluster !== true &&
       members.some(({ id, isLearner }) => id !== nodeId && !isLearner)
+    const store = await openNodeStore(this.#options, { isStateLost: isMarked, isReplicated })
+    const { backend } = store
+    this.#backend = backend
     if (isReplicated)
       await noteLostTail({ log, snapshots, logger }, (store.machine ?? store.discarded)?.appliedIndex ?? 0)
     const recovered = await recoverGroup({
@@ -272,7 +272,6 @@ class RunningNode<Result> implements QuorateNode<Result> {
       isStored: true,
       logger,
       limits,
-      isStateLost: isMarked,
       stateDamaged: async (cause) => {
         if (!isReplicated) throw cause
         logger.log('error', 'state-damaged', { cause: cause.message })
@@ -319,7 +318,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       log,
       identity: this.#identity,
       saveIdentity: () => this.#saveIdentity(),
-      store: storePart({ logger, dataDirectory, machine, group }),
+      store: watchStore({ logger, dataDirectory, backend, machine, group }),
       hasPeers: () => isDataMember || hasOtherVoters(group.raftView.configuration, nodeId),
       isRunning: (other) => other === group || this.#others.get(other.number) === other,
       failed: (error) => this.#fail(error),
@@ -571,10 +570,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
       await this.#damage?.stop(!this.#hasFailed)
       await this.#identitySaved
       await this.#log?.close()
-      state = machine?.storedState
       await this.#others.closeFiles()
       if (this.#isLoneVoter && isQuorateError(this.#failure, 'data-wiped'))
         await setMark(this.#options.disk, this.#options.dataDirectory, 'refused-alone')
+      state = machine?.storedState
     } finally {
       await this.#backend?.close()
     }

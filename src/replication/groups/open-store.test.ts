@@ -11,12 +11,13 @@ import {
   plainRange,
 } from '../../etcd/mvcc/index.ts'
 import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/index.ts'
-import { createMemoryBackend, createStore, type MemoryBackend } from '../tables/index.ts'
+import { CheckedBackend, createMemoryBackend, createStore, type MemoryBackend } from '../tables/index.ts'
 import type { NodeOptions } from './node-options.ts'
 import { type OpenedStore, openNodeStore, recordCleanClose } from './open-store.ts'
 import { defaultGroupLimits } from './options.ts'
 
 const keysPath = '/data/live-keys'
+const alone = { isStateLost: false, isReplicated: false }
 
 /** A data directory. Its disk and store survive a restart of the node. */
 class DataDirectory {
@@ -76,7 +77,7 @@ class DataDirectory {
 
   async open(): Promise<ConsistentCore> {
     this.events.length = 0
-    const opened: OpenedStore<unknown> = await openNodeStore(this.options(), false)
+    const opened: OpenedStore<unknown> = await openNodeStore(this.options(), alone)
     return opened.machine as ConsistentCore
   }
 
@@ -107,7 +108,7 @@ async function put(
   }
   const taken = core.takeBatch()
   assert.ok(taken)
-  await directory.backend.commit(taken.batch)
+  await new CheckedBackend(directory.backend).commit(taken.batch)
   core.flushed()
 }
 
@@ -135,7 +136,7 @@ test('a store of an unknown format is deleted, so that it is rebuilt', async () 
       throw new QuorateError('format-unsupported', 'the store has format 66')
     return options.openBackend(path, wasClosedCleanly)
   }
-  assert.equal((await openNodeStore({ ...options, openBackend }, false)).machine, undefined)
+  assert.equal((await openNodeStore({ ...options, openBackend }, alone)).machine, undefined)
   assert.match(String(directory.logged('store-damaged')?.cause), /format 66/)
 })
 
@@ -220,10 +221,12 @@ test('a store with a missing or unreadable row is deleted, and its applied index
     directory.backend = directory.backend.crash()
     const [row] = directory.backend.range('revisions', { limit: 1 })
     assert.ok(row)
-    await directory.backend.commit([{ table: 'revisions', changes: [{ key: row.key, value }] }])
+    await new CheckedBackend(directory.backend).commit([
+      { table: 'revisions', changes: [{ key: row.key, value }] },
+    ])
     await directory.disk.remove(keysPath)
     if (!isClosed) await directory.disk.remove('/data/store-closed')
-    const opened = await openNodeStore(directory.options(), false)
+    const opened = await openNodeStore(directory.options(), alone)
     assert.equal(opened.machine, undefined)
     assert.deepEqual(opened.discarded, { appliedIndex: 1_000, appliedTerm: 1 })
     assert.match(String(directory.logged('store-damaged')?.cause), text)

@@ -1,10 +1,11 @@
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import type { StoreBackend } from '../tables/index.ts'
-import { type LiveKeysFile, readLiveKeys, writeLiveKeys } from '../wal/index.ts'
+import { CheckedBackend, lacksChecksums, type StoreBackend } from '../tables/index.ts'
+import { type LiveKeysFile, namesOtherState, readLiveKeys, writeLiveKeys } from '../wal/index.ts'
 import { clearMark, hasMark, setMark } from './directory-marks.ts'
 import type { NodeOptions } from './node-options.ts'
 import type { AppliedPosition } from './recovery.ts'
 import type { StoredStateMachine } from './state-machine.ts'
+import { adoptCopy, copyWithChecksums, undoInterruptedUpgrade } from './store-upgrade.ts'
 
 /** Interval of the log lines about the progress of a long start. */
 const progressMs = 3_000
@@ -14,11 +15,21 @@ const sliceMs = 2
 const saveMsMax = 5_000
 
 export interface OpenedStore<Result> {
+  /** It has no checksums only if it is that of an older release, and the disk had no space to add them. */
   readonly backend: StoreBackend
   /** The state in the store. If it is lost, only its applied index is loaded. Undefined if the store has no usable state. */
   readonly machine: StoredStateMachine<Result> | undefined
   /** The last applied entry of a damaged store that was deleted. */
   readonly discarded: AppliedPosition | undefined
+  /** The mark `state-lost` is set, so another member must send the state. */
+  readonly isStateLost: boolean
+}
+
+export interface StoreFacts {
+  /** The mark `state-lost` is set. */
+  readonly isStateLost: boolean
+  /** Another voter has the state too. */
+  readonly isReplicated: boolean
 }
 
 /**
@@ -29,9 +40,9 @@ export interface OpenedStore<Result> {
  */
 export async function openNodeStore<Result>(
   options: NodeOptions<Result>,
-  isStateLost: boolean,
+  facts: StoreFacts,
 ): Promise<OpenedStore<Result>> {
-  const store = await open(options, isStateLost)
+  const store = await open(options, facts)
   // The file is valid for one start only.
   await options.disk.remove(liveKeysOf(options).path)
   return store
@@ -39,32 +50,66 @@ export async function openNodeStore<Result>(
 
 async function open<Result>(
   options: NodeOptions<Result>,
-  isStateLost: boolean,
+  { isStateLost, isReplicated }: StoreFacts,
 ): Promise<OpenedStore<Result>> {
   const { disk, dataDirectory, logger, openBackend } = options
   const directory = `${dataDirectory}/store`
   const wasClosedCleanly = await hasMark(disk, dataDirectory, 'store-closed')
   // The mark is removed before the store is opened. The next clean close sets it again.
   if (wasClosedCleanly) await clearMark(disk, dataDirectory, 'store-closed')
+  const wasUpgrading = await undoInterruptedUpgrade(options)
+  let rows: StoreBackend | undefined
   let discarded: AppliedPosition | undefined
+  let areSnapshotsSuspect = false
   try {
-    const backend = await openBackend(directory, wasClosedCleanly)
-    const machine = createMachine(options, backend)
-    if (machine === undefined || isStateLost) return { backend, machine, discarded }
-    discarded = { appliedIndex: machine.appliedIndex, appliedTerm: machine.appliedTerm }
-    try {
-      await load(options, machine, wasClosedCleanly)
-      return { backend, machine, discarded: undefined }
-    } catch (error) {
-      await backend.close()
-      throw error
+    rows = await openBackend(directory, wasClosedCleanly)
+    const isOld = lacksChecksums(rows)
+    let backend = isOld ? rows : new CheckedBackend(rows)
+    let machine = createMachine(options, backend)
+    if (machine === undefined || isStateLost) {
+      // The caller empties the store.
+      return { backend: new CheckedBackend(rows), machine, discarded, isStateLost }
     }
+    // The older release may have copied damage into its snapshots. But a crash can damage the stores of all members at once.
+    areSnapshotsSuspect = isOld && (wasClosedCleanly || wasUpgrading)
+    if (isOld) await checkMetaRow(options, machine)
+    discarded = { appliedIndex: machine.appliedIndex, appliedTerm: machine.appliedTerm }
+    if (isOld && (await copyWithChecksums(options, rows))) {
+      rows = undefined
+      await backend.close()
+      await adoptCopy(options)
+      rows = await openBackend(directory, true)
+      backend = new CheckedBackend(rows)
+      machine = options.createMachine(backend)
+      logger.log('info', 'store-upgraded', { bytes: backend.sizeBytes().used })
+    }
+    await load(options, machine, wasClosedCleanly)
+    return { backend, machine, discarded: undefined, isStateLost }
   } catch (error) {
+    await rows?.close()
     if (!isQuorateError(error, 'data-damaged', 'format-unsupported')) throw error
     logger.log('error', 'store-damaged', { directory, cause: error.message })
+    const needsPeer = areSnapshotsSuspect && isReplicated
+    if (needsPeer) await setMark(disk, dataDirectory, 'state-lost')
     await disk.removeTree(directory)
-    return { backend: await openBackend(directory, false), machine: undefined, discarded }
+    const backend = new CheckedBackend(await openBackend(directory, false))
+    return { backend, machine: undefined, discarded, isStateLost: isStateLost || needsPeer }
   }
+}
+
+/**
+ * Compares the meta row of an older release, which the content hash omits, with its copy in the file of the live keys. Error:
+ * `data-damaged`.
+ */
+async function checkMetaRow<Result>(
+  options: NodeOptions<Result>,
+  { storedState }: StoredStateMachine<Result>,
+): Promise<void> {
+  const file = liveKeysOf(options)
+  const isIntact =
+    storedState !== undefined &&
+    !((await file.disk.exists(file.path)) && (await namesOtherState(file, storedState)))
+  if (!isIntact) throw new QuorateError('data-damaged', 'the meta row differs from the one that was written')
 }
 
 /**

@@ -56,6 +56,11 @@ export class ReplicaComparison {
     return this.#problem
   }
 
+  /** The state is known to be wrong, and is about to be discarded. */
+  get isDamaged(): boolean {
+    return this.#damage !== undefined
+  }
+
   /** The entry at `index`, a multiple of `comparedEvery`, was applied here. */
   applied(index: number): void {
     const { digest } = this.#options.machine

@@ -34,7 +34,7 @@ export interface StateMachine<Result, Changes = unknown> {
   readonly appliedTerm: number
   /** Running checksum over everything applied up to `appliedIndex`. It is equal on all replicas. */
   readonly digest: number
-  /** Applies one command. A refusal is a result. An exception ends the group. */
+  /** Applies one command. A refusal is a result. An exception ends the group, unless the store has reported damage. */
   apply(command: CommittedCommand): Result
   /**
    * Replaces `apply` if some commands take long. Such a command returns steps, and the group may pause it between two of them.

@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { CheckedBackend, type StoreBackend } from '../tables/index.ts'
 import type { StoredPart } from '../wal/index.ts'
 import type { ReplicatedGroup } from './group.ts'
 import { hasOtherVoters } from './open-log.ts'
@@ -8,23 +9,35 @@ import type { StoredStateMachine } from './state-machine.ts'
 export interface StorePartOptions {
   readonly logger: Logger
   readonly dataDirectory: string
+  readonly backend: StoreBackend
   readonly machine: Pick<StoredStateMachine<unknown>, 'scrub'>
   readonly group: Pick<ReplicatedGroup<unknown>, 'nodeId' | 'raftView' | 'discardState' | 'fail'>
 }
 
-const cause = 'the rows of the store differ from those that were written'
-
-/** The store of group 0, for the scrub. A read does not verify its row, so a damaged store must not stay in use. */
-export function storePart({ logger, dataDirectory, machine, group }: StorePartOptions): StoredPart {
+/**
+ * Gives up the state of group 0 when a read or the scrub finds its store damaged. Returns the store as a part for the scrub.
+ */
+export function watchStore({ logger, dataDirectory, backend, machine, group }: StorePartOptions): StoredPart {
   const path = `${dataDirectory}/store`
+  // Its code is that of all reads during a repair, so clients try another member.
+  const refusal = new QuorateError('leader-changed', 'the store of this member is damaged')
+  const giveUp = (cause: string): QuorateError => {
+    logger.log('error', 'store-differs', { path, cause })
+    // The snapshots of this node may lack a row that the store has lost, so the state of another one is better than a rebuild.
+    if (hasOtherVoters(group.raftView.configuration, group.nodeId)) group.discardState(cause)
+    else group.fail(new QuorateError('disk-failed', `${path}: ${cause}. The next start rebuilds it.`))
+    return refusal
+  }
+  if (backend instanceof CheckedBackend) backend.onDamage = giveUp
   return {
     name: path,
     async check(pace) {
-      if (await isIntact(machine.scrub(), pace)) return 'intact'
-      logger.log('error', 'store-differs', { path })
-      // The snapshots of this node may have copied the damage, so the state of another one is better than a rebuild.
-      if (hasOtherVoters(group.raftView.configuration, group.nodeId)) group.discardState(cause)
-      else group.fail(new QuorateError('disk-failed', `${path}: ${cause}. The next start rebuilds it.`))
+      try {
+        if (await isIntact(machine.scrub(), pace)) return 'intact'
+        giveUp('the rows of the store differ from those that were written')
+      } catch (error) {
+        if (error !== refusal) throw error
+      }
       return 'damaged'
     },
   }

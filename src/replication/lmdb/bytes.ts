@@ -7,7 +7,7 @@
  */
 
 /** The options of a table. `decode` gets the buffer of lmdb and the size of the value in it. */
-export interface TableEncoding {
+interface TableEncoding {
   readonly encoding: 'binary'
   readonly encoder: {
     encode(value: Uint8Array): Uint8Array
@@ -28,12 +28,6 @@ const keyEncoder: TableEncoding['keyEncoder'] = {
   readKey: copyOf,
 }
 
-/** Ranges return copies of keys and values. */
-export const copiedValues: TableEncoding = {
-  encoding: 'binary',
-  encoder: { encode, decode: (buffer, size) => copyOf(buffer, 0, size) },
-  keyEncoder,
-}
 /** Ranges return copies of keys and borrowed values. */
 export const borrowedValues: TableEncoding = {
   encoding: 'binary',

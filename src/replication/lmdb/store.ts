@@ -8,12 +8,13 @@ import {
   type KeyRange,
   keySizeMax,
   type Pair,
+  rangeInSlices,
   type StoreBackend,
   type TableName,
   tableNames,
   type VisitPair,
 } from '../tables/index.ts'
-import { borrow, borrowedValues, copiedValues, copyOf, type TableEncoding } from './bytes.ts'
+import { borrow, borrowedValues, copyOf } from './bytes.ts'
 import {
   allocateLockFile,
   closeToOthers,
@@ -56,11 +57,6 @@ export interface LmdbStoreOptions {
 const defaultMapSizeBytes = 16 * 1024 ** 3
 /** Reader slots of the environment. One process with one read transaction needs two or three. */
 const readersMax = 32
-/** The number of pairs that are read with one cursor. Starts small, because many ranges need only one pair. */
-const firstSlicePairs = 16
-const slicePairsMax = 256
-/** A slice ends after the pair that passes this size, so that large values are not read ahead. */
-const sliceBytesMax = 64 * 1024
 
 /** A named database for the format version of the store. */
 const aboutTable = 'about'
@@ -75,8 +71,6 @@ type Tables = Record<TableName, Table>
 
 interface Databases {
   readonly tables: Tables
-  /** The same tables, opened a second time: ranges of these return borrowed values. */
-  readonly borrowed: Tables
   readonly about: Table
 }
 
@@ -106,11 +100,10 @@ export async function openLmdbStore(directory: string, options?: LmdbStoreOption
     }
     const root = open<Uint8Array, Uint8Array>(environment)
     // Use one transaction. Otherwise each missing database would be created with a sync of its own.
-    const openTables = (encoding: TableEncoding): Tables =>
-      Object.fromEntries(tableNames.map((table) => [table, root.openDB(table, encoding)])) as Tables
-    const { tables, borrowed, about } = root.transactionSync(() => ({
-      tables: openTables(copiedValues),
-      borrowed: openTables(borrowedValues),
+    const { tables, about } = root.transactionSync(() => ({
+      tables: Object.fromEntries(
+        tableNames.map((table) => [table, root.openDB(table, borrowedValues)]),
+      ) as Tables,
       about: root.openDB(aboutTable, bytesOnly),
     }))
     const found = about.getBinary(formatKey)?.[0]
@@ -130,7 +123,7 @@ export async function openLmdbStore(directory: string, options?: LmdbStoreOption
         `the store in ${path} has the unknown format ${found}, this program reads ${formatVersion}`,
       )
     }
-    return new LmdbStore(path, root, { tables, borrowed, about })
+    return new LmdbStore(path, root, { tables, about })
   } catch (error) {
     if (isQuorateError(error)) throw error
     throw await translate(error, `opening the store in ${directory}`)
@@ -141,7 +134,6 @@ class LmdbStore implements StoreBackend {
   readonly #path: string
   readonly #root: RootDatabase<Uint8Array, Uint8Array>
   readonly #tables: Tables
-  readonly #borrowedTables: Tables
   readonly #about: Table
   #isWriting = false
   /** The first failed write. It is final: after it, the content of the disk is unknown. */
@@ -151,7 +143,6 @@ class LmdbStore implements StoreBackend {
     this.#path = path
     this.#root = root
     this.#tables = databases.tables
-    this.#borrowedTables = databases.borrowed
     this.#about = databases.about
   }
 
@@ -170,24 +161,13 @@ class LmdbStore implements StoreBackend {
     }
   }
 
-  *range(table: TableName, range: KeyRange): IterableIterator<Pair> {
-    if (range.end?.length === 0) return
-    const whole = sliceOf(range)
-    let { start, limit: left } = whole
-    for (let slice = firstSlicePairs; left > 0; slice = slicePairsMax) {
-      const limit = Math.min(slice, left)
-      const pairs = this.#readSlice(this.#tables[table], { ...whole, start, limit })
-      for (const pair of pairs.found) yield pair
-      const last = pairs.found.at(-1)
-      if (pairs.isComplete || last === undefined) return
-      left -= pairs.found.length
-      start = { key: last.key, isInclusive: false }
-    }
+  range(table: TableName, range: KeyRange): IterableIterator<Pair> {
+    return rangeInSlices(this, table, range)
   }
 
   scan(table: TableName, range: KeyRange, visit: VisitPair): boolean {
     if (range.end?.length === 0) return true
-    const pairs = this.#openCursor(this.#borrowedTables[table], sliceOf(range))
+    const pairs = this.#openCursor(this.#tables[table], sliceOf(range))
     // Errors of the visitor are passed on unchanged: they are not failures of the store.
     const next = (): Pair | undefined => {
       try {
@@ -260,23 +240,17 @@ class LmdbStore implements StoreBackend {
     }
   }
 
-  #readSlice(database: Table, slice: Slice): { found: Pair[]; isComplete: boolean } {
-    try {
-      const found = readSlice(database, slice)
-      this.#checkReadable()
-      return found
-    } catch (error) {
-      throw failureOf(error, `reading from the store ${this.#path}`)
-    }
-  }
-
   /**
    * After lmdb failed to write a root, a range returns nothing instead of an error, even before the commit is known to have
    * failed. A read of a single value does fail. So one is read after each slice while a commit is in progress.
    */
   #checkReadable(): void {
     if (this.#failure !== undefined) throw this.#failure
-    if (this.#isWriting) this.#about.getBinary(formatKey)
+    try {
+      if (this.#isWriting) this.#about.getBinary(formatKey)
+    } catch (error) {
+      throw failureOf(error, `reading from the store ${this.#path}`)
+    }
   }
 
   /** Runs one transaction. Resolves when it is durable. */
@@ -339,18 +313,6 @@ function upperBound(key: Uint8Array): Bound {
   return key.length <= keySizeMax
     ? { key, isInclusive: false }
     : { key: key.subarray(0, keySizeMax), isInclusive: true }
-}
-
-/** Reads up to `limit` pairs with one cursor, and closes the cursor. */
-function readSlice(database: Table, slice: Slice): { found: Pair[]; isComplete: boolean } {
-  const found: Pair[] = []
-  let bytes = 0
-  for (const pair of database.getRange(rangeOptions(slice))) {
-    found.push(pair)
-    bytes += pair.value.length
-    if (bytes > sliceBytesMax) return { found, isComplete: false }
-  }
-  return { found, isComplete: found.length < slice.limit }
 }
 
 /** The end of the range must not be empty. */

@@ -17,8 +17,10 @@
  * 4. Written bytes are kept without a copy, so the caller must not change them. A read returns bytes that the caller can keep,
  *    except for borrowed ones (`peek`, `scan`), which are valid until the next read.
  * 5. All layers are always in unsigned byte order. No range and no batch has to be sorted, so none causes a pause.
+ * 6. A node uses its backend through `CheckedBackend`. A read that meets a damaged row throws, and never returns a part of it.
  *
- * Files in reading order: `contract`, `overlay`, `memory-backend`. test/support/tables checks any backend.
+ * Files in reading order: `contract`, `overlay`, `checked-backend` with `slices`, `memory-backend`. test/support/tables checks
+ * any backend.
  *
  * Not included: transactions and snapshots that last longer than a turn (there is one writer, and long reads are split into
  * slices), and a limit for pending writes (the caller that applies entries decides when to wait).
@@ -26,6 +28,7 @@
  * Sources: LMDB (one writer, readers that see one moment, commits that are whole or absent); O'Neil et al., "The Log-Structured
  * Merge-Tree", 1996, section 2, for the memory component in front of a larger one.
  */
+export { CheckedBackend, lacksChecksums, storedValue } from './checked-backend.ts'
 export {
   type Batch,
   type KeyRange,
@@ -40,3 +43,4 @@ export {
 } from './contract.ts'
 export { createMemoryBackend, type MemoryBackend } from './memory-backend.ts'
 export { createStore, OrderedEntries } from './overlay.ts'
+export { rangeInSlices } from './slices.ts'

@@ -52,7 +52,7 @@
  * Not included: fetching single entries from any peer, as that paper does. It would also save a group in which every replica has
  * lost other entries. Compression.
  */
-export { type LiveKeysFile, readLiveKeys, writeLiveKeys } from './live-keys.ts'
+export { type LiveKeysFile, namesOtherState, readLiveKeys, writeLiveKeys } from './live-keys.ts'
 export type { LogGauges, LogWrite, RecoveredGroup, StoredPart, WriteAheadLog } from './log-contract.ts'
 export { type OtherCopies, openRepairedLog } from './log-repair.ts'
 export { removeDamagedLog } from './log-swap.ts'

@@ -1,5 +1,5 @@
 import type { Disk, Time } from '../../base/io/index.ts'
-import { ByteWriter, crc32c, utf8Encode } from '../../base/util/index.ts'
+import { ByteWriter, crc32c, equalBytes, utf8Encode } from '../../base/util/index.ts'
 import { scan, writeChunks } from './snapshot-file.ts'
 
 /**
@@ -20,6 +20,7 @@ export interface LiveKeysFile {
 
 const magic = utf8Encode('QUORKEYS')
 const version = 1
+const stateStart = 16
 /** Large, because the node does nothing else meanwhile, and on a busy machine each read and write waits for its turn. */
 const partBytes = 8 * 1024 * 1024
 
@@ -51,6 +52,20 @@ export async function readLiveKeys(
   } finally {
     await file.close()
   }
+}
+
+/** Returns true if the header of the file is intact, and names another state than `state`. */
+export async function namesOtherState({ disk, path }: LiveKeysFile, state: Uint8Array): Promise<boolean> {
+  const expected = encodeHeader(state)
+  const found = new Uint8Array(expected.length)
+  const file = await disk.open(path, { create: false })
+  try {
+    await file.read(0, found)
+  } finally {
+    await file.close()
+  }
+  const named = found.subarray(stateStart, stateStart + state.length)
+  return equalBytes(found, encodeHeader(named)) && !equalBytes(found, expected)
 }
 
 function encodeHeader(state: Uint8Array): Uint8Array {

@@ -1,6 +1,6 @@
 import { sleep } from '../../base/io/index.ts'
 import { isQuorateError, present, type QuorateError, SeededRandom } from '../../base/util/index.ts'
-import { createMemoryBackend, type MemoryBackend, type StoreReader } from '../../replication/tables/index.ts'
+import { createMemoryBackend, type MemoryBackend, type StoreBackend } from '../../replication/tables/index.ts'
 import type { ServerSetup } from './server-interface.ts'
 
 /** The state store of each data directory. It outlives the processes that use it. */
@@ -20,7 +20,7 @@ export function openStore(
  * The durable state store of a data directory, for tests that corrupt it. Reads return the stored bytes themselves: a caller
  * that changes them changes the store without the knowledge of the program.
  */
-export function storeOf(data: ServerSetup['data']): StoreReader {
+export function storeOf(data: ServerSetup['data']): StoreBackend {
   return present(stores.get(data)?.backend, 'a program has run with this data directory')
 }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { MaybePlace } from '../../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../../src/base/util/index.ts'
+import { CheckedBackend, storedValue } from '../../../src/replication/tables/index.ts'
 import { type CallResult, ClientPaths } from '../../../src/testing/simulator/client-paths.ts'
 import { SimulatedCluster } from '../../../src/testing/simulator/cluster.ts'
 import type { ClusterNode } from '../../../src/testing/simulator/cluster-node.ts'
@@ -189,15 +190,19 @@ export class Story {
     return new Map(found.pairs.map(({ key, value }) => [key, value]))
   }
 
-  /** Flips a bit in the store of a member: in the newest value that ends with `!`. The member does not notice it. */
+  /**
+   * Flips a bit in the store of a member: in the newest value that ends with `!`. The row gets a fitting checksum, as if bad
+   * memory had changed it before it was stored. So no read notices it.
+   */
   rot(node: ClusterNode, bit = 0x40): void {
     const store = storeOf(this.#dataOf(node.name))
-    const rows = [...store.range('revisions', {})].filter(
-      ({ value }) => value.at(-1 - predecessorBytes) === 0x21,
+    const rows = [...new CheckedBackend(store).range('revisions', {})]
+    const { key, value } = present(
+      rows.findLast(({ value }) => value.at(-1 - predecessorBytes) === 0x21),
+      'the store has the row',
     )
-    const row = present(rows.at(-1), 'the store has the row').value
-    const at = row.length - 1 - predecessorBytes
-    row[at] = (row[at] ?? 0) ^ bit
+    value[value.length - 1 - predecessorBytes] = 0x21 ^ bit
+    store.get('revisions', key)?.set(storedValue('revisions', key, value))
   }
 
   #dataOf(name: string): object {
