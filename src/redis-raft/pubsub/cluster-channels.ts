@@ -4,6 +4,7 @@ import type { NodeTable } from '../../cluster/nodes/index.ts'
 import type { GroupDirectory } from '../../cluster/placement/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
+import { systemDatabase } from '../../redis/dataset/index.ts'
 import {
   type Channels,
   isError,
@@ -14,6 +15,7 @@ import {
 } from '../../redis/server/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { ConsistentRedis } from '../service/index.ts'
+import { PendingSubscriptions } from './pending-subscriptions.ts'
 import { Registrar } from './registrar.ts'
 import { readRegistration } from './registration.ts'
 import { Registry } from './registry.ts'
@@ -37,10 +39,15 @@ const ticksPerReminder = 10
 const goneMs = 1_000
 /** A new leader waits so long for the registrations of nodes that seem to be up. */
 const [settleMsMax, settleLookMs] = [200, 5]
+/** Requests wait so long for an earlier subscription. A large one, or one without a leader, must not hold up other clients. */
+const subscribingMsMax = 500
+/** The end of a subscription needs no majority, but waits so long for its last messages. That covers an election. */
+const lastMessagesMsMax = 3_000
 const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reachable from this one.' }
 
 /** Connects the subscribers and the tracking clients of this node with the log. */
 export class ClusterChannels implements SharedChannels {
+  readonly pending: PendingSubscriptions
   readonly #options: ClusterChannelsOptions
   readonly #registrar: Registrar
   #registry = new Registry(0)
@@ -59,6 +66,7 @@ export class ClusterChannels implements SharedChannels {
     const { consistent, server, rpc, time, random, directory } = options
     const run = Math.floor(random() * Number.MAX_SAFE_INTEGER)
     this.#options = options
+    this.pending = new PendingSubscriptions(() => server.admin.settings.current.keyspaceEvents !== '')
     this.#registrar = new Registrar({
       self: consistent.routes.self,
       run,
@@ -163,6 +171,28 @@ export class ClusterChannels implements SharedChannels {
     if (this.#isReplaying || !this.#options.consistent.routes.listen()) await this.catchUp(waitMs)
     this.#follow()
     return this.#registrar.whenRegistered(waitMs)
+  }
+
+  subscribing(ended: Promise<unknown>): void {
+    // A failure concerns only the client that subscribes.
+    this.pending.add(this.#atMost(subscribingMsMax, Promise.allSettled([ended])))
+  }
+
+  deliverCounted(): Promise<void> {
+    return this.#atMost(lastMessagesMsMax, this.#deliverCounted())
+  }
+
+  async #deliverCounted(): Promise<void> {
+    if (!(await this.whenRegistered(lastMessagesMsMax))) return
+    // The leader counts a message before its commit. It replies to a read when all that it has executed is committed.
+    await this.#options.consistent.run(systemDatabase, [['EXISTS', '']])
+    await this.catchUp(lastMessagesMsMax)
+  }
+
+  async #atMost(ms: number, work: Promise<unknown>): Promise<void> {
+    const { promise: timeout, resolve } = Promise.withResolvers<void>()
+    const timer = this.#options.time.startTimer(ms, resolve)
+    await Promise.race([work, timeout]).finally(() => timer.cancel())
   }
 
   #apply(kind: number, strings: readonly string[]): void {

@@ -10,7 +10,9 @@
  * 2. A subscriber in a consistent database gets no message that was acknowledged before its SUBSCRIBE. It gets all that are
  *    published after the reply, or loses its connection.
  * 3. A message stays out of the log only if every node has completed its registration in this term, and none has a subscriber.
+ * 4. A request of the same node that arrives after a SUBSCRIBE publishes after it, unless that takes half a second.
+ * 5. A subscriber gets each message for which it was counted before the end of its subscription, unless that takes three seconds.
  *
- * Files in reading order: `cluster-channels`, `registrar`, `registry`, `registration`.
+ * Files in reading order: `cluster-channels`, `pending-subscriptions`, `registrar`, `registry`, `registration`.
  */
 export { ClusterChannels } from './cluster-channels.ts'

@@ -1,7 +1,7 @@
-import { eachInSteps, mapInSteps, type Steps, StringSet } from '../../base/util/index.ts'
+import { eachInSteps, mapInSteps, type Steps, StringSet, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { Glob } from '../commands/index.ts'
-import type { Channels, SubscriptionKind } from './channels.ts'
+import { type Channels, type SubscriptionKind, subscriptionKinds } from './channels.ts'
 import type { Client } from './client.ts'
 import { syntaxError } from './errors.ts'
 import type { Request } from './request.ts'
@@ -37,18 +37,46 @@ export function subscribe(client: Client, kind: SubscriptionKind, names: readonl
   const { turns, publisher } = client.server
   const { shared } = publisher
   if (shared === undefined || !client.isConsistent) return thenRegister(client, add(client, kind, names))
-  return shared.catchUp(majorityMsMax).then(async (refusal) => {
+  const subscribed = shared.catchUp(majorityMsMax).then(async (refusal) => {
     if (refusal !== undefined) return [refusal]
     const replies = await turns.run(() => add(client, kind, names))
     // Clients subscribe again when they reconnect.
     if (!(await shared.whenRegistered(majorityMsMax))) client.link.close()
     return replies
   })
+  shared.subscribing(subscribed)
+  return subscribed
 }
 
 /** Without names, it ends all subscriptions of the kind. */
 export function unsubscribe(client: Client, kind: SubscriptionKind, names: readonly string[]): Work {
-  return thenRegister(client, remove(client, kind, names))
+  return afterLastMessages(client, [kind], names, () => thenRegister(client, remove(client, kind, names)))
+}
+
+/** For RESET and QUIT, which `end` runs. */
+export function endSubscriptions(client: Client, end: () => Work): Work {
+  return afterLastMessages(client, subscriptionKinds, [], end)
+}
+
+/** The messages that arrive while such a request waits belong before its reply. */
+export function endsSubscriptions({ command }: Request): boolean {
+  return /^([PS]?UNSUBSCRIBE|RESET|QUIT)$/.test(command.name)
+}
+
+/** In a consistent database, `end` runs when the client has got each message for which these subscriptions were counted. */
+function* afterLastMessages(
+  { server, subscriptions, isConsistent }: Client,
+  kinds: readonly SubscriptionKind[],
+  names: readonly string[],
+  end: () => Work,
+): Steps<Replies> {
+  const { shared } = server.publisher
+  if (shared === undefined || !isConsistent || subscriptions.count === 0) return yield* stepsOf(end())
+  for (const kind of kinds) {
+    const ending = names.length === 0 ? subscriptions[kind].keys() : names
+    yield* eachInSteps(ending, (name) => subscriptions.withdraw(kind, name))
+  }
+  return shared.deliverCounted().then(() => server.turns.run(end))
 }
 
 /** As in Redis, a client hears of it as if it had sent SUNSUBSCRIBE. */

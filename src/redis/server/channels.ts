@@ -19,11 +19,14 @@ export const subscriptionKinds = ['channels', 'patterns', 'shardChannels'] as co
 export type SubscriptionKind = (typeof subscriptionKinds)[number]
 
 interface Entry {
+  /** Without those that are leaving. */
   count: number
   /** Only for a pattern. */
   readonly glob: Glob | undefined
   /** Undefined if they are on another node. */
   readonly subscribers: Set<Subscriber> | undefined
+  /** See `withdraw`. */
+  leaving?: Set<Subscriber>
 }
 
 /** The memory of a subscription, besides its name. */
@@ -47,10 +50,21 @@ export class Channels {
     this.changed(kind, name)
   }
 
+  /** The subscriber no longer counts, and still gets messages until `unsubscribe`. */
+  withdraw(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
+    const entry = this.#entries[kind].get(name)
+    if (entry?.subscribers?.has(subscriber) !== true || entry.leaving?.has(subscriber) === true) return
+    entry.leaving = (entry.leaving ?? new Set()).add(subscriber)
+    entry.count--
+    this.changed(kind, name)
+  }
+
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     const entry = this.#entries[kind].get(name)
     if (entry?.subscribers?.delete(subscriber) !== true) return
-    if (--entry.count === 0) this.#entries[kind].delete(name)
+    if (entry.subscribers.size === 0) this.#entries[kind].delete(name)
+    if (entry.leaving?.delete(subscriber) === true) return
+    entry.count--
     this.changed(kind, name)
   }
 
@@ -128,6 +142,11 @@ export class Subscriptions {
     this.heldBytes += bytes
     this.count++
     this.#all.subscribe(this.#subscriber, kind, name, glob)
+  }
+
+  /** See `Channels.withdraw`. `remove` must follow. */
+  withdraw(kind: SubscriptionKind, name: string): void {
+    this.#all.withdraw(this.#subscriber, kind, name)
   }
 
   remove(kind: SubscriptionKind, name: string): void {

@@ -5,6 +5,7 @@ import { countError } from '../admin/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
 import { stringSizeMax } from '../commands/index.ts'
 import { busyScriptOf } from './busy-script.ts'
+import { endsSubscriptions } from './channel-commands.ts'
 import { Client, type EarlyReplier, type Link, type ServerState } from './client.ts'
 import type { LinkDescription } from './client-status.ts'
 import type { RedisCounts } from './counts.ts'
@@ -269,7 +270,11 @@ export class ClientConnection {
       const replies =
         request === 'pipeline' ? this.#session.pipeline.flush(this.#later) : this.#session.run(request)
       if (replies === undefined || !isReady(replies) || !isShortReply(replies)) {
-        if (request !== 'pipeline' && replies instanceof Promise && mayBlock(request))
+        if (
+          request !== 'pipeline' &&
+          replies instanceof Promise &&
+          (mayBlock(request) || endsSubscriptions(request))
+        )
           text += this.#releasePushes()
         if (text !== '') this.#send(text)
         this.#isWaiting = true

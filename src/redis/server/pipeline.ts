@@ -134,20 +134,29 @@ export class Pipeline {
     )
     if (!Array.isArray(reply)) return [reply]
     const replies = new Map(sent.map((request, at) => [request, reply[at] as Reply]))
-    const all = await this.#client.server.turns.run(() => this.#complete(requests, replies))
+    const all: Replies[] = []
+    while (all.length < requests.length) {
+      await this.#client.server.turns.run(() => this.#complete(requests, replies, all))
+      await all.at(-1)
+    }
     return [(await Promise.all(all)).flat()]
   }
 
-  *#complete(requests: readonly Request[], replies: ReadonlyMap<Request, Reply>): Steps<Replies[]> {
+  /** Adds to `all` up to the first request that waits. Otherwise a SUBSCRIBE could overtake the UNSUBSCRIBE before it. */
+  *#complete(
+    requests: readonly Request[],
+    replies: ReadonlyMap<Request, Reply>,
+    all: Replies[],
+  ): Steps<void> {
     const client = this.#client
-    const all: Replies[] = []
-    for (const request of requests) {
+    while (all.length < requests.length) {
+      const request = requests[all.length] as Request
       const reply = usesConnection(request) ? client.login.refusalOf(request) : replies.get(request)
       const run = (): Work => runSessionCommand(client, request)
       all.push(reply === undefined ? yield* stepsOf(observed(client, request, run)) : [reply])
+      if (!isReady(all.at(-1) as Replies)) return
       yield
     }
-    return all
   }
 
   /** Removes the items that have their replies, and returns these in order. */

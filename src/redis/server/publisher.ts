@@ -23,6 +23,10 @@ export interface SharedChannels {
   catchUp(waitMs: number): Promise<Reply | undefined>
   /** Resolves with true when the leader knows all subscriptions of this node so far. */
   whenRegistered(waitMs: number): Promise<boolean>
+  /** A client subscribes until `ended` settles. Meanwhile, later requests of this node that can publish wait. */
+  subscribing(ended: Promise<unknown>): void
+  /** Resolves when this node has delivered each message that was counted for a withdrawn subscription, or has given up. */
+  deliverCounted(): Promise<void>
 }
 
 interface PublisherOptions {

@@ -2,6 +2,7 @@ import { assert, finish, type NodeId, type Steps } from '../../base/util/index.t
 import type { MemoryLimit } from '../administration/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
+import { endSubscriptions } from './channel-commands.ts'
 import type { Client, EarlyReplier } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
 import { stopMonitor } from './diagnosis-commands.ts'
@@ -343,7 +344,9 @@ export class Session {
       case 'MIGRATE':
         return this.#migrate(request)
       case 'RESET':
-        return this.#reset()
+        return endSubscriptions(this.client, () => this.#reset())
+      case 'QUIT':
+        return endSubscriptions(this.client, () => runSessionCommand(this.client, request))
       default:
         return runSessionCommand(this.client, request)
     }

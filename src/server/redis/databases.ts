@@ -250,7 +250,7 @@ export class Databases {
   }
 
   #storeFor(client: Client): ConsistentStore {
-    const store = this.consistent.storeFor(client)
+    const store = this.#channels.pending.before(this.consistent.storeFor(client))
     const keeper = this.#keeper
     if (keeper.isConsistent) return store
     return withFlushAll(store, () => (keeper.isConsistent ? undefined : this.#options.flushDatabaseZero()))
