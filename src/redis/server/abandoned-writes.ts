@@ -5,6 +5,7 @@ import type { Batch } from './store.ts'
 
 export type GuardedClient = Partial<Pick<Client, 'guard'>> & { readonly link: Pick<Client['link'], 'close'> }
 
+/** It stands for the replies of dropped writes. No client reads it, because their connection is closed. */
 export const abandoned: Reply = {
   error: 'ERR The connection has ended while this request was delayed. Nothing was changed.',
 }
@@ -18,7 +19,8 @@ export function mayStartWrite({ guard, link }: GuardedClient, nowMs: number): bo
   if (guard === undefined) return true
   const verdict = guard.check(nowMs)
   if (verdict === 'wait') return guard.inputRead()
-  // A client that is still there connects again. Most then repeat their requests, which they would not after an error.
-  if (verdict === 'unseen') link.close()
+  // Libraries repeat a request on their next connection if it has no reply, but not after an error. ioredis still reads
+  // replies when it has closed its side for a failover.
+  if (verdict !== 'start') link.close()
   return verdict === 'start'
 }

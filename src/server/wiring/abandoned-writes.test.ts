@@ -12,22 +12,21 @@ import { present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { writeBatch } from '../../kafka/codec/index.ts'
 import { type GrpcServices, noMetadata } from '../../net/grpc/index.ts'
 import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
-import { SimulatedProcess } from '../../testing/simulator/index.ts'
+import { redisPort, SimulatedProcess } from '../../testing/simulator/index.ts'
 import { KafkaConnection } from '../../testing/simulator/kafka-connection.ts'
 import { topicName } from '../../testing/simulator/topic-client.ts'
 import { produce, produceRequest } from '../../testing/simulator/topic-producer.ts'
 import { etcdServicesOf } from './index.ts'
 
-/** Each begins a fault, and returns the function that ends it. */
-const faults = {
-  hangs(_: WiredCluster, { machine }: StoryNode): () => void {
-    machine.pause()
-    return () => machine.resume()
-  },
-  'is cut off': (cluster: WiredCluster, node: StoryNode) => cut(cluster, node, []),
+/** Begins a fault, and returns the function that ends it. */
+type Fault = (cluster: WiredCluster, node: StoryNode) => () => void
+
+const hang: Fault = (_, { machine }) => {
+  machine.pause()
+  return () => machine.resume()
 }
 
-function cut({ network, nodes }: WiredCluster, node: StoryNode, clients: readonly string[]): () => void {
+function cut({ network, nodes }: WiredCluster, node: StoryNode, clients: readonly string[] = []): () => void {
   const peers = nodes.filter((other) => other !== node).map(({ name }) => name)
   network.partition([node.name], [...peers, ...clients], 'both')
   return () => network.heal()
@@ -37,27 +36,29 @@ const ignore = (): void => undefined
 
 // ---- Redis ----------------------------------------------------------------------------------------------------
 
-for (const [fault, begin] of Object.entries(faults)) {
-  test(`an abandoned SET does not undo a later one if its node ${fault}`, async () => {
-    const story = await Story.begin()
-    // A follower returns before its connections are given up, so its forwarded call still arrives.
-    for (const [at, faultMs] of [
-      [0, 4_000],
-      [1, 1_000],
-      [1, 4_000],
-    ] as const) {
-      const [node, other] = [story.roles[at], story.roles[2]]
-      const connection = await story.end(story.cluster.connect(node))
-      const end = begin(story.cluster, node)
-      connection.call(['SET', 'order', 'pending'], faultMs - 200).catch(ignore)
-      await story.pass(faultMs - 100)
-      assert.equal(await story.run(other, 'SET order paid'), '+OK')
-      end()
-      await story.pass(5_000)
-      assert.equal(await story.run(other, 'GET order'), 'paid', `node ${at}, ${faultMs} ms`)
-    }
-  })
+async function abandonSets(begin: Fault): Promise<void> {
+  const story = await Story.begin()
+  // A follower returns before its connections are given up, so its forwarded call still arrives.
+  for (const [at, faultMs] of [
+    [0, 4_000],
+    [1, 1_000],
+    [1, 4_000],
+  ] as const) {
+    const [node, other] = [story.roles[at], story.roles[2]]
+    const connection = await story.end(story.cluster.connect(node))
+    const end = begin(story.cluster, node)
+    connection.call(['SET', 'order', 'pending'], faultMs - 200).catch(ignore)
+    await story.pass(faultMs - 100)
+    assert.equal(await story.run(other, 'SET order paid'), '+OK')
+    end()
+    await story.pass(5_000)
+    assert.equal(await story.run(other, 'GET order'), 'paid', `node ${at}, ${faultMs} ms`)
+  }
 }
+
+test('an abandoned SET does not undo a later one if its node hangs', () => abandonSets(hang))
+
+test('an abandoned SET does not undo a later one if its node is cut off', () => abandonSets(cut))
 
 test('a SET does not outlast a partition that has hidden the close of its client', async () => {
   const story = await Story.begin()
@@ -77,6 +78,21 @@ test('a SET does not outlast a partition that has hidden the close of its client
   heal()
   await story.pass(5_000)
   assert.equal(await story.run(other, 'GET order'), 'paid')
+})
+
+test('a write that is dropped gets no reply, so that a library repeats it', async () => {
+  const story = await Story.begin()
+  const [, { name, machine }] = story.roles
+  const network = story.cluster.network.attach('ioredis', new SimulatedProcess(story.cluster.scheduler), true)
+  const connection = await story.end(network.connect({ host: name, port: redisPort }, 1_000))
+  const closed = Promise.withResolvers<string>()
+  connection.setHandlers({ onData: () => assert.fail('it got a reply'), onDrain: ignore, onClose: closed.resolve })
+  machine.pause()
+  connection.write(utf8Encode('SET order pending\r\n'))
+  connection.end()
+  await story.pass(700)
+  machine.resume()
+  await story.end(closed.promise)
 })
 
 test('a client that waits for its hanging node gets its reply', async () => {
@@ -143,46 +159,49 @@ function call(
   }
 }
 
-for (const [fault, begin] of Object.entries(faults)) {
-  test(`a cancelled put does not undo a later one if its node ${fault}`, async (t) => {
-    if (fault === 'hangs' && isLeftOut(t)) return
-    const cluster = new WiredCluster(3, ['--listen-redis-urls='])
-    const { scheduler } = cluster
-    await cluster.startAll()
-    const voters = [...cluster.nodes]
-    const dataNode = present(
-      (await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0],
-      'it was added',
-    )
-    const key = bytes('order')
-    // A voter serves data nodes once it has its services.
-    for (const voter of voters) await scheduler.complete(call(voter, 'range', { key }).response)
-    for (const [role, faultMs] of [
-      ['leader', 4_000],
-      ['follower', 1_000],
-      ['data node', 1_000],
-      ['data node', 4_000],
-    ] as const) {
-      const leads = ({ wired }: StoryNode): number => Number(wired?.node.group.isSettledLeader)
-      const [leader, follower, other] = voters.toSorted((one, two) => leads(two) - leads(one)) as [
-        StoryNode,
-        StoryNode,
-        StoryNode,
-      ]
-      const node = { leader, follower, 'data node': dataNode }[role]
-      const end = begin(cluster, node)
-      const abandoned = call(node, 'put', { key, value: bytes('pending') })
-      abandoned.response.catch(ignore)
-      await scheduler.run(faultMs - 200)
-      abandoned.cancel()
-      await scheduler.complete(call(other, 'put', { key, value: bytes('paid') }).response)
-      end()
-      await scheduler.run(4_000)
-      const { kvs } = await scheduler.complete(call(other, 'range', { key }).response)
-      assert.equal(utf8Decode(messagesOf(kvs)[0]?.value as Uint8Array), 'paid', `${role}, ${faultMs} ms`)
-    }
-  })
+async function cancelPuts(begin: Fault): Promise<void> {
+  const cluster = new WiredCluster(3, ['--listen-redis-urls='])
+  const { scheduler } = cluster
+  await cluster.startAll()
+  const voters = [...cluster.nodes]
+  const dataNode = present(
+    (await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0],
+    'it was added',
+  )
+  const key = bytes('order')
+  // A voter serves data nodes once it has its services.
+  for (const voter of voters) await scheduler.complete(call(voter, 'range', { key }).response)
+  for (const [role, faultMs] of [
+    ['leader', 4_000],
+    ['follower', 1_000],
+    ['data node', 1_000],
+    ['data node', 4_000],
+  ] as const) {
+    const leads = ({ wired }: StoryNode): number => Number(wired?.node.group.isSettledLeader)
+    const [leader, follower, other] = voters.toSorted((one, two) => leads(two) - leads(one)) as [
+      StoryNode,
+      StoryNode,
+      StoryNode,
+    ]
+    const node = { leader, follower, 'data node': dataNode }[role]
+    const end = begin(cluster, node)
+    const abandoned = call(node, 'put', { key, value: bytes('pending') })
+    abandoned.response.catch(ignore)
+    await scheduler.run(faultMs - 200)
+    abandoned.cancel()
+    await scheduler.complete(call(other, 'put', { key, value: bytes('paid') }).response)
+    end()
+    await scheduler.run(4_000)
+    const { kvs } = await scheduler.complete(call(other, 'range', { key }).response)
+    assert.equal(utf8Decode(messagesOf(kvs)[0]?.value as Uint8Array), 'paid', `${role}, ${faultMs} ms`)
+  }
 }
+
+test('a cancelled put does not undo a later one if its node hangs', async (t) => {
+  if (!isLeftOut(t)) await cancelPuts(hang)
+})
+
+test('a cancelled put does not undo a later one if its node is cut off', () => cancelPuts(cut))
 
 // ---- Kafka ----------------------------------------------------------------------------------------------------
 
@@ -216,7 +235,7 @@ async function connectToLeader() {
 
 test('a batch that its leader has lost is refused, and does not follow later ones at the next leader', async () => {
   const { cluster, leader, send, stored } = await connectToLeader()
-  const heal = cut(cluster, leader, [])
+  const heal = cut(cluster, leader)
   const lost = send('lost')
   await cluster.pass(4_000)
   heal()
