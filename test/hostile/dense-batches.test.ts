@@ -78,6 +78,7 @@ async function serve(t: TestContext, ...batches: readonly Uint8Array[]) {
         host: 'test',
         timeoutMs: undefined,
         text: JSON.stringify({ topic: 'dense', partition: 0, ...request }),
+        hasLeft: () => false,
         onClose: (listener) => void closers.push(listener),
       })
       const { records }: { records: { offset: number }[] } = JSON.parse([...pieces].join(''))

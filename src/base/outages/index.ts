@@ -8,4 +8,4 @@
  */
 export { outagesOf, stallMsMin } from './outages.ts'
 export { readPendingInput } from './pending-input.ts'
-export { delayMsMin, WriteGuard } from './write-guard.ts'
+export { type Caller, delayMsMin, WriteGuard } from './write-guard.ts'

@@ -136,7 +136,20 @@ test('a call from the same process outlasts a partition', async () => {
 
 test('a call is as old as its arrival, not as its guard', () => {
   const story = new Story()
-  story.guard = WriteGuard.ofCall(story.time, () => true, 800)
+  story.guard = WriteGuard.ofCall(story.time, { hasLeft: () => true }, 800)
+  assert.equal(story.check(), 'left')
+})
+
+test('after a stall, a call waits for the backlog of its connection, which may cancel it', async () => {
+  const story = new Story()
+  story.time.advance(1_000)
+  let slices = 10
+  story.guard = WriteGuard.ofCall(story.time, {
+    hasLeft: () => slices === 0,
+    hasUnparsedInput: () => --slices > 0,
+  })
+  assert.equal(story.check(), 'wait')
+  await story.guard.inputRead()
   assert.equal(story.check(), 'left')
 })
 

@@ -10,6 +10,14 @@ import { readPendingInput } from './pending-input.ts'
  */
 export type Verdict = 'start' | 'wait' | 'left' | 'unseen'
 
+/** What the transport knows of a client. */
+export interface Caller {
+  /** It has closed its side of the connection, or cancelled the call. */
+  hasLeft(): boolean
+  /** Bytes that were read wait for their turn, and may cancel the call. Default: never. */
+  hasUnparsedInput?(): boolean
+}
+
 /** A client may give up on a write that has waited so long. */
 export const delayMsMin = 500
 
@@ -26,7 +34,7 @@ export const delayMsMin = 500
 export class WriteGuard {
   readonly #time: Time
   readonly #outages: Outages
-  readonly #hasLeft: () => boolean
+  readonly #caller: Caller
   #heardMs: number
   /** When the client's work last moved on. */
   #advancedMs: number
@@ -34,22 +42,22 @@ export class WriteGuard {
   #input: 'unread' | 'reading' | 'read' | undefined
   #reading: Promise<void> | undefined
 
-  private constructor(time: Time, hasLeft: () => boolean) {
+  private constructor(time: Time, caller: Caller) {
     this.#time = time
     this.#outages = outagesOf(time)
-    this.#hasLeft = hasLeft
+    this.#caller = caller
     this.#heardMs = time.monotonicMs()
     this.#advancedMs = this.#heardMs
   }
 
   /** For a connection that has just been accepted. */
   static ofConnection(time: Time, hasLeft: () => boolean): WriteGuard {
-    return new WriteGuard(time, hasLeft)
+    return new WriteGuard(time, { hasLeft })
   }
 
   /** For a call that was read `ageMs` ago, from a connection of unknown age. */
-  static ofCall(time: Time, hasLeft: () => boolean, ageMs = 0): WriteGuard {
-    const guard = new WriteGuard(time, hasLeft)
+  static ofCall(time: Time, caller: Caller, ageMs = 0): WriteGuard {
+    const guard = new WriteGuard(time, caller)
     if (guard.#outages.mayHaveDelayed(Number.NEGATIVE_INFINITY, guard.#heardMs)) guard.delay()
     guard.#heardMs -= ageMs
     guard.#advancedMs -= ageMs
@@ -58,7 +66,7 @@ export class WriteGuard {
 
   /** For a call from this process, whose end no partition can hide. */
   static ofLocalCall(time: Time, hasLeft: () => boolean): WriteGuard {
-    const guard = new WriteGuard(time, hasLeft)
+    const guard = new WriteGuard(time, { hasLeft })
     guard.#heardMs = Number.POSITIVE_INFINITY
     return guard
   }
@@ -87,7 +95,7 @@ export class WriteGuard {
   check(nowMs: number): Verdict {
     this.advance(nowMs)
     if (this.#input === undefined || this.#outages.isAlone) return 'start'
-    if (this.#hasLeft()) return 'left'
+    if (this.#caller.hasLeft()) return 'left'
     if (this.#heardMs < this.#outages.cutOffAtMs) return 'unseen'
     if (this.#input === 'unread') this.#read()
     if (this.#input === 'reading') return 'wait'
@@ -102,12 +110,22 @@ export class WriteGuard {
 
   #read(): void {
     this.#input = 'reading'
-    const reading = readPendingInput(this.#time).then(() => {
+    const reading = this.#readInput().then(() => {
       if (this.#reading !== reading || this.#input !== 'reading') return
       this.#input = 'read'
       // Otherwise a node with long turns would never get to the write.
       this.#advancedMs = this.#time.monotonicMs()
     })
     this.#reading = reading
+  }
+
+  /** The backlog of a stall is parsed in slices, and the end of the connection is read only after them. */
+  async #readInput(): Promise<void> {
+    const isBehind = (): boolean =>
+      this.#caller.hasUnparsedInput?.() === true && this.#outages.hasJustStalled(this.#time.monotonicMs())
+    const untilMs = this.#time.monotonicMs() + delayMsMin
+    do await this.#time.yieldTurn()
+    while (isBehind() && this.#time.monotonicMs() < untilMs)
+    await readPendingInput(this.#time)
   }
 }

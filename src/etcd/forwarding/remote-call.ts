@@ -1,9 +1,8 @@
 import { type Entropy, randomU64, sleep, type Time } from '../../base/io/index.ts'
-import { WriteGuard } from '../../base/outages/index.ts'
 import { type ErrorCode, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import type { CoreCalls } from '../../cluster/feed/index.ts'
 import { requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
-import { type GrpcCall, grpcStatus } from '../../net/grpc/index.ts'
+import { type GrpcCall, grpcStatus, guardOf } from '../../net/grpc/index.ts'
 import {
   decodeParcel,
   encodeParcel,
@@ -74,9 +73,10 @@ export class RemoteCall {
   async open(messages: readonly Uint8Array[], mayRunTwice: boolean): Promise<Parcel<StepResponse>> {
     const { core, time } = this.#options
     const startMs = time.monotonicMs()
-    const guard = mayRunTwice ? undefined : WriteGuard.ofCall(time, () => this.#isCancelled, this.#call.ageMs)
+    const guard = mayRunTwice ? undefined : guardOf(time, this.#call)
     while (!this.#isCancelled) {
       const verdict = guard?.check(time.monotonicMs())
+      if (verdict === 'left') break
       if (verdict === 'unseen')
         throw new QuorateError(
           'leader-wait-timeout',

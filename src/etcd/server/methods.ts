@@ -4,7 +4,6 @@
  */
 
 import type { Time } from '../../base/io/index.ts'
-import { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import {
   type CallMetadata,
@@ -14,6 +13,7 @@ import {
   type GrpcStream,
   type GrpcStreamHandlers,
   grpcStatus,
+  guardOf,
   type UnaryHandler,
 } from '../../net/grpc/index.ts'
 import type { CallOptions } from '../../replication/groups/index.ts'
@@ -235,7 +235,7 @@ export function propose<Kind extends Outcome['kind']>(
   write: WriteCommand,
   session?: SessionStamp,
 ): Promise<{ revision: number; result: Extract<Outcome, { kind: Kind }> }> {
-  const guard = guardOf(node, call)
+  const guard = guardOf(node.time, call)
   const attempt = (number: number): ReturnType<typeof propose<Kind>> => {
     if (number > 1) guard.delay()
     try {
@@ -262,11 +262,6 @@ export function propose<Kind extends Outcome['kind']>(
     )
   }
   return attempt(1)
-}
-
-/** Keeps the write of a call from starting after its client has given up. */
-export function guardOf(node: EtcdNode, call: GrpcCall): WriteGuard {
-  return WriteGuard.ofCall(node.time, () => call.isCancelled, call.ageMs)
 }
 
 /** A read barrier before a write. Its errors say that the write has had no effect. */

@@ -1,11 +1,11 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { AclDirectory, authorize } from '../../cluster/auth/index.ts'
-import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
+import { type GrpcCall, type GrpcMethod, guardOf } from '../../net/grpc/index.ts'
 import { decodeTransactRequest, encodeTransactResponse } from '../codec/index.ts'
 import { currentAccessVersion } from '../mvcc/index.ts'
 import { awaitPermissions, checkUser, checkWrite } from './access.ts'
 import { checkedTransaction, transactionResponse } from './kv.ts'
-import { guardOf, headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
+import { headerAt, sessionOf, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 import { checkReadsOfWrite } from './transaction-reads.ts'
 
@@ -26,7 +26,7 @@ async function transact(
   bytes: Uint8Array,
   call: GrpcCall,
 ): Promise<Uint8Array> {
-  const guard = guardOf(node, call)
+  const guard = guardOf(node.time, call)
   const { txn, records } = decodeTransactRequest(bytes)
   const transaction = checkedTransaction(txn ?? { compare: [], success: [], failure: [] }, node.options)
   const accessVersion = (): number | undefined => {

@@ -1,3 +1,4 @@
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { copyBytes, QuorateError } from '../../base/util/index.ts'
 import {
   batchHeaderBytes,
@@ -31,6 +32,8 @@ export interface Delivery {
 
 /** Gets one call for each record that it was given with. Neither method may throw or call the publisher. */
 export interface Receipt {
+  /** For a record that a node sends for its client, who may give up. */
+  readonly guard?: WriteGuard
   stored(partition: number, offset: number): void
   /** With `outcome-unknown` the record is in the topic once or not at all. With other codes it is not. */
   failed(error: QuorateError): void
@@ -46,6 +49,8 @@ export class OutgoingBatch {
   readonly delivery: Delivery
   readonly createdMs: number
   readonly receipts: Receipt[] = []
+  /** Those of its receipts. */
+  readonly guards: Set<WriteGuard> = new Set()
   /** Only an open batch takes records. A closed one is ready when it is compressed. */
   state: 'open' | 'closed' | 'ready' | 'sent' | 'stored' | 'failed' = 'open'
   /** Undefined until it is sent. */
@@ -90,6 +95,7 @@ export class OutgoingBatch {
     this.#maxTimestamp = Math.max(this.#maxTimestamp, timestamp)
     this.#records.add(record, timestamp - this.#baseTimestamp)
     this.receipts.push(receipt)
+    if (receipt.guard !== undefined) this.guards.add(receipt.guard)
   }
 
   /** The records, for the compressor. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { isThorough } from '../../../test/support/slow.ts'
+import { outagesOf, WriteGuard } from '../../base/outages/index.ts'
 import { latin1FromBytes, present, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { errorCodes, isChecksumRight, readBatchHeader, readRecords } from '../codec/index.ts'
 import type { OutgoingBatch } from './outgoing-batch.ts'
@@ -173,4 +175,25 @@ test('a record of a transaction that has timed out fails at once, with an error 
     0,
   )
   assert.deepEqual(results, ['timeout'])
+})
+
+test('a delayed record is not sent after its client has left, and its neighbours are', () => {
+  for (const isInDoubt of [false, true]) {
+    const time = new ManualTime()
+    outagesOf(time).isAlone = false
+    const { queue, results, add, take } = start()
+    const client = { hasLeft: false, result: '' }
+    const guard = WriteGuard.ofCall(time, { hasLeft: () => client.hasLeft })
+    add(0)
+    const failed = ({ code }: QuorateError): void => void Object.assign(client, { result: code })
+    queue.add({ value: 'abandoned' }, 0, { guard, stored: () => assert.fail('it is stored'), failed })
+    queue.onOutcome(take(0), new QuorateError(isInDoubt ? 'connection-lost' : 'connect-failed', ''), 0)
+    client.hasLeft = true
+    assert.equal(queue.take(0, true), undefined)
+    assert.equal(client.result, isInDoubt ? 'outcome-unknown' : 'timeout')
+    const partition = new Partition()
+    const rest = queue.take(0, true)
+    if (rest !== undefined) queue.onOutcome(rest, partition.append(rest.bytes), 0)
+    assert.deepEqual([results, partition.values], isInDoubt ? [['outcome-unknown'], []] : [[0], ['0']])
+  }
 })

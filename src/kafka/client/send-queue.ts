@@ -72,6 +72,7 @@ export type ProduceOutcome = Pick<
  *    it has refused the first.
  * 3. A batch that is given up leaves a gap in the numbers. When no request is under way, the rest gets new ones; those in doubt
  *    cannot, and fail. After any doubt the epoch grows (KIP-360), so a late copy is not stored behind newer records.
+ * 4. A record is sent only if its guard allows it. Its neighbours go on without it, unless their batch is in doubt.
  */
 export class SendQueue {
   readonly topic: string
@@ -147,6 +148,7 @@ export class SendQueue {
       batch.number(this.#producer, this.#sequence, this.#owner.isTransactional)
       this.#sequence = (this.#sequence + batch.receipts.length) % sequenceCount
     }
+    if (batch.guards.size > 0 && !this.#isWanted(batch, nowMs)) return undefined
     batch.state = 'sent'
     batch.wasFirst = index === 0
     this.#inFlight++
@@ -158,6 +160,7 @@ export class SendQueue {
     this.#inFlight--
     if (batch.state === 'sent') {
       batch.state = 'ready'
+      for (const guard of batch.guards) guard.delay()
       if (outcome instanceof QuorateError)
         this.#onError(batch, outcome, !unsentCodes.includes(outcome.code), nowMs)
       else this.#onResponse(batch, outcome, nowMs)
@@ -180,6 +183,24 @@ export class SendQueue {
   failAll(reason: QuorateError): void {
     for (const batch of this.#batches) if (!batch.isSettled) this.#fail(batch, reason)
     this.#tidy()
+  }
+
+  /** Whether all clients of a numbered batch still want it. Fails the records of those that do not. */
+  #isWanted(batch: OutgoingBatch, nowMs: number): boolean {
+    const verdicts = new Map(Array.from(batch.guards, (guard) => [guard, guard.check(nowMs)]))
+    const abandoned = new Map<number, QuorateError>()
+    let reason: QuorateError | undefined
+    for (const [i, { guard }] of batch.receipts.entries()) {
+      const verdict = guard && verdicts.get(guard)
+      if (verdict !== 'left' && verdict !== 'unseen') continue
+      reason ??= new QuorateError('timeout', 'the record was delayed, and a client may have given up')
+      abandoned.set(i, reason)
+    }
+    if (reason === undefined) return ![...verdicts.values()].includes('wait')
+    if (batch.isInDoubt) this.#fail(batch, reason)
+    else this.#replace(batch, abandoned, () => 0)
+    this.#tidy()
+    return false
   }
 
   #close(batch: OutgoingBatch): void {
@@ -229,22 +250,29 @@ export class SendQueue {
   /** A record must not fail because of its neighbours. Returns false if the refusal is about all of them. */
   #divide(batch: OutgoingBatch, { errorCode, recordErrors }: ProduceOutcome, refusal: QuorateError): boolean {
     const { receipts } = batch
-    const wrong = new Map(recordErrors.map((each) => [each.batchIndex, each.batchIndexErrorMessage]))
+    const errorOf = (text = refusal.message): QuorateError => new QuorateError(refusal.code, text)
+    const wrong = new Map(recordErrors.map((each) => [each.batchIndex, errorOf(each.batchIndexErrorMessage)]))
     const isTooLarge = tooLargeCodes.includes(errorCode) && receipts.length > 1
     if (!isTooLarge && !receipts.some((_, i) => wrong.has(i))) return false
     if (isTooLarge) this.#batchBytesMax = Math.min(this.#batchBytesMax, Math.ceil(batch.size / 2))
-    const parts = batch.divide((i) =>
-      wrong.has(i) ? undefined : Number(isTooLarge && 2 * i >= receipts.length),
-    )
+    this.#replace(batch, wrong, (i) => Number(isTooLarge && 2 * i >= receipts.length))
+    return true
+  }
+
+  /** Fails the records with these indices, and moves the others into new batches. None of them may be stored. */
+  #replace(
+    batch: OutgoingBatch,
+    failed: ReadonlyMap<number, QuorateError>,
+    partOf: (index: number) => number,
+  ): void {
+    const parts = batch.divide((i) => (failed.has(i) ? undefined : partOf(i)))
     this.#settle(batch, 'failed')
     this.#batches.splice(this.#batches.indexOf(batch) + 1, 0, ...parts)
     for (const part of parts) {
       this.#owner.costBytes += part.costBytes
       this.#close(part)
     }
-    for (const [i, text] of wrong)
-      receipts[i]?.failed(new QuorateError(refusal.code, text ?? refusal.message))
-    return true
+    for (const [i, error] of failed) batch.receipts[i]?.failed(error)
   }
 
   #fail(batch: OutgoingBatch, reason: QuorateError): void {

@@ -4,6 +4,7 @@
  */
 
 import { type Logger, schedulerOf, type Time, type Timer } from '../../base/io/index.ts'
+import type { Caller } from '../../base/outages/index.ts'
 import { assert, stackOf } from '../../base/util/index.ts'
 import {
   type HeaderList,
@@ -99,6 +100,7 @@ export interface CallPlan {
 export interface CallContext {
   readonly peer: string
   readonly clientName: string | undefined
+  readonly connection?: Caller | undefined
   readonly time: Time
   readonly logger: Logger
   /** Runs `run` after the current event-loop turn. */
@@ -229,6 +231,10 @@ export class Call implements GrpcUnaryCall, StreamListener {
 
   get clientName(): string | undefined {
     return this.#context.clientName
+  }
+
+  get connection(): Caller | undefined {
+    return this.#context.connection
   }
 
   get timeoutMs(): number | undefined {

@@ -1,4 +1,5 @@
 import type { Logger, Time } from '../../base/io/index.ts'
+import type { Caller } from '../../base/outages/index.ts'
 import { assert } from '../../base/util/index.ts'
 import { fieldOf, type HeaderList } from '../http2/index.ts'
 import {
@@ -61,13 +62,14 @@ export class Calls {
   }
 
   /** Creates the state that the calls of one connection share. */
-  context(peer: string, clientName?: string): CallContext {
+  context(peer: string, clientName?: string, connection?: Caller): CallContext {
     const { time, logger, defer, bufferedRequestBytesMax, unreadResponseBytesMax } = this.#options
     const bufferedRequests = { bytesMax: bufferedRequestBytesMax, bytes: 0 }
     const unreadResponses = { bytesMax: unreadResponseBytesMax, bytes: 0, waiting: new Set<Call>() }
     return {
       peer,
       clientName,
+      connection,
       time,
       logger,
       defer,

@@ -22,7 +22,7 @@
  *
  * Files in reading order: service (the interface for services), calls (from the headers of a request to its call), call (also
  * unary calls, and what the metrics count), stream-call, framing (messages), wire-text (header values); local-call (calls from
- * within the process); health.
+ * within the process); call-guard; health.
  *
  * Sources: grpc/doc/PROTOCOL-HTTP2.md, health-checking.md. Error texts equal those of grpc-go,
  * because clients compare them.
@@ -31,6 +31,7 @@
  */
 
 export { type CallContext, CallCounts, type CallStream, callMsBounds } from './call.ts'
+export { guardOf } from './call-guard.ts'
 export { Calls } from './calls.ts'
 export { type Decompress, frameMessage, MessageDecoder, wholeResponse } from './framing.ts'
 export { createHealthServices, HealthState } from './health.ts'

@@ -2,6 +2,7 @@
  * The interface between gRPC transports and services. A service maps method paths to handlers of message bytes. The transport
  * handles HTTP/2, message framing, deadlines and limits.
  */
+import type { Caller } from '../../base/outages/index.ts'
 import { ErrorWithoutStack } from '../../base/util/index.ts'
 
 /** Status codes of gRPC. */
@@ -56,6 +57,8 @@ export interface GrpcCall {
   readonly timeoutMs: number | undefined
   /** Time since the call arrived. Default: 0. */
   readonly ageMs?: number
+  /** The client's connection. Its end is known some turns before its calls are cancelled. */
+  readonly connection?: Caller | undefined
   /** The client cancelled the call or disconnected, or the deadline passed. */
   readonly isCancelled: boolean
   /** Calls `callback` once if the call is cancelled before it has a response. */

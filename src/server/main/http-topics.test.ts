@@ -44,6 +44,7 @@ function routesAt(cluster: SpreadCluster, name: string) {
     const { pieces } = await route({
       ...caller,
       text: JSON.stringify({ topic: 'orders', ...body }),
+      hasLeft: () => false,
       onClose() {},
     })
     return JSON.parse([...pieces].join(''))

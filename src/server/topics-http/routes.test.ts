@@ -19,7 +19,14 @@ test('a node whose permissions may be outdated passes no record to the brokers',
     time,
   })
   const produce = present(routes.get('/v3/topics/produce'), 'the route exists')
-  const caller = { token: undefined, clientName: undefined, host: 'test', timeoutMs: undefined, onClose() {} }
+  const caller = {
+    token: undefined,
+    clientName: undefined,
+    host: 'test',
+    timeoutMs: undefined,
+    hasLeft: () => false,
+    onClose() {},
+  }
   lease.isLost = true
   await assert.rejects(produce({ ...caller, text: '{"topic":"orders","value":1}' }), {
     status: grpcStatus.unavailable,

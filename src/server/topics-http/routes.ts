@@ -1,4 +1,5 @@
 import type { NodeBudget, Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { authorize } from '../../cluster/auth/index.ts'
 import type { JsonCall, JsonResult, JsonRoute } from '../../etcd/gateway/index.ts'
@@ -61,13 +62,14 @@ export class TopicRoutes {
 
   async #produce(call: JsonCall): Promise<JsonResult> {
     const request = produceRequestOf(call.text)
+    const guard = WriteGuard.ofCall(this.#options.time, call)
     // The brokers see only this node, so its permissions must be current.
     await this.#options.access.lease?.renewed()
     this.#check(call, 'write', request.topic)
     // Connections from before access control have no login.
     const key = `${request.topic} ${this.#options.access.users.isEnabled}`
     const timeoutMs = Math.min(call.timeoutMs ?? deliveryMs.default, deliveryMs.max)
-    return resultOf(await this.#senders.send(key, request, timeoutMs))
+    return resultOf(await this.#senders.send(key, request, timeoutMs, guard))
   }
 
   async #read(call: JsonCall): Promise<JsonResult> {

@@ -1,4 +1,5 @@
 import type { Time, Timer } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type KafkaClient, Publisher } from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
@@ -35,6 +36,7 @@ export class Senders {
     key: string,
     { topic, records }: ProduceRequest,
     timeoutMs: number,
+    guard: WriteGuard,
   ): Promise<readonly Outcome[]> {
     const sender = this.#senders.get(key) ?? this.#open()
     this.#senders.delete(key)
@@ -48,7 +50,7 @@ export class Senders {
       const { promise, resolve } = Promise.withResolvers<Outcome>()
       const stored = (partition: number, offset: number): void => resolve({ partition, offset })
       try {
-        sender.publisher.add(delivery, record, { stored, failed: resolve })
+        sender.publisher.add(delivery, record, { guard, stored, failed: resolve })
       } catch (error) {
         if (!isQuorateError(error)) throw error
         resolve(error)

@@ -86,7 +86,11 @@ test('a write that is dropped gets no reply, so that a library repeats it', asyn
   const network = story.cluster.network.attach('ioredis', new SimulatedProcess(story.cluster.scheduler), true)
   const connection = await story.end(network.connect({ host: name, port: redisPort }, 1_000))
   const closed = Promise.withResolvers<string>()
-  connection.setHandlers({ onData: () => assert.fail('it got a reply'), onDrain: ignore, onClose: closed.resolve })
+  connection.setHandlers({
+    onData: () => assert.fail('it got a reply'),
+    onDrain: ignore,
+    onClose: closed.resolve,
+  })
   machine.pause()
   connection.write(utf8Encode('SET order pending\r\n'))
   connection.end()
@@ -164,10 +168,7 @@ async function cancelPuts(begin: Fault): Promise<void> {
   const { scheduler } = cluster
   await cluster.startAll()
   const voters = [...cluster.nodes]
-  const dataNode = present(
-    (await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0],
-    'it was added',
-  )
+  const dataNode = present((await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0], 'it was added')
   const key = bytes('order')
   // A voter serves data nodes once it has its services.
   for (const voter of voters) await scheduler.complete(call(voter, 'range', { key }).response)
