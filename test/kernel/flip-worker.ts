@@ -14,6 +14,8 @@ const { crc32c, isQuorateError } = base
 const readBytesMax = 1 << 20
 const settleMs = 5_000
 const pollMs = 5
+/** The first item of a snapshot, with its place in the log. */
+const snapshotHeadBytes = 40
 
 export interface Flip {
   /** The directory to copy, and the path of the copy. */
@@ -32,7 +34,14 @@ export interface Flip {
 
 /** `state` contains everything that a client or a peer can read, in one line. */
 export type FlipAnswer =
-  | { readonly how: 'open'; readonly state: string; readonly applied: number; readonly isNoticed: boolean }
+  | {
+      readonly how: 'open'
+      readonly state: string
+      readonly applied: number
+      readonly isNoticed: boolean
+      /** It is the state after a second start, which has added a term and an entry. */
+      readonly isRestarted?: boolean
+    }
   | { readonly how: 'refused'; readonly code: string; readonly text: string }
 
 process.on('message', (flip: Flip) => {
@@ -52,7 +61,9 @@ async function answer(flip: Flip): Promise<FlipAnswer> {
     const noticed: string[] = []
     const found = await open(flip, noticed)
     // A single node stops at a damaged row, and its next start rebuilds the store.
-    return noticed.includes('store-differs') ? await open(flip, noticed) : found
+    if (!noticed.includes('store-differs')) return found
+    const again = await open({ ...flip, applied: flip.applied + 1 }, noticed)
+    return again.how === 'open' ? { ...again, isRestarted: true } : again
   } finally {
     rmSync(to, { recursive: true, force: true })
   }
@@ -114,8 +125,8 @@ async function describe(
     next += read.entries.length
   }
   const snapshot = core.openSnapshot()
-  let rows = 0
-  for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) rows = crc32c(chunk, rows)
+  const chunks: Uint8Array[] = []
+  for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) chunks.push(chunk)
   snapshot.done()
   const { host = '', port = 0 } = redisAddresses[0] ?? {}
   const redis = await describeRounds({ host, redisPort: port })
@@ -126,8 +137,10 @@ async function describe(
     ...logSummary(base.index, entries, baseMin),
     end: `${end.index} ${end.term} ${end.chain}`,
     applied: core.appliedIndex,
+    appliedTerm: core.appliedTerm,
     revision: core.revision,
     digest: core.digest,
-    rows,
+    compactRevision: core.compactRevision,
+    rows: crc32c(Buffer.concat(chunks), 0, snapshotHeadBytes),
   })
 }

@@ -119,12 +119,21 @@ function draw(targets: readonly FlipTarget[], random: SeededRandom): FlipPoint[]
 }
 
 function judge(found: FlipAnswer | Crash, untouched: string, point: FlipPoint): Verdict {
-  const isRight = found.how === 'open' && found.state === untouched
-  if (isRight) return found.isNoticed ? 'repaired' : 'harmless'
+  if (found.how === 'open') {
+    const isRight =
+      found.isRestarted === true ? dataOf(found.state) === dataOf(untouched) : found.state === untouched
+    if (isRight) return found.isNoticed ? 'repaired' : 'harmless'
+  }
   if (point.class.startsWith(storeRowClass)) return 'silent'
   if (found.how === 'crashed') return 'crashed'
   if (found.how === 'refused') return dataCodes.includes(found.code) ? 'refused' : 'crashed'
   return point.target.name === 'orderly' ? 'unread' : 'silent'
+}
+
+/** The parts of a state that a further start does not change. */
+function dataOf(state: string): string {
+  const { redis, revision, compactRevision, rows } = JSON.parse(state)
+  return JSON.stringify({ redis, revision, compactRevision, rows })
 }
 
 function report(tallies: ReadonlyMap<string, Record<Verdict, number>>): Record<string, number> {
