@@ -66,6 +66,7 @@ function callTargets(): FuzzTarget[] {
     isInternal: false,
     isStructured: true,
     isNoLoop: true,
+    isNoTouch: true,
     tracksScripts: false,
     isResumed: true,
     slotEnd: 0,

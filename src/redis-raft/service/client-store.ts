@@ -62,7 +62,7 @@ export type CallingClient = Pick<
   GuardedClient & {
     readonly link: Pick<Client['link'], 'id' | 'remote'>
     readonly isInternal?: true
-  } & Partial<Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server'>>
+  } & Partial<Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server' | 'status'>>
 
 /** A shorter attempt was turned away, and has not blocked. */
 const blockedMsMin = 1_000
@@ -142,6 +142,7 @@ export class ClientStore implements ConsistentStore {
       accessCount: login.accessCount,
       isInternal,
       isNoLoop,
+      isNoTouch: this.#client.status?.isNoTouch === true,
       tracksScripts,
       isStructured: form === 'structured',
       hasDatabaseZero: this.#routes.isConsistent(0),

@@ -6,7 +6,7 @@
  * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
  *   call, 4 for structured replies, 8 for NOLOOP, 16 if the reads of scripts are tracked, 32 if database 0 is consistent, 64
- *   if it is resumed. A reader ignores flags that it does not know.
+ *   if it is resumed, 128 for NO-TOUCH. A reader ignores flags that it does not know.
  * - A message of the type `calls` has a `list of (varint sequence | call)` in place of the call. Its response is a list of sized
  *   responses, one for each.
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
@@ -185,6 +185,7 @@ function writeCall(writer: ByteWriter, call: Call): void {
     call.tracksScripts,
     call.hasDatabaseZero,
     call.isResumed,
+    call.isNoTouch,
   ]
   writer.u8(flags.reduce((all, isSet, bit) => all | (Number(isSet) << bit), 0))
   writer.u8(call.databaseNumber)
@@ -212,6 +213,7 @@ function readCall(reader: ByteReader): Call {
     tracksScripts: (flags & 16) !== 0,
     hasDatabaseZero: (flags & 32) !== 0,
     isResumed: (flags & 64) !== 0,
+    isNoTouch: (flags & 128) !== 0,
     databaseNumber: reader.u8(),
     slotEnd: reader.varint(),
     watchCount: reader.varint(),

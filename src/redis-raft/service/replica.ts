@@ -20,7 +20,12 @@ export class Replica {
   readonly measured: MeasuredDataset
   /** The changes that this node has made as a leader. One log entry can have thousands. */
   writeCount = 0
-  readonly #owner: DatasetOwner & { nowMs: number; isWritable: boolean; firstDatabase: number }
+  readonly #owner: DatasetOwner & {
+    nowMs: number
+    isWritable: boolean
+    isNoTouch: boolean
+    firstDatabase: number
+  }
   readonly #hasDatabaseZero: () => boolean
 
   constructor({ random, changed: written, server, hasDatabaseZero, budget, shard }: ReplicaOptions) {
@@ -40,6 +45,7 @@ export class Replica {
     this.#owner = {
       nowMs: 0,
       isWritable: false,
+      isNoTouch: false,
       firstDatabase: 1,
       isShard,
       stringSizeMax,
@@ -69,6 +75,7 @@ export class Replica {
       databases[number] ??= {
         start: (request) => {
           const counts = request.isProbe || number === systemDatabase ? undefined : this.measured.counts
+          this.#owner.isNoTouch = request.isNoTouch
           const work =
             refusalOf?.(request) ??
             start(dataset.keyspace(number), request.args, request.command.data, counts)

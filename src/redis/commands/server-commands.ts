@@ -133,7 +133,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
         'admin',
         'anyUser',
       ],
-      [3, 'NO-TOUCH (ON|OFF)', 'Is accepted, and has no effect.'],
+      [3, 'NO-TOUCH (ON|OFF)', 'Makes reads in consistent databases no use of their keys.'],
       [-3, 'PAUSE <milliseconds> [WRITE|ALL]', 'Holds back writes, or all commands.', 'admin', 'leased'],
       [3, 'REPLY (ON|OFF|SKIP)', 'Turns the replies to this connection on or off, or skips the next.'],
       [4, 'SETINFO (LIB-NAME|LIB-VER) <value>', 'Records the library of this connection.'],

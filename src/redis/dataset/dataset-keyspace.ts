@@ -45,6 +45,8 @@ export interface DatasetOwner {
   readonly nowMs: number
   /** False on a follower: reads hide expired keys and record nothing. */
   readonly isWritable: boolean
+  /** The lookups of the running command are no uses of their keys. */
+  readonly isNoTouch?: boolean
   /** The longest string, in bytes. */
   readonly stringSizeMax: number
   /** 0 if database 0 is in the dataset, so that commands in other databases may reach it. The default is 1. */
@@ -117,7 +119,7 @@ export class DatasetKeyspace implements Keyspace {
 
   typeOf(key: string): TypeName | undefined {
     const entry = this.#live(key)
-    if (entry !== undefined) this.#usage.use(entry)
+    if (entry !== undefined && this.#owner.isNoTouch !== true) this.#usage.use(entry)
     return typeIn(entry)
   }
 

@@ -102,7 +102,11 @@ export const clientSubcommands: Subcommands = {
     status.isNoEvict = /^on$/i.test(mode)
     return [ok]
   },
-  'NO-TOUCH': () => [ok],
+  'NO-TOUCH': ({ status }, [mode = '']) => {
+    if (!/^(on|off)$/i.test(mode)) return [syntaxError]
+    status.isNoTouch = /^on$/i.test(mode)
+    return [ok]
+  },
 }
 
 export function isClientName(name: string): boolean {

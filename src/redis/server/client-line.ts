@@ -27,6 +27,7 @@ export function describeClient(client: Client): string {
     B: tracker?.options.flags.has('bcast'),
     c: client.isEnding,
     e: status.isNoEvict,
+    T: status.isNoTouch,
   }
   const fields = {
     id: link.id,

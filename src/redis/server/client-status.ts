@@ -10,6 +10,8 @@ export class ClientStatus {
   /** The number of the next replies that are not sent: Infinity after CLIENT REPLY OFF. */
   mutedCount = 0
   isNoEvict = false
+  /** Its reads leave the idle times and frequencies of keys alone. */
+  isNoTouch = false
   /** Its request waits for the end of CLIENT PAUSE. */
   isPaused = false
   monitor: Monitor | undefined

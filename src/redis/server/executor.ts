@@ -44,7 +44,10 @@ export class Executor implements Store {
     const { server } = client
     // SELECT can change the database within a transaction or script.
     const database: Database = {
-      start: (request) => server.databaseOf(client.databaseNumber).start(request),
+      start: (request) => {
+        request.isNoTouch = client.status.isNoTouch && request.command.name !== 'TOUCH'
+        return server.databaseOf(client.databaseNumber).start(request)
+      },
       atOnce: (run) => server.databaseOf(client.databaseNumber).atOnce(run),
     }
     this.client = client

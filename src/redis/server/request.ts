@@ -25,6 +25,8 @@ export class Request {
   readonly command: CommandInfo
   /** The server itself reads, so a missing key is no miss. */
   isProbe = false
+  /** Its client has sent CLIENT NO-TOUCH. */
+  isNoTouch = false
   /** See `withTimeLeft`. */
   waitsSinceMs: number | undefined
   /** For a request that no client has sent: the one whose command the user must be allowed to run, if there is one. */

@@ -430,6 +430,7 @@ export class Session {
     client.server.tracking.end(client)
     client.status.mutedCount = 0
     client.status.isNoEvict = false
+    client.status.isNoTouch = false
     client.version = 2
     client.databaseNumber = 0
     client.isReadOnly = false

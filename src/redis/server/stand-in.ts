@@ -18,6 +18,7 @@ export interface PipelineCall {
   /** The name of the client. */
   readonly name: string
   readonly isNoLoop: boolean
+  readonly isNoTouch: boolean
   readonly tracksScripts: boolean
   /** The WATCH requests of the client that still count. */
   readonly watchCount: number
@@ -90,6 +91,7 @@ export class StandIn {
     client.version = call.version
     client.name = call.name
     client.isNoLoop = call.isNoLoop
+    client.status.isNoTouch = call.isNoTouch
     client.tracksScripts = call.tracksScripts
     const run: Run = { call, goesOn, replies: [], bytes: 0, quickCount: 0, result: undefined }
     const steps = this.#proceed(run)

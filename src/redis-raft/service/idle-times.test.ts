@@ -20,3 +20,23 @@ test('a consumer that blocks in vain counts as seen, also for the next leader', 
   const [laterAsleepMs = 0, laterPollingMs = 0] = await idleTimes()
   assert.equal(laterAsleepMs - laterPollingMs, asleepMs - pollingMs)
 })
+
+test('after CLIENT NO-TOUCH, only TOUCH and writes use a key, also through a follower', async () => {
+  const story = await Story.begin()
+  const [leader, follower] = story.roles
+  for (const node of [leader, follower]) {
+    const send = await story.clientAt(node)
+    const isUse = async (...commands: readonly string[]): Promise<boolean> => {
+      await story.run(node, 'set a 1')
+      await story.pass(2_000)
+      await story.end(send(...commands))
+      return (await story.run(node, 'object idletime a')) === ':0'
+    }
+    assert.equal(
+      await isUse('client no-touch on', 'get a', 'mget a', "eval redis.call('strlen','a') 0"),
+      false,
+    )
+    assert.equal(await isUse('touch a'), true)
+    assert.equal(await isUse('reset', 'get a'), true)
+  }
+})
