@@ -3,6 +3,7 @@ import type { LogFields, Logger } from '../../src/base/io/index.ts'
 import { present, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
 import type { Catalog, CatalogChange } from '../../src/cluster/catalog/index.ts'
 import { Liveness } from '../../src/cluster/liveness/index.ts'
+import { ClusterVersion } from '../../src/cluster/nodes/cluster-version.ts'
 import { NodeTable } from '../../src/cluster/nodes/node-table.ts'
 import { openPlacement } from '../../src/cluster/placement/index.ts'
 import { NodeRpc } from '../../src/cluster/rpc/index.ts'
@@ -89,6 +90,10 @@ export class TopicMachines {
 
   brokerOf(name: string): TopicBroker {
     return present(this.#running.get(name), `${name} runs`).broker
+  }
+
+  catalogOf(name: string): Catalog {
+    return present(this.#running.get(name), `${name} runs`).catalog
   }
 
   placementOf(name: string): Running['placement'] {
@@ -230,6 +235,13 @@ export class TopicMachines {
       node,
       nodes,
       catalog,
+      clusterVersion: new ClusterVersion({
+        node,
+        nodes,
+        rpc,
+        isDataMember: false,
+        versionMax: opened.commandVersion,
+      }),
       liveness: new Liveness({
         time: environment.time,
         node,

@@ -1,6 +1,6 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import type { CatalogChange, CatalogEntry, CatalogReads } from './contract.ts'
+import type { CatalogChange, CatalogEntry, CatalogReads, ConfirmedCatalog } from './contract.ts'
 
 export interface CommitOptions {
   readonly timeoutMs: number
@@ -48,10 +48,12 @@ export class Catalog implements CatalogReads {
 
   /**
    * Resolves when the reads show every change that was committed before the call. On a data node, it asks the core. On a data
-   * member, it says nothing about the cluster. Errors: those of a read barrier.
+   * member, it says nothing about the cluster: see `Cluster.confirmCatalog`.
+   * Errors: those of a read barrier.
    */
-  async confirm(timeoutMs: number): Promise<void> {
+  async confirm(timeoutMs: number): Promise<ConfirmedCatalog> {
     await this.#log.readBarrier({ timeoutMs })
+    return { isConfirmed: true, get: (name) => this.get(name) }
   }
 
   /**

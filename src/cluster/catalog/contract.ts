@@ -22,6 +22,14 @@ export interface CatalogReads {
   onChange(listener: (names: ReadonlySet<string> | undefined) => void): () => void
 }
 
+/**
+ * Reads that show every change which was committed before `Catalog.confirm` was called. Any other read is a hint. Code that
+ * deletes data because an entry is missing, or tells a client that there is none, takes this type.
+ */
+export interface ConfirmedCatalog extends Pick<CatalogReads, 'get'> {
+  readonly isConfirmed: true
+}
+
 export interface CatalogChange {
   /** 1 to 1,000 bytes of UTF-8, for example "topic/orders". */
   readonly name: string

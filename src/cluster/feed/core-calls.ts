@@ -173,10 +173,14 @@ export class CoreCalls {
     return this.#members().filter((id) => this.#options.node.unreachableMs(id) === 0)
   }
 
+  /** Resolves when this core node has completed a linearizable read. Errors: those of `at`. */
+  async confirmAt(id: NodeId, timeoutMs: number): Promise<void> {
+    await this.at(id, requestOf(rpcKinds.feed, encodeRequest({ kind: 'confirm', timeoutMs })), timeoutMs)
+  }
+
   /** Whether one of these core nodes completes a linearizable read in time. */
   isCurrent(ids: readonly NodeId[], timeoutMs: number): Promise<boolean> {
-    const request = requestOf(rpcKinds.feed, encodeRequest({ kind: 'confirm', timeoutMs }))
-    return Promise.any(ids.map((id) => this.at(id, request, timeoutMs))).then(
+    return Promise.any(ids.map((id) => this.confirmAt(id, timeoutMs))).then(
       () => true,
       () => false,
     )

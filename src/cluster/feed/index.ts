@@ -12,7 +12,7 @@
  * 1. The copy is always a state that the core had: a commit arrives whole, and so does a full copy.
  * 2. The copy is never replaced by an older one: a core that has gone back in time stops instead. Only a restart after damage or
  *    a full disk can make it older.
- * 3. The copy may be late. Whoever deletes data because an entry is missing must call `Catalog.confirm` first.
+ * 3. The copy may be late. Whoever deletes data because an entry is missing needs a `ConfirmedCatalog`.
  *
  * Files in reading order: `messages`, `entry-set`, `source` (core node), `follower` with `core-calls` (data node), `copy` (its
  * file), `lineage` and `offers` (for a core that has gone back). Format: docs/internals/formats/peers.md.

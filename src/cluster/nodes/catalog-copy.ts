@@ -9,7 +9,7 @@ import {
 } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { accessName, rolePrefix, userPrefix } from '../auth/index.ts'
-import type { Catalog, CatalogChange, CatalogEntry } from '../catalog/index.ts'
+import type { Catalog, CatalogChange, CatalogEntry, ConfirmedCatalog } from '../catalog/index.ts'
 import { arrayOf, idsOf, objectOf, stringsOf, textOf } from '../catalog/index.ts'
 import { type CoreCalls, isBefore, membersEntryName } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
@@ -163,6 +163,24 @@ export class CatalogFollower {
         )
     })
     await this.#isCopied.promise.finally(() => timer.cancel())
+  }
+
+  /**
+   * Reads the copied entries from a core node that has confirmed them. They have no versions, and are not stored. Errors:
+   * those of `CoreCalls.once`.
+   */
+  async confirm(timeoutMs: number): Promise<ConfirmedCatalog> {
+    const { core } = this.#options
+    const source = core.current()
+    await core.confirmAt(source, timeoutMs).catch((error: unknown) => {
+      // A release without the feed has only entries that data members may get late.
+      if (!isQuorateError(error, 'unimplemented')) throw error
+    })
+    const copy = decodeCopy(
+      await core.at(source, requestOf(rpcKinds.clusterCopy, utf8Encode('{}')), timeoutMs),
+    )
+    const all = Array.from(copy.entries, ([name, value]) => ({ name, value, version: 0 }))
+    return { isConfirmed: true, get: (name) => all.find((entry) => entry.name === name) }
   }
 
   stop(): void {

@@ -9,7 +9,7 @@ import {
 } from '../../base/io/index.ts'
 import { formatId, noNode, QuorateError } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
-import type { Catalog, CatalogChange } from '../catalog/index.ts'
+import type { Catalog, CatalogChange, ConfirmedCatalog } from '../catalog/index.ts'
 import { idsOf } from '../catalog/index.ts'
 import { type CatalogCopy, CoreCalls, FeedSource } from '../feed/index.ts'
 import { GossipMember, Liveness } from '../liveness/index.ts'
@@ -78,6 +78,8 @@ export interface Cluster extends PlacementServices {
    * have been removed. Call it once. Errors: `no-leader`, `stopped`; on a data node `data-wrong-cluster`, `handshake-refused`.
    */
   ready(): Promise<void>
+  /** Like `Catalog.confirm`, but it asks the core also on a data member, which sees only the entries that it copies. */
+  confirmCatalog(timeoutMs: number): Promise<ConfirmedCatalog>
   /** Publishes other client URLs than those in the options. */
   advertise(clientUrls: readonly string[]): void
   stop(): Promise<void>
@@ -139,6 +141,7 @@ export function openCluster(given: ClusterOptions): Cluster {
       nodes.onChange(() => record.check())
       record.check()
     },
+    confirmCatalog: (timeoutMs) => (follower ?? catalog).confirm(timeoutMs),
     advertise(urls) {
       clientUrls = urls
       node.advertise(urls)

@@ -85,7 +85,10 @@ export class DataNode {
     const caughtUp = isNew ? this.#describe(firstCopyMsMax) : this.catalog.confirm(refreshMsMax)
     const [foreign, failure] = await Promise.all([
       isNew ? [] : node.peers.seekMembers(),
-      caughtUp.catch((error: unknown) => error),
+      caughtUp.then(
+        () => undefined,
+        (error: unknown) => error,
+      ),
     ])
     if (foreign.length > 0) {
       const text = `--join names ${foreign.join(', ')}, but this data directory belongs to another cluster`

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { QuorateError } from '../../base/util/index.ts'
 import { SharePartition } from '../share-groups/index.ts'
 import type { PlacedShare } from '../state/index.ts'
 import { Backlogs } from './backlogs.ts'
 import type { Place } from './committed-offsets.ts'
+import type { BindingSettings } from './logged-settings.ts'
 import { Traffic } from './traffic.ts'
 
 const minuteMs = 60_000
@@ -18,6 +20,9 @@ class Setup {
   readonly offsets: Place[] = []
   readonly shares: PlacedShare[] = []
   readonly traffic = new Traffic()
+  /** The terms to which the trims were tied. */
+  readonly terms: unknown[] = []
+  bind = async (): Promise<BindingSettings> => ({ configurationOf: () => topic.configuration })
   readonly backlogs = this.restart()
 
   /** A new leader knows only what is in the log. */
@@ -34,10 +39,15 @@ class Setup {
       time: { monotonicMs: () => this.nowMs },
       traffic,
       committed: { placesIn: () => offsets, confirm: async () => undefined },
+      settings: { bind: () => this.bind() },
       leaderOf: () => ({
+        number: 1,
+        term: 3,
+        catchUp: async () => undefined,
         partition: state,
         log: { sharesIn: () => this.shares },
-        propose: async (command) => {
+        propose: async (command, _kind, _timeoutMs, term) => {
+          this.terms.push(term)
           if (command.kind === 'trim') this.startOffset = command.trims[0]?.startOffset ?? 0
           return {} as never
         },
@@ -121,4 +131,20 @@ test('what no group has committed is counted when it is dropped', async () => {
   await Promise.all([setup.backlogs.drop(topic, 0, 200, 1_000), setup.backlogs.drop(topic, 0, 200, 1_000)])
   assert.equal(setup.startOffset, 80)
   assert.equal(setup.traffic.topics.get('orders')?.recordsDropped, 70)
+})
+
+test('nothing is dropped by settings that were replaced or are not known, nor in another term', async () => {
+  const setup = new Setup()
+  const { bind } = setup
+  const startAfter = async (settings: typeof bind): Promise<number> => {
+    setup.bind = settings
+    await setup.backlogs.drop(topic, 0, 200, 1_000)
+    return setup.startOffset
+  }
+  setup.commit('slow', 5)
+  assert.equal(await startAfter(async () => ({ configurationOf: () => ({}) })), 0)
+  assert.equal(await startAfter(() => Promise.reject(new QuorateError('timeout', 'the core is down'))), 0)
+  assert.equal(await startAfter(() => assert.fail('the next batch does not wait again')), 0)
+  setup.nowMs += 5_000
+  assert.deepEqual([await startAfter(bind), setup.terms], [80, [3]])
 })

@@ -1,8 +1,10 @@
 import type { Time } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { startOfShare } from '../share-groups/index.ts'
 import { type EventLog, type PartitionState, startOfLast, unreadBytes } from '../state/index.ts'
 import type { CommittedOffsets, Place } from './committed-offsets.ts'
 import { type BacklogStore, partitionName, type Topic } from './contract.ts'
+import type { BindingSettings, LoggedSettings } from './logged-settings.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import type { Traffic } from './traffic.ts'
 
@@ -10,11 +12,12 @@ export interface BacklogsOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly traffic: Traffic
   readonly committed: Pick<CommittedOffsets, 'placesIn' | 'confirm'>
+  readonly settings: Pick<LoggedSettings, 'bind'>
   /** Error: `not-leader`. */
   leaderOf(topic: Topic, partition: number): LeadingGroup
 }
 
-type LeadingGroup = Pick<PartitionGroup, 'partition' | 'propose'> & {
+type LeadingGroup = Pick<PartitionGroup, 'number' | 'partition' | 'propose' | 'catchUp' | 'term'> & {
   readonly log: Pick<EventLog, 'sharesIn'>
 }
 
@@ -26,6 +29,10 @@ type LeadingGroup = Pick<PartitionGroup, 'partition' | 'propose'> & {
 const silentMsMax = 10 * 60 * 1_000
 /** The committed offsets are read again after this time. */
 const checkMs = 100
+/** A producer waits this long for the settings. Its batch is stored also if nothing can be dropped. */
+const bindMsMax = 500
+/** After a wait in vain, nothing is dropped for this time, so that not every batch waits. */
+const bindPauseMs = 5_000
 const partitionsMax = 10_000
 
 /** A group as it was when it was last looked at. */
@@ -47,6 +54,8 @@ export class Backlogs implements BacklogStore {
   readonly #options: BacklogsOptions
   readonly #readers = new Map<string, Readers>()
   readonly #drops = new Map<string, Promise<void>>()
+  /** By partition group: the end of its pause. */
+  readonly #bindFromMs = new Map<number, number>()
 
   constructor(options: BacklogsOptions) {
     this.#options = options
@@ -91,14 +100,31 @@ export class Backlogs implements BacklogStore {
     const { leaderOf, traffic, committed } = this.#options
     // Records that were committed a moment ago must not count as dropped.
     await committed.confirm(name, 0)
+    const settings = await this.#bind(leaderOf(topic, partition))
+    // The caller has taken the limit from `topic`.
+    if (settings?.configurationOf(topic.id) !== topic.configuration) return
     const group = leaderOf(topic, partition)
     const state = group.partition(name)
     const startOffset = startOfLast(bytesMax, state)
     const slowest = this.#slowest(name, group, state, 0)
     const first = Math.max(state.startOffset, slowest ?? startOffset)
     if (startOffset <= first) return
-    await group.propose({ kind: 'trim', trims: [{ partition: name, startOffset }] }, 'trimmed', timeoutMs)
+    const trims = [{ partition: name, startOffset }]
+    await group.propose({ kind: 'trim', trims }, 'trimmed', timeoutMs, group.term)
     traffic.dropped(topic, startOffset - first)
+  }
+
+  /** Undefined: they are not known now. */
+  async #bind(group: LeadingGroup): Promise<BindingSettings | undefined> {
+    const { time, settings } = this.#options
+    if (time.monotonicMs() < (this.#bindFromMs.get(group.number) ?? 0)) return undefined
+    try {
+      return await settings.bind(group, bindMsMax)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.#bindFromMs.set(group.number, time.monotonicMs() + bindPauseMs)
+      return undefined
+    }
   }
 
   #slowest(

@@ -246,7 +246,10 @@ test('a leader that has begun to stop deletes no records under an outdated reten
   const configuration = { 'retention.ms': '1000', 'segment.ms': '1000' }
   const topic = await machines.run(() => broker.createTopic({ ...orders, configuration }, timeoutMs))
   const barrier = Promise.withResolvers<void>()
-  const confirm = t.mock.method(broker, 'confirmCatalog', () => barrier.promise)
+  const catalog = machines.catalogOf('n1')
+  const confirmed = await machines.run(() => catalog.confirm(timeoutMs))
+  const confirm = t.mock.method(catalog, 'confirm')
+  confirm.mock.mockImplementationOnce(() => barrier.promise.then(() => confirmed))
   await machines.append(topic, 0, 'a')
   await machines.scheduler.run(2_000)
   await machines.append(topic, 0, 'b')

@@ -2,7 +2,7 @@ import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
 import { formatId, isQuorateError, noNode, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
-import type { NodeTable } from '../../cluster/nodes/index.ts'
+import type { ClusterVersion, NodeTable } from '../../cluster/nodes/index.ts'
 import type { PlacementServices } from '../../cluster/placement/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
@@ -40,6 +40,7 @@ import { type Coordination, openCoordination } from './coordination.ts'
 import { Coordinators } from './coordinators.ts'
 import { GroupPlanner } from './group-planner.ts'
 import { IncrementHolds } from './increment-holds.ts'
+import { LoggedSettings } from './logged-settings.ts'
 import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
@@ -50,8 +51,9 @@ import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-chec
 import { LocalReads, replicasInSync } from './replica-reads.ts'
 import { TopicBackups } from './topic-backups.ts'
 import { TopicChanges } from './topic-changes.ts'
-import { deletesTopic, TopicTable } from './topic-table.ts'
+import { type ConfirmedTopics, deletesTopic, TopicTable } from './topic-table.ts'
 import { Traffic } from './traffic.ts'
+import { UnfinishedChanges } from './unfinished-changes.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {
@@ -61,6 +63,7 @@ export interface BrokerOptions extends PlacementServices {
   readonly isDataMember?: boolean
   readonly controller: PlacedGroupsOptions['controller']
   readonly catalog: Catalog
+  readonly clusterVersion: Pick<ClusterVersion, 'has' | 'reach'>
   readonly rpc: NodeRpc
   readonly liveness: Pick<Liveness, 'offline'>
   readonly disk: Disk
@@ -112,6 +115,8 @@ export class TopicBroker implements Broker {
   readonly #leaderReads: LocalReads
   readonly #placed: PlacedGroups
   readonly #planner: GroupPlanner
+  readonly #settings: LoggedSettings
+  readonly #unfinished: UnfinishedChanges
   readonly #changes: TopicChanges
   readonly #coordination: Coordination
   #isStopped = false
@@ -124,11 +129,16 @@ export class TopicBroker implements Broker {
   constructor(options: BrokerOptions) {
     this.#options = options
     const { catalog, time, dataDirectory, recentBytesMax = defaultRecentBytes } = options
-    this.#table = new TopicTable(catalog, options.logger)
+    this.#table = new TopicTable(catalog, options.logger, (name) =>
+      this.#partitionGroups?.newestSettings(name),
+    )
     this.#view = new BrokerView({ ...options, table: this.#table })
     this.#groupConfigurations = new ConfigurationTable('group-configuration/', catalog, options.logger)
     this.#brokerConfigurations = new ConfigurationTable('broker-configuration/', catalog, options.logger)
     this.#clientQuotas = new ConfigurationTable('client-quota/', catalog, options.logger)
+    const tables = { table: this.#table, groupConfigurations: this.#groupConfigurations }
+    const settings = new LoggedSettings({ ...options, ...tables })
+    this.#settings = settings
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
     const local = (number: number): PartitionGroup | undefined => this.#partitionGroups.get(number)
@@ -142,6 +152,7 @@ export class TopicBroker implements Broker {
       directory: `${dataDirectory}/topics`,
       table: this.#table,
       appended: (partitions) => this.#listeners.appended(partitions),
+      configured: (names) => this.#table.showSettings(names),
       started: () => this.#waiters.poll(),
       servingLeader: (group, planned) => this.#view.servingLeader(group, planned),
     })
@@ -154,7 +165,6 @@ export class TopicBroker implements Broker {
       ...planning,
       groupsMax: options.partitionGroupsMax ?? defaultPartitionGroups,
     })
-    this.#changes = new TopicChanges({ ...planning, planner: this.#planner })
     this.reassignments = new Reassignments(planning)
     const holds = new IncrementHolds(options.time)
     this.#cleanup = new CleanupSchedule({
@@ -163,8 +173,8 @@ export class TopicBroker implements Broker {
       holds,
       groups: () => this.#partitionGroups.all,
       topicById: (id) => this.topicById(id),
-      knowsAllTopics: () => this.#table.isWhole,
-      confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs),
+      settings,
+      confirmTopics: (timeoutMs) => this.#confirmTopics(timeoutMs),
       areBackupsOpen: () => this.backups.areOpen,
     })
     const awaitLeader = (number: number, timeoutMs: number) => this.awaitLeader(number, timeoutMs)
@@ -177,7 +187,20 @@ export class TopicBroker implements Broker {
       groupOf: (name) =>
         this.topicById(topicIdOf(name))?.partitions[Number(name.slice(name.indexOf('-') + 1))],
       leaderOf: (topic, partition) => this.#ledGroup(topic, partition),
-      confirmTopics: (timeoutMs) => this.confirmCatalog(timeoutMs).then(() => this.#table.isWhole),
+      settings,
+      confirmTopics: (timeoutMs) => this.#confirmTopics(timeoutMs),
+    })
+    const teach = coordination.access.defineAtLeader('learn', (replica, name: string, timeoutMs) =>
+      settings.learn(replica, [name], timeoutMs),
+    )
+    const unfinished = new UnfinishedChanges({ ...options, ...tables, teach })
+    this.#unfinished = unfinished
+    this.#changes = new TopicChanges({
+      ...options,
+      ...tables,
+      coordinators,
+      unfinished,
+      planner: this.#planner,
     })
     this.#coordination = coordination
     this.groups = coordination.groups
@@ -220,6 +243,7 @@ export class TopicBroker implements Broker {
     this.#isStopped = true
     this.#ticker?.cancel()
     this.#view.stop()
+    this.#unfinished.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
     await this.#cleanup.stop()
   }
@@ -262,8 +286,12 @@ export class TopicBroker implements Broker {
     return this.#options.placements.isActive ? this.#placed.defaultCopies : this.brokers().length
   }
 
-  confirmCatalog(timeoutMs: number): Promise<void> {
-    return this.#options.catalog.confirm(timeoutMs)
+  async confirmCatalog(timeoutMs: number): Promise<void> {
+    await this.#options.catalog.confirm(timeoutMs)
+  }
+
+  async #confirmTopics(timeoutMs: number): Promise<ConfirmedTopics> {
+    return this.#table.confirmed(await this.#options.catalog.confirm(timeoutMs))
   }
 
   /** Publishes where clients reach this node; undefined: nowhere. Retries until the cluster knows it. */
@@ -318,6 +346,10 @@ export class TopicBroker implements Broker {
     return this.#groupConfigurations.all.get(group) ?? {}
   }
 
+  shareConfiguration(topic: Topic, partition: number, group: string): Configuration {
+    return this.#settings.ofShareGroup(this.#partitionGroups.get(groupOf(topic, partition)), group)
+  }
+
   configuredGroups(): ReadonlyMap<string, Configuration> {
     return this.#groupConfigurations.all
   }
@@ -327,7 +359,7 @@ export class TopicBroker implements Broker {
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
   ): Promise<Configuration> {
-    return this.#options.catalog.update(timeoutMs, () => this.#groupConfigurations.change(group, change))
+    return this.#changes.configureGroup(group, change, timeoutMs)
   }
 
   onConfigured(listener: () => void): () => void {
@@ -383,7 +415,10 @@ export class TopicBroker implements Broker {
     this.#ticker = this.#options.time.startTimer(tickMs, () => {
       this.#startTicker()
       this.#planner.poll()
-      if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) this.reassignments.poll()
+      if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) {
+        this.reassignments.poll()
+        this.#unfinished.poll()
+      }
       this.groups.poll()
       this.shares.poll()
       this.transactions.poll()

@@ -3,10 +3,8 @@ import { Compactor, type CompactorOptions } from './compactor.ts'
 import { type HousekeepingOptions, runHousekeeping } from './housekeeping.ts'
 
 const ticksPerRound = 100
-const confirmTimeoutMs = 5_000
 
-interface CleanupOptions extends Omit<HousekeepingOptions & CompactorOptions, 'isStopped' | 'knowsPolicies'> {
-  readonly placements: { readonly isActive: boolean }
+interface CleanupOptions extends Omit<HousekeepingOptions & CompactorOptions, 'isStopped'> {
   areBackupsOpen(): boolean
 }
 
@@ -24,12 +22,6 @@ export class CleanupSchedule {
     this.#options = options
     this.#compactor = new Compactor({
       ...options,
-      knowsPolicies: async () =>
-        !options.placements.isActive ||
-        (await options.confirmTopics(confirmTimeoutMs).then(
-          () => true,
-          () => false,
-        )),
       isStopped: () => this.#isStopped || options.areBackupsOpen(),
     })
   }

@@ -10,6 +10,7 @@ import {
 import type { EventLog, PartitionName } from '../state/index.ts'
 import type { Topic } from './contract.ts'
 import type { IncrementHolds } from './increment-holds.ts'
+import type { BindingSettings, LoggedSettings } from './logged-settings.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { compactionSettingsOf, hasPolicy } from './topic-cleanup.ts'
 
@@ -22,9 +23,9 @@ export interface CompactorOptions {
   readonly dataDirectory: string
   readonly holds: IncrementHolds
   groups(): Iterable<PartitionGroup>
+  readonly settings: Pick<LoggedSettings, 'bind'>
+  /** Only a hint for where there is work. */
   topicById(id: string): Topic | undefined
-  /** Resolves with whether `topicById` is up to date. A topic may have ceased to be compacted. */
-  knowsPolicies(): Promise<boolean>
   isStopped(): boolean
 }
 
@@ -34,6 +35,7 @@ const keysMax = 1_500_000
 const partitionsPerTurn = 1_000
 /** The disk also has to have space for the log. */
 const freeShareMin = 2
+const bindMsMax = 5_000
 const retryMs = 5 * 60 * 1_000
 
 interface Candidate {
@@ -63,21 +65,32 @@ export class Compactor {
 
   /** Compacts what is due now. */
   async run(): Promise<void> {
-    const { knowsPolicies, topicById, isStopped } = this.#options
-    const due = await this.#findDue()
-    if (due.length === 0 || !(await knowsPolicies())) return
-    for (const candidate of due) {
-      if (isStopped()) return
-      if (topicById(candidate.topic.id)?.configuration !== candidate.topic.configuration) continue
+    const unbound = new Set<PartitionGroup>()
+    for (const candidate of await this.#findDue()) {
+      const { group } = candidate
       try {
         // One step is not enough if the partition has too many keys.
-        while (await this.#compact(candidate));
+        while (!this.#options.isStopped() && !unbound.has(group)) {
+          const settings = await this.#bind(group)
+          if (settings === undefined) unbound.add(group)
+          else if (!(await this.#compact(candidate, settings))) break
+        }
       } catch (error) {
         if (!isQuorateError(error)) throw error
         // The partition or a segment was deleted or given away, or the node stops.
         if (['offset-out-of-range', 'not-leader', 'stopped'].includes(error.code)) continue
         this.#postpone(candidate.partition, { cause: error.message })
       }
+    }
+  }
+
+  /** Undefined: they are not known now. */
+  async #bind(group: PartitionGroup): Promise<BindingSettings | undefined> {
+    try {
+      return await this.#options.settings.bind(group, bindMsMax)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return undefined
     }
   }
 
@@ -111,9 +124,10 @@ export class Compactor {
   }
 
   /** Returns false if nothing is due. */
-  async #compact(candidate: Candidate): Promise<boolean> {
+  async #compact(candidate: Candidate, settings: BindingSettings): Promise<boolean> {
     const { disk, time, logger, dataDirectory } = this.#options
     const { group, partition, topic } = candidate
+    if (settings.configurationOf(topic.id) !== topic.configuration) return false
     // After a split this group knows no aborted transactions of the partition, while the files are still here.
     const log = (): EventLog => {
       group.requireOwn(partition)

@@ -41,6 +41,11 @@ export class ConfigurationTable {
     return this.#all
   }
 
+  /** That of the entry. 0: there is none. */
+  versionOf(name: string): number {
+    return this.#decoded.get(this.#prefix + name)?.version ?? 0
+  }
+
   /** `listener` must not throw. Returns the function that ends the calls. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)

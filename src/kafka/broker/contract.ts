@@ -122,7 +122,10 @@ export interface Broker {
   topicById(id: string): Topic | undefined
   /** Errors: `topic-exists`, those of `Group.propose`; with assignments those of `ReassignmentStore.change`. */
   createTopic(topic: NewTopic, timeoutMs: number): Promise<Topic>
-  /** Error: `topic-not-found`. */
+  /**
+   * Like a change of settings, it resolves when all partition groups that it affects follow it. After `outcome-unknown` the
+   * catalog may have it, and the cluster then finishes it. Error: `topic-not-found`.
+   */
   deleteTopic(name: string, timeoutMs: number): Promise<void>
   /** `partitions` is the new number. Errors: `topic-not-found`; `invalid-argument` if it has as many already. */
   addPartitions(
@@ -140,6 +143,8 @@ export interface Broker {
 
   /** Empty if the group has none. A group has a configuration independent of its members. */
   groupConfiguration(group: string): Configuration
+  /** For the leader of the partition: the settings of a share group, with every change that was acknowledged. */
+  shareConfiguration(topic: Topic, partition: number, group: string): Configuration
   /** By group, those that have one. The map is not changed later. */
   configuredGroups(): ReadonlyMap<string, Configuration>
   /** `change` may be called several times. Error: `format-unsupported` if a later release has written the configuration. */
@@ -265,7 +270,10 @@ export interface BacklogStore {
   confirm(topic: Topic, partition: number): Promise<void>
   /** About as much as the slowest group has not read. 0 without a group. Groups that stopped reading do not count. */
   bytes(topic: Topic, partition: number): number
-  /** Deletes the oldest records, so that at most `bytesMax` bytes are unread. Errors: those of `Group.propose`. */
+  /**
+   * Deletes the oldest records, so that at most `bytesMax` bytes are unread. Does nothing if the settings of `topic`
+   * may have been replaced. Errors: those of `Group.propose`.
+   */
   drop(topic: Topic, partition: number, bytesMax: number, timeoutMs: number): Promise<void>
 }
 

@@ -14,7 +14,7 @@ import { TransactionCoordinator, type TransactionCoordinatorOptions } from './tr
 
 interface CoordinationOptions
   extends GroupAccessOptions,
-    Pick<BacklogsOptions, 'traffic' | 'leaderOf'>,
+    Pick<BacklogsOptions, 'traffic' | 'leaderOf' | 'settings'>,
     Pick<TransactionCoordinatorOptions, 'confirmTopics'> {
   readonly logger: Logger
   readonly coordinators: Coordinators

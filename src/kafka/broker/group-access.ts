@@ -81,6 +81,7 @@ type CallName =
   | 'pause'
   | 'partitionRows'
   | 'position'
+  | 'learn'
 
 type Reply = { readonly value: unknown } | { readonly moved: string }
 

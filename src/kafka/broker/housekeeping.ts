@@ -1,19 +1,20 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { type EventCommand, expiredBefore, type PartitionName, type Trim } from '../state/index.ts'
-import { type Topic, topicIdOf } from './contract.ts'
+import { type Topic, type TopicConfiguration, topicIdOf } from './contract.ts'
+import type { BindingSettings, LoggedSettings } from './logged-settings.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { retentionOf } from './topic-cleanup.ts'
+import type { ConfirmedTopics } from './topic-table.ts'
 
 export interface HousekeepingOptions {
   readonly time: Time
   readonly logger: Logger
   groups(): Iterable<PartitionGroup>
+  readonly settings: Pick<LoggedSettings, 'bind' | 'learn' | 'doubtful'>
+  /** Only a hint for where there is work. */
   topicById(id: string): Topic | undefined
-  /** False if there may be topics that `topicById` does not find. */
-  knowsAllTopics(): boolean
-  /** Resolves when this node knows every change of topics that the core has acknowledged. */
-  confirmTopics(timeoutMs: number): Promise<void>
+  confirmTopics(timeoutMs: number): Promise<ConfirmedTopics>
   isStopped(): boolean
 }
 
@@ -31,6 +32,7 @@ export async function runHousekeeping(options: HousekeepingOptions): Promise<voi
     try {
       await expire(group, options)
       await dropOrphans(group, options)
+      await options.settings.learn(group, options.settings.doubtful(group).slice(0, partitionsMax), timeoutMs)
     } catch (error) {
       if (!isQuorateError(error)) throw error
       options.logger.log('debug', 'housekeeping-failed', { group: group.number, cause: error.message })
@@ -39,25 +41,40 @@ export async function runHousekeeping(options: HousekeepingOptions): Promise<voi
 }
 
 async function expire(group: PartitionGroup, options: HousekeepingOptions): Promise<void> {
-  if (dueTrims(group, options).length === 0) return
-  // A node that is behind may not know yet that a topic keeps its records for longer now.
-  await options.confirmTopics(timeoutMs)
-  await proposeInParts(dueTrims(group, options), async (part) => {
-    await group.propose({ kind: 'trim', trims: part }, 'trimmed', timeoutMs)
-    for (const { partition, startOffset } of part) {
-      options.logger.log('info', 'records-expired', { partition, startOffset })
-    }
+  const { time, settings, topicById } = options
+  const due = dueTrims(group, group.log.partitions(), (id) => topicById(id)?.configuration, time)
+  await proposeInParts(due, async (part) => {
+    const names = part.map(({ partition }) => partition)
+    await trim(group, names, await settings.bind(group, timeoutMs), options)
   })
 }
 
-function dueTrims(group: PartitionGroup, options: HousekeepingOptions): readonly Trim[] {
-  const nowMs = options.time.wallMs()
+async function trim(
+  group: PartitionGroup,
+  partitions: readonly PartitionName[],
+  { configurationOf }: BindingSettings,
+  { time, logger }: HousekeepingOptions,
+): Promise<void> {
+  group.requireReady()
+  const trims = dueTrims(group, partitions, configurationOf, time)
+  if (trims.length > 0) await group.propose({ kind: 'trim', trims }, 'trimmed', timeoutMs, group.term)
+  for (const { partition, startOffset } of trims)
+    logger.log('info', 'records-expired', { partition, startOffset })
+}
+
+function dueTrims(
+  group: PartitionGroup,
+  partitions: Iterable<PartitionName>,
+  configurationOf: (topicId: string) => TopicConfiguration | undefined,
+  time: Time,
+): readonly Trim[] {
+  const nowMs = time.wallMs()
   const trims: Trim[] = []
-  for (const partition of group.log.partitions()) {
-    const topic = options.topicById(topicIdOf(partition))
-    if (topic === undefined) continue
+  for (const partition of partitions) {
+    const configuration = configurationOf(topicIdOf(partition))
+    if (configuration === undefined) continue
     const state = group.compactedPartition(partition)
-    const startOffset = expiredBefore(state, retentionOf(topic.configuration), nowMs)
+    const startOffset = expiredBefore(state, retentionOf(configuration), nowMs)
     if (startOffset > state.startOffset) trims.push({ partition, startOffset })
   }
   return trims
@@ -70,9 +87,9 @@ async function dropOrphans(group: PartitionGroup, options: HousekeepingOptions):
   const candidates = (await partitionsOf(group, options.time)).filter(isOrphan)
   if (candidates.length === 0) return
   // A node that is behind may not know a new topic yet. Its partitions were created after it, so this read finds it.
-  await options.confirmTopics(timeoutMs)
-  if (!options.knowsAllTopics()) return
-  await proposeInParts(candidates.filter(isOrphan), async (partitions) => {
+  const topics = await options.confirmTopics(timeoutMs)
+  const orphans = candidates.filter((partition) => topics.isDeleted(topicIdOf(partition)))
+  await proposeInParts(orphans, async (partitions) => {
     const command: EventCommand = { kind: 'drop', partitions }
     await group.propose(command, 'done', timeoutMs)
     options.logger.log('info', 'partitions-deleted', { group: group.number, count: partitions.length })

@@ -17,6 +17,8 @@
  * 5. Records of a transaction on keys are appended if and only if the keys were changed, and in the order of their revisions.
  * 6. Partitions are deleted when their topic is known to be deleted, never because this node does not know it yet.
  * 7. The offsets of a transaction have its outcome, also at another coordinator.
+ * 8. A deletion of a topic, or a change of the settings of a topic or a share group, is acknowledged when the logs of all groups
+ *    that it affects have it. This needs cluster version 6.
  *
  * Files in reading order:
  * - `contract`: the interface. `broker` implements it.
@@ -25,6 +27,7 @@
  * - `configuration-table`: the configurations of consumer groups and the quotas of clients, also in the catalog
  * - `placement`: the rules that spread partitions over partition groups, and these over the members. `group-planner` applies
  *   them, or `placed-groups` once placement is active. `topic-changes` creates and changes topics.
+ * - `unfinished-changes` takes a change to the groups that it affects. `logged-settings`: how they keep and follow it
  * - `reassignments` with `reassignment-rules`: partitions on the brokers that a client has chosen
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
  * - `read-ahead`: the next batches from the files, before a consumer asks for them

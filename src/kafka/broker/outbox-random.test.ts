@@ -64,7 +64,8 @@ class Node {
   isLeader = true
   outbox: Outbox
   readonly #group: Parameters<typeof catalogOf>[0] = {
-    readBarrier: () => assert.fail('the outbox needs no read barrier'),
+    // The topic never changes, so a node that is behind knows it too.
+    readBarrier: async () => undefined,
     propose: async (command) => {
       const { result, ...position } = await this.#propose(0, command)
       return { ...position, result: result as Applied }

@@ -133,6 +133,8 @@ export class Outbox {
     const { time } = this.#options
     const untilMs = time.monotonicMs() + timeoutMs
     const leftMs = (): number => Math.max(1, untilMs - time.monotonicMs())
+    // Otherwise the records could be acknowledged for a deleted topic, whose name another one has by now.
+    await this.#options.catalog.confirm(leftMs())
     const timestamp = Math.floor(time.wallMs())
     const plan = planRecords(records, { ...this.#options, timestamp, turn: this.#turn++ })
     const additions = Array.from(plan.appends, ([number, appends]) => ({

@@ -48,6 +48,8 @@ export interface PartitionGroupOptions {
   readonly recentBytesMax: number
   readonly spareSlabs: SpareSlabs
   appended(partitions: readonly PartitionName[]): void
+  /** These settings in the group's log may have changed. */
+  configured(names: Iterable<string>): void
 }
 
 /**
@@ -109,7 +111,8 @@ export class PartitionGroup {
 
   /** Errors: those of `startGroup`. */
   static async start(shape: ReplicaShape, options: PartitionGroupOptions): Promise<PartitionGroup> {
-    const { node, disk, logger, directory, threads, recentBytesMax, spareSlabs, appended } = options
+    const { node, disk, logger, directory, threads, recentBytesMax, spareSlabs, appended, configured } =
+      options
     const replicas: FindReplicas = (...segment) =>
       started === undefined ? [] : started.#replicas(...segment)
     const isKept = async (partition: PartitionName, baseOffset: number): Promise<boolean> => {
@@ -142,7 +145,7 @@ export class PartitionGroup {
         close: () => files.close(),
       },
       createMachine: () => {
-        log = new EventLog({ recentBytesMax, spareSlabs, appended })
+        log = new EventLog({ recentBytesMax, spareSlabs, appended, configured })
         return log
       },
     })

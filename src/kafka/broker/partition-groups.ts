@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { GroupKind, LocalReplica, ReplicaHost, ReplicaShape } from '../../cluster/placement/index.ts'
 import { memoryShareOf } from '../../replication/groups/index.ts'
 import { PartitionThreads } from '../segments/index.ts'
-import { SpareSlabs } from '../state/index.ts'
+import { type Settings, SpareSlabs } from '../state/index.ts'
 import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
 import { PartitionSplitter, type PartitionSplitterOptions } from './partition-splitter.ts'
 import type { PartitionGroupEntry } from './topic-table.ts'
@@ -48,6 +48,18 @@ export class PartitionGroups implements GroupKind {
     return this.#running.values()
   }
 
+  /** A tombstone if any group has one, or else the settings with the highest version. */
+  newestSettings(name: string): Settings | undefined {
+    let newest: Settings | undefined
+    for (const { log } of this.all) {
+      const row = log.settings.get(name)
+      if (row === undefined) continue
+      if (row.configuration === undefined) return row
+      if (newest === undefined || row.version > newest.version) newest = row
+    }
+    return newest
+  }
+
   /** `named` are all groups in the catalog. */
   update(named: readonly PartitionGroupEntry[]): void {
     if (named === this.#named) return
@@ -78,6 +90,7 @@ export class PartitionGroups implements GroupKind {
       },
     )
     this.#running.set(number, group)
+    this.#options.configured(group.log.settings.keys())
     this.#shareMemory()
     this.splitter.updateRoutes()
     started()

@@ -1,20 +1,40 @@
-import type { Entropy } from '../../base/io/index.ts'
+import type { Entropy, Time } from '../../base/io/index.ts'
 import { hexFromBytes, QuorateError } from '../../base/util/index.ts'
-import type { Catalog } from '../../cluster/catalog/index.ts'
+import type { Catalog, CatalogPlan } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
-import type { Assignments, NewTopic, Topic, TopicConfiguration } from './contract.ts'
+import { shareSettingsPrefix, topicSettingsPrefix } from '../state/index.ts'
+import type { ConfigurationTable } from './configuration-table.ts'
+import type {
+  Assignments,
+  Configuration,
+  CoordinatorMap,
+  NewTopic,
+  Topic,
+  TopicConfiguration,
+} from './contract.ts'
 import type { GroupPlanner } from './group-planner.ts'
+import { isSameConfiguration, sharePartOf } from './logged-settings.ts'
 import { type TopicTable, topicChange } from './topic-table.ts'
+import {
+  shareChangeName,
+  topicChangeName,
+  type UnfinishedChanges,
+  unfinishedChange,
+} from './unfinished-changes.ts'
 
 export interface TopicChangesOptions {
-  readonly catalog: Pick<Catalog, 'update'>
+  readonly catalog: Pick<Catalog, 'get' | 'update'>
+  readonly time: Pick<Time, 'monotonicMs'>
   readonly entropy: Entropy
   readonly table: TopicTable
+  readonly groupConfigurations: ConfigurationTable
+  readonly coordinators: CoordinatorMap
+  readonly unfinished: UnfinishedChanges
   readonly planner: GroupPlanner
   readonly controller: Pick<PlacementControl, 'activate'>
 }
 
-/** Changes the topics in the catalog. `Broker` describes the methods. */
+/** Changes the topics and the settings of consumer groups. `Broker` describes the methods. */
 export class TopicChanges {
   readonly #options: TopicChangesOptions
 
@@ -22,33 +42,43 @@ export class TopicChanges {
     this.#options = options
   }
 
-  async create({ name, partitions: count, ...settings }: NewTopic, timeoutMs: number): Promise<Topic> {
-    const { catalog, entropy, table, planner, controller } = this.#options
+  async create(wanted: NewTopic, timeoutMs: number): Promise<Topic> {
+    const { catalog, entropy, controller, unfinished } = this.#options
     const bytes = new Uint8Array(16)
     entropy.fill(bytes)
-    if (settings.assignments !== undefined) await controller.activate()
-    return await catalog.update(timeoutMs, () => {
-      if (table.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
-      const former = table.formerPartitions(name)
-      const { partitions, changes } = planner.planPartitions({ ...settings, present: [], count, former })
-      const isSuccessor = table.deletedTopics.includes(name) || undefined
-      const topic = {
-        name,
-        id: hexFromBytes(bytes),
-        partitions,
-        ...settings,
-        ...(isSuccessor && { isSuccessor }),
-      }
-      return { value: topic, changes: [...changes, topicChange(topic, table.versionOf(name))] }
-    })
+    if (wanted.assignments !== undefined) await controller.activate()
+    const leftMs = this.#countDown(timeoutMs)
+    for (;;) {
+      const topic = await catalog.update(leftMs(), () => this.#planCreation(wanted, hexFromBytes(bytes)))
+      if (topic !== undefined) return topic
+      await unfinished.finish(topicChangeName(wanted.name), leftMs())
+    }
   }
 
-  async delete(name: string, timeoutMs: number): Promise<void> {
-    const { catalog, table } = this.#options
-    await catalog.update(timeoutMs, () => ({
-      value: undefined,
-      changes: table.removalOf(this.#require(name)),
-    }))
+  /** Its value is undefined while a group may still take a deleted topic for the one of this name. */
+  #planCreation(
+    { name, partitions: count, ...settings }: NewTopic,
+    id: string,
+  ): CatalogPlan<Topic | undefined> {
+    const { catalog, table, planner } = this.#options
+    if (table.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
+    const noDeletion = { name: topicChangeName(name), value: undefined, expected: 0 }
+    if (catalog.get(noDeletion.name) !== undefined) return { value: undefined, changes: [] }
+    const former = table.formerPartitions(name)
+    const { partitions, changes } = planner.planPartitions({ ...settings, present: [], count, former })
+    const isSuccessor = table.deletedTopics.includes(name) || undefined
+    const topic = { name, id, partitions, ...settings, ...(isSuccessor && { isSuccessor }) }
+    return { value: topic, changes: [...changes, topicChange(topic, table.versionOf(name)), noDeletion] }
+  }
+
+  delete(name: string, timeoutMs: number): Promise<void> {
+    const { table, coordinators } = this.#options
+    return this.#change(topicChangeName(name), timeoutMs, () => {
+      const topic = this.#require(name)
+      const groups = [...topic.partitions, ...coordinators.numbers]
+      const unfinished = unfinishedChange(topicChangeName(name), topicSettingsPrefix + topic.id, groups)
+      return { value: undefined, changes: [...table.removalOf(topic), unfinished] }
+    })
   }
 
   async addPartitions(
@@ -81,12 +111,45 @@ export class TopicChanges {
     change: (configuration: TopicConfiguration) => TopicConfiguration,
     timeoutMs: number,
   ): Promise<Topic> {
-    const { catalog, table } = this.#options
-    return catalog.update(timeoutMs, () => {
+    const { table } = this.#options
+    return this.#change(topicChangeName(name), timeoutMs, () => {
       const old = this.#require(name)
       const topic = { ...old, configuration: change(old.configuration) }
-      return { value: topic, changes: [topicChange(topic, table.versionOf(name))] }
+      const unfinished = unfinishedChange(topicChangeName(name), topicSettingsPrefix + old.id, old.partitions)
+      return { value: topic, changes: [topicChange(topic, table.versionOf(name)), unfinished] }
     })
+  }
+
+  /** A share group may read any partition, so a change of its settings affects every group. */
+  configureGroup(
+    group: string,
+    change: (configuration: Configuration) => Configuration,
+    timeoutMs: number,
+  ): Promise<Configuration> {
+    const { table, groupConfigurations } = this.#options
+    return this.#change(shareChangeName(group), timeoutMs, () => {
+      const plan = groupConfigurations.change(group, change)
+      if (isSameConfiguration(sharePartOf(groupConfigurations.all.get(group)), sharePartOf(plan.value)))
+        return plan
+      const groups = table.groups.map(({ number }) => number)
+      const unfinished = unfinishedChange(shareChangeName(group), shareSettingsPrefix + group, groups)
+      return { ...plan, changes: [...plan.changes, unfinished] }
+    })
+  }
+
+  /** A retry that changes nothing also waits for the unfinished change `name`. */
+  async #change<T>(name: string, timeoutMs: number, plan: () => CatalogPlan<T>): Promise<T> {
+    const { catalog, unfinished } = this.#options
+    const leftMs = this.#countDown(timeoutMs)
+    const value = await catalog.update(timeoutMs, plan)
+    await unfinished.finish(name, leftMs())
+    return value
+  }
+
+  #countDown(timeoutMs: number): () => number {
+    const { time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    return () => Math.max(1, endMs - time.monotonicMs())
   }
 
   #require(name: string): Topic {

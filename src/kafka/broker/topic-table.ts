@@ -1,6 +1,12 @@
 import type { Logger } from '../../base/io/index.ts'
 import { type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import type { CatalogChange, CatalogEntry, CatalogReads } from '../../cluster/catalog/index.ts'
+import type {
+  CatalogChange,
+  CatalogEntry,
+  CatalogReads,
+  ConfirmedCatalog,
+} from '../../cluster/catalog/index.ts'
+import { type Settings, topicSettingsPrefix } from '../state/index.ts'
 import type { BrokerAddress, Topic } from './contract.ts'
 import { groupsAfter, type TopicSplit } from './split-part.ts'
 
@@ -34,13 +40,31 @@ export interface RegisteredBroker extends BrokerAddress {
   readonly isClosed?: true
 }
 
+/** What only a `ConfirmedCatalog` can tell. */
+export interface ConfirmedTopics {
+  /** The id must have been seen before the catalog was confirmed. False also if the topic may be one that cannot be read. */
+  isDeleted(id: string): boolean
+}
+
+/** A topic as its entry has it. */
+interface ListedTopic extends Pick<Topic, 'name' | 'configuration'> {
+  readonly version: number
+}
+
 /**
  * The tables of the catalog as values. An entry is decoded again only after it has changed. One that this build cannot read is
  * left out: a wrong entry must not stop every node at once.
+ *
+ * The logs of this node's groups may be ahead of its catalog. The topics then have the settings from there, and those with a
+ * tombstone are left out.
  */
 export class TopicTable {
   readonly #catalog: CatalogReads
   readonly #logger: Logger
+  readonly #logged: (name: string) => Settings | undefined
+  /** By id, and the ids by the names of the entries. */
+  readonly #listed = new Map<string, ListedTopic>()
+  readonly #listedIds = new Map<string, string>()
   readonly #byName = new Map<string, Topic>()
   readonly #byId = new Map<string, Topic>()
   readonly #reassigning = new Set<Topic>()
@@ -55,7 +79,13 @@ export class TopicTable {
   /** Names of the entries that this build cannot read. */
   readonly #unreadable = new Set<string>()
 
-  constructor(catalog: CatalogReads, logger: Logger) {
+  /** `logged` returns the newest settings of this name in the groups of this node. */
+  constructor(
+    catalog: CatalogReads,
+    logger: Logger,
+    logged: (name: string) => Settings | undefined = () => undefined,
+  ) {
+    this.#logged = logged
     this.#catalog = catalog
     this.#logger = logger
     this.changed(undefined)
@@ -79,6 +109,28 @@ export class TopicTable {
     )
     this.#splits = splits
     this.changed(new Set(names))
+  }
+
+  /** These settings have changed in a group of this node. */
+  showSettings(names: Iterable<string>): void {
+    for (const name of names) {
+      const id = name.slice(topicSettingsPrefix.length)
+      const listed = name.startsWith(topicSettingsPrefix) ? this.#listed.get(id) : undefined
+      if (listed === undefined) continue
+      const shown = this.topicById(id)
+      if (isAhead(this.#logged(name), listed) || shown?.configuration !== listed.configuration)
+        this.#readTopic(topicPrefix + listed.name)
+    }
+  }
+
+  /** As the catalog has them, whatever the logs say. */
+  listedSettings(id: string): Omit<ListedTopic, 'name'> | undefined {
+    const listed = this.#listed.get(id)
+    return listed && { version: listed.version, configuration: listed.configuration }
+  }
+
+  confirmed(_: ConfirmedCatalog): ConfirmedTopics {
+    return { isDeleted: (id) => this.isWhole && !this.#listed.has(id) }
   }
 
   /** False if there are entries that this build cannot read. Then a topic that is not in the table may exist. */
@@ -207,7 +259,7 @@ export class TopicTable {
   #allNames(): ReadonlySet<string> {
     const entries = [topicPrefix, groupPrefix].flatMap((prefix) => this.#catalog.entries(prefix))
     return new Set([
-      ...Array.from(this.#byName.keys(), (name) => topicPrefix + name),
+      ...this.#listedIds.keys(),
       ...Array.from(this.#byNumber.keys(), (number) => groupPrefix + number),
       ...this.#unreadable,
       ...entries.map(({ name }) => name),
@@ -218,7 +270,10 @@ export class TopicTable {
 
   #readTopic(entryName: string): void {
     const old = this.topic(entryName.slice(topicPrefix.length))
-    const topic = this.#decode(entryName, (entry) => this.#splits.reduce(afterSplit, decodeTopic(entry)))
+    const decoded = this.#decode(entryName, (entry) => this.#splits.reduce(afterSplit, decodeTopic(entry)))
+    this.#listed.delete(this.#listedIds.get(entryName) ?? '')
+    this.#listedIds.delete(entryName)
+    const topic = decoded && this.#list(entryName, decoded)
     this.#topics = undefined
     if (old !== undefined) {
       this.#byName.delete(old.name)
@@ -231,6 +286,17 @@ export class TopicTable {
     this.#byId.set(topic.id, topic)
     if (topic.reassigned !== undefined) this.#reassigning.add(topic)
     for (const group of topic.partitions) this.#partitionCounts.set(group, this.partitionsIn(group) + 1)
+  }
+
+  /** Returns the topic as it is shown. Undefined: it has a tombstone. */
+  #list(entryName: string, topic: Topic): Topic | undefined {
+    const { id, name, configuration } = topic
+    const listed = { name, configuration, version: this.#versionOf(entryName) }
+    this.#listed.set(id, listed)
+    this.#listedIds.set(entryName, id)
+    const logged = this.#logged(topicSettingsPrefix + id)
+    if (!isAhead(logged, listed)) return topic
+    return logged?.configuration && { ...topic, configuration: logged.configuration }
   }
 
   #readGroup(entryName: string): void {
@@ -252,6 +318,10 @@ export class TopicTable {
       return undefined
     }
   }
+}
+
+function isAhead(logged: Settings | undefined, { version }: ListedTopic): boolean {
+  return logged !== undefined && (logged.configuration === undefined || logged.version > version)
 }
 
 function afterSplit(topic: Topic, split: TopicSplit): Topic {

@@ -9,11 +9,12 @@ import {
   type TransactionResult,
   type TransactionRow,
 } from '../state/index.ts'
-import type { AddOffsets, JoinTransaction, TransactionStore } from './contract.ts'
+import { type AddOffsets, type JoinTransaction, type TransactionStore, topicIdOf } from './contract.ts'
 import type { Coordinators } from './coordinators.ts'
 import type { Ask, GroupAccess, Replica } from './group-access.ts'
 import { JoinedPartitions } from './joined-partitions.ts'
 import type { ProducerIds } from './producer-ids.ts'
+import type { ConfirmedTopics } from './topic-table.ts'
 
 export interface TransactionCoordinatorOptions {
   readonly time: Pick<Time, 'monotonicMs'>
@@ -23,8 +24,7 @@ export interface TransactionCoordinatorOptions {
   readonly producerIds: Pick<ProducerIds, 'grant'>
   /** Whether the outcome of a transaction must stay invisible for a moment. */
   isHeld(coordinator: number, transaction: number): boolean
-  /** Resolves with whether `GroupAccess.groupOf` knows every topic that was created before the call. */
-  confirmTopics(timeoutMs: number): Promise<boolean>
+  confirmTopics(timeoutMs: number): Promise<ConfirmedTopics>
 }
 
 const markTimeoutMs = 5_000
@@ -249,8 +249,12 @@ export class TransactionCoordinator implements TransactionStore {
       const isKnown = ({ partition }: Mark): boolean => groups.groupOf(partition) !== undefined
       const unknown = marks.filter((mark) => !isKnown(mark))
       if (!isQuorateError(error, 'not-leader') || unknown.length === 0) throw error
-      if (!(await confirmTopics(markTimeoutMs)) || unknown.some(isKnown)) throw error
-      await this.#mark(groupNumber, marks.filter(isKnown))
+      const topics = await confirmTopics(markTimeoutMs)
+      if (!unknown.every(({ partition }) => topics.isDeleted(topicIdOf(partition)))) throw error
+      await this.#mark(
+        groupNumber,
+        marks.filter((mark) => !unknown.includes(mark)),
+      )
     }
   }
 

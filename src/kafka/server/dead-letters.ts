@@ -82,8 +82,8 @@ export class DeadLetters {
   async #copy({ place, share: { counts } }: HostedShare, dead: DeadRecords): Promise<number> {
     const { broker, time } = this.#options
     // The record died under a configuration with a topic, which this node may not have heard of.
-    if (shareSettings(broker, place.group).deadLetterTopic === '') await broker.confirmCatalog(timeoutMs)
-    const { deadLetterTopic, copiesRecords } = shareSettings(broker, place.group)
+    if (shareSettings(broker, place).deadLetterTopic === '') await broker.confirmCatalog(timeoutMs)
+    const { deadLetterTopic, copiesRecords } = shareSettings(broker, place)
     // A group that takes its own dead letters would never end.
     if (deadLetterTopic === '' || deadLetterTopic === place.topic.name) return dead.end
     await this.#options.access?.lease?.renewed()
@@ -107,11 +107,13 @@ export class DeadLetters {
   }
 
   /** Error: `permission-denied`. The records then stay dead until somebody grants the permission or becomes the owner. */
-  #checkOwner({ topic, group }: SharePlace): void {
+  #checkOwner(place: SharePlace): void {
+    const { topic, partition, group } = place
     const { broker, access } = this.#options
-    const { deadLetterTopic, copiesRecords } = shareSettings(broker, group)
+    const { deadLetterTopic, copiesRecords } = shareSettings(broker, place)
+    const configuration = broker.shareConfiguration(topic, partition, group)
     const problemOf = (operation: AclOperation, name: string): string | undefined =>
-      ownerProblem(access, broker.groupConfiguration(group), { work: 'deadLetters', operation, topic: name })
+      ownerProblem(access, configuration, { work: 'deadLetters', operation, topic: name })
     const problem =
       problemOf(copiesRecords ? 'read' : 'describe', topic.name) ?? problemOf('write', deadLetterTopic)
     if (problem !== undefined) throw new QuorateError('permission-denied', problem)

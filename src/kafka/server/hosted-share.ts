@@ -51,7 +51,7 @@ export class HostedShare {
   /** `firstOffset` is where a new group begins. Errors: those of `decodeSharePartition`, `not-leader`. */
   constructor(broker: Broker, place: SharePlace, firstOffset: number, nowMs: number) {
     const { topic, partition, group } = place
-    const { limits } = shareSettings(broker, group)
+    const { limits } = shareSettings(broker, place)
     const saved = broker.shares.find(topic, partition, group)
     this.place = place
     this.#broker = broker
@@ -82,9 +82,9 @@ export class HostedShare {
 
   /** Takes over what has changed without the members: the time, the settings of the group, and deleted records. */
   refresh(nowMs: number): void {
-    const { topic, partition, group } = this.place
+    const { topic, partition } = this.place
     this.usedMs = nowMs
-    this.share.limits = shareSettings(this.#broker, group).limits
+    this.share.limits = shareSettings(this.#broker, this.place).limits
     this.share.deletedBefore(this.#broker.partition(topic, partition).startOffset)
     this.share.tick(nowMs)
   }

@@ -22,7 +22,7 @@ import {
   saved,
 } from './share-acknowledge.ts'
 import { isFailure, isLastOf, nameOf, type SessionPartition, type ShareSession } from './share-sessions.ts'
-import { shareSettings } from './share-settings.ts'
+import { hintedShareLimits, shareSettings } from './share-settings.ts'
 import { Turn } from './turns.ts'
 
 /** `ShareAcquireMode` of Kafka: never more records than the member wants. Otherwise, it gets whole batches. */
@@ -164,8 +164,8 @@ class ShareFetch {
   /** Returns whether there was something for the member. */
   async #takeFrom(hosted: HostedShare, partition: SessionPartition): Promise<boolean> {
     const { broker, time } = this.#call
-    const { topic, group } = hosted.place
-    const { isCommittedOnly } = shareSettings(broker, group)
+    const { topic } = hosted.place
+    const { isCommittedOnly } = shareSettings(broker, hosted.place)
     for (let before: number | undefined; ; ) {
       const { endOffset, stableOffset } = broker.partition(topic, partition.partition)
       const end = isCommittedOnly ? stableOffset : endOffset
@@ -304,7 +304,7 @@ function responseWith(
     throttleTimeMs: 0,
     errorCode,
     errorMessage: text,
-    acquisitionLockTimeoutMs: shareSettings(call.broker, groupId).limits.lockMs,
+    acquisitionLockTimeoutMs: hintedShareLimits(call.broker, groupId).lockMs,
     responses,
     nodeEndpoints: endpointsOf(call, leaders),
   }

@@ -3,7 +3,7 @@ import test, { type TestContext } from 'node:test'
 import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryBroker } from '../../../test/support/kafka/memory-broker.ts'
 import { silentLogger, unlimitedBudget } from '../../base/io/index.ts'
-import { emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { emptyBytes } from '../../base/util/index.ts'
 import { errorCodes, writeBatch } from '../codec/index.ts'
 import type { Exchange } from './client-connection.ts'
 import { ShareHost } from './share-host.ts'
@@ -35,22 +35,11 @@ async function nextLeader(t: TestContext) {
   return { broker, open: (partition: number) => host.open({ topic, partition, group: 'work' }) }
 }
 
-test('a new leader learns the configuration of a group before it delivers records', async (t) => {
+test('a new leader serves the groups that have begun without the core', async (t) => {
   const { broker, open } = await nextLeader(t)
-  broker.confirmCatalog = async () => {
-    await broker.configureGroup('work', () => ({ 'share.delivery.count.limit': '9' }))
-  }
+  await broker.configureGroup('work', () => ({ 'share.delivery.count.limit': '9' }))
+  broker.confirmCatalog = () => assert.fail('the log of the partition has the settings')
   assert.equal((await open(0)).share.limits.deliveriesMax, 9)
-})
-
-test('while the core is down, a new leader waits for it once, and then serves the groups', async (t) => {
-  const { broker, open } = await nextLeader(t)
-  const confirmCatalog = t.mock.method(broker, 'confirmCatalog', () =>
-    Promise.reject(new QuorateError('timeout', 'there is no majority')),
-  )
-  await open(0)
-  await open(1)
-  assert.equal(confirmCatalog.mock.callCount(), 1)
 })
 
 test('the partitions of sessions count against the budget of the node', async () => {

@@ -2,7 +2,6 @@ import { type NodeBudget, type Timer, unlimitedBudget } from '../../base/io/inde
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { partitionName } from '../broker/index.ts'
 import type { PlacedShare } from '../state/index.ts'
-import { catchUpCatalog } from './catch-up.ts'
 import { type DeadLetterOptions, DeadLetters } from './dead-letters.ts'
 import { HostedShare, placeOf, type SharePlace } from './hosted-share.ts'
 import { ShareMeasures } from './share-measures.ts'
@@ -11,8 +10,6 @@ import { shareSettings } from './share-settings.ts'
 
 const tickMs = 100
 const confirmTimeoutMs = 10_000
-/** A silent core is not asked for this long, or a fetch would wait once for each of its partitions. */
-const catchUpPauseMs = 2_000
 /** Other work of the event loop runs after this many partitions of groups. */
 const sliceSize = 50
 /** Without a member for this long, a partition leaves the memory. */
@@ -32,7 +29,6 @@ export class ShareHost {
   readonly #deadLetters: DeadLetters
   readonly #shares = new Map<string, HostedShare>()
   #ticker: Timer | undefined
-  #catchUpFromMs = 0
   #isStopped = false
 
   constructor(options: ShareHostOptions) {
@@ -83,7 +79,9 @@ export class ShareHost {
     const { topic, partition, group } = place
     // A node that does not lead says so without the core.
     broker.partition(topic, partition)
-    if (this.find(place) === undefined) await this.#learnSettings(place)
+    // Where a group begins is chosen only once, and a node with an older build may just have stored that setting.
+    if (this.find(place) === undefined && broker.shares.find(topic, partition, group) === undefined)
+      await broker.confirmCatalog(confirmTimeoutMs)
     const nowMs = time.monotonicMs()
     const { startOffset, endOffset } = broker.partition(topic, partition)
     const known = this.find(place)
@@ -101,7 +99,7 @@ export class ShareHost {
     const shortage = isNew ? budget?.shortage('kafka') : undefined
     if (shortage?.resource === 'memory' && shortage.isRefused)
       throw new QuorateError('overloaded', 'the node has no memory for another share group')
-    const firstOffset = shareSettings(broker, group).beginsAtEnd ? endOffset : startOffset
+    const firstOffset = shareSettings(broker, place).beginsAtEnd ? endOffset : startOffset
     const share = new HostedShare(broker, place, firstOffset, nowMs)
     this.#add(share)
     share.refresh(nowMs)
@@ -113,18 +111,6 @@ export class ShareHost {
       throw error
     }
     return share
-  }
-
-  /** Another node may just have stored them. A group that has begun is served also while the core is down. */
-  async #learnSettings({ topic, partition, group }: SharePlace): Promise<void> {
-    const { broker, time } = this.#options
-    // Where a group begins is chosen only once.
-    if (broker.shares.find(topic, partition, group) === undefined) {
-      await broker.confirmCatalog(confirmTimeoutMs)
-      return
-    }
-    if (time.monotonicMs() < this.#catchUpFromMs) return
-    if (!(await catchUpCatalog(broker))) this.#catchUpFromMs = time.monotonicMs() + catchUpPauseMs
   }
 
   /** Undefined: no member has used it since this node leads the partition. */

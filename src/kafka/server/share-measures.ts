@@ -3,7 +3,7 @@ import { isQuorateError } from '../../base/util/index.ts'
 import type { Broker } from '../broker/index.ts'
 import { newShareCounts, type ShareCounts, SharePartition } from '../share-groups/index.ts'
 import { type HostedShare, placeOf, type SharePlace } from './hosted-share.ts'
-import { shareSettings } from './share-settings.ts'
+import { hintedShareLimits } from './share-settings.ts'
 
 /** The work that a share group has left in a partition. */
 export interface ShareLag {
@@ -84,7 +84,7 @@ export class ShareMeasures {
     const { topic, partition, group } = place
     try {
       const share =
-        this.#find(place)?.share ?? SharePartition.restore(state, shareSettings(broker, group).limits, 0)
+        this.#find(place)?.share ?? SharePartition.restore(state, hintedShareLimits(broker, group), 0)
       const { startOffset, endOffset } = broker.shares.partition(topic, partition)
       share.deletedBefore(startOffset)
       const { startOffset: committed, heldCount: held } = share

@@ -20,7 +20,7 @@ import type { Call, Handler } from './call.ts'
 import { type Failure, none, refusal } from './error-map.ts'
 import { coordinatorFailure, orRefused } from './group-host.ts'
 import { forbidden } from './permissions.ts'
-import { shareSettings } from './share-settings.ts'
+import { hintedShareLimits } from './share-settings.ts'
 import { distinct, firstTimes, mapInTurns, parallelItemsMax } from './turns.ts'
 
 const timeoutMs = 30_000
@@ -116,7 +116,7 @@ function describePartition(
     return { ...unknown, ...fieldsOf(refusal('unknownTopicOrPartition', 'there is no such partition')) }
   const saved = progress.get(partitionName(topic, partitionIndex))
   if (saved === undefined) return { ...unknown, ...fieldsOf(none) }
-  const share = SharePartition.restore(saved.state, shareSettings(broker, group).limits, 0)
+  const share = SharePartition.restore(saved.state, hintedShareLimits(broker, group), 0)
   const { startOffset, endOffset } = saved
   share.deletedBefore(startOffset)
   return {
@@ -136,7 +136,7 @@ export const alterShareGroupOffsets: Handler<AlterShareGroupOffsetsRequest, Alte
       const { groupId } = request
       const refused = (await creationFailure(call, groupId)) ?? refusalOf(call, groupId)
       if (refused !== undefined) return { throttleTimeMs: 0, ...fieldsOf(refused), responses: [] }
-      const { limits } = shareSettings(call.broker, groupId)
+      const limits = hintedShareLimits(call.broker, groupId)
       const isFirst = firstTimes()
       const responses = await mapInTurns(call.time, request.topics, async ({ topicName, partitions }) => {
         const denied = forbidden(call, 'read', 'topic', topicName)

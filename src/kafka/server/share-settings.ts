@@ -1,4 +1,4 @@
-import type { Broker, Configuration } from '../broker/index.ts'
+import type { Broker, Configuration, Topic } from '../broker/index.ts'
 import type { ShareLimits } from '../share-groups/index.ts'
 import { groupSettingOf } from './group-configuration.ts'
 
@@ -18,8 +18,20 @@ export interface ShareSettings {
 /** A configuration that was read before. A change replaces its object. */
 const known = new WeakMap<Configuration, ShareSettings>()
 
-export function shareSettings(broker: Broker, group: string): ShareSettings {
-  const configuration = broker.groupConfiguration(group)
+/** Those that the leader of the partition follows. */
+export function shareSettings(
+  broker: Broker,
+  { topic, partition, group }: { readonly topic: Topic; readonly partition: number; readonly group: string },
+): ShareSettings {
+  return settingsOf(broker.shareConfiguration(topic, partition, group))
+}
+
+/** As far as this node's catalog knows them. No record is delivered or given up by these. */
+export function hintedShareLimits(broker: Broker, group: string): ShareLimits {
+  return settingsOf(broker.groupConfiguration(group)).limits
+}
+
+function settingsOf(configuration: Configuration): ShareSettings {
   const before = known.get(configuration)
   if (before !== undefined) return before
   const textOf = (name: string): string => groupSettingOf(configuration, name) ?? ''

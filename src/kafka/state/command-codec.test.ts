@@ -128,6 +128,14 @@ const commands: readonly [EventCommand, string][] = [
     { kind: 'saveShare', partition: 'a-0', group: 'g', version: 0, state: undefined },
     '01 0f 03612d30 0167 00 00',
   ],
+  [
+    { kind: 'configure', name: 't', version: 300, configuration: { a: 'b' }, replaces: 9 },
+    '01 17 0174 ac02 01 01 0161 0162 09',
+  ],
+  [
+    { kind: 'configure', name: 't', version: 0, configuration: undefined, replaces: 0 },
+    '01 17 0174 00 00 00',
+  ],
 ]
 
 test('commands have the bytes of version 1', () => {
@@ -138,9 +146,10 @@ test('commands have the bytes of version 1', () => {
   }
 })
 
-test('of all commands, only a split needs cluster version 4', () => {
+test('of all commands, only a split needs cluster version 4, and only settings need 6', () => {
+  const versions: Partial<Record<EventCommand['kind'], number>> = { split: 4, configure: 6 }
   for (const [command] of commands)
-    assert.equal(clusterVersionOf(encodeEventCommand(command)), command.kind === 'split' ? 4 : 1)
+    assert.equal(clusterVersionOf(encodeEventCommand(command)), versions[command.kind] ?? 1)
 })
 
 test('batches are views of the command', () => {

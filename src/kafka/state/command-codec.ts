@@ -13,6 +13,7 @@ import type {
   EventCommand,
   Mark,
   ProducerEpoch,
+  Settings,
   TransactionCommand,
   TransactionPartition,
   Trim,
@@ -51,10 +52,15 @@ const kindCode = {
   settleOffsets: 20,
   completeSettled: 21,
   split: 22,
+  configure: 23,
 } as const
+
+/** The first cluster version in which partition groups keep settings. */
+export const settingsClusterVersion = 6
 
 /** The first split needs cluster version 4. The commands for spread slots only follow one. */
 export function clusterVersionOf(encoded: Uint8Array): number {
+  if (encoded[1] === kindCode.configure) return settingsClusterVersion
   return encoded[1] === kindCode.split ? 4 : 1
 }
 
@@ -127,6 +133,10 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
     case 'settleOffsets':
       writeStaging(writer, command)
       break
+    case 'configure':
+      writeSettings(writer, command)
+      writer.varint(command.replaces)
+      break
     case 'split':
       writer.varint(command.child)
       writeTexts(writer, command.partitions)
@@ -195,6 +205,16 @@ export function writeOffset(writer: ByteWriter, offset: CommittedOffset): void {
 export function writeProducer(writer: ByteWriter, { id, epoch }: ProducerEpoch): void {
   writer.varint(id)
   writer.varint(epoch)
+}
+
+export function writeSettings(writer: ByteWriter, { name, version, configuration }: Settings): void {
+  writeText(writer, name)
+  writer.varint(version)
+  writer.u8(configuration === undefined ? 0 : 1)
+  if (configuration === undefined) return
+  const pairs = Object.entries(configuration)
+  writer.varint(pairs.length)
+  for (const text of pairs.flat()) writeText(writer, text)
 }
 
 function writeMark(writer: ByteWriter, mark: Mark): void {
@@ -361,6 +381,8 @@ function decodeBody(reader: ByteReader, kind: number): EventCommand {
       const term = reader.varint()
       return { kind: 'stageOffsets', ...staged, term, offsets: readList(reader, () => readOffset(reader)) }
     }
+    case kindCode.configure:
+      return { kind: 'configure', ...readSettings(reader), replaces: reader.varint() }
     case kindCode.split: {
       const child = reader.varint()
       const partitions = readList(reader, () => readText(reader))
@@ -432,6 +454,13 @@ function readMark(reader: ByteReader): Mark {
     producer: readProducer(reader),
     coordinatorEpoch: reader.varint(),
   }
+}
+
+export function readSettings(reader: ByteReader): Settings {
+  const name = readText(reader)
+  const version = reader.varint()
+  const pairs = readFlag(reader) ? readList(reader, () => [readText(reader), readText(reader)]) : undefined
+  return { name, version, configuration: pairs && Object.fromEntries(pairs) }
 }
 
 export function readProducer(reader: ByteReader): ProducerEpoch {

@@ -16,8 +16,30 @@ export type EventCommand =
   | ({ readonly kind: 'saveShare' } & SaveShare)
   /** Ends transactions in partitions. Their coordinator has decided the outcome before. */
   | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
+  | ConfigureCommand
   | SplitCommand
   | CoordinatorCommand
+
+/** What the catalog says about a topic or a share group. */
+export interface Settings {
+  /** `topic/` and the id of a topic, or `group/` and the name of a share group. */
+  readonly name: string
+  /** That of the catalog's entry. 0 for a tombstone. */
+  readonly version: number
+  /** Undefined: the tombstone of a topic. Its partitions accept no more batches. */
+  readonly configuration: Readonly<Record<string, string>> | undefined
+}
+
+export interface StoredSettings extends Settings {
+  /** Of the entry that wrote them. */
+  readonly index: number
+}
+
+/** Keeps settings. It has no effect unless `replaces` is the index of the present ones, or 0 if there are none. */
+export interface ConfigureCommand extends Settings {
+  readonly kind: 'configure'
+  readonly replaces: number
+}
 
 /** Gives partitions and slots to a new group. A second command for the same child changes nothing. */
 export interface SplitCommand {

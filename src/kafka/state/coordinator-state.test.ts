@@ -53,6 +53,7 @@ class Coordinator {
       dropped: unexpected,
       share: unexpected,
       split: unexpected,
+      settings: unexpected,
     })
     decoder.write(present(new SnapshotEncoder(1, this.head, rows.values()).next(), 'a snapshot has a chunk'))
     decoder.finish()

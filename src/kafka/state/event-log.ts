@@ -14,6 +14,7 @@ import type {
   SavedShare,
   SplitCommand,
   StoredOffset,
+  StoredSettings,
 } from './contract.ts'
 import { CoordinatorState } from './coordinator-state.ts'
 import { Deliveries, isNextDelivery } from './deliveries.ts'
@@ -39,6 +40,8 @@ import type { TransactionRow } from './transactions.ts'
 export interface EventLogOptions extends RecentBatchesOptions {
   /** Called once for each applied entry that appended to partitions or gave them away, with their names. */
   appended(partitions: readonly PartitionName[]): void
+  /** Called with the names of settings that an entry or a snapshot may have changed. */
+  configured?(names: Iterable<string>): void
 }
 
 /** Idle producers are removed from memory once in this time. */
@@ -96,6 +99,11 @@ export class EventLog {
 
   get splits(): ReadonlyMap<number, GivenPartitions> {
     return this.#state.splits.rows
+  }
+
+  /** By their names. */
+  get settings(): ReadonlyMap<string, StoredSettings> {
+    return this.#state.settings.all
   }
 
   /** The partition's share of the last batches of the group. */
@@ -249,6 +257,7 @@ export class EventLog {
     this.#state.changes.command()
     this.applyNothing(entry)
     // Listeners come last, so that they see the state with the whole entry applied.
+    if (command.kind === 'configure') this.#options.configured?.([command.name])
     if (appended.size > 0) this.#options.appended([...appended])
     return result
   }
@@ -286,6 +295,13 @@ export class EventLog {
         dropPartitions(this.#state, command.partitions)
         this.#groups.drop(new Set(command.partitions))
         return { kind: 'done' }
+      case 'configure': {
+        const { settings, snapshot, snapshots } = this.#state
+        settings.configure(command, { index: entry.index, snapshot: snapshots }, (row) =>
+          snapshot?.include(row),
+        )
+        return { kind: 'done' }
+      }
       case 'split':
         if (!this.#state.splits.rows.has(command.child)) this.#giveAway(command)
         for (const name of command.partitions) appended.add(name)
@@ -325,6 +341,7 @@ export class EventLog {
       ...takeRows(this.#state.dropped, given),
       ...this.#groups.removeShares(given),
       ...coordinated,
+      ...Array.from(this.#state.settings.all.values(), (row) => ({ ...row })),
     ]
     this.#state.splits.add({ kind: 'split', child, partitions: [...given], snapshot: 0 }, [
       ...partitions,
@@ -434,6 +451,7 @@ export class EventLog {
     yield* this.#state.partitions.values()
     yield* this.#state.dropped.values()
     yield* this.#state.splits.rows.values()
+    yield* this.#state.settings.all.values()
     yield* this.#groups.rows()
     yield* this.#coordinator.rows()
   }
@@ -454,10 +472,12 @@ export class EventLog {
         this.#state.partitions = rows.partitions
         this.#state.dropped = rows.dropped
         this.#state.splits = rows.splits
+        this.#state.settings = rows.settings
         this.#groups = rows.groups
         this.#coordinator = rows.coordinator
         const segmentsOf = (partition: Partition) => [partition.name, partition.stateAt(0).segments] as const
         this.#state.changes = new PendingChanges(new Map(Array.from(rows.partitions.values(), segmentsOf)))
+        this.#options.configured?.(rows.settings.all.keys())
       },
     }
   }

@@ -16,6 +16,7 @@
  * - slot: a share of the ids of consumer groups and transactional producers. The group that has it is their coordinator.
  * - staged offsets: offsets of a transaction that wait for its outcome at the coordinator of their consumer group.
  * - delivery: records of a transaction on keys. Group 0 has committed them, and they wait there for this group.
+ * - settings: what the catalog said about a topic or a share group at its last change. A deleted topic has a tombstone.
  * - group clock: for how long the group has been in use. It tells what is old, because wall clocks can jump.
  *
  * Invariants
@@ -26,6 +27,7 @@
  * 5. A delivery is appended once, and in the order of the log of group 0.
  * 6. After the marker of a transaction, its partition accepts no more batches of it.
  * 7. A split gives a partition away with all its state. No later command of this group changes it or creates it again.
+ * 8. After the tombstone of a topic, its partitions accept no batch. A child gets all settings of its parent.
  *
  * For callers
  * - `trim` has a result for each partition, because an offset after the end is refused.
@@ -33,12 +35,12 @@
  *
  * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `record-commands`,
  * `batch-check`, `partition`, `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`,
- * `consumer-groups`, `transaction-rules`, `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`,
+ * `consumer-groups`, `transaction-rules`, `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `settings`,
  * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-log` (a state from a backup),
  * `pinned-records`, `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
-export { decodeEventCommand, encodeEventCommand } from './command-codec.ts'
+export { decodeEventCommand, encodeEventCommand, settingsClusterVersion } from './command-codec.ts'
 export type {
   AbortedTransaction,
   Append,
@@ -58,6 +60,7 @@ export type {
   SavedShare,
   Segment,
   SegmentAppend,
+  Settings,
   StoredOffset,
   TransactionCommand,
   TransactionPartition,
@@ -68,6 +71,7 @@ export { EventLog } from './event-log.ts'
 export { SpareSlabs } from './recent-batches.ts'
 export { RestoredLog, type UndecidedTransactions } from './restored-log.ts'
 export { expiredBefore, type Retention } from './retention.ts'
+export { shareSettingsPrefix, topicSettingsPrefix } from './settings.ts'
 export { slotCount, slotOf } from './slots.ts'
 export { isEnding } from './transaction-rules.ts'
 export { refusedTransaction, type TransactionRow } from './transactions.ts'

@@ -17,6 +17,7 @@ import { PartitionTransactions } from './partition-transactions.ts'
 import { PinnedRecords } from './pinned-records.ts'
 import { Producers, producersPerPartition } from './producers.ts'
 import { RecentBatches, type RecentBatchesOptions } from './recent-batches.ts'
+import { SettingsRows } from './settings.ts'
 import { type DroppedRow, newHead, type SnapshotEncoder } from './snapshot.ts'
 import { Splits } from './splits.ts'
 
@@ -42,6 +43,7 @@ export interface RecordState {
   /** Partitions that were dropped during the last day, oldest first. They are not created again. */
   dropped: Map<PartitionName, DroppedRow>
   splits: Splits
+  settings: SettingsRows
   readonly recent: RecentBatches
   readonly pins: PinnedRecords
   changes: PendingChanges
@@ -59,6 +61,7 @@ export function emptyRecordState(options: RecentBatchesOptions): RecordState {
     partitions: new Map(),
     dropped: new Map(),
     splits: new Splits(),
+    settings: new SettingsRows(),
     recent: new RecentBatches(options),
     pins: new PinnedRecords(),
     changes: new PendingChanges(new Map()),
@@ -78,7 +81,10 @@ export function appendBatch(
   const startOffset = partition?.startOffset ?? 0
   if (partition === undefined && state.splits.hasGivenAway(append.partition))
     return refused(errorCodes.notLeaderOrFollower, startOffset)
-  if (partition === undefined && state.dropped.has(append.partition))
+  if (
+    (partition === undefined && state.dropped.has(append.partition)) ||
+    state.settings.isDeleted(append.partition)
+  )
     return refused(errorCodes.unknownTopicOrPartition, startOffset)
   if (append.batch.length < batchHeaderBytes || batchSize(append.batch) !== append.batch.length)
     return refused(errorCodes.corruptMessage, startOffset)

@@ -2,6 +2,7 @@ import { ConsumerGroups } from './consumer-groups.ts'
 import type { PartitionName } from './contract.ts'
 import { CoordinatorState } from './coordinator-state.ts'
 import type { Partition } from './partition.ts'
+import { SettingsRows } from './settings.ts'
 import { type DroppedRow, newHead, type Row, SnapshotDecoder, type SnapshotHead } from './snapshot.ts'
 import { Splits } from './splits.ts'
 
@@ -11,6 +12,7 @@ export class SnapshotRows {
   readonly partitions: Map<PartitionName, Partition> = new Map()
   readonly dropped: Map<PartitionName, DroppedRow> = new Map()
   readonly splits: Splits = new Splits()
+  readonly settings: SettingsRows = new SettingsRows()
   readonly groups: ConsumerGroups
   readonly coordinator: CoordinatorState
   readonly decoder: SnapshotDecoder
@@ -32,6 +34,7 @@ export class SnapshotRows {
       group: (group, savedMs, state) => groups.save(group, state, { savedMs, snapshot: 0 }),
       share: (row) => groups.saveShare({ ...row, version: 0 }, row),
       split: (row) => splits.add(row),
+      settings: (row) => this.settings.put(row),
       coordinator: (row) => this.coordinator.put(row),
     })
   }

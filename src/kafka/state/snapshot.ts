@@ -3,9 +3,11 @@ import {
   readList,
   readOffset,
   readProducer,
+  readSettings,
   readText,
   writeOffset,
   writeProducer,
+  writeSettings,
   writeText,
   writeTexts,
 } from './command-codec.ts'
@@ -15,6 +17,7 @@ import type { SlotsRow } from './coordinator-state.ts'
 import { Partition } from './partition.ts'
 import { type OpenTransaction, PartitionTransactions } from './partition-transactions.ts'
 import { type Producer, type ProducerBatch, Producers } from './producers.ts'
+import type { SettingsRow } from './settings.ts'
 import type { StagedRow } from './staged-offsets.ts'
 import { type Transaction, transactionPhases } from './transaction-rules.ts'
 import type { TransactionRow } from './transactions.ts'
@@ -42,6 +45,7 @@ const itemKind = {
   slots: 9,
   staged: 10,
   split: 11,
+  settings: 12,
 } as const
 
 // The values for a partition that never had any.
@@ -89,6 +93,7 @@ export interface SplitRow extends GivenPartitions {
 
 export type Row =
   | SplitRow
+  | SettingsRow
   | Partition
   | OffsetRow
   | GroupRow
@@ -206,6 +211,10 @@ function writeRow(writer: ByteWriter, row: Row): void {
     case 'split':
       writer.varint(row.child)
       writeTexts(writer, row.partitions)
+      return
+    case 'settings':
+      writeSettings(writer, row)
+      writer.varint(row.index)
       return
     case 'slots':
       writeNumbers(writer, [...row.slots])
@@ -329,6 +338,7 @@ export interface SnapshotContent {
   group(group: string, savedMs: number, state: Uint8Array): void
   share(row: ShareRow): void
   split(row: SplitRow): void
+  settings(row: SettingsRow): void
   coordinator(row: TransactionRow | StagedRow | SlotsRow): void
 }
 
@@ -418,6 +428,14 @@ export class SnapshotDecoder {
         this.#content.split({ kind: 'split', child, partitions, snapshot: 0 })
         break
       }
+      case itemKind.settings:
+        this.#content.settings({
+          kind: 'settings',
+          ...readSettings(reader),
+          index: reader.varint(),
+          snapshot: 0,
+        })
+        break
       case itemKind.slots:
         this.#content.coordinator({
           kind: 'slots',

@@ -55,12 +55,28 @@ for (const role of ['follower', 'data node']) {
   })
 }
 
-test('FLUSHALL needs no majority while only the always-writable database is in use', async () => {
+test('FLUSHALL at a data member that has not heard of the consistent databases empties them', async () => {
+  const cluster = new WiredCluster(1)
+  const member = cluster.plan('m1', ['--join=http://n1:2380'])
+  await cluster.startAll()
+  await cluster.until(() => !databasesOf(member).isStarting, 'the node serves database 0')
+  assert.deepEqual(await cluster.run(member, 'SET a 1', 'FLUSHALL'), [ok, ok])
+  assert.equal(databasesOf(cluster.node(0)).consistent.exists, false)
+  assert.deepEqual(await cluster.run(cluster.node(0), 'SELECT 1', 'SET a 1'), [ok, ok])
+  assert.equal(databasesOf(member).consistent.exists, false)
+  assert.deepEqual(await cluster.run(member, 'FLUSHALL'), [ok])
+  assert.deepEqual(await cluster.run(cluster.node(0), 'SELECT 1', 'DBSIZE'), [ok, 0])
+})
+
+test('without a majority, FLUSHALL empties the always-writable database, and says that it knows no more', async () => {
   const cluster = new WiredCluster(3)
   await cluster.startAll()
   await cluster.run(cluster.node(0), 'SET a 1')
   for (const node of cluster.nodes.slice(1)) cluster.crash(node)
-  assert.deepEqual(await cluster.run(cluster.node(0), 'DBSIZE', 'FLUSHALL', 'DBSIZE'), [1, ok, 0])
+  const [before, reply, after] = await cluster.run(cluster.node(0), 'DBSIZE', 'FLUSHALL', 'DBSIZE')
+  assert.deepEqual([before, after], [1, 0])
+  assert.match(JSON.stringify(reply), /"error":"ERR FLUSHALL has emptied only .* no majority/)
+  assert.deepEqual(await cluster.run(cluster.node(0), 'SET a 1', 'FLUSHDB'), [ok, ok])
 })
 
 test('eviction leaves the copy of a conversion alone, since it could take half of a key', async () => {

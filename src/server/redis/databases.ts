@@ -16,7 +16,7 @@ import { databaseCount } from '../../redis/commands/index.ts'
 import type { Client, ConsistentStore, RedisServer } from '../../redis/server/index.ts'
 import { LazyReplica, type ReplicaConfig } from '../../redis-leaderless/service/index.ts'
 import { ClusterChannels } from '../../redis-raft/pubsub/index.ts'
-import { ConsistentRedis } from '../../redis-raft/service/index.ts'
+import { ConsistentRedis, groupEntryName } from '../../redis-raft/service/index.ts'
 import { ShardedRedis } from '../../redis-raft/sharded/index.ts'
 import { type GroupStatus, groupProblems, type QuorateNode } from '../../replication/groups/index.ts'
 import type { RedisMode } from '../redis-mode/index.ts'
@@ -259,14 +259,17 @@ export class Databases {
   /** Undefined if no client has used the consistent databases. */
   async #flushConsistent(): Promise<Reply | undefined> {
     const { consistent } = this
-    try {
-      // Their first use may have been acknowledged at another node.
-      if (!consistent.exists) await this.#options.catalog.confirm(firstUseMsMax)
-    } catch (error) {
-      // Database 0 stays writable without a majority.
-      if (!isQuorateError(error)) throw error
+    if (!consistent.exists) {
+      try {
+        // Their first use may have been acknowledged at another node.
+        const catalog = await this.#options.confirmCatalog(firstUseMsMax)
+        if (catalog.get(groupEntryName) === undefined) return undefined
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (!consistent.exists)
+          return { error: 'no majority of the voters says whether databases 1 to 15 are in use' }
+      }
     }
-    if (!consistent.exists) return undefined
     const [reply = null] = await consistent.run(1, [['FLUSHALL']])
     return reply
   }

@@ -59,8 +59,8 @@ export class Registry {
   }
 
   /** Each request must begin with it. */
-  confirm(): Promise<void> {
-    return this.#options.catalog.confirm(confirmMsMax)
+  async confirm(): Promise<void> {
+    await this.#options.catalog.confirm(confirmMsMax)
   }
 
   async run(request: RegistryRequest, caller: Caller): Promise<RegistryReply> {

@@ -45,7 +45,8 @@ export function localCoordination(
     groupOf: () => undefined,
     leaderOf: () => assert.fail('the test has no partitions'),
     awaitLeader: async () => undefined,
-    confirmTopics: async () => true,
+    confirmTopics: async () => ({ isDeleted: () => true }),
+    settings: { bind: () => assert.fail('the test deletes no records') },
     ...options,
   })
 }

@@ -109,6 +109,7 @@ export class MemoryBroker implements Broker {
     const coordination = localCoordination(local, {
       time: { ...createNodeTime(), monotonicMs: () => time.monotonicMs() },
       groupOf: () => 1,
+      settings: { bind: async () => ({ configurationOf: (id) => this.topicById(id)?.configuration }) },
       leaderOf: () => {
         this.#checkLeader()
         return local()
@@ -214,6 +215,10 @@ export class MemoryBroker implements Broker {
   ): Promise<Topic> {
     const topic = this.#present(name)
     return this.#store({ ...topic, configuration: change(topic.configuration) })
+  }
+
+  shareConfiguration(_topic: Topic, _partition: number, group: string): Configuration {
+    return this.groupConfiguration(group)
   }
 
   groupConfiguration(group: string): Configuration {

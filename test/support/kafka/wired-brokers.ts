@@ -22,6 +22,7 @@ interface Responses {
   InitProducerId: codec.InitProducerIdResponse
   ListPartitionReassignments: codec.ListPartitionReassignmentsResponse
   Metadata: codec.MetadataResponse
+  OffsetCommit: codec.OffsetCommitResponse
   Produce: codec.ProduceResponse
 }
 
