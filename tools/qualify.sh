@@ -190,6 +190,7 @@ stage_grow() { npx node test/grow/main.ts; }
 stage_simulation() {
   renice -n 19 $$ >/dev/null
   # The short ones come first, so that their failures show early.
+  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite src/testing/simulator/topic-operator.test.ts
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/processes/processes.test.ts
   TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite --test-name-pattern=seed test/simulation/backup/backup.test.ts

@@ -55,6 +55,7 @@
  * started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
  *
  * Runs with data nodes: placement-operator.ts (moves, drains, and kills during them), placed-servers.ts, check-placement.ts.
+ * A topic that changes: topic-operator.ts with changed-topic-client.ts, the fault of catalog-delays.ts, check-topic-changes.ts.
  *
  * Two simulations live elsewhere. test/simulation/sdk runs the SDK's producer, consumer and job worker behind broker-relay.ts,
  * which delays responses and repeats stale ones. server/budget/simulation.test.ts moves the gauges of memory and disk.
@@ -202,4 +203,5 @@ export type {
 export { repeats, simulate, simulateTwice } from './simulation.ts'
 export { tellStory } from './story.ts'
 export { createSimulatedTime, MachineClock } from './time.ts'
+export { TopicOperator } from './topic-operator.ts'
 export { LogCollector, wholeSpan } from './watcher.ts'
