@@ -54,12 +54,23 @@ test('a pipeline may be repeated as a whole, but its acknowledged writes keep th
   )
 })
 
-test('the network excuses only a write that was called while it held bytes back, and never with idempotence', () => {
+test('a client that sends its pipeline again in another order gets that order', () => {
+  const resent: LogRules = { ...retried, ordersByReplies: true }
+  assert.equal(verdict(resent, 'called 1, called 2, acknowledged 2 0, acknowledged 1 1', [2, 1]), '')
+  assert.equal(verdict(resent, 'called 1, called 2, acknowledged 1 1, acknowledged 2 0', [2, 1]), 'reordered')
+  assert.equal(verdict(resent, twoWrites, [1, 2, 1]), 'reordered')
+})
+
+test('the network excuses only an abandoned write that was called while it held bytes back, and never with idempotence', () => {
   const story = 'called 1, failed 1, called 2, acknowledged 2 0'
   const during = { delays: [{ fromMs: 500, untilMs: 1_500 }] }
   assert.equal(verdict(retried, story, [2, 1], during), 'delayed')
   assert.equal(verdict(retried, story, [2, 1], { delays: [{ fromMs: 1_200, untilMs: 5_000 }] }), 'reordered')
   assert.equal(verdict(retried, story, [2, 1], { delays: [{ fromMs: 0, untilMs: 900 }] }), 'reordered')
+  assert.equal(
+    verdict(retried, 'called 1, called 2, acknowledged 1 1, acknowledged 2 0', [2, 1], during),
+    'reordered',
+  )
   assert.equal(verdict({ ...retried, order: 'always' }, story, [2, 1], during), 'reordered')
 })
 

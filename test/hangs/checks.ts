@@ -5,10 +5,12 @@ import type { ClientEvent } from './events.ts'
 export interface LogRules {
   readonly kind: 'log'
   /**
-   * `always`: no number follows a higher one that was acknowledged. `unless-delayed`: nor here, except for a write that the
-   * network held back, which no server can tell from a new one. `none`: the client's own retries reorder.
+   * `always`: no number follows a higher one that was acknowledged. `unless-delayed`: nor here, except for an abandoned write
+   * that the network held back, which no server can tell from a new one. `none`: the client's own retries reorder.
    */
   readonly order: 'always' | 'unless-delayed' | 'none'
+  /** The client may change the order when it sends a pipeline again. The order of its replies is the one that it has sent. */
+  readonly ordersByReplies?: true
   /** Whether the client repeats writes that may have happened. */
   readonly mayRepeat: boolean
   readonly mayFail: boolean
@@ -136,15 +138,20 @@ function* checkOrder(rules: LogRules, history: History): Generator<Finding> {
   if (rules.order === 'none') return
   const calls = callTimes(history)
   const positions = new Map(eventsOf(history, 'acknowledged').map(({ number, detail }) => [number, detail]))
-  let highest: Stored | undefined
+  const replies = history.events.filter(({ kind }) => kind === 'acknowledged' || kind === 'failed')
+  const replyRanks = new Map(replies.map(({ number }, rank) => [number, rank]))
+  const rankOf = ({ number }: Stored): number =>
+    rules.ordersByReplies ? (replyRanks.get(number) ?? Number.POSITIVE_INFINITY) : number
+  let latest: Stored | undefined
   for (const stored of history.stored) {
     const { number, position } = stored
-    if (highest !== undefined && number < highest.number) {
+    const isAcknowledged = positions.get(number) === '' || positions.get(number) === String(position)
+    if (latest !== undefined && rankOf(stored) < rankOf(latest)) {
       const atMs = calls.get(number) ?? 0
-      const isExcused = rules.order === 'unless-delayed' && wasDelayed(history, atMs)
-      const facts = `${number} is at ${position}, after ${highest.number} at ${highest.position}`
+      const isExcused = rules.order === 'unless-delayed' && !isAcknowledged && wasDelayed(history, atMs)
+      const facts = `${number} is at ${position}, after ${latest.number} at ${latest.position}`
       yield finding(isExcused ? 'delayed' : 'reordered', atMs, facts)
-    } else if (positions.get(number) === '' || positions.get(number) === String(position)) highest = stored
+    } else if (isAcknowledged) latest = stored
   }
 }
 

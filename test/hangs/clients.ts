@@ -72,7 +72,12 @@ export const clients: readonly Client[] = [
   {
     name: 'ioredis',
     protocol: 'redis',
-    lanes: { 'ioredis-list': list, 'ioredis-pipeline': list, 'ioredis-value': value, 'ioredis-ttl': ttl },
+    lanes: {
+      'ioredis-list': list,
+      'ioredis-pipeline': { ...list, ordersByReplies: true },
+      'ioredis-value': value,
+      'ioredis-ttl': ttl,
+    },
     install(directory) {
       const file = join(installClients(directory), 'programs', 'hangs.mjs')
       copyFileSync(join(programs, 'ioredis.mjs'), file)

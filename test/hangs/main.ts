@@ -10,7 +10,6 @@ import { clientPlace } from './hosts.ts'
 import { deckOf, drawFaults, faultKinds } from './plan.ts'
 import { run } from './run.ts'
 
-const shownMax = 40
 const clientNames = clients.map(({ name }) => name)
 
 const usage = `npm run suite -- hangs [--hangs N] [--seed S] [--clients A,B] [--processes off,on] [--faults A,B] [--keep]
@@ -46,18 +45,18 @@ async function main(): Promise<number> {
   const chosen = clients.filter(({ name }) => names.includes(name))
   const commands = new Map(chosen.map((client) => [client, install(client, laboratory.directory)]))
   let left = hangs
-  let violated = 0
+  let hasFailed = false
   for (const [i, { mode, deck }] of decks.entries()) {
     const count = i === decks.length - 1 ? left : Math.round((hangs * deck.length) / cards)
     left -= count
     console.log(`${count} faults with --processes ${mode} --seed ${seed}`)
     const faults = drawFaults(new SeededRandom(seed), deck, count)
     const violations = await run({ laboratory, hasProcesses: mode === 'on', faults, commands, keepsFiles })
-    for (const violation of violations.slice(0, shownMax)) console.log(`VIOLATION ${violation}`)
-    violated += violations.length
+    for (const violation of violations) console.log(`VIOLATION ${violation}`)
+    hasFailed ||= violations.length > 0
   }
-  console.log(violated === 0 ? `${hangs} faults, no violation` : `${violated} violations with seed ${seed}`)
-  return violated === 0 ? 0 : 1
+  console.log(hasFailed ? `violations with seed ${seed}` : `${hangs} faults, no violation`)
+  return hasFailed ? 1 : 0
 }
 
 function install(client: Client, root: string): string[] {

@@ -25,6 +25,8 @@ const progressMsMax = 120_000
 const pollMs = 250
 /** A write that waits so long has met the fault. */
 const disturbedMs = 500
+/** Findings of one kind in one lane. */
+const shownMax = 5
 
 /** Prints each fault and a summary. Returns the violations. */
 export async function run(setup: Setup): Promise<string[]> {
@@ -91,22 +93,22 @@ async function judge(running: RunningClient, hosts: Hosts, strikes: readonly Str
   const { name, protocol, lanes } = running.client
   const delays = strikes.flatMap(({ delay }) => delay ?? [])
   const violations: string[] = []
-  let delayed = 0
   for (const [i, [lane, rules]] of Object.entries(lanes).entries()) {
     const node = hosts.cluster.node(i % hosts.cluster.nodes.length)
     const stored = rules.kind === 'log' ? await readStored(protocol, node, lane) : []
     const findings = checkLane(rules, { events: running.eventsOf(lane), stored, faults: strikes, delays })
-    const wrong = findings.filter(({ kind }) => kind !== 'delayed')
-    delayed += findings.length - wrong.length
-    violations.push(...wrong.map((finding) => `${lane}: ${describeFinding(finding, strikes)}`))
+    for (const [kind, all] of Map.groupBy(findings, ({ kind }) => kind)) {
+      const lines = all.slice(0, shownMax).map((finding) => `${lane}: ${describeFinding(finding, strikes)}`)
+      if (all.length > shownMax) lines.push(`${lane}: ${kind}: ${all.length - shownMax} more`)
+      if (kind === 'delayed') console.log(lines.join('\n'))
+      else violations.push(...lines)
+    }
   }
   const events = Object.keys(lanes).flatMap((lane) => running.eventsOf(lane))
   const counts = (['acknowledged', 'failed', 'aborted', 'read', 'received', 'expired'] as const).map(
     (wanted) => `${events.filter(({ kind }) => kind === wanted).length} ${wanted}`,
   )
-  console.log(
-    `${name}: ${counts.join(', ')}, ${delayed} delayed by the network, ${violations.length} violations`,
-  )
+  console.log(`${name}: ${counts.join(', ')}`)
   return violations
 }
 
