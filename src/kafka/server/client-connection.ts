@@ -33,6 +33,8 @@ export interface Exchange {
    * when it leaves, because theirs leave first.
    */
   awaitTurn(): Promise<void>
+  /** Whether all earlier requests of the connection have their responses, so that this one's can leave at once. */
+  hasTurn(): boolean
   /** When it had arrived, or could have. */
   readonly receivedMs: number
   /** For this time, no further request of this connection is read or started. Returns the function that ends it earlier. */
@@ -403,6 +405,7 @@ export class ClientConnection {
       onHurry: (listener) => this.#listen(this.#hurryListeners, listener),
       onWanted: (listener) => this.#listen(this.#wantedListeners, listener),
       awaitTurn: () => this.#awaitTurn(request),
+      hasTurn: () => this.#requests.peek() === request,
       pause: (ms) => this.#pauseFor(ms),
       freeAfterResponse: (memory) => request.unused.push(memory),
       endConnection: (cause) => this.refuse(cause),

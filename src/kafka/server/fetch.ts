@@ -15,7 +15,7 @@ import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
 import { NearestReplica } from './nearest-replica.ts'
-import { currentLeader, endpointsOf, partitionProblem, readCommitted } from './partitions.ts'
+import { endpointsOf, leaderHint, partitionProblem, readCommitted } from './partitions.ts'
 import { forbidden } from './permissions.ts'
 import { freedBytesMin } from './response-parts.ts'
 import { itemsPerTurn, mapPartitions } from './turns.ts'
@@ -347,7 +347,7 @@ function partitionResponse(call: Call, request: FetchRequest, position: Position
     lastStableOffset: failure === undefined ? stable : -1,
     logStartOffset: state?.startOffset ?? -1,
     divergingEpoch: undefined,
-    currentLeader: isElsewhere && topic !== undefined ? currentLeader(call, topic, partition) : undefined,
+    currentLeader: isElsewhere && topic !== undefined ? leaderHint(call, topic, partition) : undefined,
     snapshotId: undefined,
     abortedTransactions: request.isolationLevel === readCommitted ? position.aborted : undefined,
     preferredReadReplica: position.readReplica ?? -1,

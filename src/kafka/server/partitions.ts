@@ -58,6 +58,16 @@ export function currentLeader({ broker }: Call, topic: Topic, partition: number)
   return { leaderId: leader.broker?.id ?? -1, leaderEpoch: leader.epoch }
 }
 
+/**
+ * The same for Produce and Fetch, where it is optional. A response that waits behind another one names none, and its client asks
+ * for metadata. Otherwise the leaders of different moments would arrive together, after which librdkafka can stay with the wrong
+ * node for ever (confluentinc/librdkafka, pull request 5593).
+ */
+export function leaderHint(call: Call, topic: Topic, partition: number): CurrentLeader | undefined {
+  const leader = currentLeader(call, topic, partition)
+  return leader.leaderId !== -1 && call.hasTurn() ? leader : undefined
+}
+
 /** Addresses of the leaders in a response, so that the client can connect without asking for metadata (KIP-951). */
 export function endpointsOf({ broker }: Call, leaders: Iterable<CurrentLeader | undefined>): NodeEndpoint[] {
   const ids = new Set<number>()

@@ -10,7 +10,7 @@ import type { AppendResult } from '../state/index.ts'
 import { hasBacklogLimit } from './backlog-gate.ts'
 import { type Call, type Handler, timeoutOf } from './call.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
-import { currentLeader, endpointsOf, unknownTopic } from './partitions.ts'
+import { endpointsOf, leaderHint, unknownTopic } from './partitions.ts'
 import { type AcceptedBatch, ProduceCheck, type RefusedBatch } from './produce-check.ts'
 import { withinBudget } from './produce-shortage.ts'
 import type { AppendStart } from './refused-batches.ts'
@@ -314,7 +314,7 @@ async function appendPart(
       const isElsewhere = failure.errorCode === errorCodes.notLeaderOrFollower
       outcomes[outcomeAt] = {
         ...failed(partition, failure),
-        currentLeader: isElsewhere ? currentLeader(call, topic, partition) : undefined,
+        currentLeader: isElsewhere ? leaderHint(call, topic, partition) : undefined,
       }
     }
   }

@@ -45,6 +45,7 @@ export class DirectCalls {
       fetchMemory: new FetchMemory(differences.budget ?? unlimitedBudget),
       groups: { fetches: { add: () => () => undefined } },
       passOn: () => undefined,
+      hasTurn: () => true,
       freeAfterResponse: () => undefined,
       onWanted: () => () => undefined,
       pause: (ms: number) => this.pausesMs.push(ms),
