@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { DirectCalls, repeated } from '../../../test/support/kafka/direct-calls.ts'
 import { type Shortage, unlimitedBudget } from '../../base/io/index.ts'
-import { concatBytes, utf8Encode } from '../../base/util/index.ts'
+import { concatBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { storedBatchBytesMax } from '../broker/index.ts'
 import {
   batchHeaderBytes,
@@ -165,4 +165,37 @@ test('in a shortage producers are throttled and then refused, while others go on
     'DeleteRecords {topics: [{name: orders, partitions: [{offset: -1}]}]}',
   )
   assert.equal(deleted.topics[0]?.partitions[0]?.lowWatermark, 1)
+})
+
+test('a lost message to the coordinator holds up a transaction for two seconds, not for its whole timeout', async (t) => {
+  const calls = new DirectCalls()
+  const { transactions } = calls.broker
+  await calls.createTopic('orders')
+  const init = {
+    kind: 'initProducer',
+    transactionalId: 'transfer',
+    timeoutMs: 60_000,
+    known: undefined,
+  } as const
+  const { producer } = await transactions.change(init, 1_000)
+  const batch = `{records: [a=1], producerId: ${producer?.id}, baseSequence: 0, isTransactional: true}`
+  const topicData = `[{name: orders, partitionData: [{index: 0, records: ${batch}}]}]`
+  const send = async (): Promise<number | undefined> => {
+    const request = `Produce {transactionalId: transfer, timeoutMs: 20000, topicData: ${topicData}}`
+    return (await calls.ask(produce, request)).responses[0]?.partitionResponses[0]?.errorCode
+  }
+  const waitedMs: number[] = []
+  const lose = async (_: unknown, timeoutMs: number): Promise<never> => {
+    waitedMs.push(timeoutMs)
+    throw new QuorateError('outcome-unknown', 'no response came in time')
+  }
+  const join = t.mock.method(transactions, 'join')
+
+  join.mock.mockImplementationOnce(lose)
+  assert.equal(await send(), errorCodes.none)
+  assert.deepEqual(waitedMs.splice(0), [2_000])
+
+  join.mock.mockImplementation(lose)
+  assert.equal(await send(), errorCodes.requestTimedOut)
+  assert.deepEqual(waitedMs, [2_000, 4_000, 8_000, 6_000])
 })

@@ -1,4 +1,5 @@
 import { sleep } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { groupOf, partitionName } from '../broker/index.ts'
 import {
   errorCodes,
@@ -6,7 +7,7 @@ import {
   type ProduceResponse,
   type ProduceResponsePartition,
 } from '../codec/index.ts'
-import type { AppendResult } from '../state/index.ts'
+import type { AppendResult, TransactionResult } from '../state/index.ts'
 import { hasBacklogLimit } from './backlog-gate.ts'
 import { type Call, type Handler, timeoutOf } from './call.ts'
 import { type Failure, failureOf, refusal } from './error-map.ts'
@@ -34,6 +35,8 @@ interface CheckedBatch extends AcceptedBatch {
 const earlierBatchMs = 1_000
 /** From this version on, partitions join a transaction with their first batch (KIP-890). */
 const joinVersionMin = 12
+/** The first attempt to join waits so long, and each further one twice as long. */
+const joinAttemptMs = 2_000
 
 /**
  * Appends record batches as the client sent them. Compressed records stay compressed.
@@ -203,8 +206,9 @@ async function join(
   }))
   const canBegin = call.version >= joinVersionMin
   const request = { transactionalId, producer, partitions, canBegin }
+  const attempt = (attemptMs: number) => call.broker.transactions.join(request, attemptMs)
   try {
-    const { errorCode, transaction } = await call.broker.transactions.join(request, timeoutOf(timeoutMs))
+    const { errorCode, transaction } = await joinInAttempts(timeoutOf(timeoutMs), attempt)
     switch (errorCode) {
       case errorCodes.none:
         return transaction
@@ -220,6 +224,25 @@ async function join(
     }
   } catch (error) {
     return failureOf(error, true)
+  }
+}
+
+/**
+ * A message to the coordinator or its response can be lost with a connection, and nothing shows that while the coordinator stays
+ * the same. A single attempt would hold up the producer for the whole timeout of its request. To join twice does no harm.
+ */
+async function joinInAttempts(
+  timeoutMs: number,
+  attempt: (timeoutMs: number) => Promise<TransactionResult>,
+): Promise<TransactionResult> {
+  let leftMs = timeoutMs
+  for (let attemptMs = joinAttemptMs; ; attemptMs *= 2) {
+    try {
+      return await attempt(Math.min(attemptMs, leftMs))
+    } catch (error) {
+      leftMs -= attemptMs
+      if (leftMs <= 0 || !isQuorateError(error, 'outcome-unknown', 'leader-wait-timeout')) throw error
+    }
   }
 }
 
