@@ -148,3 +148,12 @@ export function failureOf(error: unknown, isRetrySafe: boolean): Failure {
   if (outcome === 'none' || isRetrySafe) return refusal(code, error.message)
   return refusal('unknownServerError', `it is unknown whether this was done: ${error.message}`)
 }
+
+/**
+ * The code for a partition in the response to a Fetch or ShareFetch. Java's consumers throw an IllegalStateException for a
+ * code that they do not expect there, even for one that is retriable elsewhere.
+ */
+export function fetchErrorCode({ errorCode }: Failure): number {
+  const isUnexpected = errorCode === errorCodes.requestTimedOut || errorCode === errorCodes.leaderNotAvailable
+  return isUnexpected ? errorCodes.notLeaderOrFollower : errorCode
+}

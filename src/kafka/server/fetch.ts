@@ -13,7 +13,7 @@ import type { AbortedTransaction, PartitionState } from '../state/index.ts'
 import { permissionsAfterWait } from './access.ts'
 import type { Call, Handler } from './call.ts'
 import { hostOf } from './client-address.ts'
-import { type Failure, failureOf, refusal } from './error-map.ts'
+import { type Failure, failureOf, fetchErrorCode, none, refusal } from './error-map.ts'
 import { NearestReplica } from './nearest-replica.ts'
 import { endpointsOf, leaderHint, partitionProblem, readCommitted } from './partitions.ts'
 import { forbidden } from './permissions.ts'
@@ -342,7 +342,7 @@ function partitionResponse(call: Call, request: FetchRequest, position: Position
   const stable = state === undefined || state.stableOffset === state.endOffset ? end : state.stableOffset
   return {
     partitionIndex: partition,
-    errorCode: failure?.errorCode ?? errorCodes.none,
+    errorCode: fetchErrorCode(failure ?? none),
     highWatermark: failure === undefined ? end : -1,
     lastStableOffset: failure === undefined ? stable : -1,
     logStartOffset: state?.startOffset ?? -1,

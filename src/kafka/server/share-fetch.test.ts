@@ -4,6 +4,9 @@ import { setImmediate } from 'node:timers/promises'
 import { createBatch } from '../../../test/support/broker/batches.ts'
 import { DirectCalls } from '../../../test/support/kafka/direct-calls.ts'
 import { silentLogger } from '../../base/io/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { errorCodes } from '../codec/index.ts'
+import { fetchBatches } from './fetch.ts'
 import { shareFetch } from './share-fetch.ts'
 import { ShareHost } from './share-host.ts'
 
@@ -35,3 +38,28 @@ test('a hundred groups get their record with 32 reads at a time, and start no fu
   assert.equal(reads.most, 32)
   assert.equal(passOn.mock.callCount(), 0)
 })
+
+for (const code of ['outcome-unknown', 'timeout', 'overloaded', 'no-leader'] as const)
+  test(`after ${code}, a consumer gets an error for which Java's client fetches again`, async (t) => {
+    const calls = new DirectCalls({ onHurry: () => () => undefined })
+    const { broker, time } = calls
+    const shares = new ShareHost({ broker, time, logger: silentLogger })
+    t.after(() => shares.stop())
+    Object.assign(calls.call, { shares })
+    const topic = await calls.createTopic('jobs')
+    await shares.open({ topic, partition: 0, group: 'begun' })
+    await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+    const fail = (): Promise<never> => Promise.reject(new QuorateError(code, 'the majority is silent'))
+
+    t.mock.method(broker.shares, 'save', fail)
+    for (const group of ['begun', 'new']) {
+      const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+      const request = `ShareFetch {groupId: ${group}, memberId: ann, topics: ${topics}}`
+      const { responses } = await calls.ask(shareFetch, request)
+      assert.equal(responses[0]?.partitions[0]?.errorCode, errorCodes.notLeaderOrFollower)
+    }
+
+    t.mock.method(broker, 'read', fail)
+    const { responses } = await calls.ask(fetchBatches, 'Fetch {topics: [{topic: jobs, partitions: [{}]}]}')
+    assert.equal(responses[0]?.partitions[0]?.errorCode, errorCodes.notLeaderOrFollower)
+  })

@@ -9,7 +9,7 @@ import {
 import type { DeliveredRecords, StoredBatch } from '../share-groups/index.ts'
 import type { AbortedTransaction } from '../state/index.ts'
 import type { Call, Handler } from './call.ts'
-import { type Failure, failureOf, none } from './error-map.ts'
+import { type Failure, failureOf, fetchErrorCode, none } from './error-map.ts'
 import type { HostedShare, SharePlace } from './hosted-share.ts'
 import { endpointsOf } from './partitions.ts'
 import {
@@ -314,7 +314,7 @@ function partitionResponse(call: Call, result: Result): ShareFetchResponsePartit
   const { partition, failure, acknowledgeFailure, batches, delivered } = result
   return {
     partitionIndex: partition,
-    errorCode: failure.errorCode,
+    errorCode: fetchErrorCode(failure),
     errorMessage: failure.text,
     acknowledgeErrorCode: acknowledgeFailure.errorCode,
     acknowledgeErrorMessage: acknowledgeFailure.text,
