@@ -1,4 +1,5 @@
 import type { Time } from '../io/index.ts'
+import { QuorateError } from '../util/index.ts'
 import { type Outages, outagesOf } from './outages.ts'
 import { readPendingInput } from './pending-input.ts'
 
@@ -108,6 +109,16 @@ export class WriteGuard {
     await this.#reading
   }
 
+  /** Resolves when the write may start. Error: that of `abandonedError`. */
+  async admit(): Promise<void> {
+    for (;;) {
+      const verdict = this.check(this.#time.monotonicMs())
+      if (verdict === 'start') return
+      if (verdict !== 'wait') throw abandonedError(verdict)
+      await this.#reading
+    }
+  }
+
   #read(): void {
     this.#input = 'reading'
     const reading = this.#readInput().then(() => {
@@ -128,4 +139,10 @@ export class WriteGuard {
     while (isBehind() && this.#time.monotonicMs() < untilMs)
     await readPendingInput(this.#time)
   }
+}
+
+/** Its code says that nothing was done, and that a retry may succeed. */
+export function abandonedError(verdict: 'left' | 'unseen'): QuorateError {
+  const cause = verdict === 'left' ? 'its client has given up' : 'this node was cut off meanwhile'
+  return new QuorateError('leader-wait-timeout', `the write was delayed, and ${cause}: nothing was done`)
 }

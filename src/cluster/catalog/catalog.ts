@@ -1,4 +1,5 @@
 import { sleep, type Time } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { CatalogChange, CatalogEntry, CatalogReads, ConfirmedCatalog } from './contract.ts'
 
@@ -6,6 +7,8 @@ export interface CommitOptions {
   readonly timeoutMs: number
   /** The version of users and permissions at which the change was checked. A change of them must have one. */
   readonly accessVersion?: number | undefined
+  /** For a change that a client has asked for. */
+  readonly guard?: WriteGuard | undefined
 }
 
 /** The part of group 0 that the catalog needs. */
@@ -58,17 +61,18 @@ export class Catalog implements CatalogReads {
 
   /**
    * Read, modify, write: `plan` sees every change that was committed before the call, and runs again if another change gets in
-   * between. Resolves with the value of the plan that took effect. Errors: those of `plan`, a read barrier and `commit`.
+   * between. Resolves with the value of the plan that took effect. Errors: those of `plan`, `guard`, a read barrier and `commit`.
    */
-  async update<T>(timeoutMs: number, plan: () => CatalogPlan<T>): Promise<T> {
+  async update<T>(timeoutMs: number, plan: () => CatalogPlan<T>, guard?: WriteGuard): Promise<T> {
     const startMs = this.#time.monotonicMs()
     const elapsedMs = (): number => this.#time.monotonicMs() - startMs
     const leftMs = (): number => Math.max(1, timeoutMs - elapsedMs())
     for (;;) {
       await this.#log.readBarrier({ timeoutMs: leftMs() })
+      if (guard !== undefined) await guard.admit()
       const { value, changes, accessVersion } = plan()
       try {
-        if (changes.length > 0) await this.commit(changes, { timeoutMs: leftMs(), accessVersion })
+        if (changes.length > 0) await this.commit(changes, { timeoutMs: leftMs(), accessVersion, guard })
         return value
       } catch (error) {
         if (elapsedMs() >= timeoutMs) throw error

@@ -75,17 +75,7 @@ export class RemoteCall {
     const startMs = time.monotonicMs()
     const guard = mayRunTwice ? undefined : guardOf(time, this.#call)
     while (!this.#isCancelled) {
-      const verdict = guard?.check(time.monotonicMs())
-      if (verdict === 'left') break
-      if (verdict === 'unseen')
-        throw new QuorateError(
-          'leader-wait-timeout',
-          'this data node was cut off meanwhile: nothing was done',
-        )
-      if (verdict === 'wait') {
-        await guard?.inputRead()
-        continue
-      }
+      if (guard !== undefined) await guard.admit()
       let voter: NodeId | undefined
       try {
         voter = core.current()

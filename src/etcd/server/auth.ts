@@ -9,7 +9,7 @@ import {
   planAccessChange,
   providerFor,
 } from '../../cluster/auth/index.ts'
-import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
+import { type GrpcCall, type GrpcMethod, guardOf } from '../../net/grpc/index.ts'
 import {
   type AuthUserAddRequest,
   type AuthUserChangePasswordRequest,
@@ -157,12 +157,14 @@ async function changeAccess(
   const tokenKey = new Uint8Array(tokenKeyBytes)
   node.entropy.fill(tokenKey)
   const catalog = catalogOf(node.group, node.core, node.time)
+  const guard = guardOf(node.time, call)
   for (let isDone = false; !isDone; ) {
-    isDone = await catalog.update(options.timeoutMs, () => {
+    const plan = () => {
       checkUser(node, call, (_, user) => control.checkAdmin(user))
       const { changes, isComplete } = planAccessChange(catalog, request, tokenKey)
       return { changes, accessVersion: control.version, value: isComplete }
-    })
+    }
+    isDone = await catalog.update(options.timeoutMs, plan, guard)
   }
   await lease?.announce(effectOf(request))
 }

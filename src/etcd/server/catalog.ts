@@ -14,13 +14,13 @@ export function catalogOf(
     {
       applied: core.catalog,
       readBarrier: (options) => group.readBarrier(options),
-      async commit(changes, { timeoutMs, accessVersion }) {
+      async commit(changes, { timeoutMs, accessVersion, guard }) {
         const command = encodeCommand({
           session: undefined,
           accessVersion,
           write: { kind: 'catalog', changes },
         })
-        const { result, index } = await group.propose(command, { timeoutMs })
+        const { result, index } = await group.propose(command, { timeoutMs, guard })
         if (result.result.kind === 'refused') throw new QuorateError(result.result.code, result.result.detail)
         return index
       },

@@ -1,4 +1,5 @@
 import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { formatId, isQuorateError, noNode, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
@@ -313,14 +314,14 @@ export class TopicBroker implements Broker {
     return this.#table.topicById(id)
   }
 
-  async createTopic(wanted: NewTopic, timeoutMs: number): Promise<Topic> {
-    const topic = await this.#changes.create(wanted, timeoutMs)
+  async createTopic(wanted: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic> {
+    const topic = await this.#changes.create(wanted, timeoutMs, guard)
     await this.#awaitLeaders(topic, timeoutMs)
     return topic
   }
 
-  deleteTopic(name: string, timeoutMs: number): Promise<void> {
-    return this.#changes.delete(name, timeoutMs)
+  deleteTopic(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void> {
+    return this.#changes.delete(name, timeoutMs, guard)
   }
 
   async addPartitions(
@@ -328,8 +329,9 @@ export class TopicBroker implements Broker {
     partitions: number,
     timeoutMs: number,
     assignments?: Assignments,
+    guard?: WriteGuard,
   ): Promise<Topic> {
-    const topic = await this.#changes.addPartitions(name, partitions, timeoutMs, assignments)
+    const topic = await this.#changes.addPartitions(name, partitions, timeoutMs, assignments, guard)
     await this.#awaitLeaders(topic, timeoutMs)
     return topic
   }
@@ -338,8 +340,9 @@ export class TopicBroker implements Broker {
     name: string,
     change: (configuration: TopicConfiguration) => TopicConfiguration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Topic> {
-    return this.#changes.configure(name, change, timeoutMs)
+    return this.#changes.configure(name, change, timeoutMs, guard)
   }
 
   groupConfiguration(group: string): Configuration {
@@ -358,8 +361,9 @@ export class TopicBroker implements Broker {
     group: string,
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration> {
-    return this.#changes.configureGroup(group, change, timeoutMs)
+    return this.#changes.configureGroup(group, change, timeoutMs, guard)
   }
 
   onConfigured(listener: () => void): () => void {
@@ -374,8 +378,13 @@ export class TopicBroker implements Broker {
     broker: string,
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration> {
-    return this.#options.catalog.update(timeoutMs, () => this.#brokerConfigurations.change(broker, change))
+    return this.#options.catalog.update(
+      timeoutMs,
+      () => this.#brokerConfigurations.change(broker, change),
+      guard,
+    )
   }
 
   clientQuotas(): ReadonlyMap<string, Configuration> {
@@ -386,8 +395,9 @@ export class TopicBroker implements Broker {
     clients: string,
     change: (quota: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration> {
-    return this.#options.catalog.update(timeoutMs, () => this.#clientQuotas.change(clients, change))
+    return this.#options.catalog.update(timeoutMs, () => this.#clientQuotas.change(clients, change), guard)
   }
 
   #catalogChanged(): void {

@@ -1,3 +1,4 @@
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type {
   AbortedTransaction,
@@ -120,25 +121,27 @@ export interface Broker {
   topics(): readonly Topic[]
   topic(name: string): Topic | undefined
   topicById(id: string): Topic | undefined
-  /** Errors: `topic-exists`, those of `Group.propose`; with assignments those of `ReassignmentStore.change`. */
-  createTopic(topic: NewTopic, timeoutMs: number): Promise<Topic>
+  /** Each change takes the `guard` of the client that has asked for it. Errors: `topic-exists`, those of `Group.propose`; with assignments those of `ReassignmentStore.change`. */
+  createTopic(topic: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic>
   /**
    * Like a change of settings, it resolves when all partition groups that it affects follow it. After `outcome-unknown` the
    * catalog may have it, and the cluster then finishes it. Error: `topic-not-found`.
    */
-  deleteTopic(name: string, timeoutMs: number): Promise<void>
+  deleteTopic(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void>
   /** `partitions` is the new number. Errors: `topic-not-found`; `invalid-argument` if it has as many already. */
   addPartitions(
     name: string,
     partitions: number,
     timeoutMs: number,
     assignments?: Assignments,
+    guard?: WriteGuard,
   ): Promise<Topic>
   /** `change` may be called several times. Error: `topic-not-found`. */
   configureTopic(
     name: string,
     change: (configuration: TopicConfiguration) => TopicConfiguration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Topic>
 
   /** Empty if the group has none. A group has a configuration independent of its members. */
@@ -152,6 +155,7 @@ export interface Broker {
     group: string,
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration>
   /** Calls `listener`, which must not throw, after configurations of groups changed. Returns the function that ends this. */
   onConfigured(listener: () => void): () => void
@@ -163,6 +167,7 @@ export interface Broker {
     broker: string,
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration>
 
   /** Quotas by the clients to which they apply. The map is not changed later. The protocol defines names and values. */
@@ -172,6 +177,7 @@ export interface Broker {
     clients: string,
     change: (quota: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration>
 
   leaderOf(topic: Topic, partition: number): PartitionLeader
@@ -246,6 +252,7 @@ export interface ReassignmentStore {
     topic: Topic,
     targets: ReadonlyMap<number, readonly number[] | undefined>,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<void>
   /** Resolves when this broker leads the group of the partition. Errors: those of `GroupCalls.call`. */
   elect(topic: Topic, partition: number, broker: number, timeoutMs: number): Promise<void>

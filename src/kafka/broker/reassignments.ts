@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import {
   ByteReader,
   ByteWriter,
@@ -80,6 +81,7 @@ export class Reassignments implements ReassignmentStore {
     { id, name }: Topic,
     targets: ReadonlyMap<number, readonly number[] | undefined>,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<void> {
     const { catalog, table, placements, controller } = this.#options
     const plan = (): Topic => {
@@ -90,10 +92,8 @@ export class Reassignments implements ReassignmentStore {
       return changed
     }
     if (!placements.isActive && plan().reassigned !== undefined) await controller.activate()
-    await catalog.update(timeoutMs, () => ({
-      value: undefined,
-      changes: [topicChange(plan(), table.versionOf(name))],
-    }))
+    const changes = () => [topicChange(plan(), table.versionOf(name))]
+    await catalog.update(timeoutMs, () => ({ value: undefined, changes: changes() }), guard)
   }
 
   async elect(topic: Topic, partition: number, broker: number, timeoutMs: number): Promise<void> {

@@ -1,4 +1,5 @@
 import type { Entropy, Time } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { hexFromBytes, QuorateError } from '../../base/util/index.ts'
 import type { Catalog, CatalogPlan } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
@@ -42,14 +43,18 @@ export class TopicChanges {
     this.#options = options
   }
 
-  async create(wanted: NewTopic, timeoutMs: number): Promise<Topic> {
+  async create(wanted: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic> {
     const { catalog, entropy, controller, unfinished } = this.#options
     const bytes = new Uint8Array(16)
     entropy.fill(bytes)
     if (wanted.assignments !== undefined) await controller.activate()
     const leftMs = this.#countDown(timeoutMs)
     for (;;) {
-      const topic = await catalog.update(leftMs(), () => this.#planCreation(wanted, hexFromBytes(bytes)))
+      const topic = await catalog.update(
+        leftMs(),
+        () => this.#planCreation(wanted, hexFromBytes(bytes)),
+        guard,
+      )
       if (topic !== undefined) return topic
       await unfinished.finish(topicChangeName(wanted.name), leftMs())
     }
@@ -71,9 +76,9 @@ export class TopicChanges {
     return { value: topic, changes: [...changes, topicChange(topic, table.versionOf(name)), noDeletion] }
   }
 
-  delete(name: string, timeoutMs: number): Promise<void> {
+  delete(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void> {
     const { table, coordinators } = this.#options
-    return this.#change(topicChangeName(name), timeoutMs, () => {
+    return this.#change(topicChangeName(name), timeoutMs, guard, () => {
       const topic = this.#require(name)
       const groups = [...topic.partitions, ...coordinators.numbers]
       const unfinished = unfinishedChange(topicChangeName(name), topicSettingsPrefix + topic.id, groups)
@@ -86,10 +91,11 @@ export class TopicChanges {
     total: number,
     timeoutMs: number,
     assignments?: Assignments,
+    guard?: WriteGuard,
   ): Promise<Topic> {
     const { catalog, table, planner, controller } = this.#options
     if (assignments !== undefined) await controller.activate()
-    return await catalog.update(timeoutMs, () => {
+    const plan = (): CatalogPlan<Topic> => {
       const old = this.#require(name)
       const { partitions: present, replicationFactor } = old
       const count = total - present.length
@@ -103,16 +109,18 @@ export class TopicChanges {
         ...(assignments && { assignments: { ...old.assignments, ...assignments } }),
       }
       return { value: topic, changes: [...added.changes, topicChange(topic, table.versionOf(name))] }
-    })
+    }
+    return await catalog.update(timeoutMs, plan, guard)
   }
 
   configure(
     name: string,
     change: (configuration: TopicConfiguration) => TopicConfiguration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Topic> {
     const { table } = this.#options
-    return this.#change(topicChangeName(name), timeoutMs, () => {
+    return this.#change(topicChangeName(name), timeoutMs, guard, () => {
       const old = this.#require(name)
       const topic = { ...old, configuration: change(old.configuration) }
       const unfinished = unfinishedChange(topicChangeName(name), topicSettingsPrefix + old.id, old.partitions)
@@ -125,9 +133,10 @@ export class TopicChanges {
     group: string,
     change: (configuration: Configuration) => Configuration,
     timeoutMs: number,
+    guard?: WriteGuard,
   ): Promise<Configuration> {
     const { table, groupConfigurations } = this.#options
-    return this.#change(shareChangeName(group), timeoutMs, () => {
+    return this.#change(shareChangeName(group), timeoutMs, guard, () => {
       const plan = groupConfigurations.change(group, change)
       if (isSameConfiguration(sharePartOf(groupConfigurations.all.get(group)), sharePartOf(plan.value)))
         return plan
@@ -138,10 +147,15 @@ export class TopicChanges {
   }
 
   /** A retry that changes nothing also waits for the unfinished change `name`. */
-  async #change<T>(name: string, timeoutMs: number, plan: () => CatalogPlan<T>): Promise<T> {
+  async #change<T>(
+    name: string,
+    timeoutMs: number,
+    guard: WriteGuard | undefined,
+    plan: () => CatalogPlan<T>,
+  ): Promise<T> {
     const { catalog, unfinished } = this.#options
     const leftMs = this.#countDown(timeoutMs)
-    const value = await catalog.update(timeoutMs, plan)
+    const value = await catalog.update(timeoutMs, plan, guard)
     await unfinished.finish(name, leftMs())
     return value
   }

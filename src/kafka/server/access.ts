@@ -1,3 +1,4 @@
+import type { WriteGuard } from '../../base/outages/index.ts'
 import type { AccessLease } from '../../cluster/access-lease/index.ts'
 import {
   type AclClient,
@@ -31,6 +32,7 @@ export interface KafkaAccess {
   change(
     plan: (catalog: CatalogReads) => readonly CatalogChange[],
     effect?: 'allows' | 'forbids',
+    guard?: WriteGuard,
   ): Promise<void>
 }
 

@@ -7,6 +7,7 @@ import {
   isMatch,
   readAcls,
 } from '../../cluster/auth/index.ts'
+import type { CatalogReads } from '../../cluster/catalog/index.ts'
 import {
   aclNumbers,
   type CreateAclsRequest,
@@ -132,13 +133,14 @@ async function change(
   if (access === undefined) return noUsers
   let refused: Failure | undefined
   try {
-    await access.change((catalog) => {
+    const plan = (catalog: CatalogReads) => {
       // The client may have lost its permission since the request arrived.
       refused = forbidden({ permissions: permissionsAfterWait(call) }, 'alter', 'cluster')
       if (refused !== undefined) return []
       const before = readAcls(catalog)
       return aclChanges(before, replace(before))
-    }, effect)
+    }
+    await access.change(plan, effect, call.guard)
     return refused ?? none
   } catch (error) {
     return failureOf(error, true)

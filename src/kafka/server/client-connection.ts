@@ -19,6 +19,8 @@ export interface Exchange {
   /** Address of the client, for logs and lists of members. */
   readonly remote: string
   readonly session: ClientSession
+  /** For a change that waits after its request has started. */
+  readonly guard: WriteGuard
   /**
    * Says that this request only waits from now on, so the next one of its connection may start. Without this call, the next one
    * starts after the response.
@@ -277,7 +279,8 @@ export class ClientConnection {
     this.#options.counts.bytesReceived += bytes.length
     this.#lastTrafficMs = this.#options.time.monotonicMs()
     if (this.#requests.size === 0) this.#sliceStartMs = this.#lastTrafficMs
-    this.#guard.heard(this.#lastTrafficMs, this.#waiting.size === 0 && this.#claim === undefined)
+    const isIdle = this.#current === undefined && this.#waiting.size === 0 && this.#claim === undefined
+    this.#guard.heard(this.#lastTrafficMs, isIdle)
     if (this.#isFirstData) {
       this.#isFirstData = false
       const foreign = foreignProtocol(bytes)
@@ -400,6 +403,7 @@ export class ClientConnection {
       unused: [],
       remote: this.remote,
       session: this.#options.session,
+      guard: this.#guard,
       receivedMs: isLate ? this.#paused.fromMs : nowMs,
       passOn: () => this.#passOn(request),
       onHurry: (listener) => this.#listen(this.#hurryListeners, listener),

@@ -360,7 +360,7 @@ async function alter(
     const topic = broker.topic(resourceName)
     if (topic === undefined) return noTopic(resourceName)
     return await store(topic.configuration, validateOnly, topicRules, change, (replace) =>
-      broker.configureTopic(resourceName, replace, alterTimeoutMs),
+      broker.configureTopic(resourceName, replace, alterTimeoutMs, call.guard),
     )
   }
   if (resourceType === resourceTypes.group) {
@@ -375,12 +375,12 @@ async function alter(
       validateOnly,
       groupRules,
       permitted,
-      (replace) => broker.configureGroup(resourceName, replace, alterTimeoutMs),
+      (replace) => broker.configureGroup(resourceName, replace, alterTimeoutMs, call.guard),
     )
   }
   if (resourceType === resourceTypes.broker && configs.every(({ name }) => throttleSettings.has(name))) {
     const configure = (replace: (configuration: Configuration) => Configuration) =>
-      broker.configureBroker(resourceName, replace, alterTimeoutMs)
+      broker.configureBroker(resourceName, replace, alterTimeoutMs, call.guard)
     const configuration = broker.brokerConfiguration(resourceName)
     return (
       unknownBroker(call, resourceName) ??

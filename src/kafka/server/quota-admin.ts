@@ -53,7 +53,7 @@ function altered(
 }
 
 async function alter(
-  { broker }: Call,
+  { broker, guard }: Call,
   { entity, ops }: AlterClientQuotasRequestEntry,
   validateOnly: boolean,
 ): Promise<Failure> {
@@ -71,6 +71,7 @@ async function alter(
         return isFailure(changed) ? quota : changed
       },
       alterTimeoutMs,
+      guard,
     )
     return none
   } catch (error) {

@@ -57,7 +57,8 @@ async function reassignTopic(
   const targets = new Map(valid.map(({ partitionIndex, replicas }) => [partitionIndex, replicas]))
   let outcome = none
   try {
-    if (targets.size > 0) await call.broker.reassignments.change(topic, targets, timeoutOf(request.timeoutMs))
+    if (targets.size > 0)
+      await call.broker.reassignments.change(topic, targets, timeoutOf(request.timeoutMs), call.guard)
   } catch (error) {
     outcome = failureOf(error, true)
   }

@@ -97,7 +97,7 @@ export const alterUserScramCredentials: Handler<
     const upsertions = Map.groupBy(request.upsertions, ({ name }) => name)
     const failures = new Map<string, Failure>()
     try {
-      await access.change(() => {
+      const plan = () => {
         failures.clear()
         // The client may have lost its permission since the request arrived.
         const permissions = permissionsAfterWait(call)
@@ -109,7 +109,8 @@ export const alterUserScramCredentials: Handler<
           failures.set(user, change)
           return []
         })
-      })
+      }
+      await access.change(plan, 'forbids', call.guard)
     } catch (error) {
       const failure = failureOf(error, true)
       return await altered(call, request, (user) => failures.get(user) ?? failure)

@@ -79,7 +79,7 @@ async function createTopic(
   try {
     const assignments = assignmentsOf(wanted.assignments)
     const created = { name, partitions, configuration, replicationFactor, assignments }
-    const topic = await broker.createTopic(created, timeoutOf(request.timeoutMs))
+    const topic = await broker.createTopic(created, timeoutOf(request.timeoutMs), call.guard)
     return createdTopic(call, wanted, { partitions, replicas, id: topic.id }, topic.configuration)
   } catch (error) {
     // The client retries it after a timeout, and then finds the topic.
@@ -215,7 +215,7 @@ async function deleteTopic(
   const topic = broker.topic(name)
   if (topic === undefined) return deletionResult(wanted, unknownTopic(name))
   try {
-    await broker.deleteTopic(name, timeoutMs)
+    await broker.deleteTopic(name, timeoutMs, call.guard)
     return deletionResult({ name, topicId: topic.id }, none)
   } catch (error) {
     // A retried deletion can only delete a topic that was created again in between.
@@ -252,7 +252,7 @@ export const createPartitions: Handler<CreatePartitionsRequest, CreatePartitions
 }
 
 async function addPartitions(
-  { broker }: Call,
+  { broker, guard }: Call,
   { timeoutMs, validateOnly }: CreatePartitionsRequest,
   { name, count, assignments }: CreatePartitionsRequestTopic,
 ): Promise<Failure> {
@@ -270,7 +270,7 @@ async function addPartitions(
   if (validateOnly) return none
   try {
     const list = assignments?.map(({ brokerIds }, i) => ({ partitionIndex: present + i, brokerIds }))
-    await broker.addPartitions(name, count, timeoutOf(timeoutMs), assignmentsOf(list ?? []))
+    await broker.addPartitions(name, count, timeoutOf(timeoutMs), assignmentsOf(list ?? []), guard)
     return none
   } catch (error) {
     return failureOf(error, true)

@@ -1,3 +1,4 @@
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
@@ -20,7 +21,7 @@ export interface AdminCluster {
   /** Keeps `settings` up to date, and has `respond` handle the requests of other nodes. Call it once. */
   join(settings: Settings, respond: Responder): void
   /** Resolves when the change is durable and in force on all nodes that respond. Errors: those of `Catalog.update`. */
-  changeSettings(changes: SettingTexts): Promise<void>
+  changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void>
   /** The responses of the other nodes. Those that are down or slow are left out. */
   askOthers(request: Strings): Promise<readonly Strings[]>
   /** No other node has this number, which is below 2^20. */
@@ -87,8 +88,8 @@ export class CatalogCluster implements AdminCluster {
     })
   }
 
-  async changeSettings(changes: SettingTexts): Promise<void> {
-    if (!this.#options.isDataMember) return this.#commit(changes)
+  async changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
+    if (!this.#options.isDataMember) return this.#commit(changes, guard)
     const request = ['change-settings', JSON.stringify({ values: changes })]
     for (const id of this.#others()) {
       if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs)) !== undefined) return
@@ -106,17 +107,18 @@ export class CatalogCluster implements AdminCluster {
     return nodeNumbers([...this.#others(), self]).get(self) ?? 0
   }
 
-  async #commit(changes: SettingTexts): Promise<void> {
+  async #commit(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
     const { catalog, isDataMember } = this.#options
     if (isDataMember) throw new QuorateError('unimplemented', 'a data member cannot change the catalog')
-    const stored = await catalog.update(changeTimeoutMs, () => {
+    const plan = () => {
       const entry = catalog.get(settingsName)
       const value = withChanges(decodeSettings(entry?.value), changes)
       return {
         value,
         changes: [{ name: settingsName, value: encodeSettings(value), expected: entry?.version ?? 0 }],
       }
-    })
+    }
+    const stored = await catalog.update(changeTimeoutMs, plan, guard)
     this.#settings?.adopt(stored)
     // Followers apply the entry a moment later, and data members poll for it.
     await this.askOthers(['settings', JSON.stringify(stored)])

@@ -22,7 +22,8 @@ const notEnforced = {
     'ERR Access control is off, so no rule would be enforced. Switch it on: see docs/operate/security.md',
 }
 
-export function setUser({ login }: Client, args: readonly string[]): Replies {
+export function setUser(client: Client, args: readonly string[]): Replies {
+  const { login } = client
   const read = refusalOf(login, 'acl|setuser') ?? readSetUser(args)
   if ('error' in read) return [read]
   const { name: user, rules } = read
@@ -30,16 +31,17 @@ export function setUser({ login }: Client, args: readonly string[]): Replies {
     const passwords = new Map<string, HashedPassword>()
     for (const password of passwordsIn(rules))
       passwords.set(password, await hashed(login, { user, password }))
-    return commit(login, 'acl|setuser', (catalog) => planSetUser(catalog, user, rules, passwords))
+    return commit(client, 'acl|setuser', (catalog) => planSetUser(catalog, user, rules, passwords))
   }
   return run().catch(failure)
 }
 
-export function deleteUsers({ login }: Client, args: readonly string[]): Replies {
+export function deleteUsers(client: Client, args: readonly string[]): Replies {
+  const { login } = client
   const refusal = refusalOf(login, 'acl|deluser') ?? excessOfArguments('acl|deluser', args)
   if (refusal !== undefined) return [refusal]
   const names = args.flatMap((name) => utf8Decode(bytesFromLatin1(name)) ?? [])
-  return commit(login, 'acl|deluser', (catalog) => planDeleteUsers(catalog, names)).catch(failure)
+  return commit(client, 'acl|deluser', (catalog) => planDeleteUsers(catalog, names)).catch(failure)
 }
 
 function refusalOf(login: Login, command: string): { readonly error: string } | undefined {
@@ -64,18 +66,19 @@ async function hashed({ access }: Login, wanted: PasswordLogin): Promise<HashedP
 }
 
 async function commit(
-  login: Login,
+  { login, guard }: Client,
   command: string,
   plan: (catalog: CatalogReads) => UserPlan,
 ): Promise<readonly Reply[]> {
   let reply: Reply = null
-  await login.access?.writer?.change((catalog) => {
+  const change = (catalog: CatalogReads) => {
     // The client may have lost the role root while it waited.
     const refusal = refusalOf(login, command)
     const planned = refusal === undefined ? plan(catalog) : { changes: [], reply: refusal }
     reply = planned.reply
     return planned.changes
-  })
+  }
+  await login.access?.writer?.change(change, 'forbids', guard)
   return [reply]
 }
 

@@ -35,7 +35,7 @@ function* get({ server }: Client, patterns: readonly string[]): Steps<readonly R
   return [{ map: [...found].flatMap((name) => [name, server.admin.settings.text(name)]) }]
 }
 
-function set({ server, isConsistent }: Client, args: readonly string[]): Replies {
+function set({ server, isConsistent, guard }: Client, args: readonly string[]): Replies {
   const { settings, cluster } = server.admin
   const read = args.length % 2 === 1 ? syntaxError : readChanges(args)
   if ('error' in read) return [read]
@@ -43,7 +43,7 @@ function set({ server, isConsistent }: Client, args: readonly string[]): Replies
   // Libraries set their settings at each start, and an always-writable database works without a majority.
   const isUnchanged = !isConsistent && changes.every(([name, text]) => settings.text(name) === text)
   if (changes.length === 0 || isUnchanged) return [ok]
-  return cluster.changeSettings(read.changes).then(
+  return cluster.changeSettings(read.changes, guard).then(
     () => [ok],
     (error: unknown) => {
       if (!isQuorateError(error)) throw error

@@ -1,4 +1,5 @@
 import type { Time, Timer } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import {
   afterSteps,
   bytesFromLatin1,
@@ -54,7 +55,11 @@ interface AccessWriter {
    * Changes users and roles at once, and resolves when that holds at every node. `plan` runs again after a concurrent change.
    * Errors: those of `Catalog.update` and of `AccessLease.announce`.
    */
-  change(plan: (catalog: CatalogReads) => readonly CatalogChange[]): Promise<void>
+  change(
+    plan: (catalog: CatalogReads) => readonly CatalogChange[],
+    effect: 'forbids',
+    guard: WriteGuard | undefined,
+  ): Promise<void>
 }
 
 type Refusal = { readonly error: string }

@@ -1,5 +1,5 @@
 import type { Maybe, Time } from '../../base/io/index.ts'
-import type { WriteGuard } from '../../base/outages/index.ts'
+import { abandonedError, type WriteGuard } from '../../base/outages/index.ts'
 import {
   assert,
   ByteReader,
@@ -16,14 +16,7 @@ import type { Proposed, ProposeOptions } from './contract.ts'
 import type { DiskCondition } from './group-host.ts'
 import type { ForwardedCommand, NodeMessage } from './node-message-codec.ts'
 import type { GroupLimits } from './options.ts'
-import {
-  abandonedError,
-  leaderWaitError,
-  notLeaderError,
-  refusalText,
-  stateLostText,
-  stoppedError,
-} from './refusals.ts'
+import { leaderWaitError, notLeaderError, refusalText, stateLostText, stoppedError } from './refusals.ts'
 import type { StateCondition } from './state-condition.ts'
 import type { StateMachine } from './state-machine.ts'
 

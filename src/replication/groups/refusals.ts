@@ -20,12 +20,6 @@ export function leaderWaitError(): QuorateError {
   return new QuorateError('leader-wait-timeout', 'no leader accepted it in time: nothing was done')
 }
 
-/** See `WriteGuard`. */
-export function abandonedError(verdict: 'left' | 'unseen'): QuorateError {
-  const cause = verdict === 'left' ? 'its client has given up' : 'this node was cut off meanwhile'
-  return new QuorateError('leader-wait-timeout', `the write was delayed, and ${cause}: nothing was done`)
-}
-
 /** The request was started, and `cause` ended the wait for its result. */
 export function unknownOutcome(cause: QuorateError): QuorateError {
   return new QuorateError('outcome-unknown', `begun, and its end was not seen: ${cause.message}`, { cause })

@@ -9,7 +9,12 @@ import { decode, encode, type Message } from '../../../test/support/protobuf.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
-import { writeBatch } from '../../kafka/codec/index.ts'
+import {
+  apiKeys,
+  readDeleteTopicsResponse,
+  writeBatch,
+  writeDeleteTopicsRequest,
+} from '../../kafka/codec/index.ts'
 import { type GrpcServices, noMetadata } from '../../net/grpc/index.ts'
 import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
 import { redisPort, SimulatedProcess } from '../../testing/simulator/index.ts'
@@ -206,6 +211,13 @@ test('a cancelled put does not undo a later one if its node is cut off', () => c
 
 // ---- Kafka ----------------------------------------------------------------------------------------------------
 
+const deleteTopics = {
+  apiKey: apiKeys.deleteTopics,
+  apiVersion: 4,
+  write: writeDeleteTopicsRequest,
+  read: readDeleteTopicsResponse,
+}
+
 /** Three brokers, and a connection to the leader of a partition. */
 async function connectToLeader() {
   const cluster = await WiredBrokers.start(3)
@@ -255,4 +267,26 @@ test('a batch whose producer has closed is appended by a healthy broker, and not
     leader.machine.resume()
     assert.deepEqual(await stored(), stallMs > 0 ? ['first', 'last'] : ['first', 'closed', 'last'])
   }
+})
+
+test('an abandoned deletion does not delete the topic that its client has created since', async () => {
+  const { cluster, leader, connection } = await connectToLeader()
+  const other = present(
+    cluster.ids.find((id) => cluster.nodeOf(id) !== leader),
+    'there are three brokers',
+  )
+  const heal = cut(cluster, leader)
+  const request = { topics: [], topicNames: [topicName], timeoutMs: 30_000 }
+  connection.call(deleteTopics, request, 4_000).catch(ignore)
+  await cluster.pass(4_100)
+  const { responses } = await cluster.ask(
+    other,
+    'DeleteTopics',
+    `{topics: [{name: ${topicName}}], timeoutMs: 10000}`,
+  )
+  assert.equal(errorOf(responses[0]), 'none')
+  assert.equal(await cluster.create(topicName, 'numPartitions: 2, replicationFactor: 3', other), 'none')
+  heal()
+  await cluster.pass(5_000)
+  assert.equal((await cluster.partitions(topicName, other)).length, 2)
 })

@@ -116,17 +116,18 @@ export function kafkaAccess(
     catalog,
     scramIterations: authentication.iterations,
     rules: () => acls.at(control.version),
-    async change(planOthers, effect = 'forbids') {
+    async change(planOthers, effect = 'forbids', guard = undefined) {
       const tokenKey = new Uint8Array(tokenKeyBytes)
       entropy.fill(tokenKey)
-      await catalog.update(changeTimeoutMs, () => {
+      const plan = () => {
         const others = planOthers(catalog)
         const changes =
           others.length === 0
             ? []
             : planAccessChange(catalog, { kind: 'others', changes: others }, tokenKey).changes
         return { changes, accessVersion: control.version, value: undefined }
-      })
+      }
+      await catalog.update(changeTimeoutMs, plan, guard)
       await lease?.announce(effect)
     },
   }
