@@ -46,6 +46,7 @@ import { Outbox } from './outbox.ts'
 import type { PartitionGroup } from './partition-group.ts'
 import { PartitionGroups } from './partition-groups.ts'
 import { PlacedGroups, type PlacedGroupsOptions } from './placed-groups.ts'
+import { ProducerRoom } from './producer-room.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { Reassignments } from './reassignments.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
@@ -116,6 +117,7 @@ export class TopicBroker implements Broker {
   readonly #leaderReads: LocalReads
   readonly #placed: PlacedGroups
   readonly #planner: GroupPlanner
+  readonly #producerRoom: ProducerRoom
   readonly #settings: LoggedSettings
   readonly #unfinished: UnfinishedChanges
   readonly #changes: TopicChanges
@@ -140,6 +142,7 @@ export class TopicBroker implements Broker {
     const tables = { table: this.#table, groupConfigurations: this.#groupConfigurations }
     const settings = new LoggedSettings({ ...options, ...tables })
     this.#settings = settings
+    this.#producerRoom = new ProducerRoom(options)
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
     const local = (number: number): PartitionGroup | undefined => this.#partitionGroups.get(number)
@@ -502,9 +505,10 @@ export class TopicBroker implements Broker {
     const [first] = appends
     if (first === undefined) return []
     const group = this.#ledGroup(first.topic, first.partition)
+    const producersMax = this.#producerRoom.limitIn(group.log)
     // The next leader may already have later batches of the same connection, which a retry there would follow.
     const commands = commandsOf(appends).map((command) =>
-      group.propose({ kind: 'append', appends: command }, 'appended', timeoutMs, group.term),
+      group.propose({ kind: 'append', appends: command, producersMax }, 'appended', timeoutMs, group.term),
     )
     const results = (await Promise.all(commands)).flatMap((appended) => appended.results)
     this.traffic.appended(appends, results)

@@ -414,7 +414,7 @@ function textOf(errorCode: number): string | undefined {
     case errorCodes.invalidTxnState:
       return 'the producer has an open transaction, and the batch does not belong to it'
     case errorCodes.policyViolation:
-      return 'the partition has too many aborted transactions, which are forgotten only when their records are deleted'
+      return 'the partition has too many active producers, or too many aborted transactions whose records it still keeps'
     default:
       return 'the batch does not follow the last one of its producer'
   }

@@ -53,14 +53,18 @@ const kindCode = {
   completeSettled: 21,
   split: 22,
   configure: 23,
+  appendKeeping: 24,
 } as const
 
 /** The first cluster version in which partition groups keep settings. */
 export const settingsClusterVersion = 6
+/** The first cluster version with `producersMax` in an append. */
+export const producersClusterVersion = 6
 
 /** The first split needs cluster version 4. The commands for spread slots only follow one. */
 export function clusterVersionOf(encoded: Uint8Array): number {
   if (encoded[1] === kindCode.configure) return settingsClusterVersion
+  if (encoded[1] === kindCode.appendKeeping) return producersClusterVersion
   return encoded[1] === kindCode.split ? 4 : 1
 }
 
@@ -75,10 +79,10 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
   const writer = new ByteWriter(allocateMemory(spaceBytes + expectedBytes(command)))
   writer.skip(spaceBytes)
   writer.u8(commandVersion)
-  const isSettled = command.kind === 'completeTransaction' && command.hasSettled === true
-  writer.u8(kindCode[isSettled ? 'completeSettled' : command.kind])
+  writer.u8(kindCodeOf(command))
   switch (command.kind) {
     case 'append':
+      if (command.producersMax !== undefined) writer.varint(command.producersMax)
       writeAppends(writer, command.appends)
       break
     case 'deliver':
@@ -158,6 +162,12 @@ function expectedBytes(command: EventCommand): number {
   let bytes = 16
   for (const { batch } of command.appends) bytes += appendHeadBytes + batch.length
   return bytes
+}
+
+function kindCodeOf(command: EventCommand): number {
+  if (command.kind === 'append' && command.producersMax !== undefined) return kindCode.appendKeeping
+  if (command.kind === 'completeTransaction' && command.hasSettled === true) return kindCode.completeSettled
+  return kindCode[command.kind]
 }
 
 function writeAppends(writer: ByteWriter, appends: readonly Append[]): void {
@@ -299,6 +309,11 @@ export function decodeEventCommand(encoded: Uint8Array): DecodedCommand {
   if (kind === kindCode.append) {
     const { appends, headBytes } = readAppends(reader)
     return { command: { kind: 'append', appends }, headBytes }
+  }
+  if (kind === kindCode.appendKeeping) {
+    const producersMax = reader.varint()
+    const { appends, headBytes } = readAppends(reader)
+    return { command: { kind: 'append', appends, producersMax }, headBytes }
   }
   if (kind === kindCode.deliver) {
     const [previous, name] = [readText(reader), readText(reader)]

@@ -4,7 +4,15 @@
 export type PartitionName = string
 
 export type EventCommand =
-  | { readonly kind: 'append'; readonly appends: readonly Append[] }
+  /**
+   * With `producersMax`, a partition forgets no active producer, and refuses a further one with `policyViolation` if it has that
+   * many. Without it, a partition with too many producers forgets the oldest.
+   */
+  | {
+      readonly kind: 'append'
+      readonly appends: readonly Append[]
+      readonly producersMax?: number | undefined
+    }
   | DeliverCommand
   /** Deletes the records before an offset: for DeleteRecords and for retention. */
   | { readonly kind: 'trim'; readonly trims: readonly Trim[] }

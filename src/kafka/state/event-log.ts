@@ -22,6 +22,7 @@ import { PendingChanges } from './file-changes.ts'
 import { advanceClock, ClockTasks } from './group-clock.ts'
 import type { Partition } from './partition.ts'
 import type { PinnedRecords } from './pinned-records.ts'
+import { loadOf, type ProducerLoad } from './producers.ts'
 import type { RecentBatchesOptions } from './recent-batches.ts'
 import {
   appendBatch,
@@ -182,6 +183,11 @@ export class EventLog {
     return this.#state.partitions.get(name)?.transactions?.abortedWithin(offset, end) ?? []
   }
 
+  /** Visits every partition. */
+  producerLoad(): ProducerLoad {
+    return loadOf(this.#state.partitions)
+  }
+
   /** The producers with numbered batches in a partition. */
   producers(name: PartitionName): readonly PartitionProducer[] {
     const partition = this.#state.partitions.get(name)
@@ -282,7 +288,10 @@ export class EventLog {
       case 'deliver': {
         if (command.kind === 'deliver' && !isNextDelivery(command, this.#state.head.lastDelivery))
           return { kind: 'appended', results: [] }
-        const results = command.appends.map((append) => appendBatch(this.#state, append, entry, appended))
+        const producersMax = command.kind === 'append' ? command.producersMax : undefined
+        const results = command.appends.map((append) =>
+          appendBatch(this.#state, append, entry, appended, producersMax),
+        )
         if (command.kind === 'deliver') {
           this.#state.head.lastDelivery = command.name
           this.deliveries.add(command, results)

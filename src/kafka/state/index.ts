@@ -40,7 +40,12 @@
  * `pinned-records`, `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
-export { decodeEventCommand, encodeEventCommand, settingsClusterVersion } from './command-codec.ts'
+export {
+  decodeEventCommand,
+  encodeEventCommand,
+  producersClusterVersion,
+  settingsClusterVersion,
+} from './command-codec.ts'
 export type {
   AbortedTransaction,
   Append,
@@ -68,6 +73,7 @@ export type {
   Trim,
 } from './contract.ts'
 export { EventLog } from './event-log.ts'
+export { type ProducerLoad, producersMaxAt } from './producers.ts'
 export { SpareSlabs } from './recent-batches.ts'
 export { RestoredLog, type UndecidedTransactions } from './restored-log.ts'
 export { expiredBefore, type Retention } from './retention.ts'

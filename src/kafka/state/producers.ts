@@ -8,14 +8,20 @@ import { errorCodes } from '../codec/index.ts'
  * 2. The state changes only together with the partition: `check` changes nothing, and `accepted` follows the append.
  * 3. A producer begins with 0. If its second batch arrives first, that one is refused, so the first one can still be stored. The
  *    caller allows another number when the topic was deleted and created again.
- * 4. A producer expires after a day without a batch, or earlier if the partition has too many. Its next batch is then
- *    accepted with any number, and so is the first one of every producer with a smaller id.
+ * 4. A producer expires after a day without a batch. Its next batch is then accepted with any number, and so is the first one of
+ *    every producer with a smaller id.
+ * 5. A partition with many producers forgets them earlier, but none that is _active_: that one may still retry its last batches.
+ *    A partition with too many active producers refuses further ones. The appends of older releases forget active ones too.
  */
 const batchesKept = 5
 const expiryMs = 24 * 60 * 60 * 1_000
+/** Clients give up a batch after two or five minutes by default. A wall clock that jumps can take ten minutes off this. */
+const activeMs = 20 * 60 * 1_000
 /** Total of all partitions, about. A producer needs up to 700 bytes. */
 const producersMax = 1_000_000
 const perPartition = { min: 100, max: 10_000 } as const
+/** A snapshot encodes the producers of a partition in one turn. */
+const activePerPartitionMax = 50_000
 /** Sequence numbers continue with 0 after 2^31 - 1. */
 const sequenceCount = 2 ** 31
 
@@ -55,6 +61,30 @@ export function producersPerPartition(partitions: number): number {
   return Math.min(Math.max(Math.floor(producersMax / partitions), perPartition.min), perPartition.max)
 }
 
+/** The producers of a group, on one replica. */
+export interface ProducerLoad {
+  readonly total: number
+  /** A partition has half of `producersPerPartition`. */
+  readonly isCrowded: boolean
+}
+
+export function loadOf(
+  partitions: ReadonlyMap<string, { readonly producers: Producers | undefined }>,
+): ProducerLoad {
+  let total = 0
+  let most = 0
+  for (const { producers } of partitions.values()) {
+    total += producers?.size ?? 0
+    most = Math.max(most, producers?.size ?? 0)
+  }
+  return { total, isCrowded: 2 * most >= producersPerPartition(partitions.size) }
+}
+
+/** How many active producers a partition may have. It may always have `producersPerPartition`. */
+export function producersMaxAt({ total }: ProducerLoad): number {
+  return total < producersMax ? activePerPartitionMax : 0
+}
+
 export class Producers {
   /** The one with the latest batch is last. */
   readonly #byId = new Map<number, Producer>()
@@ -88,9 +118,25 @@ export class Producers {
     return same === undefined ? outOfOrder : { kind: 'duplicate', baseOffset: same.baseOffset }
   }
 
-  /** The batch was appended at `baseOffset`. At most `countMax` producers are kept. */
-  accepted(batch: SequencedBatch, baseOffset: number, limits: { clockMs: number; countMax: number }): void {
-    const { clockMs, countMax } = limits
+  /** Returns true if the producer is known, or fewer than `activeMax` are active. */
+  hasRoomFor(producerId: number, clockMs: number, activeMax: number): boolean {
+    const known = this.#byId.get(producerId)
+    if (known !== undefined && !isExpired(known, clockMs)) return true
+    let active = this.#byId.size
+    for (const producer of this.#byId.values()) {
+      if (active < activeMax || isActive(producer, clockMs)) break
+      active--
+    }
+    return active < activeMax
+  }
+
+  /** The batch was appended at `baseOffset`. At most `countMax` producers are kept, and with `keepsActive` all active ones. */
+  accepted(
+    batch: SequencedBatch,
+    baseOffset: number,
+    limits: { clockMs: number; countMax: number; keepsActive: boolean },
+  ): void {
+    const { clockMs, countMax, keepsActive } = limits
     const { producerId, producerEpoch: epoch, baseSequence } = batch
     const before = this.#byId.get(producerId)
     const isContinued = before !== undefined && before.epoch === epoch && !isExpired(before, clockMs)
@@ -100,9 +146,9 @@ export class Producers {
     this.#byId.delete(producerId)
     this.#byId.set(producerId, { epoch, batches, usedMs: clockMs })
     this.expire(clockMs)
-    for (const oldest of this.#byId.keys()) {
-      if (this.#byId.size <= countMax) return
-      this.#forget(oldest)
+    for (const [id, oldest] of this.#byId) {
+      if (this.#byId.size <= countMax || (keepsActive && isActive(oldest, clockMs))) return
+      this.#forget(id)
     }
   }
 
@@ -134,6 +180,10 @@ export class Producers {
     for (const [id, producer] of producers) this.#byId.set(id, producer)
     this.#forgotten = forgotten
   }
+}
+
+function isActive({ usedMs }: Producer, clockMs: number): boolean {
+  return clockMs - usedMs < activeMs
 }
 
 function isExpired({ usedMs }: Producer, clockMs: number): boolean {

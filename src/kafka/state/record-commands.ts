@@ -76,6 +76,7 @@ export function appendBatch(
   append: Append,
   entry: Entry,
   appended: Set<PartitionName>,
+  producersMax: number | undefined,
 ): AppendResult {
   const partition = state.partitions.get(append.partition)
   const startOffset = partition?.startOffset ?? 0
@@ -102,14 +103,22 @@ export function appendBatch(
     state.duplicateBatches++
     return { errorCode: errorCodes.none, baseOffset: check.baseOffset, startOffset }
   }
+  if (isSequenced && producersMax !== undefined) {
+    const activeMax = Math.max(producersMax, producersPerPartition(state.partitions.size))
+    if (!producers.hasRoomFor(header.producerId, state.head.clockMs, activeMax))
+      return refused(errorCodes.policyViolation, startOffset)
+  }
   // Every check stands above: a refused or duplicate batch must not even create its partition.
-  const baseOffset = storeBatch(
-    state,
-    partition ?? createPartition(state, append.partition),
-    append,
-    header,
-    entry.term,
-  )
+  const target = partition ?? createPartition(state, append.partition)
+  const baseOffset = storeBatch(state, target, append, header, entry.term)
+  if (isSequenced) {
+    target.producers ??= new Producers()
+    target.producers.accepted(header, baseOffset, {
+      clockMs: state.head.clockMs,
+      countMax: producersPerPartition(state.partitions.size),
+      keepsActive: producersMax !== undefined,
+    })
+  }
   appended.add(append.partition)
   return { errorCode: errorCodes.none, baseOffset, startOffset }
 }
@@ -196,11 +205,6 @@ function storeBatch(
     segmentBytesMax,
     segmentMsMax,
   })
-  if (header.producerId !== -1 && !header.isControl) {
-    partition.producers ??= new Producers()
-    const countMax = producersPerPartition(state.partitions.size)
-    partition.producers.accepted(header, baseOffset, { clockMs: state.head.clockMs, countMax })
-  }
   if (append.transaction !== undefined) {
     partition.transactions ??= new PartitionTransactions()
     partition.transactions.appended(header.producerId, append.transaction, baseOffset)

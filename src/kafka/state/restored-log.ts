@@ -202,7 +202,11 @@ export class RestoredPartition {
     const { baseOffset, lastOffset, producerId, isTransactional } = header
     // Compaction has perhaps removed records of the batch. Its sequence numbers still count all.
     const sequenced = { ...header, recordCount: lastOffset - baseOffset + 1 }
-    this.#producers.accepted(sequenced, baseOffset, { clockMs: 0, countMax: Number.MAX_SAFE_INTEGER })
+    this.#producers.accepted(sequenced, baseOffset, {
+      clockMs: 0,
+      countMax: Number.MAX_SAFE_INTEGER,
+      keepsActive: false,
+    })
     const canBeOpen = isTransactional && baseOffset >= this.#saved.compactedEnd
     if (canBeOpen && !this.#open.has(producerId)) this.#open.set(producerId, header)
   }
