@@ -85,7 +85,8 @@ export class Sessions {
         `request ${stamp.request} is below ${windowStart}, the oldest number that is remembered`,
       )
     }
-    if (session === undefined) return undefined
+    // To confirm that a row is missing costs several reads.
+    if (session === undefined || session.responses === 0) return undefined
     const response = this.#tables.get('sessions', responseKey(stamp.session, stamp.request))
     return response === undefined ? undefined : decodeResponse(response)
   }
