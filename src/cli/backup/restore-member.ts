@@ -9,7 +9,7 @@ import {
 } from '../../base/platform/index.ts'
 import { crc32c, formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type Backup, type RestoredState, restoredPlace, restoredState } from '../../etcd/backup/index.ts'
-import { commandVersion } from '../../etcd/mvcc/index.ts'
+import { commandVersion, deadlineClusterVersion } from '../../etcd/mvcc/index.ts'
 import { type RestoredGroup, restoredCatalog } from '../../kafka/backup/index.ts'
 import { beginRestore, restoreDirectory } from '../../replication/groups/index.ts'
 import type { ServerConfig } from '../../server/main/index.ts'
@@ -94,13 +94,7 @@ export async function restoreMember(
       time: createNodeTime(),
       entropy: createNodeEntropy(),
       logger: silentLogger,
-      // With users, also while access control is off, every write needs a command that older builds do not know.
-      // Topics are in the catalog, which they do not know either.
-      clusterVersion: redis?.hasImage
-        ? consistentRedisVersion
-        : state.hasUsers || topics !== undefined
-          ? commandVersion
-          : 1,
+      clusterVersion: clusterVersionOf(state, parts),
       contentId,
       chain: digest,
       ...restoredPlace,
@@ -164,4 +158,13 @@ function checkRootPassword({ isAccessControlled, hasRootPassword }: RestoredStat
     'the backup has users, but no password of root that can be checked. Give root a new one with --root-password-file FILE, ' +
     'the same on all members. Then set those of other users who cannot log in with "quorate user passwd"'
   throw new QuorateError('flag-invalid', text)
+}
+
+/** The lowest one whose builds understand the restored state. */
+function clusterVersionOf(state: RestoredState, { topics, redis }: RestoredParts): number {
+  if (state.hasDeadlines) return deadlineClusterVersion
+  if (redis?.hasImage) return consistentRedisVersion
+  // With users, also while access control is off, every write needs a command that older builds do not know.
+  // Topics are in the catalog, which they do not know either.
+  return state.hasUsers || topics !== undefined ? commandVersion : 1
 }

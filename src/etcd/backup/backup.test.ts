@@ -241,6 +241,19 @@ test('users that etcd has changed come from its own buckets, with its hashes of 
   assert.match(JSON.stringify(withPassword['user/root']), /scramSha256/)
 })
 
+test('a restored lease keeps its deadline', () => {
+  const core = openTestCore()
+  run(core, { kind: 'leaseGrant', id: 1n, ttlSeconds: 60 })
+  assert.equal(restoredState(openBackup(save(core)), unchanged).hasDeadlines, false)
+  run(core, { kind: 'leaseGrant', id: 2n, ttlSeconds: 60, hasDeadline: true })
+  assert.equal(restoredState(openBackup(save(core)), unchanged).hasDeadlines, true)
+  const restored = restore(save(core)).leaseRecords()
+  assert.deepEqual(
+    restored.map(({ deadlineMs }) => deadlineMs),
+    [undefined, 60_000],
+  )
+})
+
 test('a lease that ends while the snapshot is read is in it, in the right place', () => {
   const core = openTestCore()
   for (let id = 1n; id <= 1_000n; id++) run(core, { kind: 'leaseGrant', id, ttlSeconds: 60 })

@@ -98,9 +98,10 @@ export function decodeChange(key: Uint8Array, value: Uint8Array): Change | undef
 
 // ---- lease: id -> lease -----------------------------------------------------------------------------------
 
-/** leasepb.Lease { id=1, ttl=2, remainingTtl=3 }, both in seconds. */
-export function encodeLeaseMessage({ id, ttlSeconds, remainingSeconds }: Lease): Uint8Array {
+/** leasepb.Lease { id=1, ttl=2, remainingTtl=3 }, both in seconds. Quorate adds deadlineMs=15, which etcd ignores. */
+export function encodeLeaseMessage({ id, ttlSeconds, remainingSeconds, deadlineMs = 0 }: Lease): Uint8Array {
   messages.begin()
+  messages.count(0x78, deadlineMs)
   messages.count(0x18, remainingSeconds)
   messages.count(0x10, ttlSeconds)
   messages.id(0x8, id)
@@ -112,15 +113,17 @@ export function decodeLeaseMessage(bytes: Uint8Array): Lease {
   let id = 0n
   let ttlSeconds = 0
   let remainingSeconds = 0
+  let deadlineMs = 0
   while (reader.position < reader.end) {
     const tag = reader.tag()
     if (tag === 0x8) id = reader.uid()
     else if (tag === 0x10) ttlSeconds = reader.count()
     else if (tag === 0x18) remainingSeconds = reader.count()
+    else if (tag === 0x78) deadlineMs = reader.count()
     else reader.skip(tag, [1, 2, 3])
   }
   if (id === 0n || ttlSeconds < 0 || remainingSeconds < 0) throw unreadable(`lease ${id} has invalid fields`)
-  return { id, ttlSeconds, remainingSeconds }
+  return { id, ttlSeconds, remainingSeconds, ...(deadlineMs > 0 && { deadlineMs }) }
 }
 
 // ---- numbers ----------------------------------------------------------------------------------------------

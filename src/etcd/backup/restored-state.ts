@@ -83,6 +83,8 @@ export interface RestoredState {
   readonly isAccessControlled: boolean
   /** There are or were users, so each write names the permissions that it was checked with. */
   readonly hasUsers: boolean
+  /** A lease has a deadline, which older builds cannot read. */
+  readonly hasDeadlines: boolean
   /** Undefined: there is no user root. */
   readonly hasRootPassword: boolean | undefined
   /** The chunks of the snapshot. Reads the backup again. `added` are further entries of the catalog. */
@@ -115,12 +117,14 @@ export function restoredState(backup: Backup, changes: RestoreChanges): Restored
   const { bumpRevision, digest } = changes
   let isAccessControlled = false
   let hasUsers = false
+  let hasDeadlines = false
   let hasRootPassword: boolean | undefined
   const gaps = new RevisionGaps()
   const items = backup.items()
   let next = items.next()
   for (; next.done !== true; next = items.next()) {
     if (next.value.kind === 'change') gaps.add(next.value.revision, next.value.sub)
+    if (next.value.kind === 'lease') hasDeadlines ||= next.value.lease.deadlineMs !== undefined
     if (next.value.kind !== 'catalog') continue
     const { name, value } = next.value.entry
     if (name === accessName) {
@@ -138,6 +142,7 @@ export function restoredState(backup: Backup, changes: RestoreChanges): Restored
     revision,
     isAccessControlled,
     hasUsers,
+    hasDeadlines,
     hasRootPassword,
     encode: (added = []) =>
       encodeStateItems(

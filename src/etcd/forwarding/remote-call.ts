@@ -22,7 +22,7 @@ export interface RemoteCallOptions {
 
 /** All that the services read. */
 const metadataNames = [
-  ...['token', 'authorization', 'hasleader'],
+  ...['token', 'authorization', 'hasleader', 'quorate-deadline'],
   ...['quorate-session', 'quorate-request', 'quorate-answered-below', 'quorate-min-revision'],
 ]
 /** Methods whose clients wait for changes in the cluster. A download needs only its voter. */

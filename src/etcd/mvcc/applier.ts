@@ -76,12 +76,15 @@ const done: Result = { kind: 'done' }
  */
 export class Applier {
   readonly #parts: ApplierParts
+  /** The time of the entry that is applied. */
+  #timeMs = 0
 
   constructor(parts: ApplierParts) {
     this.#parts = parts
   }
 
-  apply(command: Command): Applied | Steps<Applied> {
+  apply(command: Command, timeMs: number): Applied | Steps<Applied> {
+    this.#timeMs = timeMs
     return afterSteps(this.#refuseOldAccess(command) ?? this.#performCommand(command), this.#chainResult)
   }
 
@@ -212,7 +215,8 @@ export class Applier {
     }
     if (leases.has(id)) return refuse('lease-exists', 'a lease with this id exists')
     const ttlSeconds = Math.max(command.ttlSeconds, leaseTtlSecondsMin)
-    const lease: LeaseRecord = { id, ttlSeconds, remainingSeconds: 0 }
+    const deadline = command.hasDeadline && { deadlineMs: this.#timeMs + ttlSeconds * 1000 }
+    const lease: LeaseRecord = { id, ttlSeconds, remainingSeconds: 0, ...deadline }
     leases.add(lease)
     this.#chain(keys.tables.put('leases', leaseKey(id), encodeLease(lease), undefined))
     deadlines.granted(lease)
@@ -294,13 +298,17 @@ export class Applier {
     }
   }
 
-  /** Skips leases that have ended since the checkpoint was proposed. */
+  /** Skips leases that have ended since the checkpoint was proposed. A checkpoint of 0 is a renewal, which ends a deadline. */
   #checkpoint(command: LeaseCheckpointCommand): Result {
     const { leases, deadlines, keys } = this.#parts
     for (const { id, remainingSeconds } of command.leases) {
       const old = leases.get(id)
       if (old === undefined) continue
-      const lease = { ...old, remainingSeconds: Math.min(remainingSeconds, old.ttlSeconds) }
+      const { ttlSeconds } = old
+      const lease =
+        remainingSeconds === 0
+          ? { id, ttlSeconds, remainingSeconds }
+          : { ...old, remainingSeconds: Math.min(remainingSeconds, ttlSeconds) }
       leases.replace(lease)
       deadlines.checkpointed(lease)
       const key = leaseKey(id)

@@ -85,6 +85,11 @@ function createHandler(): CaseHandler {
     compact: (words) => write({ kind: 'compact', revision: Number(words.at(0)) }, stampOf(words)),
     grant: (words) =>
       write({ kind: 'leaseGrant', id: BigInt(words.at(0)), ttlSeconds: Number(words.at(1)) }, stampOf(words)),
+    'grant-with-deadline': (words) =>
+      write(
+        { kind: 'leaseGrant', id: BigInt(words.at(0)), ttlSeconds: Number(words.at(1)), hasDeadline: true },
+        stampOf(words),
+      ),
     revoke: (words) =>
       write({ kind: 'leaseRevoke', id: BigInt(words.at(0)), expired: false }, stampOf(words)),
     // `name=value` writes an entry, `name` deletes it. With `@7` the entry must have version 7.
@@ -143,7 +148,8 @@ function createHandler(): CaseHandler {
       return `hash ${name} at ${result.hashRevision} compacted at ${result.compactRevision}`
     },
     // Leases. `hold` keeps proposed commands back until `apply-held` or `refuse-held`.
-    'leader-start': (words) => quiet(() => main.core.leaderTasks.start(Number(words.at(0)))),
+    'leader-start': (words) =>
+      quiet(() => main.core.leaderTasks.start(Number(words.at(0)), Number(words.at(1, '0')))),
     'leader-stop': () => quiet(() => main.core.leaderTasks.stop()),
     stall: (words) => quiet(() => main.core.leaderTasks.postpone(Number(words.at(0)), Number(words.at(1)))),
     tick: (words) => {

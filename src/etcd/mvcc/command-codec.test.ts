@@ -244,6 +244,14 @@ const examples: readonly [Command, string][] = [
     },
     `${'030902' + '00' + '01' + '0106'}${hexFromBytes(utf8Encode('access'))}0131`,
   ],
+  [
+    {
+      session: undefined,
+      accessVersion: 2,
+      write: { kind: 'leaseGrant', id: 1n, ttlSeconds: 9, hasDeadline: true },
+    },
+    '060b02' + '02' + '0100000000000000' + '0009',
+  ],
 ]
 
 test('the bytes of a command do not change', () => {

@@ -29,13 +29,15 @@ import type {
  *   access    = varint version of the catalog entry `access`
  *   operation = u8 kind | body of the kind
  *
- * The version of a command is the one that brought its form: 3 if it has an access version, else that of its kind. A cluster
- * proposes it only when all members know that version, because a member stops at a command that it does not know.
+ * The version of a command is the one that brought its form: that of its kind, and at least 3 if it has an access version. A
+ * cluster proposes it only when all members know that version, because a member stops at a command that it does not know.
  */
 export const commandVersion = 3
+/** The version of a grant with a deadline. */
+export const deadlineClusterVersion = 6
 /**
- * The later cluster versions add no command, but something that older builds would ignore: 4 the consistent Redis databases and
- * placement, 5 role processes, 6 settings in the logs of partition groups.
+ * The cluster versions above `commandVersion` rise only when their feature is used: 4 the consistent Redis databases and
+ * placement, 5 role processes, 6 settings in the logs of partition groups, and leases with a deadline.
  */
 export const clusterVersionMax = 6
 /** Maximum depth of nested transactions. The API refuses deeper ones. */
@@ -52,6 +54,7 @@ const kindCode = {
   leaseCheckpoint: 8,
   catalog: 9,
   catalogTransaction: 10,
+  deadlineGrant: 11,
 } as const
 
 const sortOrders: readonly SortOrder[] = ['none', 'ascend', 'descend']
@@ -76,7 +79,7 @@ const slab = new Slab()
 export function encodeCommand(command: Command): Uint8Array {
   const writer = new ByteWriter(slab.take(expectedBytes(command.write)))
   const { session, accessVersion, write } = command
-  const kind = kindCode[write.kind]
+  const kind = kindCode[write.kind === 'leaseGrant' && write.hasDeadline ? 'deadlineGrant' : write.kind]
   const flags =
     (session === undefined ? 0 : commandFlags.session) |
     (accessVersion === undefined ? 0 : commandFlags.access)
@@ -95,6 +98,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** The command version that brought the form of a command. */
 function versionOf(kind: number, flags: number): number {
+  if (kind === kindCode.deadlineGrant) return deadlineClusterVersion
   if ((flags & commandFlags.access) !== 0) return 3
   return kind === kindCode.catalog || kind === kindCode.catalogTransaction ? 2 : 1
 }
@@ -234,10 +238,10 @@ function writeSigned(writer: ByteWriter, value: number): void {
 export function decodeCommand(bytes: Uint8Array): Command {
   const reader = new ByteReader(bytes)
   const version = reader.u8()
-  if (version < 1 || version > commandVersion) {
+  if (version < 1 || version > clusterVersionMax) {
     throw new QuorateError(
       'format-unsupported',
-      `a command has version ${version}, supported are 1 to ${commandVersion}`,
+      `a command has version ${version}, supported are 1 to ${clusterVersionMax}`,
     )
   }
   const kind = reader.u8()
@@ -268,6 +272,8 @@ function decodeWrite(reader: ByteReader, kind: number): WriteCommand {
       return { kind: 'compact', revision: readSigned(reader) }
     case kindCode.leaseGrant:
       return { kind: 'leaseGrant', id: reader.u64(), ttlSeconds: readSigned(reader) }
+    case kindCode.deadlineGrant:
+      return { kind: 'leaseGrant', id: reader.u64(), ttlSeconds: readSigned(reader), hasDeadline: true }
     case kindCode.leaseRevoke:
       return { kind: 'leaseRevoke', id: reader.u64(), expired: readFlags(reader, 1, 'a revoke') === 1 }
     case kindCode.leaseCheckpoint:

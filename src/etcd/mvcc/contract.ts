@@ -99,6 +99,8 @@ export interface LeaseGrantCommand {
   /** Chosen by the client or the proposing node. Never 0n. */
   readonly id: LeaseId
   readonly ttlSeconds: number
+  /** The lease ends `ttlSeconds` after the time of this command's entry, under any leader, unless it is renewed. */
+  readonly hasDeadline?: true
 }
 export interface LeaseRevokeCommand {
   readonly kind: 'leaseRevoke'
@@ -346,8 +348,8 @@ export interface ConsistentCoreReads {
    */
   renewLease(id: LeaseId, nowMs: number): number
   /**
-   * Tells whether the log has a checkpoint of this lease. A renewal is then acknowledged only after another checkpoint has
-   * reset it to 0.
+   * Tells whether the log has a checkpoint or a deadline of this lease. A renewal is then acknowledged only after a checkpoint
+   * of 0 has removed them.
    */
   isCheckpointed(id: LeaseId): boolean
   /** Numbers for metrics. `rangeCacheBytes` is the memory of the range cache. */
@@ -363,14 +365,14 @@ export interface ConsistentCoreReads {
 }
 
 /**
- * Expires leases on the leader. The results are commands to propose. Deadlines exist only here, on the monotonic clock,
- * and never in the state.
+ * Expires leases on the leader. The results are commands to propose. The running time of a lease exists only here, on the
+ * monotonic clock, and never in the state.
  */
 export interface LeaderTasks {
-  /** Starts the deadlines of a new leader. Each lease gets its full time, or what its last checkpoint left. */
-  start(nowMs: number): void
+  /** Starts a new leader. Each lease gets its full time, or what its last checkpoint or its deadline leaves. */
+  start(nowMs: number, wallMs?: number): void
   stop(): void
-  /** Adds the length of a stall of this process to each lease, up to its full time. */
+  /** Adds the length of a stall of this process to each lease without a deadline, up to its full time. */
   postpone(nowMs: number, stalledMs: number): void
   /** Returns the commands to propose now: checkpoints, and a bounded number of revokes. Each is at least `graceMs` overdue. */
   tick(nowMs: number, graceMs?: number): readonly Uint8Array[]

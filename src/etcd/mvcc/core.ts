@@ -247,7 +247,7 @@ class Core implements ConsistentCore {
     this.#advance(entry)
     let work: Applied | Steps<Applied>
     try {
-      work = this.#applier.apply(decodeCommand(entry.command))
+      work = this.#applier.apply(decodeCommand(entry.command), entry.timeMs)
     } catch (error) {
       this.#pause({ index, term, digest })
       this.#tear(revision)

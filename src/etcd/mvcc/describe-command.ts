@@ -49,7 +49,11 @@ function describeWrite(write: WriteCommand): CommandDescription {
     case 'compact':
       return { kind: 'compaction', text: `up to revision ${write.revision}`, changes: [] }
     case 'leaseGrant':
-      return { kind: 'lease grant', text: `${leaseText(write.id)}, ${write.ttlSeconds} s`, changes: [] }
+      return {
+        kind: 'lease grant',
+        text: `${leaseText(write.id)}, ${write.ttlSeconds} s${write.hasDeadline ? ', deadline' : ''}`,
+        changes: [],
+      }
     case 'leaseRevoke':
       return { kind: write.expired ? 'lease end' : 'lease revoke', text: leaseText(write.id), changes: [] }
     case 'leaseCheckpoint': {

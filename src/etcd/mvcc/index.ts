@@ -63,6 +63,7 @@ export { additionName, currentAccessVersion } from './catalog.ts'
 export {
   clusterVersionMax,
   commandVersion,
+  deadlineClusterVersion,
   decodeCommand,
   encodeCommand,
   transactionDepthMax,

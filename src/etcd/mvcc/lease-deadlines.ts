@@ -27,7 +27,7 @@ const checkpointsPerCallMax = 1000
 const burstSeconds = 1 / 8
 
 interface LeaseClock {
-  deadlineMs: number
+  endMs: number
   /** Time of the next checkpoint, or Infinity. */
   checkpointMs: number
   /**
@@ -44,8 +44,8 @@ interface LeaseClock {
 const nothingDue: DueLeases = { revokes: [], checkpoints: [] }
 
 /**
- * Expires leases. The deadlines exist only on the leader, from `start` to `stop`, on its monotonic clock. They are
- * never part of the replicated state.
+ * Expires leases. Their clocks exist only on the leader, from `start` to `stop`, and follow its monotonic clock. They
+ * are never part of the replicated state.
  *
  * Invariants:
  * 1. Only the leader finds a lease expired, and it only proposes a revoke. The lease ends when the revoke is applied.
@@ -59,6 +59,8 @@ const nothingDue: DueLeases = { revokes: [], checkpoints: [] }
  *    leases age between repeated stalls.
  * 5. Revokes have a maximum rate, however many leases expire at once.
  * 6. A renewal changes one number and not the heap. Each lease has one valid entry in the heap.
+ * 7. A lease whose record has a deadline gains nothing from 2 and 4. A new leader reads its wall clock once, to see
+ *    what is left. So a wall clock that jumps under a running leader ends nothing.
  *
  * Sources: Gray and Cheriton, "Leases", 1989; etcd's lessor (a checkpoint every five minutes, 1,000 revokes a second).
  */
@@ -81,15 +83,17 @@ export class LeaseDeadlines {
     return this.#clocks !== undefined
   }
 
-  /** Gives every lease its full time, or what its last checkpoint left. */
-  start(nowMs: number): void {
+  /** Gives every lease its full time, or what its last checkpoint or its deadline leaves. */
+  start(nowMs: number, wallMs = 0): void {
     this.#clocks = new Map()
     this.#heap = new WakeHeap()
     this.#granted = []
     this.#allowance = 0
     this.#allowanceMs = nowMs
     this.#nowMs = nowMs
-    for (const lease of this.#options.table.values()) this.#add(lease, nowMs)
+    for (const lease of this.#options.table.values()) {
+      this.#add(lease, nowMs, (lease.deadlineMs ?? Infinity) - wallMs)
+    }
   }
 
   stop(): void {
@@ -98,12 +102,12 @@ export class LeaseDeadlines {
     this.#granted = []
   }
 
-  /** Adds the length of a stall to each lease. One that was renewed since the stall keeps its full time, and gets no more. */
+  /** Adds the length of a stall to each lease without a deadline. One that was renewed since the stall gets no more. */
   postpone(nowMs: number, stalledMs: number): void {
-    for (const { id, ttlSeconds } of this.#options.table.values()) {
+    for (const { id, ttlSeconds, deadlineMs } of this.#options.table.values()) {
       const clock = this.#clocks?.get(id)
-      if (clock === undefined) continue
-      clock.deadlineMs = Math.min(clock.deadlineMs + stalledMs, nowMs + ttlSeconds * 1000)
+      if (clock === undefined || deadlineMs !== undefined) continue
+      clock.endMs = Math.min(clock.endMs + stalledMs, nowMs + ttlSeconds * 1000)
     }
   }
 
@@ -125,18 +129,19 @@ export class LeaseDeadlines {
     const clock = this.#clocks?.get(id)
     if (lease === undefined || clock === undefined) return 0
     if (clock.isEnding) return undefined
-    clock.deadlineMs = Math.max(clock.deadlineMs, nowMs + lease.ttlSeconds * 1000)
-    clock.checkpointMs = this.#firstCheckpoint(clock.deadlineMs, nowMs)
+    clock.endMs = Math.max(clock.endMs, nowMs + lease.ttlSeconds * 1000)
+    clock.checkpointMs = this.#firstCheckpoint(clock.endMs, nowMs)
     return lease.ttlSeconds
   }
 
   /**
-   * Tells whether the log has, or will have, a checkpoint of the lease. The next leader would start with what it left,
-   * so a renewal counts only after another checkpoint has reset it.
+   * Tells whether the log has, or will have, a checkpoint or a deadline of the lease. The next leader would start with
+   * what they leave, so a renewal counts only after another checkpoint has reset them.
    */
   isCheckpointed(id: LeaseId): boolean {
     const isUnderWay = (this.#clocks?.get(id)?.checkpointsUnderWay ?? 0) > 0
-    return isUnderWay || (this.#options.table.get(id)?.remainingSeconds ?? 0) > 0
+    const lease = this.#options.table.get(id)
+    return isUnderWay || (lease?.remainingSeconds ?? 0) > 0 || lease?.deadlineMs !== undefined
   }
 
   /** Called when a checkpoint of the lease was applied. */
@@ -157,7 +162,7 @@ export class LeaseDeadlines {
       const granted = this.#granted.find((lease) => lease.id === id)
       return granted === undefined ? undefined : Math.max(0, granted.ttlSeconds - 1)
     }
-    return Math.max(0, Math.ceil((clock.deadlineMs - this.#nowMs) / 1000) - 1)
+    return Math.max(0, Math.ceil((clock.endMs - this.#nowMs) / 1000) - 1)
   }
 
   /** Returns what has been due for at least `graceMs`. The revokes count as proposed from now on. */
@@ -177,16 +182,16 @@ export class LeaseDeadlines {
         this.#heap.pop()
         continue
       }
-      if (clock.deadlineMs <= dueMs && !clock.isEnding) {
+      if (clock.endMs <= dueMs && !clock.isEnding) {
         if (this.#allowance < 1) break
         this.#allowance--
         clock.isEnding = true
         revokes.push(wake.id)
       } else if (!clock.isEnding && clock.checkpointMs <= nowMs) {
         if (checkpoints.length === checkpointsPerCallMax) break
-        clock.checkpointMs = this.#firstCheckpoint(clock.deadlineMs, nowMs)
+        clock.checkpointMs = this.#firstCheckpoint(clock.endMs, nowMs)
         clock.checkpointsUnderWay++
-        const remainingSeconds = Math.max(1, Math.ceil((clock.deadlineMs - nowMs) / 1000))
+        const remainingSeconds = Math.max(1, Math.ceil((clock.endMs - nowMs) / 1000))
         checkpoints.push({ id: wake.id, remainingSeconds })
       }
       this.#heap.pop()
@@ -223,12 +228,12 @@ export class LeaseDeadlines {
     this.#heap.push(id, atMs)
   }
 
-  #add(lease: LeaseRecord, nowMs: number): void {
+  #add(lease: LeaseRecord, nowMs: number, leftMsMax = Infinity): void {
     const seconds = lease.remainingSeconds > 0 ? lease.remainingSeconds : lease.ttlSeconds
-    const deadlineMs = nowMs + seconds * 1000
-    const checkpointMs = this.#firstCheckpoint(deadlineMs, nowMs)
+    const endMs = nowMs + Math.min(seconds * 1000, leftMsMax)
+    const checkpointMs = this.#firstCheckpoint(endMs, nowMs)
     const clock: LeaseClock = {
-      deadlineMs,
+      endMs,
       checkpointMs,
       isEnding: false,
       checkpointsUnderWay: 0,
@@ -254,20 +259,20 @@ export class LeaseDeadlines {
     this.#allowance = Math.min(this.#allowance + earned, Math.max(1, revokesPerSecondMax * burstSeconds))
   }
 
-  #firstCheckpoint(deadlineMs: number, nowMs: number): number {
+  #firstCheckpoint(endMs: number, nowMs: number): number {
     const { checkpointIntervalMs } = this.#options
-    return deadlineMs - nowMs > checkpointIntervalMs ? nowMs + checkpointIntervalMs : Infinity
+    return endMs - nowMs > checkpointIntervalMs ? nowMs + checkpointIntervalMs : Infinity
   }
 }
 
 function wakeOf(clock: LeaseClock): number {
-  return clock.isEnding ? Infinity : Math.min(clock.checkpointMs, clock.deadlineMs)
+  return clock.isEnding ? Infinity : Math.min(clock.checkpointMs, clock.endMs)
 }
 
 /** Encodes due revokes and checkpoints as commands to propose. */
 export function createLeaderTasks(deadlines: LeaseDeadlines): LeaderTasks {
   return {
-    start: (nowMs) => deadlines.start(nowMs),
+    start: (nowMs, wallMs) => deadlines.start(nowMs, wallMs),
     stop: () => deadlines.stop(),
     postpone: (nowMs, stalledMs) => deadlines.postpone(nowMs, stalledMs),
     tick(nowMs, graceMs) {

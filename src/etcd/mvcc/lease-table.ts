@@ -6,6 +6,8 @@ export interface LeaseRecord {
   readonly ttlSeconds: number
   /** Seconds left at the last checkpoint. 0 when there was none since the grant or the last renewal. */
   readonly remainingSeconds: number
+  /** The time of the wall clock at which it ends, whoever leads. A renewal removes it. */
+  readonly deadlineMs?: number
 }
 
 /**
@@ -86,12 +88,13 @@ export function attachmentKey(id: LeaseId, rowKey: Uint8Array): Uint8Array {
   return leaseTableKey(attachmentRowsPrefix, id, rowKey)
 }
 
-/** u53 granted seconds | u53 seconds left at the last checkpoint (0: none), little-endian. */
+/** u53 granted seconds | u53 seconds left at the last checkpoint (0: none) | [u53 deadline], little-endian. */
 export function encodeLease(lease: LeaseRecord): Uint8Array {
-  const bytes = new Uint8Array(16)
+  const bytes = new Uint8Array(lease.deadlineMs === undefined ? 16 : 24)
   const data = new DataView(bytes.buffer)
   data.setBigUint64(0, BigInt(lease.ttlSeconds), true)
   data.setBigUint64(8, BigInt(lease.remainingSeconds), true)
+  if (lease.deadlineMs !== undefined) data.setBigUint64(16, BigInt(lease.deadlineMs), true)
   return bytes
 }
 
@@ -99,6 +102,7 @@ export function decodeLease(key: Uint8Array, value: Uint8Array): LeaseRecord {
   const id = new DataView(key.buffer, key.byteOffset, key.byteLength).getBigUint64(1)
   const reader = new ByteReader(value)
   const lease = { id, ttlSeconds: reader.u53(), remainingSeconds: reader.u53() }
+  const deadline = reader.remaining > 0 && { deadlineMs: reader.u53() }
   reader.finish('a lease row')
-  return lease
+  return { ...lease, ...deadline }
 }

@@ -21,6 +21,7 @@
  *   records.ts, backup.ts and log.ts are Quorate's own.
  * - lock.ts, election.ts: services that call the others for their client. contenders.ts has the recipe, inner-calls.ts the calls.
  * - read-scheduler.ts: keeps large reads from blocking the event loop. transaction-reads.ts: the limit for reads.
+ * - deadline-leases.ts: leases that end at a time of the wall clock.
  * - lease-rpc.ts, cluster-alarms.ts: RPCs from members to their leader.
  *
  * Quorate's additions to etcd's methods travel as gRPC metadata (methods.ts): sessions, which make retries safe, and reads at a
@@ -54,6 +55,7 @@ import { watchService } from './watch.ts'
 
 export { catalogOf } from './catalog.ts'
 export { ClusterAlarms } from './cluster-alarms.ts'
+export { awaitOverdueLeases, canKeepDeadlines } from './deadline-leases.ts'
 export { codeOfText, toGrpcError } from './error-map.ts'
 export { askAboutLeases } from './lease-rpc.ts'
 export { describeEntry } from './log.ts'

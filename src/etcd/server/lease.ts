@@ -13,6 +13,7 @@ import {
 } from '../codec/index.ts'
 import { leaseTtlSecondsMax } from '../mvcc/index.ts'
 import { awaitPermissions, checkUser, leaseKeysOf, StreamUser } from './access.ts'
+import { canKeepDeadlines } from './deadline-leases.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
 import { askAboutLeases, leasesPerRpcMax } from './lease-rpc.ts'
 import {
@@ -49,6 +50,7 @@ export function leaseService(node: EtcdNode, monitor: LeaderMonitor): [string, G
   ]
 }
 
+/** With the metadata `quorate-deadline: true`, the lease gets a deadline if all nodes can keep one. */
 async function grant(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise<Uint8Array> {
   const request = decodeLeaseGrantRequest(bytes)
   // The minimum TTL depends on this member's configuration, so it must not be computed when the command is applied.
@@ -56,11 +58,13 @@ async function grant(node: EtcdNode, bytes: Uint8Array, call: GrpcCall): Promise
   if (ttlSeconds > leaseTtlSecondsMax) {
     throw new QuorateError('lease-ttl-too-large', `${ttlSeconds} s, the limit is ${leaseTtlSecondsMax} s`)
   }
+  const wantsDeadline = call.metadata.get('quorate-deadline') === 'true'
+  const hasDeadline = wantsDeadline && (await canKeepDeadlines(node, waitOptions(node, call)))
   if (request.id !== 0n) await confirmFree(node, call, leaseId(request.id))
   for (let attempt = 1; ; attempt++) {
     const id = request.id === 0n ? randomLeaseId(node) : leaseId(request.id)
     try {
-      const write = { kind: 'leaseGrant', id, ttlSeconds } as const
+      const write = { kind: 'leaseGrant', id, ttlSeconds, ...(hasDeadline && { hasDeadline }) } as const
       const { revision, result } = await propose(node, call, 'leaseGrant', write)
       const header = headerAt(node, revision)
       return encodeLeaseGrantResponse({ header, id: result.id, ttl: result.ttlSeconds, error: '' })

@@ -65,6 +65,6 @@ export class LeaderTaskRunner {
     this.#startIndex ??= raft.lastIndex
     if (machine.appliedIndex < this.#startIndex) return
     this.#isRunning = true
-    machine.leaderTasks?.start(time.monotonicMs())
+    machine.leaderTasks?.start(time.monotonicMs(), time.wallMs())
   }
 }

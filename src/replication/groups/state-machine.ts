@@ -168,8 +168,8 @@ export interface SnapshotSink {
  * and are not part of the state.
  */
 export interface LeaderTasks {
-  /** The leadership is settled. Deadlines count from now. */
-  start(nowMs: number): void
+  /** The leadership is settled. Deadlines count from now. `wallMs` is the same moment on the wall clock. */
+  start(nowMs: number, wallMs: number): void
   stop(): void
   /** The process has stood still for `stalledMs`, which is about an election timeout or more. Renewals could not arrive. */
   postpone(nowMs: number, stalledMs: number): void

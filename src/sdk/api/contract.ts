@@ -33,7 +33,10 @@ export interface KeyOptions {
 export interface PutOptions extends CallOptions {
   /** The key is deleted when this lease expires or is revoked. */
   readonly lease?: LeaseReference | undefined
-  /** The key is deleted after this time, and up to a second or one percent later. It gets a lease that other such keys share. */
+  /**
+   * The key is deleted after this time, and up to a second or one percent later. It gets a lease that other such keys share.
+   * A failover or restart does not prolong it, except in etcd or beside a member with an older release.
+   */
   readonly ttlSeconds?: number | undefined
   /** Keep the present lease of the key. */
   readonly ignoreLease?: boolean | undefined

@@ -70,6 +70,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const store = new RemoteStore(new Members(endpoints, tls ?? {}), login, closing, () => redis.close())
   const recipes = createCoordination({
     store,
+    grantWithDeadline: RemoteStore.deadlineGrantOf(store),
     time: createNodeTime(),
     backgroundTime: createQuietTime(),
     entropy: createNodeEntropy(),

@@ -71,8 +71,14 @@ export class Credentials {
   }
 
   /** Equal calls get the same object. `timeoutMs` is 0 for an endless call. */
-  headers(path: string, endpoint: Endpoint, needsLeader: boolean, timeoutMs: number): HeaderList {
-    const key = `${path} ${endpoint.text} ${needsLeader} ${timeoutMs}`
+  headers(
+    path: string,
+    endpoint: Endpoint,
+    needsLeader: boolean,
+    timeoutMs: number,
+    metadata?: readonly string[],
+  ): HeaderList {
+    const key = `${path} ${endpoint.text} ${needsLeader} ${timeoutMs} ${metadata}`
     const known = this.#lists.get(key)
     if (known !== undefined) return known
     const list = headerList([
@@ -83,6 +89,7 @@ export class Credentials {
       // A member without a leader then fails the call at once.
       ...(needsLeader ? ['hasleader', 'true'] : []),
       ...(this.#token ? ['token', this.#token] : []),
+      ...(metadata ?? []),
     ])
     if (this.#lists.size >= headerListCountMax) this.#lists.clear()
     this.#lists.set(key, list)

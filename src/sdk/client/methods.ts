@@ -43,6 +43,8 @@ import {
 /** A unary method. */
 export interface Method<Request, Response> {
   readonly path: string
+  /** Names and values in turn. */
+  readonly metadata?: readonly string[]
   readonly encode: (request: Request) => Uint8Array
   readonly decode: (bytes: Uint8Array) => Response
 }
@@ -55,6 +57,8 @@ function method<Request, Response>(
   return { path: `/${path}`, encode, decode }
 }
 
+const grantLease = method('etcdserverpb.Lease/LeaseGrant', encodeLeaseGrantRequest, decodeLeaseGrantResponse)
+
 export const methods: {
   readonly range: Method<RangeRequest, RangeResponse>
   readonly put: Method<PutRequest, PutResponse>
@@ -66,6 +70,8 @@ export const methods: {
   readonly viewMembers: Method<Record<string, never>, MembersViewResponse>
   readonly compact: Method<CompactionRequest, HeaderResponse>
   readonly grantLease: Method<LeaseGrantRequest, LeaseGrantResponse>
+  /** etcd and older members ignore its metadata. */
+  readonly grantWithDeadline: Method<LeaseGrantRequest, LeaseGrantResponse>
   readonly revokeLease: Method<{ readonly id: bigint }, HeaderResponse>
   /** A bidirectional stream. The client sends one request, and the server ends the call after its response. */
   readonly renewLease: Method<{ readonly id: bigint }, { readonly ttl: number }>
@@ -82,7 +88,8 @@ export const methods: {
   transact: method('quorate.Records/Transact', encodeTransactRequest, decodeTransactResponse),
   viewMembers: method('quorate.Members/View', encodeMembersViewRequest, decodeMembersViewResponse),
   compact: method('etcdserverpb.KV/Compact', encodeCompactionRequest, decodeHeaderResponse),
-  grantLease: method('etcdserverpb.Lease/LeaseGrant', encodeLeaseGrantRequest, decodeLeaseGrantResponse),
+  grantLease,
+  grantWithDeadline: { ...grantLease, metadata: ['quorate-deadline', 'true'] },
   revokeLease: method('etcdserverpb.Lease/LeaseRevoke', encodeLeaseIdRequest, decodeHeaderResponse),
   renewLease: method('etcdserverpb.Lease/LeaseKeepAlive', encodeLeaseIdRequest, decodeLeaseKeepAliveResponse),
   getLease: method(

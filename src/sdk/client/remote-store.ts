@@ -74,7 +74,7 @@ export class RemoteStore
   readonly #calls = new Calls()
   readonly #holdings: Holdings
   readonly #time = createQuietTime()
-  readonly #ttlLeases = new TtlLeases(this, this.#time)
+  readonly #ttlLeases = new TtlLeases(RemoteStore.deadlineGrantOf(this), this.#time)
   readonly #closed: () => void
   /** Settles when all watches so far have begun. Later calls wait for it, so that a watch sees their changes. */
   #earlierWatches: Promise<void> | undefined
@@ -96,6 +96,19 @@ export class RemoteStore
     const wait = readFields('topic', undefined, callFields)
     const view = async () => await store.#call(methods.viewMembers, {}, 'localRead', wait)
     return { calls: store.#calls, holdings: store.#holdings, view }
+  }
+
+  /** For the option `ttlSeconds`. Programs do not see it. */
+  static deadlineGrantOf(store: RemoteStore): Client['grantLease'] {
+    return async (ttlSeconds, options) => {
+      const wait = readFields('grantLease', options, callFields)
+      const request = { id: newLeaseId(), ttl: readLeaseSeconds(ttlSeconds, 'grantLease: ttlSeconds') }
+      await store.#call(methods.grantWithDeadline, request, 'idempotent', wait).catch((error: unknown) => {
+        // An earlier attempt has granted it. A renewal would remove its deadline.
+        if (!isQuorateError(error, 'lease-exists')) throw error
+      })
+      return request.id
+    }
   }
 
   #call<Request, Response>(
@@ -243,9 +256,8 @@ export class RemoteStore
     return { id, ttlSeconds: grantedTtl, remainingSeconds: ttl, keys: keys.map(copyBytes) }
   }
 
-  /** The client chooses the id, so it can retry the request: a lease with this id can only be its own. */
   async #grant(wait: WaitOptions, ttlSeconds: number): Promise<{ id: LeaseId; ttlSeconds: number }> {
-    const id = BigInt.asUintN(62, randomU64(createNodeEntropy())) + 1n
+    const id = newLeaseId()
     try {
       const { ttl } = await this.#call(methods.grantLease, { id, ttl: ttlSeconds }, 'idempotent', wait)
       return { id, ttlSeconds: ttl }
@@ -299,4 +311,9 @@ export class RemoteStore
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+}
+
+/** The client chooses the id, so it can retry a grant: a lease with this id can only be its own. */
+function newLeaseId(): LeaseId {
+  return BigInt.asUintN(62, randomU64(createNodeEntropy())) + 1n
 }

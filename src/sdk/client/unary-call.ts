@@ -98,7 +98,8 @@ class UnaryCall<Response> implements CallHandlers {
     this.#link = link
     this.#token = credentials.token
     const needsLeader = this.#kind !== 'localRead'
-    const headers = credentials.headers(this.#method.path, link.endpoint, needsLeader, this.#wait.timeoutMs)
+    const { path, metadata } = this.#method
+    const headers = credentials.headers(path, link.endpoint, needsLeader, this.#wait.timeoutMs, metadata)
     this.#call = link.connection.open({ headers, message: this.#message, isEndless: false }, this)
   }
 

@@ -2,6 +2,7 @@ import { type Address, randomU64 } from '../../base/io/index.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
 import { copyBytes, type LeaseId, QuorateError } from '../../base/util/index.ts'
 import type { KeyValue, RangeResult, TransactionResult, WatchEvent } from '../../etcd/mvcc/index.ts'
+import { canKeepDeadlines } from '../../etcd/server/index.ts'
 import {
   type Server,
   type ServerEnvironment,
@@ -72,6 +73,7 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
     node = new EmbeddedNode(settings, environment, server, calls, closing)
     const recipes = createCoordination({
       store: node,
+      grantWithDeadline: EmbeddedNode.deadlineGrantOf(node),
       time: createNodeTime(),
       backgroundTime: environment.time,
       entropy: environment.entropy,
@@ -113,7 +115,7 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     beforeClose: AbortController,
   ) {
     this.#holdings = new Holdings(calls, (id, options) => this.revokeLease(id, options), beforeClose)
-    this.#ttlLeases = new TtlLeases(this, environment.time)
+    this.#ttlLeases = new TtlLeases(EmbeddedNode.deadlineGrantOf(this), environment.time)
     this.#settings = settings
     this.#environment = environment
     this.#server = server
@@ -128,6 +130,22 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
   static messagingOf(node: EmbeddedNode & Coordination): Messaging {
     const owner = { route: node.#server.openKafkaRoute, calls: node.#calls, time: node.#environment.time }
     return lazyMessaging({ ...owner, keys: node, registry: node.#server.schemaRegistry.call }, node.#holdings)
+  }
+
+  /** For the option `ttlSeconds`. Programs do not see it. */
+  static deadlineGrantOf(node: EmbeddedNode): Quorate['grantLease'] {
+    return async (ttlSeconds, options) => {
+      const wait = readFields('grantLease', options, callFields)
+      const seconds = readLeaseSeconds(ttlSeconds, 'grantLease: ttlSeconds')
+      const {
+        clusterVersion,
+        node: { group },
+      } = node.#server
+      const hasDeadline = await node.#calls.run(wait.signal, () =>
+        canKeepDeadlines({ group, clusterVersion }, { timeoutMs: wait.timeoutMs }),
+      )
+      return (await node.#grant(wait, seconds, hasDeadline)).id
+    }
   }
 
   get clientUrl(): string | undefined {
@@ -289,11 +307,20 @@ class EmbeddedNode implements Omit<Quorate, keyof Coordination | keyof Messaging
     })
   }
 
-  async #grant(wait: WaitOptions, ttlSeconds: number): Promise<{ id: LeaseId; ttlSeconds: number }> {
+  async #grant(
+    wait: WaitOptions,
+    ttlSeconds: number,
+    hasDeadline = false,
+  ): Promise<{ id: LeaseId; ttlSeconds: number }> {
     // Like for other clients, the minimum is long enough to survive an election.
     const ttlSecondsMin = Math.ceil((1.5 * this.#settings.config.electionMs) / 1000)
     const id = BigInt.asUintN(62, randomU64(this.#environment.entropy)) + 1n
-    const write = { kind: 'leaseGrant', id, ttlSeconds: Math.max(ttlSeconds, ttlSecondsMin) } as const
+    const write = {
+      kind: 'leaseGrant',
+      id,
+      ttlSeconds: Math.max(ttlSeconds, ttlSecondsMin),
+      ...(hasDeadline && { hasDeadline }),
+    } as const
     return (await this.#requests.write(wait, write, 'leaseGrant')).result
   }
 

@@ -5,6 +5,8 @@ import type { KeyStore } from '../api/index.ts'
 /** The dependencies of the recipes. */
 export interface CoordinationEnvironment {
   readonly store: KeyStore
+  /** Grants the leases of keys with `ttlSeconds`. Default: ordinary leases of `store`. */
+  readonly grantWithDeadline?: KeyStore['grantLease']
   /** Clocks, and timers for calls that a program waits for. */
   readonly time: Time
   /** Timers for work in the background, such as renewals. They do not keep the program alive. */

@@ -130,7 +130,8 @@ export interface Client extends KeyStore, Coordination, Messaging, Channels {
 /** Returns a plain object, so that a store can add the functions to its own. */
 export function createCoordination(environment: CoordinationEnvironment): Coordination {
   const { store } = environment
-  const leases = new TtlLeases(store, environment.time)
+  const grant = environment.grantWithDeadline ?? ((seconds, options) => store.grantLease(seconds, options))
+  const leases = new TtlLeases(grant, environment.time)
   return {
     async getText(key, options) {
       const pair = await store.get(key, options)

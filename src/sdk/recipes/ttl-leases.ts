@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import { isQuorateError, type LeaseId, QuorateError } from '../../base/util/index.ts'
-import type { CallOptions, KeyStore } from '../api/index.ts'
+import type { CallOptions } from '../api/index.ts'
 import { Wait } from './environment.ts'
 import { invalid } from './options.ts'
 
@@ -9,6 +9,9 @@ const slackShare = 0.01
 /** The cluster deletes all keys of a lease in one step. */
 const usesMax = 1_000
 const leaseCountMax = 64
+
+/** Grants a lease with a deadline. etcd and older members grant an ordinary one instead. */
+type Grant = (seconds: number, options: Pick<CallOptions, 'timeoutMs'>) => Promise<LeaseId>
 
 interface SharedLease {
   readonly id: Promise<LeaseId>
@@ -40,13 +43,13 @@ export function ttlSecondsOf(
  * two writes, and a key that is written often would leave a lease behind each time.
  */
 export class TtlLeases {
-  readonly #store: Pick<KeyStore, 'grantLease'>
+  readonly #grant: Grant
   readonly #time: Time
   /** The oldest first. */
   #leases: SharedLease[] = []
 
-  constructor(store: Pick<KeyStore, 'grantLease'>, time: Time) {
-    this.#store = store
+  constructor(grant: Grant, time: Time) {
+    this.#grant = grant
     this.#time = time
   }
 
@@ -78,7 +81,7 @@ export class TtlLeases {
       return ttlSeconds <= leftSeconds && leftSeconds <= grantedSeconds && uses < usesMax
     })
     if (lease === undefined) {
-      const id = this.#store.grantLease(grantedSeconds, { timeoutMs })
+      const id = this.#grant(grantedSeconds, { timeoutMs })
       const since = { sinceMs: nowMs, sinceWallMs: wallMs }
       const granted: SharedLease = { id, seconds: grantedSeconds, ...since, pending: { timeoutMs }, uses: 0 }
       id.then(

@@ -17,7 +17,8 @@ export const accessRows: RowKind<CatalogEntry> = catalogRows('access/')
 export const leaseRows: RowKind<LeaseRecord> = {
   prefix: 'lease/',
   nameOf: ({ id }) => String(id),
-  encode: ({ ttlSeconds, remainingSeconds }) => encodeJson({ ttlSeconds, remainingSeconds }),
+  encode: ({ ttlSeconds, remainingSeconds, deadlineMs }) =>
+    encodeJson({ ttlSeconds, remainingSeconds, deadlineMs }),
 }
 
 /** The changes of the keys up to one moment, with its leases and users. */

@@ -13,7 +13,12 @@ import {
   recoverCatalog,
 } from '../../cluster/nodes/index.ts'
 import { clusterVersionMax } from '../../etcd/mvcc/index.ts'
-import { catalogOf, type NodeAccess, type TransactRecords } from '../../etcd/server/index.ts'
+import {
+  awaitOverdueLeases,
+  catalogOf,
+  type NodeAccess,
+  type TransactRecords,
+} from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
 import { settingsName } from '../../redis/administration/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
@@ -219,6 +224,7 @@ export class WiredNode implements GroupZero {
     try {
       await this.node.group.readBarrier({ timeoutMs: readyTimeoutMs })
       await this.node.published({ timeoutMs: deadlineMs - time.monotonicMs() })
+      await awaitOverdueLeases(this.node.group, this.core, time)
     } catch (error) {
       if (!isQuorateError(error, ...notReadyCodes)) throw error
       await awaitKnownUsers({ node: this.node, users: this.access.control, time, logger })

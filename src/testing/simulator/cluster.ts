@@ -54,6 +54,8 @@ export class SimulatedCluster {
   readonly unreachable: Set<ClusterNode> = new Set()
   /** When a server last became the leader. */
   lastElectedAt = 0
+  /** The highest cluster version that a server has logged. */
+  clusterVersion = 1
   /** The nodes that have started from an old copy. After a restart, they vote only with a leader or with all others up. */
   readonly oldCopies: Set<ClusterNode> = new Set()
   /** Called after an event for each node whose raft state it changed: that of the Redis group if it runs, or of group 0. */
@@ -99,7 +101,9 @@ export class SimulatedCluster {
     const isSharded = (this.shared?.replicationFactor ?? 'all') !== 'all'
     const needsCatalog = this.topics !== undefined || isSharded || options.users || options.dataMembers
     const oldest = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
-    const version = options.consistentRedis || options.redisExtras?.length || options.dataNodes ? 4 : oldest
+    const needed = options.consistentRedis || options.redisExtras?.length || options.dataNodes ? 4 : oldest
+    // Leases with a deadline need 6, which an upgrade can bring during the run.
+    const version = options.checksExpiry ? (options.faults.includes('upgrade') ? 5 : 6) : needed
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({
@@ -545,6 +549,7 @@ export class SimulatedCluster {
     if (event === 'role' && fields?.role === 'leader') this.lastElectedAt = this.scheduler.now
     if (event === 'node-failed') this.mark(`${event}: ${fields?.code}`)
     if (event !== 'members-changed') return
+    this.clusterVersion = Math.max(this.clusterVersion, Number(fields?.clusterVersion ?? 0))
     if (Number(fields?.clusterVersion) > 1) this.mark('cluster version raised')
     const leader = this.leader?.name
     if (fields?.outgoing !== '') {

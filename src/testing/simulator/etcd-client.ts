@@ -331,7 +331,8 @@ function leaseExchange(
         const lease = { ttlSeconds: ttl, grantedSeconds: ttl, keys: [] }
         return { ...unchanged(header?.revision ?? 0), lease }
       }
-      return { path: `${service}/LeaseGrant`, kind: 'write', message, answer }
+      const metadata = request.hasDeadline ? new Map([...asRoot, ['quorate-deadline', 'true']]) : asRoot
+      return { path: `${service}/LeaseGrant`, kind: 'write', message, metadata, answer }
     }
     case 'leaseRevoke': {
       const message = encodeLeaseIdRequest({ id: request.id })

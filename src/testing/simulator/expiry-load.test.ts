@@ -12,6 +12,7 @@ async function passes(drawn: SimulationOptions, nodes: number): Promise<void> {
   const result = await simulate(1, startQuorate, options)
   assert.deepEqual(result.violations, [], describeRun(result))
   assert.ok((result.marks.get('all stalled') ?? 0) >= 2, 'the servers stalled repeatedly')
+  assert.ok(result.marks.has('lease has a deadline'))
 }
 
 test('leases and TTLs end within their bounds on one node', () =>

@@ -1,4 +1,5 @@
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
+import { deadlineClusterVersion } from '../../etcd/mvcc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { rootPassword } from './authenticator.ts'
 import { checkExpiry, type ExpiringItem } from './check-expiry.ts'
@@ -23,14 +24,15 @@ const patienceMs = 4_000
 /** Something with a TTL. Both calls return undefined if they fail. */
 interface Subject {
   readonly name: string
-  readonly kind: ExpiringItem['kind']
-  create(): Promise<true | undefined>
+  create(): Promise<ExpiringItem['kind'] | undefined>
   exists(): Promise<boolean | undefined>
 }
 
 /**
  * Creates leases and Redis keys with a TTL in the healed cluster, and reads them until they are gone. Meanwhile it injects faults
  * of its own, whose times `checkExpiry` knows: first repeated short stalls of all servers, then an outage.
+ *
+ * During the faults of the nemesis, it only grants leases with a deadline. The other checkers see what they do to the replicas.
  */
 export class ExpiryLoad {
   readonly #cluster: SimulatedCluster
@@ -39,7 +41,10 @@ export class ExpiryLoad {
   readonly #network: ReturnType<SimulatedCluster['network']['attach']>
   readonly #items: ExpiringItem[] = []
   readonly #stalls: { from: number; until: number }[] = []
+  readonly #violations: Violation[] = []
   #count = 0
+  #isHealed = false
+  #granting: Promise<void> = Promise.resolve()
 
   constructor(cluster: SimulatedCluster, seed: number) {
     this.#cluster = cluster
@@ -51,16 +56,37 @@ export class ExpiryLoad {
   get violations(): readonly Violation[] {
     const lateMsMax = 500 + 4 * this.#cluster.options.tuning.heartbeatMs
     const history = { items: this.#items, stalls: this.#stalls, clockErrorMs: 2 * clockErrorMsMax, lateMsMax }
-    return [...checkExpiry(history), ...this.#paths.violations]
+    return [...this.#violations, ...checkExpiry(history), ...this.#paths.violations]
   }
 
-  start(): void {}
+  start(): void {
+    this.#granting = this.#keepGranting()
+  }
 
   async finish(): Promise<void> {
+    this.#isHealed = true
+    await this.#granting
     // Only the real server promises these bounds.
     if (this.#paths.pickServer()?.server?.unary === undefined) return
+    this.#setClocks()
     await this.#round((isOver) => this.#stallRepeatedly(isOver))
     if (this.#survivesOutage) await this.#round(() => this.#stopForAWhile())
+  }
+
+  async #keepGranting(): Promise<void> {
+    while (!this.#isHealed) {
+      if (this.#paths.pickServer()?.server?.unary !== undefined) await this.#lease(true).create()
+      await this.#cluster.scheduler.wait(this.#random.between(0, 1_000))
+    }
+  }
+
+  /** A deadline needs wall clocks that agree. In runs with Redis clients they already do. */
+  #setClocks(): void {
+    const { shared, nodes } = this.#cluster
+    if (shared !== undefined) return
+    const wallMs = Math.max(...nodes.map(({ machine }) => machine.clock.wallMs))
+    for (const { machine } of nodes)
+      machine.clock.setWall(wallMs + this.#random.between(0, 2 * clockErrorMsMax))
   }
 
   /** A damaged or outdated member may need the others to stay up, and one that is left out must stay so. */
@@ -71,9 +97,11 @@ export class ExpiryLoad {
 
   async #round(disturb: (isOver: () => boolean) => Promise<void>): Promise<void> {
     const endAt = this.#cluster.scheduler.now + roundMsMax
-    const makers = [() => this.#lease()]
+    const makers = [() => this.#lease(false), () => this.#lease(true)]
     // Reads of the always-writable database are not linearizable. check-redis-strings.ts checks its TTLs.
-    if (this.#cluster.options.consistentRedis) makers.push(() => this.#redisKey())
+    // The load of eviction ends with a full database.
+    const { consistentRedis, redisExtras = [] } = this.#cluster.options
+    if (consistentRedis && !redisExtras.includes('eviction')) makers.push(() => this.#redisKey())
     const created = await Promise.all(makers.map((make) => this.#create(make, endAt)))
     let isOver = false
     const disturbed = disturb(() => isOver)
@@ -91,12 +119,14 @@ export class ExpiryLoad {
     for (; scheduler.now < endAt; await scheduler.wait(readEveryMs)) {
       const subject = make()
       const calledAt = scheduler.now
-      if ((await subject.create()) === undefined) continue
-      const { name, kind } = subject
+      const kind = await subject.create()
+      if (kind === undefined) continue
+      const { name } = subject
       const item = { name, kind, ttlMs, calledAt, answeredAt: scheduler.now, found: [], goneAt: undefined }
       this.#items.push(item)
       return { subject, item }
     }
+    this.#violations.push({ promise: 'a healed cluster serves', facts: `it does not create ${make().name}` })
     return undefined
   }
 
@@ -138,12 +168,21 @@ export class ExpiryLoad {
   }
 
   /** It has no keys, so the checkers of the keys need not know it. */
-  #lease(): Subject {
+  #lease(hasDeadline: boolean): Subject {
     const id = leaseIdsFrom + BigInt(++this.#count)
+    const keepsDeadlines = (): boolean => this.#cluster.clusterVersion >= deadlineClusterVersion
     return {
       name: `lease ${id}`,
-      kind: 'lease',
-      create: async () => (await this.#callEtcd({ kind: 'leaseGrant', id, ttlSeconds })) && true,
+      create: async () => {
+        const isCertain = keepsDeadlines()
+        if ((await this.#callEtcd({ kind: 'leaseGrant', id, ttlSeconds, hasDeadline })) === undefined)
+          return undefined
+        // Beside an older build, it is an ordinary lease.
+        if (!hasDeadline || !keepsDeadlines()) return 'lease'
+        if (!isCertain) return undefined
+        this.#cluster.mark('lease has a deadline')
+        return 'deadline'
+      },
       exists: async () => (await this.#callEtcd({ kind: 'leaseList' }))?.leases?.includes(id),
     }
   }
@@ -152,9 +191,10 @@ export class ExpiryLoad {
     const key = `expiring:${++this.#count}`
     return {
       name: `Redis key ${key}`,
-      kind: 'deadline',
       create: async () =>
-        (await this.#callRedis(['SETEX', key, `${ttlSeconds}`, 'value'])) === undefined ? undefined : true,
+        (await this.#callRedis(['SETEX', key, `${ttlSeconds}`, 'value'])) === undefined
+          ? undefined
+          : 'deadline',
       exists: async () => {
         const count = await this.#callRedis(['EXISTS', key])
         return count === undefined ? undefined : count === 1

@@ -119,6 +119,7 @@ const clientMarks: readonly Mark[] = [
     name: 'all stalled',
     meaning: 'all servers stood still for more than an election timeout, while a TTL ran',
   },
+  { name: 'lease has a deadline', meaning: 'a lease was checked against its deadline' },
   { name: 'session-asked-again', meaning: 'a session answered a repeated request with the stored answer' },
   {
     name: 'impatient client moved on',

@@ -95,7 +95,12 @@ export type ServerRequest =
     }
   /** `isPhysical`: respond only when the server has freed the space. */
   | { readonly kind: 'compact'; readonly revision: number; readonly isPhysical?: boolean }
-  | { readonly kind: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
+  | {
+      readonly kind: 'leaseGrant'
+      readonly id: bigint
+      readonly ttlSeconds: number
+      readonly hasDeadline?: boolean
+    }
   | { readonly kind: 'leaseRevoke'; readonly id: bigint }
   | { readonly kind: 'leaseRenew'; readonly id: bigint }
   | { readonly kind: 'leaseTimeToLive'; readonly id: bigint }
