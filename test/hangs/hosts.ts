@@ -77,7 +77,8 @@ export class Hosts {
   async runCommand(args: readonly string[]): Promise<void> {
     const attempt = async (): Promise<true> => {
       const { code, stderr } = await runToEnd([...args, `--endpoints=${this.cluster.node(0).endpoint}`])
-      assert.equal(code, 0, stderr)
+      // An attempt that has timed out may have created its topic.
+      assert.ok(code === 0 || stderr.includes('exists'), stderr)
       return true
     }
     await eventually(args.join(' '), attempt, settledMsMax)
