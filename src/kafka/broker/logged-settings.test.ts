@@ -128,7 +128,10 @@ function brokerOf(node: StoryNode): number {
 }
 
 test('a late leader keeps the records of a topic whose limit was removed, and follows its share groups', async () => {
-  const story = await Story.start(3, dropping)
+  const story = await Story.start(3)
+  // A node that has not heard of the cluster version would ask the core, and drop nothing.
+  await story.configure(dropping)
+  await story.cluster.pass(2_000)
   const committedOnly = () => ({ 'share.isolation.level': 'read_committed' })
   const late = await story.leadLate(async () => {
     await story.configure({})
