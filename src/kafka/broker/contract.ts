@@ -121,7 +121,10 @@ export interface Broker {
   topics(): readonly Topic[]
   topic(name: string): Topic | undefined
   topicById(id: string): Topic | undefined
-  /** Each change takes the `guard` of the client that has asked for it. Errors: `topic-exists`, those of `Group.propose`; with assignments those of `ReassignmentStore.change`. */
+  /**
+   * Each change takes the `guard` of the client that has asked for it. Errors: `topic-exists`, those of `Group.propose`; with
+   * assignments those of `ReassignmentStore.change`.
+   */
   createTopic(topic: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic>
   /**
    * Like a change of settings, it resolves when all partition groups that it affects follow it. After `outcome-unknown` the
