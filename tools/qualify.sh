@@ -16,7 +16,7 @@ stages='
 kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
-slow-processes   shared  3600  slow tests of real processes, with rolling upgrades from every release
+slow-processes   shared  7200  slow tests of real processes, with the data, programs and rolling upgrades of every release
 slow-tests       shared  5400  slow tests of the modules, with more seeds
 kernel           shared  1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         shared   900  real clusters under every real fault

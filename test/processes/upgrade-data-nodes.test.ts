@@ -1,5 +1,5 @@
-// A rolling upgrade of a cluster that has grown by data nodes or role processes, with every kind of data, the programs that use it,
-// and a continuous backup if the release has one.
+// A rolling upgrade of a cluster that has grown by data nodes or role processes, with every kind of data, the programs that
+// use it, and a continuous backup if the release has one.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -134,7 +134,7 @@ for (const { release, growth } of upgrades) {
       assert.deepEqual(await sample.read(restored, presentLibrary), expected.get(name), `restored ${name}`)
   })
 
-  test(`a rolling upgrade from ${release.commit} with ${growth} keeps users served, and revocations hold at upgraded nodes`, async (t) => {
+  test(`a rolling upgrade from ${release.commit} with ${growth} keeps users served, and revocations hold`, async (t) => {
     if (isLeftOut(t)) return
     const { servers, order } = await startGrownCluster(t, await releasedBuild(t, release), growth)
     const [n1] = servers as [Server]
