@@ -220,9 +220,9 @@ export class LeaderlessCluster {
   }
 
   /** Resolves when a member may be removed, as another one finds out. Error: `cluster-unhealthy`. */
-  drain(member: SimulatedMember): Promise<void> {
+  async drain(member: SimulatedMember): Promise<void> {
     const asking = this.running.find((other) => other !== member)
-    return requestDrain(present(asking, 'another member runs').running.members, member.id)
+    await requestDrain(present(asking, 'another member runs').running.members, member.id)
   }
 
   /** Removes a member for good, with its disk. The others learn it within three seconds. */

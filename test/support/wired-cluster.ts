@@ -5,7 +5,13 @@ import { present, SeededRandom } from '../../src/base/util/index.ts'
 import { noCompression } from '../../src/kafka/compression/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { configFromFlags, parseFlags, type ServerConfig } from '../../src/server/main/index.ts'
-import { type NodePlatform, Parts, simulatedBuild, WiredNode } from '../../src/server/wiring/index.ts'
+import {
+  directReportOf,
+  type NodePlatform,
+  Parts,
+  simulatedBuild,
+  WiredNode,
+} from '../../src/server/wiring/index.ts'
 import { plainAuthenticator } from '../../src/testing/simulator/authenticator.ts'
 import {
   RedisConnection,
@@ -49,6 +55,8 @@ export class WiredCluster {
   createBudget: ((node: StoryNode, time: Time) => NodeBudget) | undefined
   /** For the nodes that start from now on. Default: they deliver none. */
   webhooks: NodePlatform['webhooks']
+  /** True: a client URL with the name of a running node leads there, whatever is cut. */
+  areClientUrlsReachable = false
   readonly #random: SeededRandom
   readonly #clients: ReturnType<SimulatedNetwork['attach']>
 
@@ -119,6 +127,7 @@ export class WiredCluster {
         ...(this.webhooks && { webhooks: this.webhooks }),
         redis: { ...world, logger, sha1, ...(redisBudget && { budget: redisBudget }) },
         failed: (error) => this.failed(node, error),
+        httpGet: (url) => Promise.resolve(this.#directReportAt(new URL(url).hostname)),
         openBackend: (directory) => openStore({ data: node.store ?? node, seed: 1, world }, directory),
         createAuthenticator: ({ users }) => plainAuthenticator(users),
       },
@@ -127,6 +136,11 @@ export class WiredCluster {
     node.wired = wired
     await wired.ready()
     await wired.serve()
+  }
+
+  #directReportAt(host: string): string | undefined {
+    const wired = this.nodes.find(({ name }) => name === host)?.wired
+    return wired && this.areClientUrlsReachable ? JSON.stringify(directReportOf(wired)) : undefined
   }
 
   async startAll(): Promise<void> {

@@ -20,6 +20,8 @@ export class Outages {
   cutOffAtMs: number = Number.NEGATIVE_INFINITY
   #tickDueMs = Number.POSITIVE_INFINITY
   #resumedMs = Number.NEGATIVE_INFINITY
+  /** The longest of the stalls that have followed each other until `#resumedMs`. */
+  #stallMs = 0
   /** The groups from which this node is cut off. */
   #lostGroups: readonly number[] = []
   /** Until then, TCP may deliver what clients sent during the last partition. */
@@ -27,7 +29,10 @@ export class Outages {
 
   /** The node's timer has fired, and is due again after `intervalMs`. */
   ticked(nowMs: number, intervalMs: number): void {
-    if (nowMs - this.#tickDueMs >= stallMsMin) this.#resumedMs = nowMs
+    if (nowMs - this.#tickDueMs >= stallMsMin) {
+      this.#stallMs = this.recentStallMs(nowMs)
+      this.#resumedMs = nowMs
+    }
     this.#tickDueMs = nowMs + intervalMs
   }
 
@@ -43,6 +48,11 @@ export class Outages {
   /** After a stall, input may be read before the timer fires. */
   hasJustStalled(nowMs: number): boolean {
     return nowMs - this.#tickDueMs >= stallMsMin || nowMs - this.#resumedMs < backlogMsMax
+  }
+
+  /** The length of the stall that `hasJustStalled` reports. Without one, it is below `stallMsMin`. */
+  recentStallMs(nowMs: number): number {
+    return Math.max(nowMs - this.#tickDueMs, nowMs - this.#resumedMs < backlogMsMax ? this.#stallMs : 0)
   }
 
   /** Whether input that is read now may have waited, if its connection was last heard at `heardMs`. */

@@ -17,6 +17,8 @@ export type AccessEffect = 'enables' | 'disables' | 'allows' | 'forbids'
 const leaseEndMs = 1.15 * leaseMs
 /** The error leaves before `etcdctl` gives up. */
 const confirmMsMax = 4_500
+/** `auth enable` uses this last part of its wait to ask the silent nodes as a client would. */
+const directAskMs = 1_000
 const retryMs = 100
 /** A node that is starting lacks the handler for a moment. One that lacks it so often runs an older build. */
 const unimplementedMax = 5
@@ -68,16 +70,28 @@ async function awaitEnough(
     // Clients will use the new permission at any node that they can reach.
     await confirmations.until((node) => options.isConnected(node.id), 0, leaseEndMs)
   } else if (effect === 'enables') {
-    // A node that believes access control to be off has no lease to lose, so no wait would stop it. `Notices` tells it when it is
-    // back. The wait is for a node that has also missed the switching off, and still has a lease on the permissions from before.
-    const silent = await confirmations.until(() => true, 0, leaseEndMs)
-    if (silent.length > 0) warnOfOpenNodes(options, silent)
+    await awaitEnabled(options, confirmations)
   } else {
     const silent = await confirmations.until(isWitness, witnessesNeeded - 1, confirmMsMax)
     if (silent.length >= witnessesNeeded) throw unconfirmed(options, silent)
     // Only from here on, nobody grants a lease to a node without the change. So the wait for the last one must not begin earlier.
     await confirmations.until(() => true, 0, leaseEndMs)
   }
+}
+
+/**
+ * A node that believes access control to be off has no lease to lose, so no wait would stop it. `Notices` tells it when it is
+ * back. The wait is for a node that has also missed the switching off, and still has a lease on the permissions from before.
+ * Silence alone is no error, because the call must work while a node is down.
+ */
+async function awaitEnabled(options: LeaseOptions, confirmations: Confirmations): Promise<void> {
+  const late = await confirmations.until(() => true, 0, leaseEndMs - directAskMs)
+  const open = new Set<ListedNode>()
+  for (const node of late) void options.servesWithoutLogin(node.id).then((isOpen) => isOpen && open.add(node))
+  const silent = await confirmations.until(() => true, 0, directAskMs)
+  const stillOpen = silent.filter((node) => open.has(node))
+  if (stillOpen.length > 0) throw openNodesError(options, stillOpen)
+  if (silent.length > 0) warnOfOpenNodes(options, silent)
 }
 
 /** Asks nodes until they have the changes that this node has now. */
@@ -134,6 +148,14 @@ function unconfirmed({ logger }: LeaseOptions, silent: readonly ListedNode[]): Q
   const cause =
     `the change is stored, but these members have not confirmed it and may still serve what it forbids: ${namesOf(silent)}. ` +
     'It holds there as soon as they are back in touch, or are removed'
+  logger.log('warn', 'access-change-unconfirmed', { cause })
+  return new QuorateError('access-unconfirmed', cause)
+}
+
+function openNodesError({ logger }: LeaseOptions, open: readonly ListedNode[]): QuorateError {
+  const cause =
+    `access control is on, but these members are cut off and still serve clients without a login: ${namesOf(open)}. ` +
+    'Stop them, or restore their connection'
   logger.log('warn', 'access-change-unconfirmed', { cause })
   return new QuorateError('access-unconfirmed', cause)
 }

@@ -25,7 +25,10 @@ export interface LeaseOptions {
   readonly isInCore: boolean
   /** This node has joined without roles, so it polls for its catalog, and has no read barrier. */
   readonly isPolling: boolean
-  readonly users: Pick<AccessControl, 'isEnabled' | 'changeCount' | 'hasMissedEnabling' | 'noteEnabled'>
+  readonly users: Pick<
+    AccessControl,
+    'isEnabled' | 'revision' | 'changeCount' | 'hasMissedEnabling' | 'noteEnabled'
+  >
   readonly catalog: Pick<Catalog, 'confirm' | 'onChange'>
   readonly nodes: Pick<NodeTable, 'all'>
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
@@ -35,6 +38,8 @@ export interface LeaseOptions {
   isDurable(): boolean
   /** False while this node knows that it has no connection to the other one. */
   isConnected(id: NodeId): boolean
+  /** Whether a node that is silent to its peers tells its clients that it needs no login. It resolves within a second. */
+  servesWithoutLogin(id: NodeId): Promise<boolean>
   /** Sets the listener for each connection that this node opens to another one. */
   onConnected(listener: (id: NodeId) => void): void
 }

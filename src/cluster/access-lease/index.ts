@@ -15,7 +15,8 @@
  * 1. A node that has access control on and holds the lease has applied every acknowledged change that forbids something.
  * 2. At most one witness lacks such a change. So any two of them include one that has it, whichever nodes the asker knows of.
  * 3. While access control is off, a node needs no lease and sends nothing. So switching it on waits for every node to store that,
- *    and warns of those that stay silent. The core tells such a node as soon as it connects, and it then needs the lease.
+ *    fails if a silent one is seen serving clients, and warns of the others. The core tells such a node as soon as it connects,
+ *    and it then needs the lease.
  *
  * Two clocks must agree on a duration within 15 %. A node with an older build takes no lease, and nothing holds for it.
  *

@@ -1,4 +1,5 @@
-import { type Logger, type Timer, withoutRepeats } from '../../base/io/index.ts'
+import { type Logger, sleep, type Timer, withoutRepeats } from '../../base/io/index.ts'
+import { outagesOf } from '../../base/outages/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type AccessEffect, announce } from './announcement.ts'
 import {
@@ -16,7 +17,10 @@ import { Notices } from './notices.ts'
 
 /** What the protocols need, so that no request succeeds that an acknowledged change forbids. */
 export interface AccessLease {
-  /** Whether the permissions at this node may decide about a request that has arrived. Always true without access control. */
+  /**
+   * Whether the permissions at this node may decide about a request that has arrived. Without access control, it is false only
+   * for a moment after a long stall of the process.
+   */
   isHeld(): boolean
   /**
    * Resolves when this node has every change that was acknowledged before the call. Errors: `no-leader` after ten seconds, and
@@ -25,7 +29,7 @@ export interface AccessLease {
   renewed(): Promise<void>
   /**
    * Resolves when the change that this node has just committed may be acknowledged. Error `access-unconfirmed`: it is committed,
-   * and data nodes may still act without it.
+   * and some nodes may still act without it.
    */
   announce(effect: AccessEffect): Promise<void>
 }
@@ -37,6 +41,8 @@ const roundMs = 250
 /** Rounds are counted instead of time, so that a pause of the process refuses nobody. */
 const roundsMax = askMsMax / roundMs
 const witnessesAskedMax = 4
+const stallPollMs = 50
+const revisionWithoutUsers = 1
 
 /** The clocks at the start of a round. The monotonic one may stand still while a machine is suspended. */
 interface Moment {
@@ -53,6 +59,7 @@ export class NodeAccessLease implements AccessLease {
   readonly #options: LeaseOptions
   readonly #logger: Logger
   readonly #notices: Notices | undefined
+  readonly #outages: ReturnType<typeof outagesOf>
   #askedAt: Moment = { monotonicMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY }
   /** The numbers of the last round that has begun, and of the latest one that has succeeded. */
   #begun = 0
@@ -67,11 +74,12 @@ export class NodeAccessLease implements AccessLease {
     this.#options = options
     this.#logger = withoutRepeats(options.logger, options.time)
     this.#notices = options.isInCore ? new Notices(options) : undefined
+    this.#outages = outagesOf(options.time)
     serveCount(options)
   }
 
   isHeld(): boolean {
-    if (!this.#options.users.isEnabled) return true
+    if (!this.#options.users.isEnabled) return !this.#mayHaveMissedEnabling
     const ageMs = this.#ageMs
     if (ageMs >= renewAfterMs && this.#timer === undefined) this.#beginRound()
     return ageMs < leaseMs
@@ -80,6 +88,8 @@ export class NodeAccessLease implements AccessLease {
   renewed(): Promise<void> {
     if (this.isHeld()) return Promise.resolve()
     if (this.#isStopped) return Promise.reject(stoppedError())
+    if (!this.#options.users.isEnabled)
+      return sleep(this.#options.time, stallPollMs).then(() => this.renewed())
     if (this.#isLost) return Promise.reject(lostError())
     // A round that has begun already may miss a change that was acknowledged since.
     const round = this.#begun + 1
@@ -100,6 +110,16 @@ export class NodeAccessLease implements AccessLease {
     this.#notices?.stop()
     this.#timer?.cancel()
     this.#refuseAll(stoppedError())
+  }
+
+  /**
+   * `auth enable` may have been acknowledged during a stall, and the requests in the sockets would overtake its notice. They wait
+   * only for a moment, because a node that is cut off must stay writable, and only if the cluster has begun to create users.
+   */
+  get #mayHaveMissedEnabling(): boolean {
+    const { users, time } = this.#options
+    if (users.revision === revisionWithoutUsers || this.#outages.isAlone) return false
+    return this.#outages.recentStallMs(time.monotonicMs()) >= leaseMs
   }
 
   get #ageMs(): number {

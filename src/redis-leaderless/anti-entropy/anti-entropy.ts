@@ -80,6 +80,7 @@ export class AntiEntropy {
   readonly #waiting = new Set<Waiting>()
   /** Peers whose clocks are too far ahead. */
   readonly #ahead = new Set<NodeId>()
+  readonly #lastWriteAtStart: Timestamp
   #logged: readonly string[] = []
   #known: Cluster | undefined
   /** The epoch for which the links were set up. */
@@ -95,6 +96,7 @@ export class AntiEntropy {
 
   constructor(options: AntiEntropyOptions) {
     this.#options = options
+    this.#lastWriteAtStart = options.own.lastWrite
     this.#tick()
   }
 
@@ -130,6 +132,12 @@ export class AntiEntropy {
   /** All replicas have the data that this node held when the epoch began. */
   get isSynced(): boolean {
     return this.#acked > 0
+  }
+
+  /** Clients have written here since the start, and no peer has confirmed the last write. */
+  get hasUnreplicatedWrites(): boolean {
+    const { lastWrite } = this.#options.own
+    return !this.isAlone && lastWrite > this.#lastWriteAtStart && this.#replicaCountOf(lastWrite) < 2
   }
 
   /** Starts anti-entropy with all peers. Pass the result to `isReplicatedTo` to learn which of them have all local data. */

@@ -24,10 +24,13 @@ const leavingMs = 20_000
 const pollMs = 50
 
 /**
- * Resolves once `member` may be removed: it has drained, or it is down. `members.ask` must also reach this node itself. Error:
+ * Resolves once `member` has drained, or has not responded. `members.ask` must also reach this node itself. Error:
  * `cluster-unhealthy`.
  */
-export async function requestDrain(members: Pick<Members, 'ask'>, member: NodeId): Promise<void> {
+export async function requestDrain(
+  members: Pick<Members, 'ask'>,
+  member: NodeId,
+): Promise<'drained' | 'silent'> {
   const ask = (request: 'ping' | 'leave', timeoutMs: number): Promise<Uint8Array | undefined> =>
     members
       .ask(member, writeRequest(request), { timeoutMs, isSentOnce: request === 'leave' })
@@ -35,8 +38,8 @@ export async function requestDrain(members: Pick<Members, 'ask'>, member: NodeId
         if (!isQuorateError(error)) throw error
         return undefined
       })
-  if ((await ask('ping', pingMsMax)) === undefined) return
-  if ((await ask('leave', drainMsMax + pingMsMax))?.[0] === 1) return
+  if ((await ask('ping', pingMsMax)) === undefined) return 'silent'
+  if ((await ask('leave', drainMsMax + pingMsMax))?.[0] === 1) return 'drained'
   const cause = `the members that stay do not have the data of Redis clients from member ${formatId(member)} yet`
   throw new QuorateError('cluster-unhealthy', `${cause}: try again, or first remove those that are lost`)
 }

@@ -186,8 +186,8 @@ export class LazyReplica {
   }
 }
 
-/** Resolves when a node may be removed, because the others have its data, or it is down. Error: `cluster-unhealthy`. */
-export function drain(rpc: NodeRpc, member: NodeId): Promise<void> {
+/** See `requestDrain`. */
+export function drain(rpc: NodeRpc, member: NodeId): ReturnType<typeof requestDrain> {
   return requestDrain({ ask: rpc.call.bind(rpc) }, member)
 }
 

@@ -31,6 +31,8 @@ import { WriteFence } from './write-fence.ts'
 const clockErrorMsMax = 500
 /** A client gets an error when no majority has decided by then. */
 const paxosMsMax = 5_000
+const unreplicatedCause =
+  'this member stops with Redis writes that no other member has confirmed: they are lost unless it returns to the cluster'
 const loading: Reply = { error: 'LOADING Redis is loading the dataset in memory' }
 const cutOff: Reply = {
   error: 'CLUSTERDOWN The cluster is split, and the other side goes on. Nothing was changed.',
@@ -74,6 +76,8 @@ export interface RedisData {
   readonly fence: WriteFence
   /** This node is new and has not copied the data yet. Its clients get `LOADING`. */
   isLoading(): boolean
+  /** The removal of this node would lose acknowledged writes. */
+  hasUnreplicatedWrites(): boolean
   /** For operators, with the next steps. */
   problems(): readonly string[]
   /** The same for what clients do. They say nothing about the health of the node. */
@@ -177,7 +181,12 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     if (request === 'status') return writeStatus(await placer.status())
     return writeDrainResponse(request === 'leave' && (isRetired || (await drain.run())))
   }
+  // A member that has drained replicates each write before its reply.
+  const hasUnreplicatedWrites = (): boolean =>
+    !isRetired && !drain.isLeaving && antiEntropy.hasUnreplicatedWrites
   const stop = (): void => {
+    if (hasUnreplicatedWrites())
+      options.logger.log('warn', 'redis-writes-not-replicated', { cause: unreplicatedCause })
     for (const part of [backups, placer, antiEntropy, paxos, clock]) part.stop()
   }
   return {
@@ -186,6 +195,7 @@ export async function openRedisData(options: RedisDataOptions): Promise<RedisDat
     paxos,
     fence,
     isLoading,
+    hasUnreplicatedWrites,
     problems: () => [...antiEntropy.problems, ...paxos.problems, ...placer.problems, ...clock.problems],
     warnings: () => inexactUses.warnings,
     handle: (bytes) => {

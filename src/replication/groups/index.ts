@@ -70,6 +70,7 @@ export { clearForcedEnd, readForcedEnd, termsAhead } from './force-new-cluster.t
 export { groupProblems } from './group-status.ts'
 export { readIdentity } from './identity.ts'
 export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
+export { noteGrowth } from './lone-start.ts'
 export { decodeMemberList, type MemberList } from './members.ts'
 export { openNode } from './node.ts'
 export { type GroupDefinition, localGroupFirst, type QuorateNode } from './node-contract.ts'

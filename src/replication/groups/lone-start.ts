@@ -1,4 +1,5 @@
 import { sleep } from '../../base/io/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { clearMark, hasMark } from './directory-marks.ts'
 import type { NodeOptions } from './node-options.ts'
 import { redialMsMax } from './peer-channel.ts'
@@ -28,11 +29,39 @@ export async function listenForFormerMembers(options: LoneStartOptions): Promise
   // Without the mark, a supervisor's restarts would each serve until the next refusal.
   const wasRefused = await hasMark(disk, dataDirectory, 'refused-alone')
   // Most new nodes on loopback are those of tests, which cannot wait.
-  const isDoubtful = wasRefused || (isNew && isReachableFromOtherHosts === true)
+  const hadGrown =
+    isNew && isReachableFromOtherHosts === false && (await disk.exists(notePathOf(dataDirectory)))
+  const isDoubtful = wasRefused || (isNew && isReachableFromOtherHosts === true) || hadGrown
   if (isDoubtful && forceNewCluster !== true) {
     const ms = redialMsMax + handshakesMs
     logger.log('info', 'listening-for-former-members', { ms })
     await sleep(time, ms)
   }
-  if (wasRefused && !options.hasFailed()) await clearMark(disk, dataDirectory, 'refused-alone')
+  if (options.hasFailed()) return
+  if (wasRefused) await clearMark(disk, dataDirectory, 'refused-alone')
+  if (hadGrown) await disk.remove(notePathOf(dataDirectory)).catch(ignoreDiskError)
+}
+
+/**
+ * For a member on loopback that has created its cluster alone, when that has grown. It leaves an empty file beside its data
+ * directory, so that a start after the loss of that directory listens too.
+ */
+export async function noteGrowth(
+  options: Pick<LoneStartOptions, 'disk' | 'dataDirectory' | 'isReachableFromOtherHosts'>,
+): Promise<void> {
+  const { disk, dataDirectory, isReachableFromOtherHosts } = options
+  if (isReachableFromOtherHosts !== false) return
+  await disk
+    .open(notePathOf(dataDirectory), { create: true })
+    .then((file) => file.close())
+    .catch(ignoreDiskError)
+}
+
+function notePathOf(dataDirectory: string): string {
+  return `${dataDirectory.replace(/\/+$/, '')}.grown`
+}
+
+/** The note may exist already, and the member needs no permission outside its data directory. */
+function ignoreDiskError(error: unknown): void {
+  if (!isQuorateError(error)) throw error
 }

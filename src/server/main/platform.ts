@@ -9,6 +9,7 @@ import { certificateEndsOf, createTlsServer, peerNetwork, secureNetwork } from '
 import type { NodePlatform, Parts } from '../wiring/index.ts'
 import { NodeEndpointClient } from './endpoint-client.ts'
 import type { ServerEnvironment } from './environment.ts'
+import { httpGet } from './http-get.ts'
 import { ownBuild } from './own-build.ts'
 import { recordCompression } from './record-compression.ts'
 import type { ReservedPorts } from './reserved-ports.ts'
@@ -75,6 +76,7 @@ export async function createPlatform(
       ...(await certificateEndsOf(tls, config.tls)),
       ...(await certificateEndsOf(peerTls, config.peerTls)),
     ],
+    httpGet: (...request) => httpGet(tls, ...request),
     roundTrip: (leader, seconds) => instruments.roundTrip(leader, seconds),
   }
 }

@@ -22,7 +22,7 @@ import {
 import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
 import type { ClusterSource, LocalRoute } from '../wiring/index.ts'
-import { Parts, WiredNode } from '../wiring/index.ts'
+import { isFounder, Parts, WiredNode } from '../wiring/index.ts'
 import { backUpInProcess, scratchName } from './backup-process.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
@@ -68,6 +68,9 @@ export interface Server {
 }
 
 const causeWaitMs = 2_000
+const secondClusterAdvice =
+  'What clients have written here is only in this data directory. Before you delete it, start this member with ' +
+  'peer and client URLs that nobody else uses, and read that data there.'
 
 /**
  * Opens the node, waits until it is ready, and listens for clients. After ten seconds without a leader it listens anyway and
@@ -109,7 +112,15 @@ export async function startServer(
     const server = await open(fitted, { ...environment, budget, failed }, parts)
     // The last steps can succeed without the node. Their listeners came after the stop, and would stay open.
     if (hasFailed) throw await nodeFailed.promise
-    void nodeFailed.promise.then((error) => events.failed(error))
+    void nodeFailed.promise.then((error) => {
+      if (
+        isQuorateError(error, 'data-wiped') &&
+        isFounder(config) &&
+        server.nodes.listMembers().ids.length === 1
+      )
+        environment.logger.log('error', 'served-as-second-cluster', { advice: secondClusterAdvice })
+      events.failed(error)
+    })
     void lockLost.promise.then((error) => server.node.fail(error))
     return server
   } catch (error) {

@@ -5,7 +5,7 @@ import { everyKey, plainRange } from '../../etcd/mvcc/index.ts'
 import { CallCounts } from '../../net/grpc/index.ts'
 import { parseAddress } from '../../replication/groups/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
-import { etcdVersion, type WiredNode } from '../wiring/index.ts'
+import { type DirectReport, directReportOf, etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { backupFamilies } from './backup-metrics.ts'
 import { budgetFamilies } from './budget-metrics.ts'
 import { damageFamilies, damageOf, damageProblems } from './damage.ts'
@@ -114,6 +114,10 @@ export class ServerMonitor implements StatusSource {
       uptimeSeconds: (platform.time.monotonicMs() - this.#startedMs) / 1_000,
       members: membersViewOf(cluster.gossip, cluster.nodes),
     }
+  }
+
+  directReport(): DirectReport {
+    return directReportOf(this.#parts.wired)
   }
 
   /** Asks the leader of group 0. Concurrent calls share one request. */

@@ -4,7 +4,7 @@ import type { Address } from '../../base/io/index.ts'
 import { storedBytesMax, usageOf } from '../../schemas/registry-usage/index.ts'
 import type { Listener, NodeFacts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
-import type { WiredNode } from '../wiring/index.ts'
+import { founderWarningOf, type WiredNode } from '../wiring/index.ts'
 import type { ServerStatus } from './status.ts'
 
 /** By the magic numbers of statfs(2) on Linux: tmpfs, ramfs and overlayfs. */
@@ -31,7 +31,7 @@ export async function nodeFactsOf(
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
     clockErrorMs: config.clockErrorMs ?? 0,
-    notes: config.notes,
+    notes: config.notes.concat(founderWarningOf(wired) ?? []),
     problems: group.problems,
     alarms: status.alarms.flatMap(({ memberId, kind }) => (memberId === status.memberId ? [kind] : [])),
     fileSystem: fileSystems.get(volume?.type ?? 0) ?? 'other',

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { formatId } from '../../base/util/index.ts'
 import type { PlacementView } from '../../cluster/controller/index.ts'
-import { etcdVersion, type ProbedMember } from '../wiring/index.ts'
+import { type DirectReport, directReportPath, etcdVersion, type ProbedMember } from '../wiring/index.ts'
 import type { HttpHandler } from './http-listener.ts'
 import { metricTextType } from './metric-text.ts'
 import {
@@ -17,6 +17,7 @@ import type { ServerStatus } from './status.ts'
 /** The data for the HTTP routes. */
 export interface StatusSource {
   status(): ServerStatus
+  directReport(): DirectReport
   placement(): Promise<PlacementView>
   /** Undefined: there are no role processes. */
   processStatuses?(): Promise<object | undefined>
@@ -66,6 +67,9 @@ async function respond(
       return
     case '/metrics':
       send(response, 200, metricTextType, await source.metrics(isForOperators))
+      return
+    case directReportPath:
+      sendJson(response, 200, source.directReport())
       return
     case '/status':
       if (!isForOperators) break

@@ -183,7 +183,7 @@ test('a node that is still opening its data is not taken for one that is down', 
   const { nodeId } = present(cluster.node(0).wired, 'it runs').node.group
   const opening = Promise.withResolvers<never>()
   databasesOf(cluster.node(0)).replica.opening = opening.promise
-  const drained = (): Promise<void> => cluster.scheduler.complete(drain(rpc, nodeId))
+  const drained = (): Promise<unknown> => cluster.scheduler.complete(drain(rpc, nodeId))
   await assert.rejects(drained(), { code: 'cluster-unhealthy' })
   opening.reject(new QuorateError('data-damaged', 'its data cannot be read'))
   await assert.doesNotReject(drained())

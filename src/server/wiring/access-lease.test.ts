@@ -348,6 +348,49 @@ test('access control is switched on without a node that is cut off, and a warnin
   await story.assertClosed(node)
 })
 
+test('switching access control on fails while a node is seen serving without a login, and not while it is down', async () => {
+  const story = await Story.withUsers(3, 0, (at) => [`--advertise-client-urls=http://n${at + 1}:2379`])
+  const { cluster, follower: node } = story
+  cluster.areClientUrlsReachable = true
+  story.cutOff(node)
+  await assert.rejects(story.change(changes.enable), new RegExp(`without a login: ${node.name}\\.`))
+  await story.assertClosed(story.first)
+  cluster.crash(node)
+  assert.ok((await story.change(changes.enable)) < 4_000)
+})
+
+test('a node that hung while access control was switched on takes no write that waited in its socket', async () => {
+  const story = await Story.withUsers(3)
+  const { cluster, follower: node } = story
+  const anonymous = await cluster.scheduler.complete(cluster.connect(node))
+  await story.send(anonymous, 'SET x early')
+  node.machine.pause()
+  story.cutOff(node)
+  await story.change(changes.enable)
+  const reply = anonymous.call(['SET', 'x', 'late'], 10_000)
+  await cluster.pass(100)
+  cluster.network.heal()
+  node.machine.resume()
+  assert.match(errorOf(await cluster.scheduler.complete(reply)), /^NOAUTH/)
+})
+
+test('a node that is cut off after a hang takes writes: at once without users, and soon with them', async () => {
+  for (const [story, waitMs] of [
+    [new Story(await WiredBrokers.start(3, 0)), 0],
+    [await Story.withUsers(3), 600],
+  ] as const) {
+    const { cluster, follower: node } = story
+    node.machine.pause()
+    story.cutOff(node)
+    await cluster.pass(5_000)
+    node.machine.resume()
+    await cluster.pass(waitMs)
+    const startMs = cluster.scheduler.now
+    assert.deepEqual(await cluster.run(node, 'SET x anonymous'), [ok])
+    assert.ok(cluster.scheduler.now - startMs < 200)
+  }
+})
+
 for (const absence of ['cut off', 'down'] as const) {
   test(`a voter that was ${absence} demands a login before it has caught up`, async () => {
     const story = await Story.withUsers(3)

@@ -151,6 +151,8 @@ export interface NodePlatform extends GroupZeroPlatform {
   }): Authenticator
   /** When the certificates in use expire, by the flags of their files. Default: there are none. */
   certificateEnds?(): Promise<readonly { readonly flag: string; readonly endMs: number }[]>
+  /** Resolves with the body of a short response with the status 200, and otherwise with undefined. Default: it always fails. */
+  httpGet?(clientUrl: string, path: string, timeoutMs: number): Promise<string | undefined>
   /** Records the time in which the leader responded to an RPC. */
   roundTrip?(leader: bigint, seconds: number): void
 }

@@ -13,6 +13,7 @@ import type { GrpcError, GrpcMethod, GrpcServices } from '../../net/grpc/index.t
 import { drain } from '../../redis-leaderless/service/index.ts'
 import { loggedEntry } from '../../replication/groups/index.ts'
 import { describePart, redisGroupNumber } from '../redis/index.ts'
+import { allowUndrainedRemoval } from './direct-report.ts'
 import type { WiredNode } from './node.ts'
 import { etcdVersion, storageVersion } from './version.ts'
 
@@ -52,7 +53,9 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     clusterVersion: wired.cluster.clusterVersion,
     placement: wired.controller,
     beforeGrowth: () => wired.beforeGrowth(),
-    drain: (id) => drain(rpc, id),
+    async drain(id) {
+      if ((await drain(rpc, id)) === 'silent') await allowUndrainedRemoval(wired, id)
+    },
     core,
     time: platform.time,
     entropy: platform.entropy,

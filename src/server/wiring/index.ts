@@ -13,6 +13,7 @@
  * - `member-health`, `condition`, `store-quota`: alarms and health.
  * - `process-health`, `temporary-broker`: what a main process does for its role processes.
  * - `initial-root`: the first user of a cluster, before any client is served.
+ * - `direct-report`, `founder`: guards for a member that is cut off, and for the first member of a cluster that has grown.
  * - `auto-compaction`, `token-key`: background work of the leader.
  * - `backup-schedule`, `backup-record`, `backup-source`: which member saves a backup when, and what it reads.
  */
@@ -26,7 +27,9 @@ export type {
   NodeConfig,
   NodePlatform,
 } from './contract.ts'
+export { type DirectReport, directReportOf, directReportPath } from './direct-report.ts'
 export { etcdServicesOf, type SnapshotDownloads } from './etcd.ts'
+export { founderWarningOf, isFounder } from './founder.ts'
 export { openGroupZero } from './group-zero.ts'
 export type { ServedKafka } from './kafka.ts'
 export { kafkaAccess } from './kafka.ts'

@@ -73,6 +73,23 @@ test('the first member of a cluster that has grown forms no second one when it h
     assert.equal(await outcomeOfStart(cluster, first), 'refused before it served')
 })
 
+test('on loopback, the first member of a cluster that has grown is warned, and forms no second one either', async () => {
+  const cluster = new WiredCluster(1)
+  const first = cluster.node(0)
+  first.configure = (config) => ({ ...config, isReachableFromOtherHosts: false })
+  const events: string[] = []
+  cluster.logged = ({ name }, event) => void (/founder|former/.test(event) && events.push(`${name} ${event}`))
+  await cluster.startAll()
+  await grow(cluster)
+  assert.deepEqual(events, ['n1 founder-flags-outdated'])
+  first.machine.kill()
+  first.wired = undefined
+  await cluster.scheduler.complete(first.machine.disk.removeTree('/data'))
+  first.store = {}
+  await cluster.scheduler.run(8_000)
+  assert.equal(await outcomeOfStart(cluster, first), 'refused before it served')
+})
+
 test('a copy of the disk from before the cluster has grown stops, and its restarts serve nothing', async () => {
   const cluster = new WiredCluster(1)
   const first = cluster.node(0)

@@ -32,6 +32,8 @@ import { compactAutomatically } from './auto-compaction.ts'
 import { BackupSchedule, type RunBackup } from './backup-schedule.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
+import { askDirectly } from './direct-report.ts'
+import { watchFounder } from './founder.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
@@ -273,6 +275,7 @@ export class WiredNode implements GroupZero {
     })
     cluster.gossip.start()
     this.controller.start()
+    watchFounder(this)
     // The health also stops first, to notify the clients that watch it while they are connected.
     parts.add(health)
     return this.served
@@ -361,6 +364,8 @@ function accessOf({
     // A node outside the core stores its copy before it shows it.
     isDurable: () => isDataMember || node.marks.durableAppliedIndex >= control.version,
     isConnected: (id) => node.unreachableMs(id) === 0,
+    servesWithoutLogin: async (id) =>
+      (await askDirectly({ platform, node, cluster }, id))?.needsLogin === false,
     onConnected(listener) {
       node.peers.onConnected = listener
     },

@@ -1,0 +1,82 @@
+/**
+ * A member that is silent on its peer port is down or cut off, and the others cannot tell which. So before `auth enable` or a
+ * removal goes on without it, they ask at its client URLs too. A response can only stop the call: it proves that the member runs,
+ * and that the call would have a wrong result.
+ */
+import { formatId, isQuorateError, type NodeId, parseShaped, QuorateError } from '../../base/util/index.ts'
+import type { Cluster } from '../../cluster/nodes/index.ts'
+import type { NodeAccess } from '../../etcd/server/index.ts'
+import type { Databases } from '../redis/index.ts'
+import type { NodePlatform } from './contract.ts'
+import type { GroupZero } from './group-zero.ts'
+
+interface Reporting extends Pick<GroupZero, 'node'> {
+  readonly access: NodeAccess
+  readonly redis: Databases | undefined
+}
+
+interface Asking extends Pick<GroupZero, 'node'> {
+  readonly platform: NodePlatform
+  readonly cluster: Cluster
+}
+
+/** The body of `GET /direct-report`, as JSON. It needs no login. */
+export interface DirectReport {
+  readonly clusterId: string
+  readonly memberId: string
+  readonly needsLogin: boolean
+  /** It has acknowledged always-writable Redis writes since its start, and no other member has confirmed the last one. */
+  readonly hasUnreplicatedWrites: boolean
+}
+
+export const directReportPath = '/direct-report'
+const responseMsMax = 900
+const urlsMax = 4
+
+export function directReportOf({ node, access, redis }: Reporting): DirectReport {
+  return {
+    clusterId: formatId(node.group.clusterId),
+    memberId: formatId(node.group.nodeId),
+    needsLogin: access.control.isEnabled,
+    hasUnreplicatedWrites: redis?.replica.data?.hasUnreplicatedWrites() === true,
+  }
+}
+
+/** Resolves within a second. Undefined: the member is down, out of reach, or of an older release. */
+export async function askDirectly(
+  { platform, node, cluster }: Asking,
+  id: NodeId,
+): Promise<DirectReport | undefined> {
+  const urls = cluster.nodes.get(id)?.clientUrls.slice(0, urlsMax) ?? []
+  const texts = await Promise.all(urls.map((url) => platform.httpGet?.(url, directReportPath, responseMsMax)))
+  // A URL such as that of localhost may lead to another node.
+  return texts
+    .map(parseReport)
+    .find(
+      (report) => report?.memberId === formatId(id) && report.clusterId === formatId(node.group.clusterId),
+    )
+}
+
+/** Resolves when a member that could not be drained may be removed. Error: `cluster-unhealthy`. */
+export async function allowUndrainedRemoval(wired: Asking, id: NodeId): Promise<void> {
+  const member = wired.cluster.nodes.get(id)
+  if (member === undefined) return
+  const name = member.name || formatId(id)
+  if ((await askDirectly(wired, id))?.hasUnreplicatedWrites === true)
+    throw new QuorateError(
+      'cluster-unhealthy',
+      `member ${name} runs but is cut off, and has Redis writes that no other member has: ` +
+        'restore its connection, or stop it to give them up',
+    )
+  wired.platform.logger.log('info', 'removing-without-drain', { member: name })
+}
+
+function parseReport(text: string | undefined): DirectReport | undefined {
+  if (text === undefined) return undefined
+  try {
+    return parseShaped<DirectReport>(text, { clusterId: 'string', memberId: 'string' }, 'direct report')
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return undefined
+  }
+}

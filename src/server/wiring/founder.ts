@@ -1,0 +1,47 @@
+// A *founder* is a member whose flags create a cluster of one. If it loses its data after the cluster has grown, they create a
+// second cluster. Only its former peers can stop that, and they may be away. So the operator is told to change the flags.
+import type { Cluster } from '../../cluster/nodes/index.ts'
+import { noteGrowth } from '../../replication/groups/index.ts'
+import type { NodeConfig, NodePlatform } from './contract.ts'
+import type { Parts } from './parts.ts'
+
+interface Member {
+  readonly config: NodeConfig
+  readonly platform: NodePlatform
+  readonly cluster: Cluster
+  readonly parts: Parts
+}
+
+export function isFounder({ initialState, initialCluster, joinAddresses }: NodeConfig): boolean {
+  return initialState === 'new' && initialCluster.length === 1 && joinAddresses.length === 0
+}
+
+/** Undefined unless this member is the founder of a cluster that has grown. */
+export function founderWarningOf({ config, cluster }: Member): string | undefined {
+  if (!isFounder(config) || cluster.nodes.listMembers().ids.length < 2) return undefined
+  return (
+    'the cluster has grown, and the flags of this member would create a second one if it lost its data: ' +
+    'add --initial-cluster-state existing, and name all voters in --initial-cluster'
+  )
+}
+
+/** Logs the warning once in each run. */
+export function watchFounder(wired: Member): void {
+  const { config, platform, cluster, parts } = wired
+  if (!isFounder(config)) return
+  let noting: Promise<void> | undefined
+  const check = (): void => {
+    const cause = founderWarningOf(wired)
+    if (cause === undefined || noting !== undefined) return
+    platform.logger.log('warn', 'founder-flags-outdated', { cause })
+    noting = noteGrowth({ ...config, ...platform })
+  }
+  const unsubscribe = cluster.nodes.onChange(check)
+  check()
+  parts.add({
+    async stop() {
+      unsubscribe()
+      await noting
+    },
+  })
+}
