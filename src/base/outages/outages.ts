@@ -55,9 +55,13 @@ export class Outages {
     return Math.max(nowMs - this.#tickDueMs, nowMs - this.#resumedMs < backlogMsMax ? this.#stallMs : 0)
   }
 
-  /** Whether input that is read now may have waited, if its connection was last heard at `heardMs`. */
-  mayHaveDelayed(heardMs: number, nowMs: number): boolean {
-    return this.hasJustStalled(nowMs) || (heardMs < this.cutOffAtMs && nowMs < this.#retransmittedByMs)
+  get isCutOff(): boolean {
+    return this.#lostGroups.length > 0
+  }
+
+  /** Whether input that is read now may have been sent into a partition, if its connection was last heard at `heardMs`. */
+  mayBeRetransmitted(heardMs: number, nowMs: number): boolean {
+    return heardMs < this.cutOffAtMs && nowMs < this.#retransmittedByMs
   }
 }
 

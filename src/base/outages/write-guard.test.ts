@@ -125,6 +125,29 @@ test('after a partition, an old connection may deliver an abandoned write for as
   assert.equal(verdictAfter(20_000, false), 'start')
 })
 
+test('the first segment after a partition does not vouch for the requests that have waited through it', () => {
+  const story = new Story()
+  story.read()
+  story.run(3_000, [0])
+  story.run(tickMs)
+  story.read(false)
+  assert.equal(story.check(), 'unseen')
+})
+
+test('the first write after a partition waits for the close that TCP retransmits later', async () => {
+  const story = new Story()
+  story.run(3_000, [0])
+  story.run(tickMs)
+  story.read()
+  assert.equal(story.check(), 'wait')
+  const verdict = story.guard.inputRead().then(() => story.check())
+  for (let turn = 0; turn < 10; turn++) await story.time.yieldTurn()
+  story.run(200)
+  story.hasLeft = true
+  story.run(200)
+  assert.equal(await verdict, 'left')
+})
+
 test('a call from the same process outlasts a partition', async () => {
   const story = new Story()
   story.guard = WriteGuard.ofLocalCall(story.time, () => false)

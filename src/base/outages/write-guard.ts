@@ -1,4 +1,4 @@
-import type { Time } from '../io/index.ts'
+import { sleep, type Time } from '../io/index.ts'
 import { QuorateError } from '../util/index.ts'
 import { type Outages, outagesOf } from './outages.ts'
 import { readPendingInput } from './pending-input.ts'
@@ -21,6 +21,8 @@ export interface Caller {
 
 /** A client may give up on a write that has waited so long. */
 export const delayMsMin = 500
+/** After a partition, TCP retransmits one segment. The others and the close follow its acknowledgement, which may be delayed. */
+const retransmissionMs = 300
 
 /**
  * The rule for a write that may have outlived its client. That client may have written something newer through another node,
@@ -42,6 +44,8 @@ export class WriteGuard {
   /** Of a delayed write: whether the input since the delay was read. */
   #input: 'unread' | 'reading' | 'read' | undefined
   #reading: Promise<void> | undefined
+  /** By then, all that the client has sent into the last partition has arrived. */
+  #retransmittedByMs = Number.NEGATIVE_INFINITY
 
   private constructor(time: Time, caller: Caller) {
     this.#time = time
@@ -59,7 +63,9 @@ export class WriteGuard {
   /** For a call that was read `ageMs` ago, from a connection of unknown age. */
   static ofCall(time: Time, caller: Caller, ageMs = 0): WriteGuard {
     const guard = new WriteGuard(time, caller)
-    if (guard.#outages.mayHaveDelayed(Number.NEGATIVE_INFINITY, guard.#heardMs)) guard.delay()
+    const [outages, nowMs] = [guard.#outages, guard.#heardMs]
+    if (outages.hasJustStalled(nowMs) || outages.mayBeRetransmitted(Number.NEGATIVE_INFINITY, nowMs))
+      guard.delay()
     guard.#heardMs -= ageMs
     guard.#advancedMs -= ageMs
     return guard
@@ -78,7 +84,14 @@ export class WriteGuard {
       this.#input = undefined
       this.#advancedMs = nowMs
     }
-    if (this.#input === undefined && this.#outages.mayHaveDelayed(this.#heardMs, nowMs)) this.delay()
+    const outages = this.#outages
+    if (outages.mayBeRetransmitted(this.#heardMs, nowMs)) {
+      this.#retransmittedByMs = nowMs + retransmissionMs
+      this.delay()
+      // Such bytes do not show that the client still waits for its earlier requests.
+      if (!isIdle && !outages.isCutOff) return
+    }
+    if (nowMs < this.#retransmittedByMs || outages.hasJustStalled(nowMs)) this.#input ??= 'unread'
     this.#heardMs = nowMs
   }
 
@@ -132,6 +145,8 @@ export class WriteGuard {
 
   /** The backlog of a stall is parsed in slices, and the end of the connection is read only after them. */
   async #readInput(): Promise<void> {
+    const leftMs = this.#retransmittedByMs - this.#time.monotonicMs()
+    if (leftMs > 0) await sleep(this.#time, leftMs)
     const isBehind = (): boolean =>
       this.#caller.hasUnparsedInput?.() === true && this.#outages.hasJustStalled(this.#time.monotonicMs())
     const untilMs = this.#time.monotonicMs() + delayMsMin
