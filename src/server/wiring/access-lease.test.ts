@@ -497,7 +497,7 @@ test('a client whose connection ends while it waits for the lease commits no tra
   const withoutWatch = await story.alice(node)
   await story.send(withoutWatch, 'SET app/x other', 'MULTI', 'SET app/x late')
   story.cutOff(node)
-  await story.cluster.pass(3_000)
+  await story.cluster.pass(3_500)
   for (const client of [alice, withoutWatch]) client.call(['EXEC'], 100).catch(() => undefined)
   await story.cluster.pass(500)
   story.cluster.network.heal()
