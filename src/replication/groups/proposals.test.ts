@@ -41,6 +41,7 @@ class Environment {
   nowMs = 0
   neededVersion = 1
   commandCount = 0
+  turnRequests = 0
 
   constructor(seed: number, comparesTerms: boolean, limits: Partial<GroupLimits> = {}) {
     this.random = new SeededRandom(seed)
@@ -55,7 +56,7 @@ class Environment {
       condition: { phase: 'serving' },
       machine: { clusterVersionFor: () => this.neededVersion },
       clusterVersion: () => 1,
-      schedule: () => undefined,
+      schedule: () => this.turnRequests++,
     })
   }
 
@@ -315,4 +316,27 @@ test('an entry that was made in the memory of its command stays as it is when th
   const [old, again] = payloads.map(decodeEnvelope)
   assert.notEqual(again?.sequence, old?.sequence)
   assert.deepEqual(again?.command, new Uint8Array(3).fill(7))
+})
+
+test('a write that waits for its guard keeps its place, and asks for a turn only when the wait is over', async () => {
+  const environment = new Environment(1, true)
+  environment.random.chance = () => false
+  Object.assign(environment.raft, { leader: self, role: 'leader' })
+  const { promise, resolve } = Promise.withResolvers<void>()
+  let verdict = 'wait'
+  const guard = { check: () => verdict, inputRead: () => promise } as never
+  void environment.proposals.propose(Uint8Array.of(7), { timeoutMs, guard })
+  environment.ask()
+  environment.propose()
+  await Promise.resolve()
+  assert.deepEqual([environment.log.length, environment.turnRequests], [0, 0])
+  verdict = 'start'
+  resolve()
+  await promise
+  assert.equal(environment.turnRequests, 1)
+  environment.propose()
+  assert.deepEqual(
+    environment.log.map(({ command }) => command?.number),
+    [7, 0],
+  )
 })

@@ -299,10 +299,12 @@ export class Proposals<Result> {
       if (verdict === 'left' || verdict === 'unseen') {
         errors[verdict] ??= abandonedError(verdict)
         this.#reject(proposal, errors[verdict])
-      } else if (verdict === 'wait' || this.#queue.size > 0) this.#putIntoQueue(proposal)
-      else startable.push(proposal)
+      } else if (verdict === 'start' && this.#queue.size === 0) startable.push(proposal)
+      else {
+        if (this.#queue.size === 0) void proposal.guard?.inputRead().then(this.#options.schedule)
+        this.#putIntoQueue(proposal)
+      }
     }
-    if (this.#queue.size > 0) this.#options.schedule()
     return startable
   }
 
