@@ -79,6 +79,8 @@ export class Endpoint {
   #marker: { readonly reason: string; arriveAt: number } | undefined
   #bufferedBytes = 0
   #wasFull = false
+  /** The bytes that had arrived by then wait at the other host for its paused program. */
+  #heldAt = Number.NEGATIVE_INFINITY
   #handlers: ConnectionHandlers | undefined
   #isReadingPaused = false
   /** The other side has half-closed the connection. */
@@ -238,6 +240,7 @@ export class Endpoint {
     const now = this.#network.scheduler.now
     const next = this.#outgoing[0]?.arriveAt ?? this.#marker?.arriveAt
     if (next === undefined || next > now || this.#side.link.isBlocked) return
+    if (peer.process.isPaused) this.#heldAt = now
     if (peer.#state === 'gone') this.#resetByPeerHost()
     else if (peer.#state === 'closed') this.#drop()
     else peer.#side.process.deliver(() => peer.#receive())
@@ -291,7 +294,7 @@ export class Endpoint {
           'bytes stay the same after they were written to the network',
         )
       }
-      if (chunk.bytes.length > 1 && random.chance(faults().splitChance)) {
+      if (chunk.bytes.length > 1 && random.chance(faults().splitChance) && chunk.arriveAt > this.#heldAt) {
         const length = random.between(1, chunk.bytes.length)
         parts.push(chunk.bytes.subarray(0, length))
         chunk.bytes = chunk.bytes.subarray(length)
