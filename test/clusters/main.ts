@@ -31,7 +31,7 @@ const usage = `npm run suite -- clusters [--system quorate|etcd|both] [--only NA
   --tree DIR     source directory of Quorate (default: this one); use a broken copy to test the checkers
   --keep         keep logs and data of a failed history
   --json FILE    write the totals of each system and the figures of each scenario
-  --totals       add the totals to docs/reliability-totals.json`
+  --totals       add the totals to reliability-totals.json`
 
 async function main(): Promise<number> {
   const options = new Arguments(usage)

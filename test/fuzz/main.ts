@@ -23,7 +23,7 @@ Exit code 1: something was found.
   --jobs N       threads (default: all cores)
   --keep         add inputs with new behaviour to the corpus (test/fuzz/testdata)
   --replay FILE  repeat a finding
-  --totals       add the figures to docs/reliability-totals.json
+  --totals       add the figures to reliability-totals.json
   --list         name the targets`
 
 const { values } = parseArgs({

@@ -28,7 +28,7 @@ Exit code 1: one of these did not hold.
 
   --minutes N    duration (default 1)
   --seed N       seed of the conversations (default: random, and printed)
-  --totals       add the figures to docs/reliability-totals.json`
+  --totals       add the figures to reliability-totals.json`
 
 const { values } = parseArgs({
   options: {

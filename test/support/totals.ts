@@ -1,5 +1,5 @@
 /**
- * Running totals of all reliability tools (simulation, explorer, fuzzing, sweeps, real clusters), in one committed file.
+ * Running totals of all reliability tools (simulation, explorer, fuzzing, sweeps, real clusters), in one file that git ignores.
  *
  * Shape of the JSON file: { "format": 1, "rows": { NAME: Row } }. Each tool has one row. Its `figures` are sums over all runs, by
  * name, or by name and kind ("faults": {"crash": 3}). A missing figure counts as 0. Figures never decrease. A name contains its
@@ -9,7 +9,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { describeCommit } from '../../bench/machine.ts'
 
-export const totalsPath = 'docs/reliability-totals.json'
+export const totalsPath = 'reliability-totals.json'
 
 export type Figures = Readonly<Record<string, number | Readonly<Record<string, number>>>>
 
@@ -53,7 +53,7 @@ export function countRun(name: string, figures: Figures, next?: number): void {
   addToTotals(name, { ...now(), figures, ...(next === undefined ? {} : { next }) })
 }
 
-/** Adds a run to several rows. Reads the commit first, because changing the file makes the work tree dirty. */
+/** Adds a run to several rows. */
 export function countRuns(rows: Readonly<Record<string, Figures>>, path: string = totalsPath): void {
   const when = now()
   for (const [name, figures] of Object.entries(rows)) addToTotals(name, { ...when, figures }, path)
