@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { chartOfRows, type Result, showRatio, tableOfRows } from '../../bench/compare/report.ts'
+import { chartOfRows, type Result, type Row, showRatio, tableOfRows } from '../../bench/compare/report.ts'
 import { markdownOf } from '../../bench/table.ts'
 import { assertGenerated } from '../support/generated.ts'
 
@@ -11,13 +11,21 @@ const run: Result = JSON.parse(readFileSync('bench/published.json', 'utf8'))
 const headlines = [
   'etcd-read-random',
   'etcd-three',
+  'etcd-catch-up',
   'kafka-produce-synced-16',
   'kafka-three',
+  'kafka-consume-100-tail',
+  'kafka-produce-unsynced-16',
+  'kafka-produce-unsynced-256',
+  'redis-one-get-alone',
   'redis-one-set-alone',
-  'redis-three-leader-set-alone',
-  'redis-three-follower-set-alone',
   'redis-three-leader-jobs',
+  'redis-three-follower-set-alone',
 ]
+
+function rowOf(id: string): Row {
+  return run.rows.find((row) => row.id === id) ?? assert.fail(`the run has no row ${id}`)
+}
 
 function describeRun({ commit, date, machine, versions, settings }: Result): string {
   const { cores, processor, node, syncMicroseconds } = machine
@@ -47,8 +55,18 @@ test('the chart shows the same rows', () => {
 
 test('the README repeats the headline figures', () => {
   const cells = headlines.map((id) => {
-    const row = run.rows.find((one) => one.id === id) ?? assert.fail(`the run has no row ${id}`)
+    const row = rowOf(id)
     return [row.heading, row.work, showRatio(row, 'quorate')]
   })
   assertGenerated('README.md', markdownOf(['beside', 'work', 'times as fast'], cells))
+})
+
+test('the headline figures have the worst row of each protocol, and a row that Quorate wins if there is one', () => {
+  const ratioOf = (row: Row): number => Number(showRatio(row, 'quorate'))
+  for (const protocol of ['etcd', 'kafka', 'redis']) {
+    const ratios = run.rows.filter(({ id }) => id.startsWith(`${protocol}-`)).map(ratioOf)
+    const shown = headlines.filter((id) => id.startsWith(`${protocol}-`)).map((id) => ratioOf(rowOf(id)))
+    assert.equal(Math.min(...shown), Math.min(...ratios), protocol)
+    assert.equal(Math.max(...shown) > 1, Math.max(...ratios) > 1, protocol)
+  }
 })
