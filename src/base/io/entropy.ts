@@ -10,6 +10,11 @@ export function randomU32(entropy: Entropy): number {
   return new DataView(bytes.buffer).getUint32(0, true)
 }
 
+/** A number in [0, 1). */
+export function randomUnit(entropy: Entropy): number {
+  return randomU32(entropy) / 2 ** 32
+}
+
 export function randomU64(entropy: Entropy): bigint {
   const bytes = new Uint8Array(8)
   entropy.fill(bytes)

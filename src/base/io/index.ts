@@ -5,10 +5,11 @@
  */
 
 export { advertisedAs, isLoopback } from './addresses.ts'
+export { Backoff, type BackoffPolicy, backoffMs } from './backoff.ts'
 export { type NodeBudget, type Shortage, unlimitedBudget, type Writer } from './budget.ts'
 export type { DatagramSocket, Datagrams } from './datagrams.ts'
 export type { Disk, DiskFile, OpenOptions } from './disk.ts'
-export { type Entropy, randomU32, randomU64 } from './entropy.ts'
+export { type Entropy, randomU32, randomU64, randomUnit } from './entropy.ts'
 export { type LogFields, type Logger, type LogLevel, silentLogger, withoutRepeats } from './logger.ts'
 export { type Maybe, type MaybePlace, maybePlaces } from './maybe.ts'
 export type { Address, Connection, ConnectionHandlers, Listener, Network } from './network.ts'

@@ -21,9 +21,16 @@ export interface Timer {
   cancel(): void
 }
 
-/** Resolves after at least `delayMs`. */
-export function sleep(time: Time, delayMs: number): Promise<void> {
+/** Resolves after at least `delayMs`, or as soon as one of the signals is aborted. */
+export function sleep(time: Time, delayMs: number, ...signals: readonly AbortSignal[]): Promise<void> {
+  if (signals.some(({ aborted }) => aborted)) return Promise.resolve()
   return new Promise((resolve) => {
-    time.startTimer(delayMs, resolve)
+    const end = (): void => {
+      timer.cancel()
+      for (const signal of signals) signal.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = time.startTimer(delayMs, signals.length === 0 ? resolve : end)
+    for (const signal of signals) signal.addEventListener('abort', end)
   })
 }

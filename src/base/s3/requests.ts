@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { type StoreLocation, sleep, type Time } from '../io/index.ts'
+import { Backoff, type BackoffPolicy, type StoreLocation, type Time } from '../io/index.ts'
 import { QuorateError } from '../util/index.ts'
 import { failureOf } from './failures.ts'
 import type { Sdk } from './load-sdk.ts'
@@ -18,7 +18,7 @@ type Attempt<Result> = (options: { readonly abortSignal: AbortSignal }) => Promi
 /** A wrong endpoint fails quickly. A store that has worked may be away for half a minute. */
 const firstAttemptsMax = 3
 const attemptsMax = 8
-const firstPauseMs = 250
+const retries: BackoffPolicy = { firstMs: 250, maxMs: 16_000 }
 /** An attempt gets this time, and more for its bytes. */
 const responseMsMax = 15_000
 const bytesPerMsMin = 128
@@ -44,6 +44,7 @@ export class Requests {
 
   /** Errors: those of `ObjectStore`. */
   async run<Result>({ verb, key, bytes = 0 }: Request, attempt: Attempt<Result>): Promise<Result> {
+    const backoff = new Backoff(retries, { time: this.#time })
     for (let count = 1; ; count++) {
       try {
         const result = await this.#within(responseMsMax + bytes / bytesPerMsMin, attempt)
@@ -57,7 +58,7 @@ export class Requests {
           throw new QuorateError(code, `cannot ${verb} ${this.location.url}/${key}: ${text}`)
         }
       }
-      await sleep(this.#time, firstPauseMs * 2 ** (count - 1))
+      await backoff.wait()
     }
   }
 

@@ -1,3 +1,5 @@
+import { sleep } from '../../base/io/index.ts'
+import { createNodeTime } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { decodeLeaseLeasesResponse } from '../../etcd/codec/index.ts'
 import type { CallOptions } from '../../sdk/api/index.ts'
@@ -31,23 +33,14 @@ export async function runKeep(client: Client, args: KeyArguments): Promise<void>
   const id = args.leaseId(args.key)
   const stop = new AbortController()
   onStop(() => stop.abort())
+  const time = createNodeTime()
   while (!stop.signal.aborted) {
     const { ttlSeconds } = await client.renewLease(id, callOptions(args))
     if (args.isJson) printJson({ id: hexId(id), ttlSeconds })
     else print(`${hexId(id)} renewed for ${ttlSeconds} s\n`)
     if (args.has('once')) return
-    await wait((ttlSeconds * 1_000) / renewalsPerTtl, stop.signal)
+    await sleep(time, (ttlSeconds * 1_000) / renewalsPerTtl, stop.signal)
   }
-}
-
-async function wait(delayMs: number, signal: AbortSignal): Promise<void> {
-  await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, delayMs)
-    signal.addEventListener('abort', () => {
-      clearTimeout(timer)
-      resolve()
-    })
-  })
 }
 
 export async function runShow(client: Client, args: KeyArguments): Promise<void> {

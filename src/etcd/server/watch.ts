@@ -1,4 +1,4 @@
-import { randomU32, schedulerOf, type Timer } from '../../base/io/index.ts'
+import { randomUnit, schedulerOf, type Timer } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { GrpcMethod, GrpcStream, GrpcStreamHandlers } from '../../net/grpc/index.ts'
 import {
@@ -149,7 +149,7 @@ class WatchConnection implements GrpcStreamHandlers {
   #startProgressTimer(): Timer {
     const { options, entropy, time } = this.#node
     const interval = Math.max(options.progressNotifyIntervalMs, progressIntervalMinMs)
-    const jitter = (randomU32(entropy) / 0x1_0000_0000) * progressJitterMax
+    const jitter = randomUnit(entropy) * progressJitterMax
     const tick = (): void => {
       this.#progressTimer = time.startTimer(interval * (1 + jitter), tick)
       this.#watch.notifyProgress()

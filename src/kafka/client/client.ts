@@ -1,4 +1,4 @@
-import { type Address, sleep } from '../../base/io/index.ts'
+import { type Address, Backoff, type BackoffPolicy } from '../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { apiKeys, errorCodes } from '../codec/index.ts'
 import { BrokerConnection, type ConnectionOptions } from './broker-connection.ts'
@@ -28,8 +28,7 @@ interface Knowledge {
   readonly addresses: Map<number, Address>
 }
 
-const backoffMsMin = 50
-const backoffMsMax = 1_000
+const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000 }
 /** A server that does not respond for this long is left, and another one is asked. */
 const responseMsMax = 10_000
 /** Servers that demand a login close the connections of other clients silently. A restart can look like that, too. */
@@ -358,21 +357,19 @@ export class KafkaClient {
     attempt: () => Promise<Result>,
   ): Promise<Result> {
     const { time, timeoutMs } = this.#options
-    const deadlineMs = time.monotonicMs() + timeoutMs
-    for (let backoffMs = backoffMsMin, isFirst = true; ; isFirst = false) {
+    const backoff = new Backoff(retries, { time, deadlineMs: time.monotonicMs() + timeoutMs })
+    for (let isFirst = true; ; isFirst = false) {
       try {
         return await attempt()
       } catch (error) {
         // No server has ever responded, so the address is probably wrong. The user should know at once.
         const isUnknown = this.#brokers.size === 0 && isQuorateError(error, 'connect-failed')
-        const isLate = time.monotonicMs() + backoffMs >= deadlineMs
-        if (this.#isClosed || isUnknown || isLate || !isRetriable(error)) throw error
+        if (this.#isClosed || isUnknown || backoff.isLate || !isRetriable(error)) throw error
         // After a planned change of the leader, the new one is usually there already.
         if (isFirst && isQuorateError(error, 'not-leader')) continue
         if (!isFirst) this.#surveyAside([])
       }
-      await sleep(time, backoffMs)
-      backoffMs = Math.min(2 * backoffMs, backoffMsMax)
+      await backoff.wait()
     }
   }
 

@@ -1,4 +1,4 @@
-import { sleep } from '../../base/io/index.ts'
+import { Backoff, type BackoffPolicy, sleep } from '../../base/io/index.ts'
 import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import { errorCodes, partitionOfKey } from '../codec/index.ts'
 import { calls } from './calls.ts'
@@ -28,7 +28,7 @@ const openShare = 5 / 6
 /** The caller of a failed transaction waits at most this long for its abort. */
 const abortMsMax = 5_000
 /** A coordinator usually needs a few milliseconds to finish the last transaction. */
-const backoffMs = { min: 2, max: 500 } as const
+const retries: BackoffPolicy = { firstMs: 2, maxMs: 500 }
 
 /** The coordinator no longer accepts the id or the epoch. */
 const staleCodes: readonly number[] = [
@@ -345,11 +345,11 @@ export class TransactionalProducer {
     ask: (broker: number) => Promise<Result>,
     group?: string,
   ): Promise<Result> {
-    const { time } = this.#client
+    const backoff = new Backoff(retries, { time: this.#client.time, deadlineMs: untilMs })
     const [key, kind] =
       group === undefined ? ([this.#options.id, 'transaction'] as const) : ([group, 'group'] as const)
     const name = `${kind} ${key}`
-    for (let waitMs: number = backoffMs.min; ; waitMs = Math.min(2 * waitMs, backoffMs.max)) {
+    for (;;) {
       try {
         const broker = this.#coordinators.get(name) ?? (await this.#client.coordinator(key, kind))
         this.#coordinators.set(name, broker)
@@ -361,12 +361,12 @@ export class TransactionalProducer {
           this.#coordinators.delete(name)
           this.#needsEpoch = true
         }
-        if (time.monotonicMs() + waitMs >= untilMs)
+        if (backoff.isLate)
           throw new QuorateError('timeout', `the coordinator did not answer in time: ${error.message}`, {
             cause: error,
           })
       }
-      await sleep(time, waitMs)
+      await backoff.wait()
     }
   }
 }

@@ -1,3 +1,4 @@
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { errorCodes } from '../codec/index.ts'
 
 export type Saved = (errorCode: number, nowMs: number) => void
@@ -16,9 +17,7 @@ interface Save {
   retryMs: number | undefined
 }
 
-/** A failed save is retried after this time, then after twice as long, and so on. */
-const retryDelayMsMin = 1000
-const retryDelayMsMax = 60_000
+const retries: BackoffPolicy = { firstMs: 1_000, maxMs: 60_000 }
 /** This takes five minutes. A coordinator that could save nothing for so long is about to be replaced. */
 const retryCountMax = 10
 
@@ -96,8 +95,7 @@ export class SaveQueue {
 
   #retryLater(save: Save, failureCount: number, nowMs: number): void {
     save.failureCount = failureCount
-    const delayMs = Math.min(retryDelayMsMin * 2 ** (failureCount - 1), retryDelayMsMax)
-    save.retryMs = failureCount > retryCountMax ? Infinity : nowMs + delayMs
+    save.retryMs = failureCount > retryCountMax ? Infinity : nowMs + backoffMs(retries, failureCount - 1)
     this.dueMs = Math.min(this.dueMs, save.retryMs)
   }
 }

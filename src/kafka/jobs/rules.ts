@@ -1,4 +1,5 @@
 /** What a record says about its job, and where the job goes next. No I/O: the time is an argument. */
+import { backoffMs } from '../../base/io/index.ts'
 import { crc32c, emptyBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { KafkaRecord, NewRecord } from '../codec/index.ts'
 
@@ -8,6 +9,7 @@ const firstLevelMs = 125
 /** A timestamp further ahead comes from a wrong clock. */
 const clockOffsetMsMax = 1_000
 const errorLengthMax = 1_000
+const jitter = { min: 1, max: 1.25 }
 export const stackLengthMax = 16_000
 /** Runs without other jobs before a job is blamed for the end of its workers. */
 const runsAlone = 2
@@ -166,13 +168,12 @@ export function afterFailure(
     readonly nowMs: number
     readonly random: number
   },
-  { attempts, backoffMs, backoffMsMax }: RetryPolicy,
+  { attempts, backoffMs: firstMs, backoffMsMax: maxMs }: RetryPolicy,
 ): JobState {
   const failures = state.failures + 1
   if (failure.isPermanent || failures >= attempts)
     return { ...state, failures, error: failure.message || 'the handler has thrown' }
-  const doubled = backoffMs * 2 ** Math.min(state.failures, 64)
-  const waitMs = Math.min(doubled * (1 + failure.random / 4), backoffMsMax)
+  const waitMs = Math.min(backoffMs({ firstMs, maxMs, jitter }, state.failures, failure.random), maxMs)
   return { ...state, failures, dueMs: waitMs === 0 ? 0 : Math.ceil(failure.nowMs + waitMs) }
 }
 

@@ -1,3 +1,5 @@
+import { backoffMs } from '../../base/io/index.ts'
+
 /** How an attempt to deliver an event ended. */
 export type Outcome =
   | { readonly status: number; readonly retryAfter?: string | undefined }
@@ -25,7 +27,7 @@ export type NextStep =
 export function nextStep(
   response: Outcome,
   attempts: number,
-  { attemptsMax, backoffMs, backoffMsMax }: RetrySettings,
+  { attemptsMax, backoffMs: firstMs, backoffMsMax: maxMs }: RetrySettings,
   { random, nowMs }: { readonly random: number; readonly nowMs: number },
 ): NextStep {
   const status = 'status' in response ? response.status : undefined
@@ -33,9 +35,9 @@ export function nextStep(
   const problem = 'problem' in response ? response.problem : `the answer was ${response.status}`
   if (status === 410) return { kind: 'stop', problem }
   if (attempts >= attemptsMax) return { kind: 'giveUp', problem }
-  const backoff = Math.min(backoffMs * 2 ** (attempts - 1), backoffMsMax)
+  const backoff = backoffMs({ firstMs, maxMs, jitter: { min: 0.5, max: 1 } }, attempts - 1, random)
   const wanted = 'status' in response ? retryAfterMs(response.retryAfter ?? '', nowMs) : 0
-  const delayMs = Math.max(Math.round(backoff * (0.5 + random / 2)), Math.min(wanted, backoffMsMax))
+  const delayMs = Math.max(Math.round(backoff), Math.min(wanted, maxMs))
   return { kind: 'retry', delayMs, problem }
 }
 

@@ -1,4 +1,4 @@
-import { randomU32, sleep } from '../../base/io/index.ts'
+import { randomUnit, sleep } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   committedOffsets,
@@ -163,7 +163,7 @@ export class Delivery {
     const parts = {
       webhook,
       time,
-      random: () => randomU32(entropy) / 2 ** 32,
+      random: () => randomUnit(entropy),
       eventOf: (record: ReceivedRecord) => this.#eventOf(record),
       send,
       giveUp: async (event: WebhookEvent, attempts: number, reason: string) => {

@@ -1,4 +1,11 @@
-import { type Logger, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import {
+  type BackoffPolicy,
+  backoffMs,
+  type Logger,
+  sleep,
+  type Time,
+  type Timer,
+} from '../../base/io/index.ts'
 import { assert, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { boundsOf } from '../../redis/clocks/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -66,8 +73,7 @@ const yieldMsMax = 100
 const yieldLookMs = 2
 /** Optional requests give up after so many attempts without a majority. */
 const optionalTriesMax = 2
-const pauseMsMin = 4
-const pauseMsMax = 250
+const retries: BackoffPolicy = { firstMs: 8, maxMs: 250, jitter: { min: 0, max: 1 } }
 
 const problems = {
   quorum: { error: 'NOQUORUM No majority of the members answers. Nothing was changed.' },
@@ -367,7 +373,7 @@ export class PaxosNode {
       if (problem === 'unknown' || problem === 'size') break
       if (problem === 'quorum' && --missesLeft <= 0 && sent.length === 0) break
       if (problem === 'contention' && this.#isForeignRoundOpen(slot)) continue
-      const pauseMs = this.#options.random() * Math.min(pauseMsMin * 2 ** tries, pauseMsMax)
+      const pauseMs = backoffMs(retries, tries - 1, this.#options.random())
       await sleep(this.#options.time, Math.min(pauseMs, Math.max(0, endMs - this.#nowMs)))
     }
     return sent.length === 0 ? problem : 'unknown'

@@ -1,4 +1,4 @@
-import { sleep, type Time } from '../../base/io/index.ts'
+import { type BackoffPolicy, backoffMs, sleep, type Time } from '../../base/io/index.ts'
 import { readPendingInput } from '../../base/outages/index.ts'
 import { type NodeId, StringMap, StringSet } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
@@ -35,8 +35,7 @@ export interface RouterOptions {
 /** So many parts of one request are in flight at once. */
 const partsAtOnce = 64
 /** A blocked client that cannot be woken polls the replica with exponential backoff. */
-const pollMsMin = 10
-const pollMsMax = 250
+const polls: BackoffPolicy = { firstMs: 10, maxMs: 250 }
 /** The memory of a watched key, besides its name. */
 const watchedKeyBytes = 100
 const partlyDone: Reply = {
@@ -204,7 +203,7 @@ export class Router implements Store {
     const keys = request.blockingPop?.keys
     let wasWoken: boolean | undefined
     const endMs = time.monotonicMs() + (waitMs || Number.POSITIVE_INFINITY)
-    for (let pollMs = pollMsMin; ; pollMs = Math.min(2 * pollMs, pollMsMax)) {
+    for (let pollCount = 0; ; pollCount++) {
       const all = await this.#send(slot, [request], { watched: [] })
       const reply = isError(all) ? all : (listOf(all)[0] ?? null)
       const isEmpty = reply === null || (typeof reply === 'object' && 'noList' in reply)
@@ -212,8 +211,8 @@ export class Router implements Store {
       if (!isEmpty || leftMs <= 0) return reply
       // The replica may keep showing an element that a majority knows to be taken.
       wasWoken = keys === undefined || wasWoken ? undefined : await forwarder.awaitElement(slot, keys, leftMs)
-      if (wasWoken === undefined) await sleep(time, Math.min(pollMs, leftMs))
-      else pollMs = pollMsMin
+      if (wasWoken === undefined) await sleep(time, Math.min(backoffMs(polls, pollCount), leftMs))
+      else pollCount = 0
       // After a stall, the timer fires before the node reads that the connection is closed.
       await readPendingInput(time)
       const { login, gone } = this.#executor.client

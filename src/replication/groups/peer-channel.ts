@@ -1,4 +1,14 @@
-import type { Address, Connection, Logger, Maybe, Network, Time, Timer } from '../../base/io/index.ts'
+import {
+  type Address,
+  type BackoffPolicy,
+  backoffMs,
+  type Connection,
+  type Logger,
+  type Maybe,
+  type Network,
+  type Time,
+  type Timer,
+} from '../../base/io/index.ts'
 import {
   concatBytes,
   formatId,
@@ -57,10 +67,9 @@ const freedBytesMin = 8 * 1024
 const joinedBytesMax = 8 * 1024
 /** A resting channel waits this many ping intervals after a pong. The listener of the peer allows twenty. */
 const restingIntervals = 5
-const backoffMsMin = 50
-const backoffMsMax = 2_000
+const redials: BackoffPolicy = { firstMs: 50, maxMs: 2_000, jitter: { min: 0.5, max: 1.5 } }
 /** The longest pause between two attempts to connect. */
-export const redialMsMax: number = 1.5 * backoffMsMax
+export const redialMsMax: number = backoffMs(redials, Number.POSITIVE_INFINITY, 1)
 const helloResponseBytesMax = 64 * 1024
 
 /**
@@ -83,7 +92,7 @@ export class PeerChannel {
   #isPumpDue = false
   #isResting = false
   #isClosed = false
-  #backoffMs = backoffMsMin
+  #redialCount = 0
   #failedDialCount = 0
   #retry: Timer | undefined
   #pinger: Timer | undefined
@@ -164,7 +173,7 @@ export class PeerChannel {
    */
   dialNow(): void {
     // An attempt in progress may have started before the peer did, and then it fails. The next one must follow soon.
-    this.#backoffMs = backoffMsMin
+    this.#redialCount = 0
     if (this.#retry === undefined) return
     this.#retry.cancel()
     this.#dial()
@@ -242,7 +251,7 @@ export class PeerChannel {
     }
     this.#isOpen = true
     this.#messagesVersion = response.messagesVersion ?? 0
-    this.#backoffMs = backoffMsMin
+    this.#redialCount = 0
     const positions = this.#logPositions()
     if (positions !== undefined || this.#messagesVersion >= 3) this.#queue(0, positions ?? { kind: 'ping' })
     this.#options.onOpen()
@@ -329,8 +338,7 @@ export class PeerChannel {
       }
     }
     const { time, random } = this.#options
-    const delayMs = this.#backoffMs * (0.5 + random.unit())
-    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMsMax)
+    const delayMs = backoffMs(redials, this.#redialCount++, random.unit())
     this.#retry?.cancel()
     this.#retry = time.startTimer(delayMs, () => this.#dial())
   }

@@ -1,4 +1,4 @@
-import type { Time, Timer } from '../../base/io/index.ts'
+import { backoffMs, type Time, type Timer } from '../../base/io/index.ts'
 import { emptyBytes, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { RpcHandler, RpcOptions } from './contract.ts'
 import type { Audience, NodeMessage } from './node-message-codec.ts'
@@ -23,7 +23,7 @@ export interface RpcEndpointOptions {
 interface Sent {
   readonly to: NodeId
   readonly request: Request
-  backoffMs: number
+  retryCount: number
   /** Infinite if the request is sent once. */
   retryMs: number
 }
@@ -73,9 +73,8 @@ export class RpcEndpoint {
       return Promise.reject(new QuorateError('no-leader', `${target} cannot be reached`))
     }
     const nowMs = time.monotonicMs()
-    const backoffMs = (limits.tickMs * limits.electionTicks) / 2
-    const retryMs = options.isSentOnce === true ? Number.POSITIVE_INFINITY : nowMs + backoffMs
-    this.#sent.set(request.id, { to, request, backoffMs, retryMs })
+    const retryMs = options.isSentOnce === true ? Number.POSITIVE_INFINITY : nowMs + this.#retryDelayMs(0)
+    this.#sent.set(request.id, { to, request, retryCount: 0, retryMs })
     this.#ticker ??= time.startTimer(limits.tickMs, () => this.#tick())
     return this.#waiting.add(request.id, nowMs + options.timeoutMs)
   }
@@ -124,6 +123,11 @@ export class RpcEndpoint {
     )
   }
 
+  #retryDelayMs(retryCount: number): number {
+    const { tickMs, electionTicks } = this.#options.limits
+    return backoffMs({ firstMs: (tickMs * electionTicks) / 2, maxMs: Number.POSITIVE_INFINITY }, retryCount)
+  }
+
   #tick(): void {
     const { time, limits, send } = this.#options
     const nowMs = time.monotonicMs()
@@ -132,8 +136,8 @@ export class RpcEndpoint {
       if (!this.#waiting.has(id)) this.#sent.delete(id)
       // A retry that cannot be sent stays due: the connection may be back at the next tick.
       else if (sent.retryMs <= nowMs && send(sent.to, sent.request)) {
-        sent.backoffMs *= 2
-        sent.retryMs = nowMs + sent.backoffMs
+        sent.retryCount++
+        sent.retryMs = nowMs + this.#retryDelayMs(sent.retryCount)
       }
     }
     this.#ticker = this.#sent.size > 0 ? time.startTimer(limits.tickMs, () => this.#tick()) : undefined

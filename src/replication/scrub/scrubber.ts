@@ -1,4 +1,4 @@
-import type { Disk, Logger, Time } from '../../base/io/index.ts'
+import { type BackoffPolicy, backoffMs, type Disk, type Logger, type Time } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { StoredPart } from '../wal/index.ts'
 import { readPosition, type ScrubPosition, writePosition } from './position-file.ts'
@@ -37,7 +37,7 @@ export interface ScrubStatus {
 
 interface Retry {
   readonly part: StoredPart
-  readonly pauseMs: number
+  readonly retryCount: number
   readonly dueMs: number
 }
 
@@ -48,7 +48,7 @@ const saveEveryMs = 60_000
 const fileBytes = 64 * 1024
 /** Shorter pauses are saved up, to wake the process less often. */
 const pauseMsMin = 50
-const retryPauseMs = { first: 1_000, last: 600_000 } as const
+const retries: BackoffPolicy = { firstMs: 1_000, maxMs: 600_000 }
 /** Further damaged files wait for the next pass. */
 const retriesMax = 1_000
 
@@ -107,7 +107,7 @@ export class Scrubber {
     const { time } = this.#options
     while (time.monotonicMs() < untilMs) {
       const dueMs = Math.min(untilMs, ...Array.from(this.#retries.values(), (retry) => retry.dueMs))
-      await this.#pause(Math.min(dueMs - time.monotonicMs(), retryPauseMs.last))
+      await this.#pause(Math.min(dueMs - time.monotonicMs(), retries.maxMs))
       await this.#retryDue()
     }
   }
@@ -160,9 +160,9 @@ export class Scrubber {
       counts.repairedFiles++
       this.#retries.delete(name)
     } else if (retry !== undefined || this.#retries.size < retriesMax) {
-      const pauseMs =
-        retry === undefined ? retryPauseMs.first : Math.min(2 * retry.pauseMs, retryPauseMs.last)
-      this.#retries.set(name, { part, pauseMs, dueMs: this.#options.time.monotonicMs() + pauseMs })
+      const retryCount = retry === undefined ? 0 : retry.retryCount + 1
+      const dueMs = this.#options.time.monotonicMs() + backoffMs(retries, retryCount)
+      this.#retries.set(name, { part, retryCount, dueMs })
     }
   }
 

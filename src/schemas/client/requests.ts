@@ -1,4 +1,4 @@
-import { sleep, type Time } from '../../base/io/index.ts'
+import { Backoff, type BackoffPolicy, type Time } from '../../base/io/index.ts'
 import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   invalid,
@@ -11,8 +11,7 @@ import {
 } from '../values/index.ts'
 import type { Definition, RegistryCall, SchemaId } from './contract.ts'
 
-const pauseMsMin = 50
-const pauseMsMax = 1000
+const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000 }
 const schemaNotFound = 40403
 const refusals: Readonly<Record<number, ErrorCode>> = { 401: 'auth-failed', 403: 'permission-denied' }
 
@@ -146,20 +145,20 @@ export class RegistryRequests {
     read: (status: number, json: unknown) => Result,
   ): Promise<Result> {
     const { call, time, timeoutMs, isClosed } = this.#options
-    const endMs = time.monotonicMs() + timeoutMs
-    for (let pauseMs = pauseMsMin; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+    const backoff = new Backoff(retries, { time, deadlineMs: time.monotonicMs() + timeoutMs })
+    for (;;) {
       try {
         const { status, body } = await call(request)
         return read(status, jsonOf(body))
       } catch (error) {
         if (!isQuorateError(error) || !error.retriable || isClosed?.() === true) throw error
-        if (time.monotonicMs() + pauseMs > endMs)
+        if (backoff.isLate)
           throw new QuorateError(
             'timeout',
             `the schema registry is not available for ${what}: ${error.message}`,
           )
       }
-      await sleep(time, pauseMs)
+      await backoff.wait()
     }
   }
 }

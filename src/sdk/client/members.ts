@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { Connection } from './connection.ts'
 import { type ClientTlsOptions, dial } from './dial.ts'
@@ -6,9 +7,8 @@ import type { Endpoint } from './endpoints.ts'
 
 /** Time for one member to accept a connection. */
 const dialTimeoutMs = 1_500
-/** Backoff after no member was reachable. It doubles with each round. */
-const backoffMs = 50
-const backoffMsMax = 1_000
+/** For each round in which no member was reachable. */
+const redials: BackoffPolicy = { firstMs: 50, maxMs: 1_000, jitter: { min: 0.5, max: 1.5 } }
 /** Watches per connection. A server allows a few thousand calls on each, and other calls need some of them. */
 const watchesPerLane = 1_000
 
@@ -74,7 +74,7 @@ export class Members {
 
   /** Tries each member once. Error `connect-failed` with all reasons. */
   async #open(failedRounds: number): Promise<Link> {
-    if (failedRounds > 0) await pause(Math.min(backoffMs * 2 ** (failedRounds - 1), backoffMsMax))
+    if (failedRounds > 0) await pause(backoffMs(redials, failedRounds - 1, Math.random()))
     const reasons: string[] = []
     for (let tries = 0; tries < this.#endpoints.length && !this.#isClosed; tries++) {
       const endpoint = this.#endpoints[this.#preferred] as Endpoint
@@ -152,9 +152,9 @@ export class Lane {
   }
 }
 
-/** Jitter keeps clients that lost the same server from reconnecting at the same time. */
+/** It does not keep the program alive. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => {
-    setTimeout(resolve, ms * (0.5 + Math.random())).unref()
+    setTimeout(resolve, ms).unref()
   })
 }

@@ -1,3 +1,4 @@
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { cancelled, type WaitOptions } from '../embedded/index.ts'
 import type { CallEnd } from './call-end.ts'
@@ -20,9 +21,8 @@ export interface CallContext {
   readonly earlierWatches: Promise<void> | undefined
 }
 
-/** Members are tried at once, then after this backoff. It doubles with each round. */
-const backoffMs = 25
-const backoffMsMax = 500
+/** Members are tried at once, and in each further round after a backoff. */
+const retries: BackoffPolicy = { firstMs: 25, maxMs: 500 }
 /** With a longer delay, a timer of Node fires at once. */
 const timerMsMax = 2 ** 31 - 1
 /** A server that refuses new tokens as well will not change its mind. */
@@ -161,9 +161,8 @@ class UnaryCall<Response> implements CallHandlers {
 
   #startLater(): void {
     const rounds = Math.floor(this.#attempts / this.#context.members.count)
-    const delayMs = rounds === 0 ? 0 : Math.min(backoffMs * 2 ** (rounds - 1), backoffMsMax)
-    if (delayMs === 0) this.start()
-    else setTimeout(() => this.start(), delayMs).unref()
+    if (rounds === 0) this.start()
+    else setTimeout(() => this.start(), backoffMs(retries, rounds - 1)).unref()
   }
 
   #expire(): void {

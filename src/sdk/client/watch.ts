@@ -1,3 +1,4 @@
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   decodeWatchResponse,
@@ -18,9 +19,8 @@ import { errorOf, needsLogin, nextStep } from './refusals.ts'
 const path = '/etcdserverpb.Watch/Watch'
 /** Bytes of events that wait for the reader. Above it, the server has to wait, and reads on from its history later. */
 const queueBytesMax = 1024 * 1024
-/** Backoff before a watch is reopened, after its second failure in a row. It doubles with each further one. */
-const backoffMs = 25
-const backoffMsMax = 1_000
+/** A watch is reopened at once, and from its second failure in a row after a backoff. */
+const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000, jitter: { min: 0, max: 1 } }
 const waitForLogin = { signal: undefined, timeoutMs: 7_000 }
 
 export interface WatchRequest extends KeyInterval {
@@ -276,8 +276,8 @@ export class Watch implements AsyncIterableIterator<WatchEvent>, CallHandlers {
   }
 
   #openLater(): void {
-    const delayMs = Math.min(backoffMs * 2 ** this.#failures, backoffMsMax) * Math.random()
-    if (this.#failures++ === 0) this.#open()
-    else setTimeout(() => this.#open(), delayMs).unref()
+    const earlierFailures = this.#failures++
+    if (earlierFailures === 0) this.#open()
+    else setTimeout(() => this.#open(), backoffMs(retries, earlierFailures - 1, Math.random())).unref()
   }
 }

@@ -1,3 +1,4 @@
+import { sleep } from '../../base/io/index.ts'
 import type { KafkaClient } from '../../kafka/client/index.ts'
 import {
   defaultSettings,
@@ -6,7 +7,7 @@ import {
   type QueueSettings,
   type StoredSchedule,
 } from '../../kafka/jobs/index.ts'
-import { Failures, pause, sleepMsMax } from './member.ts'
+import { Failures, sleepMsMax } from './member.ts'
 import { grantPermits, type Taken } from './permits.ts'
 import type { JobStore } from './store.ts'
 
@@ -90,7 +91,7 @@ export class Control {
         )
         failures.succeeded()
         for (const end of [...this.#waiting].slice(0, count)) end()
-        if (waitMs > 0) await pause(link.time, Math.min(waitMs, sleepMsMax), changed, this.#stopping)
+        if (waitMs > 0) await sleep(link.time, Math.min(waitMs, sleepMsMax), changed, this.#stopping)
       } catch (error) {
         await failures.failed(error, changed, this.#stopping)
       }
@@ -112,7 +113,7 @@ export class Control {
         this.#take(followed)
         for (const problem of followed.problems.values()) this.#report(problem)
         while (!followed.signal.aborted && !this.#stopping.aborted)
-          await pause(link.time, sleepMsMax, followed.signal, this.#stopping)
+          await sleep(link.time, sleepMsMax, followed.signal, this.#stopping)
         followed.close()
         if (!this.#stopping.aborted) throw followed.signal.reason
       } catch (error) {
@@ -123,7 +124,7 @@ export class Control {
           if (this.#settings === undefined)
             link.warn(`jobs ${name}: without the keys ${keys.prefix}*, ${ignored}: ${error.message}`)
           this.#setSettings(this.#settings ?? defaultSettings)
-          await pause(link.time, sleepMsMax, this.#stopping)
+          await sleep(link.time, sleepMsMax, this.#stopping)
         }
       }
     }

@@ -1,4 +1,4 @@
-import type { Time } from '../../base/io/index.ts'
+import { sleep } from '../../base/io/index.ts'
 import { isQuorateError, latin1FromBytes } from '../../base/util/index.ts'
 import { type HeldRecord, type KafkaClient, ShareConsumer } from '../../kafka/client/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
@@ -34,7 +34,7 @@ export class Failures {
     const isLasting = !error.retriable || time.monotonicMs() - this.#sinceMs > timeoutMs
     if (isLasting && !this.#isReported) this.#report(error)
     this.#isReported ||= isLasting
-    await pause(time, isLasting ? retryMs.lasting : retryMs.passing, ...signals)
+    await sleep(time, isLasting ? retryMs.lasting : retryMs.passing, ...signals)
   }
 }
 
@@ -97,18 +97,4 @@ export class Member {
     this.consumer.end()
     this.client.close()
   }
-}
-
-/** Resolves after `delayMs`, or as soon as one of the signals is aborted. */
-export function pause(time: Time, delayMs: number, ...signals: readonly AbortSignal[]): Promise<void> {
-  if (signals.some(({ aborted }) => aborted)) return Promise.resolve()
-  return new Promise((resolve) => {
-    const end = (): void => {
-      timer.cancel()
-      for (const signal of signals) signal.removeEventListener('abort', end)
-      resolve()
-    }
-    const timer = time.startTimer(delayMs, end)
-    for (const signal of signals) signal.addEventListener('abort', end)
-  })
 }

@@ -1,7 +1,8 @@
 import { setMaxListeners } from 'node:events'
+import { sleep } from '../../base/io/index.ts'
 import { deleteRecords, findOffsets, type HeldRecord, offsetAt } from '../../kafka/client/index.ts'
 import { levelCount, type Move, moveOf, movesAlong, releaseMs, stateOf } from '../../kafka/jobs/index.ts'
-import { Failures, type Member, pause, sleepMsMax } from './member.ts'
+import { Failures, type Member, sleepMsMax } from './member.ts'
 import type { JobStore } from './store.ts'
 
 /** Each restart of a worker delivers the first records again. Long before the server would give one up, it is written anew. */
@@ -38,7 +39,7 @@ async function moveLevel(
   const isOver = (): boolean => stopping.aborted || first.lost.aborted
   const leftMs = (): number => releaseMs(first, time.wallMs()) - time.wallMs()
   while (first.deliveryCount < deliveriesMax && leftMs() > 0 && !isOver())
-    await pause(time, Math.min(leftMs(), sleepMsMax), stopping, first.lost)
+    await sleep(time, Math.min(leftMs(), sleepMsMax), stopping, first.lost)
 
   const place = { topic: first.topic, partition: first.partition }
   const failures = new Failures(client, report)

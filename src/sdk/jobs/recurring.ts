@@ -1,6 +1,7 @@
+import { sleep } from '../../base/io/index.ts'
 import type { StoredSchedule } from '../../kafka/jobs/index.ts'
 import type { Control } from './control.ts'
-import { type Failures, pause, sleepMsMax } from './member.ts'
+import { type Failures, sleepMsMax } from './member.ts'
 import type { JobStore } from './store.ts'
 
 /** Schedules whose jobs a worker adds at the same time. */
@@ -25,7 +26,7 @@ export async function addRecurringJobs(
     const due = byTime.filter(({ nextMs }) => nextMs <= nowMs).slice(0, schedulesMax)
     if (due.length === 0) {
       const waitMs = Math.min((byTime[0]?.nextMs ?? neverMs) - nowMs, sleepMsMax)
-      await pause(time, Math.ceil(waitMs), changed, stopping)
+      await sleep(time, Math.ceil(waitMs), changed, stopping)
       continue
     }
     const results = await Promise.allSettled(

@@ -1,4 +1,4 @@
-import { randomU32, type Timer } from '../../base/io/index.ts'
+import { randomUnit, type Timer } from '../../base/io/index.ts'
 import { emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { HeldRecord, KafkaClient } from '../../kafka/client/index.ts'
 import {
@@ -154,7 +154,7 @@ export class Runner<Data> {
     report(error, job)
     if (record.lost.aborted) return { next: state }
     const isPermanent = guarded('retryIf', () => settings.retryIf?.(error, job)) === false
-    const random = randomU32(entropy) / 2 ** 32
+    const random = randomUnit(entropy)
     const failure = { message: textOf(error), isPermanent, nowMs: time.wallMs(), random }
     const next = afterFailure(state, failure, settings)
     return { next: next.error === '' ? next : { ...next, stack: stackOf(error) }, failure: failure.message }

@@ -1,10 +1,11 @@
+import { sleep } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
 import { runsOnItsOwn, stateOf } from '../../kafka/jobs/index.ts'
 import type { Job } from './contract.ts'
 import { Control } from './control.ts'
 import { textOf } from './errors.ts'
-import { Failures, Member, pause } from './member.ts'
+import { Failures, Member } from './member.ts'
 import { moveDelayedJobs } from './mover.ts'
 import { addRecurringJobs } from './recurring.ts'
 import { Runner, type WorkerSettings } from './runner.ts'
@@ -78,7 +79,7 @@ export class Worker<Data> {
     this.#stopping.abort()
     this.#wake()
     await this.#runner.finish(timeoutMs)
-    await pause(time, leaveMsMax, this.#over.signal)
+    await sleep(time, leaveMsMax, this.#over.signal)
     this.#end()
   }
 
@@ -168,7 +169,7 @@ export class Worker<Data> {
         this.#needsTrim = true
         await failures.failed(error, signal)
       }
-      await pause(client.time, trimEveryMs, signal)
+      await sleep(client.time, trimEveryMs, signal)
     }
   }
 

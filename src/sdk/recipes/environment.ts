@@ -1,4 +1,11 @@
-import { type Entropy, randomU32, type Time, type Timer } from '../../base/io/index.ts'
+import {
+  Backoff,
+  type BackoffPolicy,
+  type Entropy,
+  randomUnit,
+  type Time,
+  type Timer,
+} from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { KeyStore } from '../api/index.ts'
 
@@ -16,26 +23,20 @@ export interface CoordinationEnvironment {
   readonly closing: AbortSignal
 }
 
-/** First and longest backoff before a retry. */
-const backoffMsMin = 50
-const backoffMsMax = 1_000
+const retries: BackoffPolicy = { firstMs: 50, maxMs: 1_000, jitter: { min: 0.5, max: 1 } }
 /** Time for the cluster to respond, until a wait gets another deadline. */
 const responseMsMax = 7_000
 
-/** A number in [0, 1). */
-export function randomUnit(entropy: Entropy): number {
-  return randomU32(entropy) / 0x1_0000_0000
-}
-
 /** Retries an idempotent call after transient errors, such as an election, until `signal` is aborted. */
 export async function persist<T>(
-  environment: CoordinationEnvironment,
+  { time, entropy }: CoordinationEnvironment,
   signal: AbortSignal,
   call: () => Promise<T>,
 ): Promise<T> {
+  const backoff = new Backoff(retries, { time, random: () => randomUnit(entropy), signal })
   let failure: unknown
   try {
-    for (let delayMs = backoffMsMin; ; delayMs = Math.min(2 * delayMs, backoffMsMax)) {
+    for (;;) {
       signal.throwIfAborted()
       try {
         return await call()
@@ -45,7 +46,7 @@ export async function persist<T>(
         if (!isTransient(error)) throw error
         failure = error
       }
-      await pause(environment, delayMs * (0.5 + randomUnit(environment.entropy) / 2), signal)
+      await backoff.wait()
     }
   } catch (error) {
     if (!isQuorateError(error, 'timeout') || !isQuorateError(failure)) throw error
@@ -57,23 +58,6 @@ export async function persist<T>(
 function isTransient(error: unknown): boolean {
   if (!isQuorateError(error) || error.code === 'stopped' || error.code === 'connect-failed') return false
   return error.retriable || error.code === 'outcome-unknown'
-}
-
-/** Resolves after `delayMs`. Rejects with the reason of `signal` if that is aborted. */
-export async function pause(
-  { time }: Pick<CoordinationEnvironment, 'time'>,
-  delayMs: number,
-  signal: AbortSignal,
-): Promise<void> {
-  signal.throwIfAborted()
-  const { promise, resolve } = Promise.withResolvers<void>()
-  const timer = time.startTimer(delayMs, resolve)
-  const abort = (): void => resolve()
-  signal.addEventListener('abort', abort)
-  await promise
-  timer.cancel()
-  signal.removeEventListener('abort', abort)
-  signal.throwIfAborted()
 }
 
 /**

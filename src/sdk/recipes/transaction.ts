@@ -1,3 +1,4 @@
+import { Backoff, type BackoffPolicy, randomUnit } from '../../base/io/index.ts'
 import {
   copyBytes,
   isQuorateError,
@@ -18,7 +19,7 @@ import type {
   RecordInput,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
-import { type CoordinationEnvironment, pause, randomUnit, Wait } from './environment.ts'
+import { type CoordinationEnvironment, Wait } from './environment.ts'
 import { checkOptions, invalid } from './options.ts'
 import { type TtlLeases, ttlSecondsOf } from './ttl-leases.ts'
 import { copyOf, hasModRevision, jsonBytes, jsonOf, textOf } from './values.ts'
@@ -39,9 +40,7 @@ export interface TransactionKeys {
 }
 
 const attemptsMax = 30
-/** Longest backoff before the second attempt. It doubles with each further one. */
-const firstDelayMsMax = 4
-const delayMsMax = 500
+const retries: BackoffPolicy = { firstMs: 8, maxMs: 500, jitter: { min: 0, max: 1 } }
 
 export async function runTransaction<T>(
   environment: CoordinationEnvironment,
@@ -50,10 +49,12 @@ export async function runTransaction<T>(
   options: Pick<CallOptions, 'signal'> = {},
 ): Promise<T> {
   checkOptions('runTransaction', options, ['signal'])
-  const wait = new Wait(environment.time, options.signal)
+  const { time, entropy } = environment
+  const wait = new Wait(time, options.signal)
   // Each call has a deadline of its own, and the function has the time that it needs.
   wait.endAfter(Number.POSITIVE_INFINITY, '')
   const { signal } = wait
+  const backoff = new Backoff(retries, { time, random: () => randomUnit(entropy), signal })
   try {
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       const attempted = new Attempt(environment, signal)
@@ -65,8 +66,8 @@ export async function runTransaction<T>(
         // The state of the first read is gone. The next attempt reads a newer one.
         if (!(attempted.hasRead && isQuorateError(error, 'revision-compacted'))) throw error
       }
-      const limitMs = Math.min(firstDelayMsMax * 2 ** attempt, delayMsMax)
-      await pause(environment, limitMs * randomUnit(environment.entropy), signal)
+      await backoff.wait()
+      signal.throwIfAborted()
     }
   } finally {
     wait.done()

@@ -1,8 +1,9 @@
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { present } from '../../base/util/index.ts'
 import { type Message, type Poll, replayCountMax, type Status, type Window } from './datagram.ts'
 
 /** While the subscriber is behind. The interval doubles with each poll that gets no answer. */
-const pollMs = { min: 10, max: 1_000 } as const
+const polls: BackoffPolicy = { firstMs: 10, maxMs: 1_000 }
 /** After so many, it gets only polls. */
 const unansweredMax = 10
 /** For one status. More would overflow the socket of the subscriber. */
@@ -82,8 +83,8 @@ export class Sender {
   }
 
   #intervalMs(): number {
-    if (this.#acknowledged >= this.#buffer.end) return pollMs.max
-    return Math.min(pollMs.max, pollMs.min * 2 ** this.#unansweredCount)
+    if (this.#acknowledged >= this.#buffer.end) return polls.maxMs
+    return backoffMs(polls, this.#unansweredCount)
   }
 
   #window(): Window {

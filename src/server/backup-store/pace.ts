@@ -1,4 +1,5 @@
 // When a continuous backup saves its next increment, and its next base.
+import { backoffMs } from '../../base/io/index.ts'
 import type { StoredBackup } from './store-index.ts'
 import { pieceBytes } from './timeline.ts'
 
@@ -36,7 +37,8 @@ export function isBaseDue(
   { intervalMs, retentionMs }: { readonly intervalMs: number; readonly retentionMs: number },
 ): boolean {
   const { exact, priorBytes, wholeBytes } = newest.timeline
-  if (restedMs < Math.min(Math.min(intervalMs / 4, gapMsMax) * 2 ** failures, retryMsMax)) return false
+  const gaps = { firstMs: Math.min(intervalMs / 4, gapMsMax), maxMs: retryMsMax }
+  if (restedMs < backoffMs(gaps, failures)) return false
   if (hasGap) return true
   if (committed === exact) return false
   // The clock of the last member may have been ahead.

@@ -1,4 +1,5 @@
 // The catalog entry of a continuous backup, and the rules for who runs it.
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 import { type JsonShape, parseShaped, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 
 export interface BackupRecord {
@@ -21,8 +22,7 @@ export type Run = NonNullable<BackupRecord['run']>
 
 /** Others take over when the entry has not changed for this long. */
 export const leaseMs = 30_000
-const firstRetryMs = 2_000
-const retryMsMax = 60_000
+const retries: BackoffPolicy = { firstMs: 2_000, maxMs: 60_000 }
 const pendingMarksMax = 16
 const turnMs = 2_000
 const failedMembersMax = 9
@@ -41,7 +41,7 @@ export function decodeRecord(value: Uint8Array): BackupRecord {
 export function isDue(record: BackupRecord | undefined, member: string, unchangedMs: number): boolean {
   if (record?.run !== undefined) return record.run.member === member || unchangedMs >= leaseMs
   const failures = record?.failures ?? 0
-  return failures === 0 || unchangedMs >= Math.min(firstRetryMs * 2 ** (failures - 1), retryMsMax)
+  return failures === 0 || unchangedMs >= backoffMs(retries, failures - 1)
 }
 
 /** How long a member leaves the backup to the others. Followers come first, then the leader, then those that have failed. */

@@ -1,4 +1,4 @@
-import { sleep } from '../../base/io/index.ts'
+import { Backoff, type BackoffPolicy, sleep } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import {
   type CommittedPosition,
@@ -27,7 +27,7 @@ interface Answer {
 
 /** The owner may not have been listening yet. The wait grows, because it may also be busy. */
 const askAgainMs = 500
-const askAgainMsMax = 2_000
+const questions: BackoffPolicy = { firstMs: askAgainMs, maxMs: 2_000 }
 /** The queries that a worker has begun, and those that it is answering. */
 const pendingMax = 10_000
 
@@ -130,7 +130,8 @@ export class Queries {
       stored: () => undefined,
       failed: (error) => isPassing(error) || this.#open.get(id)?.reject(error),
     }
-    for (let waitMs = askAgainMs; this.#open.has(id); waitMs = Math.min(2 * waitMs, askAgainMsMax)) {
+    const backoff = new Backoff(questions, { time: this.#client.time })
+    while (this.#open.has(id)) {
       try {
         const answer = await this.#readHere(place, key)
         if (answer !== undefined) return this.#open.get(id)?.resolve(answer)
@@ -142,7 +143,7 @@ export class Queries {
       } catch (error) {
         if (!isPassing(error)) throw error
       }
-      await sleep(this.#client.time, waitMs)
+      await backoff.wait()
     }
   }
 

@@ -1,4 +1,11 @@
-import { randomU64, sleep, type Time, type Timer } from '../../base/io/index.ts'
+import {
+  type BackoffPolicy,
+  backoffMs,
+  randomU64,
+  sleep,
+  type Time,
+  type Timer,
+} from '../../base/io/index.ts'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import {
   committedOffsets,
@@ -21,7 +28,7 @@ import { Queries } from './queries.ts'
 import { programStatus } from './status.ts'
 
 const sessionMsDefault = 10_000
-const retryMs = { min: 100, max: 2_000 } as const
+const retries: BackoffPolicy = { firstMs: 100, maxMs: 2_000 }
 /** Servers learn of a new topic one after the other. */
 const unknownTopicFailuresMax = 4
 const watchIntervalMs = 1_000
@@ -153,14 +160,14 @@ export class ProgramWorker {
       } catch (error) {
         if (!isQuorateError(error)) throw error
         const isFenced = error.code === 'session-expired'
-        if (this.#time.monotonicMs() - beganMs > retryMs.max) failures = 0
+        if (this.#time.monotonicMs() - beganMs > retries.maxMs) failures = 0
         const mayBeNew = error.code === 'topic-not-found' && failures < unknownTopicFailuresMax
         if (!isFenced && !mayBeNew && !isPassing(error)) throw error
         if (this.#isEnding) return
         const stall = error instanceof Stall ? error : await this.#unlessEnding(this.#stallOfCommits(error))
         if (stall !== undefined) await this.#standBack(stall)
         else if (!isFenced) this.#parts.warn(`it goes on from its last commit: ${error.message}`)
-        await this.#unlessEnding(sleep(this.#time, Math.min(retryMs.min * 2 ** failures++, retryMs.max)))
+        await this.#unlessEnding(sleep(this.#time, backoffMs(retries, failures++)))
       }
     }
   }
