@@ -252,14 +252,14 @@ test('every file of the repository that the internals name exists', () => {
   assert.deepEqual(errors, [])
 })
 
-test('every test that test/patterns.md names exists, and what is not proven says where it will be', () => {
+test('every test that test/patterns.md names exists, and a claim that is not proven says what is missing', () => {
   const errors: string[] = []
   const rows = readFileSync('test/patterns.md', 'utf8').match(/^\| [A-Z]+-\d .*$/gm) ?? []
   for (const row of rows) {
     const [, id = '', , proof = ''] = row.split('|').map((cell) => cell.trim())
     for (const problem of namedTestProblems(proof)) errors.push(`${id}: ${problem}`)
-    if (/partly|unproven/.test(proof) ? !/later: (Proof|Speed) /.test(proof) : !/`[^`]+\/[^`]+`/.test(proof))
-      errors.push(`${id}: neither a test nor the stage that is to bring one`)
+    if (/partly|unproven/.test(proof) ? !/(partly|unproven): \w/.test(proof) : !/`[^`]+\/[^`]+`/.test(proof))
+      errors.push(`${id}: neither a test nor what is missing`)
   }
   assert.ok(rows.length >= patternRowsMin, `only ${rows.length} rows`)
   assert.deepEqual(errors, [])

@@ -19,7 +19,7 @@ test('the upgrade page has a row for each release', () => {
 })
 
 test('no page for users but the upgrade page speaks of older releases', () => {
-  const remark = new RegExp(`(?:older|earlier)\\s+release|${releases.join('|')}`)
+  const remark = new RegExp(`(?:older|earlier)\\s+release|${releases.join('|')}`, 'i')
   const pages = ['README.md', ...filesBelow('docs', '.md')].filter(
     (path) => !path.startsWith('docs/internals/'),
   )

@@ -143,7 +143,7 @@ export const flagSpecs: readonly FlagSpec[] = [
     '',
     'Cluster',
     'NUMBER',
-    'Copies of topics and consistent Redis data; default: one for each voter. Older releases cannot run afterwards.',
+    'Copies of topics and consistent Redis data; default: one for each voter. It activates placement.',
   ),
   flag(
     'repair-after',
