@@ -10,9 +10,18 @@ import {
   type WriteAheadLog,
 } from '../wal/index.ts'
 import { type Identity, readIdentity } from './identity.ts'
-import { localGroupFirst, type NodeDamage } from './node-contract.ts'
+import { localGroupFirst } from './node-options.ts'
 import { logDirectory } from './open-log.ts'
 import type { GroupFiles } from './state-machine.ts'
+
+/** Damage in the log of a node that is being repaired, and the files in which a scrub can look for more. */
+export interface NodeDamage {
+  /** Groups whose log may lack entries, until their leader has sent them. */
+  readonly incompleteGroups: readonly number[]
+  /** Paths of the log segments that snapshots are about to replace. */
+  readonly damagedSegments: readonly string[]
+  sections(): readonly ScrubSection[]
+}
 
 /** A replica that has started. */
 export interface WatchedReplica {

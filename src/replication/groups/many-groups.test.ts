@@ -12,7 +12,8 @@ import { createMemoryBackend, createStore } from '../tables/index.ts'
 import type { Group } from './contract.ts'
 import { ReplicatedGroup } from './group.ts'
 import { openNode } from './node.ts'
-import { localGroupFirst, type QuorateNode } from './node-contract.ts'
+import type { QuorateNode } from './node-contract.ts'
+import { localGroupFirst } from './node-options.ts'
 import { defaultGroupLimits, type GroupLimits } from './options.ts'
 
 const names = ['n1', 'n2', 'n3'] as const

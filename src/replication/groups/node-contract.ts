@@ -1,8 +1,8 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { RaftView } from '../raft/index.ts'
-import type { ScrubSection } from '../scrub/index.ts'
 import type { WriteAheadLog } from '../wal/index.ts'
 import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
+import type { NodeDamage } from './damage-watch.ts'
 import type { CatalogedGroups } from './member-removal.ts'
 import type { Transfers } from './move-pace.ts'
 import type { GroupLimits } from './options.ts'
@@ -10,9 +10,6 @@ import type { Peers } from './peers.ts'
 import type { WantedVoters } from './placed.ts'
 import type { Seeds } from './seeds.ts'
 import type { GroupFiles, SnapshotSource, StateMachine } from './state-machine.ts'
-
-/** From this number on, each member has groups of its own. They take no part in changes of the members. */
-export const localGroupFirst = 0x7fff_fff0
 
 /** A running member of a cluster. */
 export interface QuorateNode<Result> {
@@ -94,15 +91,6 @@ export interface ReplicaOwner {
   stopped(): void
   /** Its `GroupFiles` are closed, and no start will use them. */
   deleteFiles(): Promise<void>
-}
-
-/** Damage in the log of a node that is being repaired, and the files in which a scrub can look for more. */
-export interface NodeDamage {
-  /** Groups whose log may lack entries, until their leader has sent them. */
-  readonly incompleteGroups: readonly number[]
-  /** Paths of the log segments that snapshots are about to replace. */
-  readonly damagedSegments: readonly string[]
-  sections(): readonly ScrubSection[]
 }
 
 /** A group other than group 0. Its participants follow the members of group 0, unless it is placed. */

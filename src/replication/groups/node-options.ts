@@ -3,6 +3,9 @@ import type { StoreBackend } from '../tables/index.ts'
 import type { GroupLimits } from './options.ts'
 import type { StoredStateMachine } from './state-machine.ts'
 
+/** From this number on, each member has groups of its own. They take no part in changes of the members. */
+export const localGroupFirst = 0x7fff_fff0
+
 /** A member in the initial configuration of the cluster. */
 export interface InitialMember {
   readonly name: string

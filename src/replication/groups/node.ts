@@ -36,13 +36,8 @@ import { idsWithData } from './member-ids.ts'
 import type { CatalogedGroups } from './member-removal.ts'
 import { configurationOf, decodeMemberList, encodeMemberList, type MemberList } from './members.ts'
 import { findMember } from './membership.ts'
-import {
-  type GroupDefinition,
-  localGroupFirst,
-  type QuorateNode,
-  type ReplicaOwner,
-} from './node-contract.ts'
-import type { NodeOptions } from './node-options.ts'
+import type { GroupDefinition, QuorateNode, ReplicaOwner } from './node-contract.ts'
+import { localGroupFirst, type NodeOptions } from './node-options.ts'
 import { OldCopyWatch } from './old-copy.ts'
 import { hasOtherVoters, noteLostTail, openNodeLog } from './open-log.ts'
 import { openNodeStore, recordCleanClose } from './open-store.ts'

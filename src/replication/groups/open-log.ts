@@ -4,8 +4,7 @@ import type { Configuration } from '../raft/index.ts'
 import { type OtherCopies, openRepairedLog, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
 import type { Identity } from './identity.ts'
 import { configurationOf, decodeMemberList } from './members.ts'
-import { localGroupFirst } from './node-contract.ts'
-import type { NodeOptions } from './node-options.ts'
+import { localGroupFirst, type NodeOptions } from './node-options.ts'
 import { commandBytesLimit } from './options.ts'
 
 type OpenSnapshots = (group: number) => Promise<SnapshotStore>

@@ -5,8 +5,7 @@ import { clearMark, hasMark, setMark } from './directory-marks.ts'
 import { newIdentity } from './establish-identity.ts'
 import { type Identity, writeIdentity } from './identity.ts'
 import { configurationOf, decodeMemberList } from './members.ts'
-import { localGroupFirst } from './node-contract.ts'
-import type { InitialMember } from './node-options.ts'
+import { type InitialMember, localGroupFirst } from './node-options.ts'
 
 export interface RestoreOptions {
   readonly disk: Disk
