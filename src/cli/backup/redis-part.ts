@@ -8,7 +8,7 @@ import type { Disk, DiskFile } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { hasListOrStream } from '../../redis-leaderless/backup/index.ts'
 import type { BackupMessage, BackupSummary, ImageSummary } from '../../server/redis/index.ts'
-import { Progress } from '../shared/output.ts'
+import { Progress } from '../shared/progress.ts'
 
 interface PieceFile {
   /** In hex. */

@@ -3,7 +3,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { ClusterSource } from '../../server/wiring/index.ts'
-import { Progress } from '../shared/output.ts'
+import { Progress } from '../shared/progress.ts'
 
 const checksumBytes = 32
 

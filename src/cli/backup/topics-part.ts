@@ -17,7 +17,7 @@ import {
   type TopicBackupStatus,
   topicBackupStatus,
 } from '../../kafka/backup/index.ts'
-import { Progress } from '../shared/output.ts'
+import { Progress } from '../shared/progress.ts'
 
 export interface TopicsPart extends TopicBackupStatus {
   /** The checksum of the list, which contains those of all files. */

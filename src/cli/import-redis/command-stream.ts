@@ -1,5 +1,5 @@
 import { messageOf, QuorateError } from '../../base/util/index.ts'
-import { Progress } from '../shared/output.ts'
+import { Progress } from '../shared/progress.ts'
 import { print } from '../shared/terminal.ts'
 import type { Follower } from './follower.ts'
 import type { Replica } from './replica.ts'

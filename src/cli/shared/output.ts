@@ -3,9 +3,7 @@ import { fstatSync } from 'node:fs'
 import { exitCode } from '../exit-codes.ts'
 import { shownJson, shownText } from './shown-text.ts'
 import { onStopRequest } from './stop-requests.ts'
-import { print, printMessage, replaceMessage } from './terminal.ts'
-
-const progressMs = 200
+import { print } from './terminal.ts'
 
 type Cell = string | number | undefined
 
@@ -77,35 +75,4 @@ function onOutputClosed(closed: () => void): void {
   })
   watcher.unref()
   process.on('exit', () => watcher.kill())
-}
-
-/** A progress line on the terminal. Prints nothing if standard error goes elsewhere. */
-export class Progress {
-  readonly #text: () => string
-  readonly #timer: NodeJS.Timeout | undefined
-  #shownMs: number | undefined
-
-  constructor(text: () => string) {
-    this.#text = text
-    this.#timer = process.stderr.isTTY ? setInterval(() => this.#show(), progressMs) : undefined
-  }
-
-  /** Updates the line if that is due. For synchronous work, which blocks the timer. */
-  tick(): void {
-    if (this.#timer !== undefined && performance.now() - (this.#shownMs ?? 0) >= progressMs) this.#show()
-  }
-
-  /** Leaves the last state on the terminal. */
-  end(): void {
-    clearInterval(this.#timer)
-    if (this.#timer === undefined) return
-    this.#show()
-    printMessage('\n')
-  }
-
-  #show(): void {
-    if (this.#shownMs === undefined) printMessage(this.#text())
-    else replaceMessage(this.#text())
-    this.#shownMs = performance.now()
-  }
 }

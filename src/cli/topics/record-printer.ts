@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { Progress } from '../shared/output.ts'
+import { Progress } from '../shared/progress.ts'
 import { recordJson } from '../shared/record-json.ts'
 import { shownJson, shownText, shownValue } from '../shared/shown-text.ts'
 import { printBytes } from '../shared/terminal.ts'
