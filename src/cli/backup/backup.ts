@@ -7,12 +7,12 @@ import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { print, printMessage } from '../shared/terminal.ts'
-import { keyFileOf, withCheckedBackup } from './checked-backup.ts'
 import { contentLines, type Manifest } from './manifest.ts'
 import { findCluster } from './member-source.ts'
+import { keyFileOf, withCheckedBackup } from './open-backup.ts'
 import { openBackupStore } from './open-store.ts'
-import { reserveCluster, restoreBackup } from './restore.ts'
-import { memberArguments, restoreFlags } from './restore-member.ts'
+import { restoreBackup } from './restore.ts'
+import { memberArguments, reserveCluster, restoreByFlags, restoreFlags } from './restore-flags.ts'
 import { timeText } from './restore-time.ts'
 import { saveInDirectory, saveInStore } from './save.ts'
 import { withScratch } from './scratch.ts'
@@ -144,7 +144,8 @@ async function runRestore(args: ClientArguments, place: string): Promise<void> {
       const directory = parseFlags(own, process.env)['data-dir']
       await reserveCluster(args, { directory, backup: backup.directory }, configs)
     }
-    for (const config of configs) await restoreBackup(args, backup, config)
+    for (const config of configs)
+      await restoreByFlags(args, config, (member) => restoreBackup(backup, member))
     printLines([`restored cluster ${manifest.cluster} as of ${manifest.savedAt}`, ...contentLines(manifest)])
     if (
       manifest.parts.redis.hasListsOrStreams &&

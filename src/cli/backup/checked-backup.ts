@@ -1,17 +1,13 @@
 /** Opens a backup in a directory or an object store, and verifies all its files. */
 import { writeFile } from 'node:fs/promises'
-import { type Disk, isStoreUrl } from '../../base/io/index.ts'
+import type { Disk } from '../../base/io/index.ts'
 import { createNodeDisk } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { type BackupStore, backupAt, type StoredDirectory } from '../../server/backup-store/index.ts'
-import type { ClientArguments } from '../shared/client-arguments.ts'
-import { printMessage } from '../shared/terminal.ts'
 import { type Manifest, partPaths, readManifest } from './manifest.ts'
-import { openBackupStore } from './open-store.ts'
 import { checkRedis } from './redis-part.ts'
 import { replayOnto } from './replayed-backup.ts'
-import { gapWarning, parseRestoreTime, timeText } from './restore-time.ts'
-import { withScratch } from './scratch.ts'
+import { timeText } from './restore-time.ts'
 import { withBackup } from './snapshot-file.ts'
 import { checkTopicDirectory, type SavedTopics } from './topics-part.ts'
 
@@ -24,31 +20,8 @@ export interface CheckedBackup {
   readonly span?: { readonly from: string; readonly to: string }
 }
 
-/** Errors: those of `readManifest` and `BackupStore`; `data-damaged` if a part is damaged, missing, or of another save. */
-export async function withCheckedBackup(
-  args: ClientArguments,
-  place: string,
-  use: (backup: CheckedBackup) => Promise<void> | void,
-): Promise<void> {
-  if (!isStoreUrl(place)) return await use(await checkBackup(place, createNodeDisk()))
-  const at = args.text('at')
-  const atMs = at === undefined ? undefined : parseRestoreTime(at, Date.now())
-  const store = await openBackupStore(place, keyFileOf(args))
-  await withScratch(args, async (scratch) => {
-    const backup = await fetchBackup(store, atMs, scratch)
-    const warning = atMs === undefined ? undefined : gapWarning(atMs, backup.manifest.savedAt)
-    if (warning !== undefined) printMessage(`quorate: ${warning}\n`)
-    await use(backup)
-  })
-}
-
 export function foreignPartError(path: string): QuorateError {
   return new QuorateError('data-damaged', `${path} does not match the manifest: it is of another backup`)
-}
-
-/** The flag has the variable that it has for a node. */
-export function keyFileOf(args: ClientArguments): string | undefined {
-  return args.text('backup-key-file') ?? (process.env.QUORATE_BACKUP_KEY_FILE || undefined)
 }
 
 /** Without `atMs`, the newest state. Error `flag-invalid`: the store has nothing for that time. */
@@ -105,7 +78,8 @@ function mounted(stored: StoredDirectory, directory: string): Disk {
   }
 }
 
-async function checkBackup(directory: string, disk: Disk): Promise<CheckedBackup> {
+/** Errors: those of `readManifest`; `data-damaged` if a part is damaged, missing, or of another save. */
+export async function checkBackup(directory: string, disk: Disk): Promise<CheckedBackup> {
   const manifest = readManifest(directory)
   const { parts, number } = manifest
   const paths = partPaths(directory, number)

@@ -16,14 +16,7 @@ import type { MemberClient } from '../../sdk/client/index.ts'
 import type { ClusterSource } from '../../server/wiring/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { callMember, connectMember, endpointsOf } from '../shared/member-flags.ts'
-
-export interface SavedCluster {
-  readonly source: ClusterSource
-  /** Its id in hex. */
-  readonly cluster: string
-  /** The source has all writes that were acknowledged by then. */
-  readonly beganMs: number
-}
+import type { SavedCluster } from './save.ts'
 
 /** Errors: those of the client. */
 export async function findCluster(args: ClientArguments): Promise<SavedCluster> {

@@ -7,17 +7,32 @@ import {
   createNodeTime,
   lockDirectory,
 } from '../../base/platform/index.ts'
-import { crc32c, formatId, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import { crc32c, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import type { Credentials } from '../../cluster/auth/index.ts'
 import { type Backup, type RestoredState, restoredPlace, restoredState } from '../../etcd/backup/index.ts'
 import { commandVersion, deadlineClusterVersion } from '../../etcd/mvcc/index.ts'
 import { type RestoredGroup, restoredCatalog } from '../../kafka/backup/index.ts'
-import { beginRestore, restoreDirectory } from '../../replication/groups/index.ts'
-import type { ServerConfig } from '../../server/main/index.ts'
-import type { ClientArguments, Flags } from '../shared/client-arguments.ts'
-import { rootCredentials } from '../shared/passwords.ts'
-import { print } from '../shared/terminal.ts'
+import { beginRestore, type InitialMember, restoreDirectory } from '../../replication/groups/index.ts'
 import type { BackupFile } from './snapshot-file.ts'
 import { checkOrder, restoredGroups, type SavedTopics } from './topics-part.ts'
+
+/** A member of the cluster that a restore creates. */
+export interface NewMember {
+  readonly dataDirectory: string
+  readonly name: string
+  readonly initialCluster: readonly InitialMember[]
+  readonly initialToken: string
+  readonly segmentBytesMax: number
+  /** Added to the revision of the keys. Default: 0. */
+  readonly bumpRevision?: number
+  /** Replaces the password of root. The same `seed` must give the same credentials on all members. */
+  readonly rootCredentials?: ((seed: string) => Promise<Credentials>) | undefined
+}
+
+export interface RestoredMember {
+  readonly revision: number
+  readonly clusterId: bigint
+}
 
 interface RestoredParts {
   readonly backup: Backup
@@ -37,50 +52,14 @@ export interface RestoredRedis {
 
 /** The first cluster version with consistent Redis databases. */
 const consistentRedisVersion = 4
-const text = { type: 'string' } as const
-/** These have the meaning that they have for a node. */
-const memberFlags = [
-  'name',
-  'data-dir',
-  'initial-cluster',
-  'initial-cluster-token',
-  'initial-advertise-peer-urls',
-]
 
-export const restoreFlags: Flags = {
-  ...Object.fromEntries(memberFlags.map((name) => [name, text])),
-  'bump-revision': text,
-  'mark-compacted': { type: 'boolean' },
-  'root-password-file': text,
-}
-
-/** The flags of a node, as they are on the command line. */
-export function memberArguments(args: ClientArguments, further: readonly string[] = []): readonly string[] {
-  return [...memberFlags, ...further].flatMap((name) => {
-    const value = args.text(name)
-    return value === undefined ? [] : [`--${name}=${value}`]
-  })
-}
-
-/** Error `flag-invalid`. */
-function bumpRevisionOf(args: ClientArguments): number {
-  const bumpRevision = args.count('bump-revision', 0) ?? 0
-  if (bumpRevision > 0 === args.has('mark-compacted')) return bumpRevision
-  throw new QuorateError('flag-invalid', '--bump-revision and --mark-compacted are needed together')
-}
-
-/** Creates the data directory, and prints a line about it. Errors: `flag-invalid`, `data-damaged`, `data-locked`. */
-export async function restoreMember(
-  { args, config }: { readonly args: ClientArguments; readonly config: ServerConfig },
-  parts: RestoredParts,
-): Promise<void> {
+/** Creates the data directory. Errors: `flag-invalid`, `data-damaged`, `data-locked`. */
+export async function restoreMember(member: NewMember, parts: RestoredParts): Promise<RestoredMember> {
   const { backup, file, topics, redis } = parts
-  const { dataDirectory, name } = config
-  const bumpRevision = bumpRevisionOf(args)
+  const { dataDirectory, bumpRevision = 0 } = member
   const contentId = contentIdOf(parts, bumpRevision)
   const digest = crc32c(utf8Encode(contentId))
-  const passwordFile = args.text('root-password-file')
-  const root = passwordFile === undefined ? undefined : await rootCredentials(passwordFile, contentId)
+  const root = await member.rootCredentials?.(contentId)
   const state = restoredState(backup, { bumpRevision, digest, rootCredentials: root })
   checkRootPassword(state, root !== undefined)
   if (topics !== undefined) checkOrder(topics, state.revision - bumpRevision)
@@ -89,7 +68,7 @@ export async function restoreMember(
   const lock = await lockDirectory(dataDirectory)
   try {
     const { clusterId } = await restoreDirectory({
-      ...config,
+      ...member,
       disk,
       time: createNodeTime(),
       entropy: createNodeEntropy(),
@@ -108,15 +87,14 @@ export async function restoreMember(
         ),
       groups: otherGroups(parts, dataDirectory),
     })
-    const member = `member "${name}" of the new cluster ${formatId(clusterId)}`
-    print(`restored revision ${state.revision} into ${dataDirectory}, for ${member}\n`)
+    return { revision: state.revision, clusterId }
   } finally {
     await lock.release()
   }
 }
 
 /** Keeps a member from starting empty before its turn in a restore has come. Errors: `flag-invalid`, `data-locked`. */
-export async function reserveDirectory({ dataDirectory }: ServerConfig): Promise<void> {
+export async function reserveDirectory(dataDirectory: string): Promise<void> {
   const disk = createNodeDisk()
   await disk.makeDirectory(dataDirectory)
   const lock = await lockDirectory(dataDirectory)

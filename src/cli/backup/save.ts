@@ -13,6 +13,7 @@ import {
   withOpenTopics,
 } from '../../kafka/backup/index.ts'
 import type { BackupStore, SaveRequest } from '../../server/backup-store/index.ts'
+import type { ClusterSource } from '../../server/wiring/index.ts'
 import { saveKeys } from './keys-part.ts'
 import {
   format,
@@ -24,9 +25,16 @@ import {
   requireOwnDirectory,
   writeManifest,
 } from './manifest.ts'
-import type { SavedCluster } from './member-source.ts'
 import { saveRedis } from './redis-part.ts'
 import { addTopicsPart, type TopicsPart } from './topics-part.ts'
+
+export interface SavedCluster {
+  readonly source: ClusterSource
+  /** Its id in hex. */
+  readonly cluster: string
+  /** The source has all writes that were acknowledged by then. */
+  readonly beganMs: number
+}
 
 interface Target {
   readonly disk: Disk

@@ -12,7 +12,8 @@ import { print } from '../shared/terminal.ts'
 import { passwordWarning } from './keys-part.ts'
 import { hasManifest } from './manifest.ts'
 import { sourceOf } from './member-source.ts'
-import { memberArguments, restoreFlags, restoreMember } from './restore-member.ts'
+import { memberArguments, restoreByFlags, restoreFlags } from './restore-flags.ts'
+import { restoreMember } from './restore-member.ts'
 import { withBackup } from './snapshot-file.ts'
 import { saveSnapshot } from './snapshot-save.ts'
 import { checkTopicDirectory, saveTopicDirectory } from './topics-part.ts'
@@ -100,7 +101,7 @@ async function runRestore(args: ClientArguments): Promise<void> {
   const directory = args.text('topics')
   const topics = directory === undefined ? undefined : (await checkTopicDirectory(directory)).backup
   await withBackup(path, args.has('skip-hash-check') ? 'never' : 'required', async (backup, file) => {
-    await restoreMember({ args, config }, { backup, file, topics })
+    await restoreByFlags(args, config, (member) => restoreMember(member, { backup, file, topics }))
     if (args.has('skip-hash-check') && !file.hasChecksum && backup.appliedIndex > 0)
       print(`${withoutLogText(backup.appliedIndex)}\n`)
   })

@@ -4,6 +4,7 @@ import { QuorateError } from '../../base/util/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import type { CheckedBackup } from './checked-backup.ts'
 import { restoreBackup } from './restore.ts'
+import { restoreByFlags } from './restore-flags.ts'
 import { withScratch } from './scratch.ts'
 import { shortfallOf, type TrialData, trialCommand, trialConfigOf } from './trial.ts'
 
@@ -11,7 +12,7 @@ import { shortfallOf, type TrialData, trialCommand, trialConfigOf } from './tria
 export async function verifyBackup(args: ClientArguments, backup: CheckedBackup): Promise<TrialData> {
   const { keyCount, revision } = backup.manifest.parts.keys
   const found = await withScratch(args, async (directory) => {
-    await restoreBackup(args, backup, trialConfigOf(directory))
+    await restoreByFlags(args, trialConfigOf(directory), (member) => restoreBackup(backup, member))
     return await readBack(directory, revision)
   })
   const ends = Object.fromEntries(

@@ -68,7 +68,7 @@ export class BackedUpCluster extends ServingCluster {
       const restored = new ServingCluster(1)
       const node = restored.node(0)
       const dataDirectory = join(scratch, 'data')
-      await restoreBackup(noFlags, backup, { ...configOf(node), dataDirectory })
+      await restoreBackup(backup, { ...configOf(node), dataDirectory })
       const disk = node.machine.disk.mount()
       for (const file of readdirSync(dataDirectory, { recursive: true, withFileTypes: true })) {
         if (!file.isFile() || file.name.startsWith('lock')) continue

@@ -1,0 +1,32 @@
+/** Opens the backup that the arguments of a command name. */
+import { isStoreUrl } from '../../base/io/index.ts'
+import { createNodeDisk } from '../../base/platform/index.ts'
+import type { ClientArguments } from '../shared/client-arguments.ts'
+import { printMessage } from '../shared/terminal.ts'
+import { type CheckedBackup, checkBackup, fetchBackup } from './checked-backup.ts'
+import { openBackupStore } from './open-store.ts'
+import { gapWarning, parseRestoreTime } from './restore-time.ts'
+import { withScratch } from './scratch.ts'
+
+/** Errors: those of `checkBackup`, `fetchBackup` and `BackupStore`. */
+export async function withCheckedBackup(
+  args: ClientArguments,
+  place: string,
+  use: (backup: CheckedBackup) => Promise<void> | void,
+): Promise<void> {
+  if (!isStoreUrl(place)) return await use(await checkBackup(place, createNodeDisk()))
+  const at = args.text('at')
+  const atMs = at === undefined ? undefined : parseRestoreTime(at, Date.now())
+  const store = await openBackupStore(place, keyFileOf(args))
+  await withScratch(args, async (scratch) => {
+    const backup = await fetchBackup(store, atMs, scratch)
+    const warning = atMs === undefined ? undefined : gapWarning(atMs, backup.manifest.savedAt)
+    if (warning !== undefined) printMessage(`quorate: ${warning}\n`)
+    await use(backup)
+  })
+}
+
+/** The flag has the variable that it has for a node. */
+export function keyFileOf(args: ClientArguments): string | undefined {
+  return args.text('backup-key-file') ?? (process.env.QUORATE_BACKUP_KEY_FILE || undefined)
+}
