@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { appendFile, open } from 'node:fs/promises'
 import type { Disk } from '../../base/io/index.ts'
-import { EtcdWriter } from '../../etcd/backup/index.ts'
+import { EtcdWriter, storageVersion } from '../../etcd/backup/index.ts'
 import { encodeStateItems, type StateItem } from '../../etcd/mvcc/index.ts'
 import { encodeRows, openTopicBackup, topicBackupStatus, writeDurably } from '../../kafka/backup/index.ts'
 import {
@@ -13,7 +13,6 @@ import {
   replayedRedis,
   replayedTopics,
 } from '../../server/increments/index.ts'
-import { storageVersion } from '../../server/wiring/index.ts'
 import { FileSpool } from './file-spool.ts'
 import { describeKeys } from './keys-part.ts'
 import { partPaths, readManifest, removeOtherSaves, writeManifest } from './manifest.ts'

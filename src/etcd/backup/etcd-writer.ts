@@ -14,6 +14,9 @@ import {
   metaNames,
 } from './etcd-schema.ts'
 
+/** The etcd release whose API Quorate announces, as the version of its files. */
+export const storageVersion = '3.6.0'
+
 /** The cluster metadata in a database. A restore replaces it. */
 export interface ClusterFacts {
   /** The version of etcd whose format the database has, such as `3.6.0`. */

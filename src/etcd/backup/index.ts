@@ -21,7 +21,7 @@
 export { accessEntriesIn } from './access-buckets.ts'
 export { BackupContent, type BackupRole, type BackupUser, backupUsers } from './backup-content.ts'
 export { changesAfter } from './etcd-log.ts'
-export { type ClusterFacts, EtcdWriter } from './etcd-writer.ts'
+export { type ClusterFacts, EtcdWriter, storageVersion } from './etcd-writer.ts'
 export {
   type Backup,
   backupStatus,

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { type Disk, schedulerOf, type Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import { type ClusterFacts, EtcdWriter } from '../../etcd/backup/index.ts'
+import { type ClusterFacts, EtcdWriter, storageVersion } from '../../etcd/backup/index.ts'
 import type { SnapshotDownload } from '../../etcd/server/index.ts'
 import type { SnapshotSource } from '../../replication/groups/index.ts'
-import { storageVersion, type WiredNode } from '../wiring/index.ts'
+import type { WiredNode } from '../wiring/index.ts'
 
 const namePrefix = 'download-'
 /** Bytes in one write to the file. */

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
+import { storageVersion } from '../../etcd/backup/index.ts'
 import { CallHost, forwardedServices } from '../../etcd/forwarding/index.ts'
 import {
   createEtcdServices,
@@ -15,7 +16,7 @@ import { loggedEntry } from '../../replication/groups/index.ts'
 import { describePart, redisGroupNumber } from '../redis/index.ts'
 import { allowUndrainedRemoval } from './direct-report.ts'
 import type { WiredNode } from './node.ts'
-import { etcdVersion, storageVersion } from './version.ts'
+import { etcdVersion } from './version.ts'
 
 /** The platform's part of `etcdctl snapshot save`. */
 export type SnapshotDownloads = Pick<MaintenanceHooks, 'openSnapshot' | 'createSha256'>

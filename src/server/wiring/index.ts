@@ -40,4 +40,4 @@ export { isWildcard, memberLogin, type OwnBroker, visitorLogin, withShortCut } f
 export { Parts } from './parts.ts'
 export type { OwnProcess } from './process-health.ts'
 export { recordTransactions } from './record-transactions.ts'
-export { type Build, etcdVersion, simulatedBuild, storageVersion } from './version.ts'
+export { type Build, etcdVersion, simulatedBuild } from './version.ts'

@@ -1,7 +1,5 @@
 /** The etcd release whose API Quorate announces. Clients choose features by it. */
 export const etcdVersion = '3.6.6'
-/** The same release, as the version of its files. */
-export const storageVersion = '3.6.0'
 
 /** Which Quorate a node runs. It is only for people: the cluster version decides what nodes may send to each other. */
 export interface Build {
