@@ -1,4 +1,4 @@
-/** The program that a node with --backup-url runs. The other side is src/server/main/backup-process.ts. */
+/** The program that a node with --backup-url runs. The other side is src/server/main/worker-process.ts. */
 import { constants, setPriority } from 'node:os'
 import { createNodeTime } from '../../base/platform/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'

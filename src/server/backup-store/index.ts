@@ -19,7 +19,7 @@
  */
 export { BackupStore, type SaveRequest } from './backup-store.ts'
 export { decodeChecked, encodeChecked } from './checked-json.ts'
-export { type BackupEvent, backUpContinuously } from './continuous-backup.ts'
+export { type BackupEvent, backUpContinuously, type ContinuousBackupOptions } from './continuous-backup.ts'
 export { DirectoryStore } from './directory-store.ts'
 export { readBackupKey } from './encryption.ts'
 export { backupAt } from './store-index.ts'

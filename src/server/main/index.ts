@@ -42,7 +42,7 @@ export {
 export type { ServerStatus } from '../monitor/index.ts'
 export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
 export { etcdVersion } from '../wiring/index.ts'
-export type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } from './backup-process.ts'
+export type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } from './backup-messages.ts'
 export { checkFiles } from './check-files.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { ownBuild } from './own-build.ts'
