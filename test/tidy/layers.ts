@@ -10,6 +10,8 @@ export type Module = {
   readonly folder: string
   readonly layer: string
   readonly kind: (typeof kinds)[number]
+  /** The folder directly in the layer. It differs from `folder` for a part of a module. */
+  readonly whole: string
 }
 export type Exception = { readonly file: string; readonly rule: string; readonly reason: string }
 
@@ -21,11 +23,17 @@ export const layers: ReadonlyMap<string, readonly string[]> = new Map(
   ]),
 )
 
+/** With their parts, in the order of the tables. */
 export const modules: readonly Module[] = [...layers.keys()].flatMap((layer) =>
   tableRows(`src/${layer}/README.md`, 'Modules').map(([name = '', word]) => {
     const kind = kinds.find((kind) => kind === word)
     assert.ok(kind !== undefined, `module ${layer}/${name} has the kind "${word}"`)
-    return { folder: join('src', layer, name), layer, kind }
+    return {
+      folder: join('src', layer, name),
+      layer,
+      kind,
+      whole: join('src', layer, name.split('/')[0] ?? ''),
+    }
   }),
 )
 
@@ -39,7 +47,7 @@ export const exceptions: readonly Exception[] = [...layers.keys()].flatMap((laye
 
 export const sourceFiles: readonly string[] = filesBelow('src', '.ts').filter((path) => !isTest(path))
 
-/** The innermost module around the file. The entry points directly in src have none. */
+/** The innermost module or part around the file. The entry points directly in src have none. */
 export function moduleOf(path: string): Module | undefined {
   return modules.findLast(({ folder }) => path.startsWith(`${folder}/`))
 }
