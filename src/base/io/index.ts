@@ -25,6 +25,5 @@ export {
   wholeRange,
 } from './object-store.ts'
 export { type Protocol, schedulerOf } from './scheduler.ts'
-export { Semaphore } from './semaphore.ts'
 export { type Share, type Task, wholeSliceMs } from './share.ts'
 export { sleep, type Time, type Timer } from './time.ts'

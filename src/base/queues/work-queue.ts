@@ -1,12 +1,12 @@
 import { QuorateError } from '../util/index.ts'
+import { Semaphore } from './semaphore.ts'
 
 /** Runs tasks one after the other, and bounds the work that waits. */
 export class WorkQueue {
   readonly #workMax: number
   readonly #refusal: string
   #work = 0
-  /** Resolves when the tasks before the next one are done. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #turn = new Semaphore(1)
 
   /** `refusal` is the text of the error for a full queue. */
   constructor(workMax: number, refusal: string) {
@@ -18,12 +18,12 @@ export class WorkQueue {
   async run<T>(task: () => Promise<T>, work = 1): Promise<T> {
     if (this.#work + work > this.#workMax) throw new QuorateError('overloaded', this.#refusal)
     this.#work += work
-    const done = this.#last.then(task)
-    this.#last = done.catch(() => undefined)
+    await this.#turn.acquire()
     try {
-      return await done
+      return await task()
     } finally {
       this.#work -= work
+      this.#turn.release()
     }
   }
 }

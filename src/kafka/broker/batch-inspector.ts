@@ -1,4 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
+import { Semaphore } from '../../base/queues/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   type BatchHeader,
@@ -10,7 +11,6 @@ import {
   withRecords,
 } from '../codec/index.ts'
 import { ExpansionQueue, type RecordCompression } from '../compression/index.ts'
-import { PartitionGate } from '../segments/index.ts'
 import { storedBatchBytesMax } from './append-commands.ts'
 import type { FoundRecord } from './contract.ts'
 import {
@@ -43,7 +43,7 @@ export class BatchInspector {
   readonly #time: Pick<Time, 'yieldTurn'>
   readonly #expansions: ExpansionQueue
   /** Each search holds a batch. */
-  readonly #searches = new PartitionGate(2)
+  readonly #searches = new Semaphore(2)
 
   constructor(compression: RecordCompression, time: Pick<Time, 'yieldTurn'>) {
     this.#compression = compression

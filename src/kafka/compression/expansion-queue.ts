@@ -1,4 +1,4 @@
-import { Semaphore } from '../../base/io/index.ts'
+import { Semaphore } from '../../base/queues/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { Expanded } from './lz77.ts'
 

@@ -20,6 +20,7 @@
  */
 
 import type { Disk, Logger } from '../../base/io/index.ts'
+import { Semaphore } from '../../base/queues/index.ts'
 import { assert, emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import type { FileChanges, PartitionName, Segment } from '../state/index.ts'
 import { replaceCompacted } from './compacted-repair.ts'
@@ -27,7 +28,7 @@ import { compactionBytes, type StoredSegment } from './compacted-segment.ts'
 import type { CompactedFile, CompactedWriter } from './compacted-writer.ts'
 import { movePartitions } from './partition-moves.ts'
 import { PartitionOpenFiles } from './partition-open-files.ts'
-import { PartitionGate, PartitionThreads } from './partition-parallel.ts'
+import { PartitionThreads } from './partition-parallel.ts'
 import { indexPath, partitionPath } from './partition-paths.ts'
 import { outOfRange, PartitionReads, type RunningRead } from './partition-reads.ts'
 import { restorePartitions } from './partition-restore.ts'
@@ -71,7 +72,7 @@ export class PartitionFiles {
   readonly #writes: PartitionWrites
   readonly #rewrites: SegmentRewrites
   /** Changes of names follow one another. */
-  readonly #changes = new PartitionGate(1)
+  readonly #changes = new Semaphore(1)
   readonly #threads: PartitionThreads
   readonly #reads: PartitionReads
   #committing: Promise<void> | undefined

@@ -1,6 +1,7 @@
 import type { Disk } from '../../base/io/index.ts'
+import type { Semaphore } from '../../base/queues/index.ts'
 import type { GivenPartitions } from '../state/index.ts'
-import type { PartitionGate } from './partition-parallel.ts'
+import { forEachWithin } from './partition-parallel.ts'
 import { partitionPath } from './partition-paths.ts'
 
 /**
@@ -10,13 +11,14 @@ import { partitionPath } from './partition-paths.ts'
  * these stay behind for the caller to delete.
  */
 export async function movePartitions(
-  { disk, directory, writes }: { disk: Disk; directory: string; writes: PartitionGate },
+  { disk, directory, writes }: { disk: Disk; directory: string; writes: Semaphore },
   { child, partitions }: GivenPartitions,
 ): Promise<void> {
   const target = `${directory.slice(0, directory.lastIndexOf('/'))}/${child}`
   await disk.makeDirectory(target)
   const [own, moved] = [new Set(await disk.list(directory)), new Set(await disk.list(target))]
-  await writes.forEach(
+  await forEachWithin(
+    writes,
     partitions.filter((name) => own.has(name) && !moved.has(name)),
     (name) => disk.rename(partitionPath(directory, name), partitionPath(target, name)),
   )

@@ -1,3 +1,4 @@
+import { Semaphore } from '../../base/queues/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 
 /**
@@ -26,32 +27,13 @@ export async function forEachParallel<T>(
   if (errors.length > 0) throw errors.find((error) => !isQuorateError(error, 'disk-full')) ?? errors[0]
 }
 
-/** Lets at most `parallelMax` actions run at a time. The others wait in the order of their calls. Callers limit their number. */
-export class PartitionGate {
-  readonly #parallelMax: number
-  readonly #waiting: (() => void)[] = []
-  #running = 0
-
-  constructor(parallelMax: number) {
-    this.#parallelMax = parallelMax
-  }
-
-  async run<T>(action: () => Promise<T>): Promise<T> {
-    if (this.#running < this.#parallelMax) this.#running++
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    try {
-      return await action()
-    } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#running--
-      else next()
-    }
-  }
-
-  /** Runs `action` for all items. Ends as `forEachParallel` does. */
-  async forEach<T>(items: Iterable<T>, action: (item: T) => Promise<void>): Promise<void> {
-    await forEachParallel(items, this.#parallelMax, (item) => this.run(() => action(item)))
-  }
+/** Like `forEachParallel`, with a limit that other callers share. */
+export async function forEachWithin<T>(
+  semaphore: Semaphore,
+  items: Iterable<T>,
+  action: (item: T) => Promise<void>,
+): Promise<void> {
+  await forEachParallel(items, semaphore.count, (item) => semaphore.run(() => action(item)))
 }
 
 /**
@@ -59,8 +41,8 @@ export class PartitionGate {
  * disks, and the log needs them, too.
  */
 export class PartitionThreads {
-  readonly reads: PartitionGate = new PartitionGate(2)
-  readonly writes: PartitionGate = new PartitionGate(2)
+  readonly reads: Semaphore = new Semaphore(2)
+  readonly writes: Semaphore = new Semaphore(2)
   /** The part of its open files and cached indexes that each group may keep. It falls when a node has many groups. */
   share = 1
 }

@@ -1,6 +1,6 @@
+import type { Semaphore } from '../../base/queues/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
-import type { PartitionGate } from './partition-parallel.ts'
 
 /** A read of one partition, with what happens to its files meanwhile. */
 export interface RunningRead {
@@ -16,7 +16,7 @@ export interface RunningRead {
 }
 
 export interface PartitionReadsOptions {
-  readonly gate: PartitionGate
+  readonly gate: Semaphore
   /** Resolves when the segment can be read again. */
   repair(read: RunningRead, segment: Segment, cause: QuorateError): Promise<void>
   /** The last read has ended. */

@@ -1,9 +1,10 @@
 import type { Disk, Logger } from '../../base/io/index.ts'
+import type { Semaphore } from '../../base/queues/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
 import { CompactedFiles } from './compacted-files.ts'
 import { type Compaction, compactionBytes, decodeCompaction, fileNumberOf } from './compacted-segment.ts'
 import type { CompactedFile } from './compacted-writer.ts'
-import type { PartitionGate } from './partition-parallel.ts'
+import { forEachWithin } from './partition-parallel.ts'
 import {
   deletedName,
   indexPath,
@@ -18,7 +19,7 @@ export interface RestoreOptions {
   readonly disk: Disk
   readonly logger: Logger
   readonly directory: string
-  readonly writes: PartitionGate
+  readonly writes: Semaphore
   /** A segment has lost something that was durable. */
   damaged(path: string, cause: string): void
 }
@@ -48,9 +49,9 @@ export async function restorePartitions(
   await disk.makeDirectory(directory)
   const names = await disk.list(directory)
   const unknown = names.filter((name) => (restored.get(name) ?? []).length === 0)
-  await writes.forEach(unknown, (name) => disk.removeTree(`${directory}/${name}`))
+  await forEachWithin(writes, unknown, (name) => disk.removeTree(`${directory}/${name}`))
   if (unknown.length > 0) await disk.syncDirectory(directory)
-  await writes.forEach(restored, async ([partition, segments]) => {
+  await forEachWithin(writes, restored, async ([partition, segments]) => {
     if (segments.length > 0) await restorePartition(options, partition, segments, compacted)
   })
   return compacted

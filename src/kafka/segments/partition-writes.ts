@@ -2,7 +2,7 @@ import type { Disk } from '../../base/io/index.ts'
 import { concatBytes } from '../../base/util/index.ts'
 import type { FileChanges, PartitionName, SegmentAppend } from '../state/index.ts'
 import type { PartitionOpenFiles } from './partition-open-files.ts'
-import type { PartitionThreads } from './partition-parallel.ts'
+import { forEachWithin, type PartitionThreads } from './partition-parallel.ts'
 import { compactedPath, indexPath, partitionPath, segmentPath } from './partition-paths.ts'
 import type { PartitionReads } from './partition-reads.ts'
 import { splitWrites, storedBatchOf } from './segment-batches.ts'
@@ -37,7 +37,7 @@ export class PartitionWrites {
     if (removed.length === 0) return
     // Running reads are told first, or they would take a missing file for damage.
     for (const { partition } of removed) reads.lostSegments(partition)
-    await threads.writes.forEach(removed, async ({ partition, segments }) => {
+    await forEachWithin(threads.writes, removed, async ({ partition, segments }) => {
       const partitionDirectory = partitionPath(directory, partition)
       rewrites.removed(partition, segments)
       if (segments === undefined) {
@@ -78,7 +78,7 @@ export class PartitionWrites {
       else others.push(append)
     }
     const hasNewPartitions = [...partitions.keys()].some((partition) => !stored.ends.has(partition))
-    await threads.writes.forEach(partitions, ([partition, parts]) => this.#appendTo(partition, parts))
+    await forEachWithin(threads.writes, partitions, ([partition, parts]) => this.#appendTo(partition, parts))
     // Each new directory was synced, unless a commit that found the disk full had created it.
     if (hasNewPartitions) await disk.syncDirectory(directory)
   }

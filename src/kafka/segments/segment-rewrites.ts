@@ -1,10 +1,10 @@
 import type { Disk } from '../../base/io/index.ts'
+import type { Semaphore } from '../../base/queues/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
 import type { StoredSegment } from './compacted-segment.ts'
 import { type CompactedFile, CompactedWriter } from './compacted-writer.ts'
 import type { PartitionOpenFiles } from './partition-open-files.ts'
-import type { PartitionGate } from './partition-parallel.ts'
 import { compactedPath, indexPath, partitionPath, segmentPath, unfinishedPath } from './partition-paths.ts'
 import { outOfRange, type PartitionReads } from './partition-reads.ts'
 import type { SegmentIndexes } from './segment-indexes.ts'
@@ -18,7 +18,7 @@ interface RewriteParts {
   readonly stored: StoredSegments
   readonly reads: PartitionReads
   /** Shared with commits and repairs, so that changes of names follow one another. */
-  readonly changes: PartitionGate
+  readonly changes: Semaphore
   readonly ended: () => void
 }
 

@@ -1,4 +1,5 @@
-import { type NodeBudget, Semaphore, type Time } from '../../base/io/index.ts'
+import type { NodeBudget, Time } from '../../base/io/index.ts'
+import { Semaphore } from '../../base/queues/index.ts'
 import { sizeOf } from './response-parts.ts'
 
 const usualBytesMax = 256 * 1024 * 1024
@@ -19,12 +20,11 @@ export class FetchMemory {
   }
 
   /** Runs `read` when it is its turn. */
-  async read(
+  read(
     time: Pick<Time, 'yieldBulkTurn'>,
     read: () => Promise<readonly Uint8Array[]>,
   ): Promise<readonly Uint8Array[]> {
-    if (!this.#reads.tryAcquire()) await this.#reads.acquire()
-    try {
+    return this.#reads.run(async () => {
       if (this.#turnBytes >= turnBytesMax) {
         await time.yieldBulkTurn()
         this.#turnBytes = 0
@@ -32,9 +32,7 @@ export class FetchMemory {
       const batches = await read()
       this.#turnBytes += sizeOf(batches)
       return batches
-    } finally {
-      this.#reads.release()
-    }
+    })
   }
 
   /** Negative above the limit. */

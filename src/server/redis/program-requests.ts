@@ -1,35 +1,27 @@
 /** What the Redis requests of a program share, whether its node is embedded or remote. */
+import { Semaphore } from '../../base/queues/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 
 const waitingCountMax = 100_000
 
 /** Limits the requests that run at the same time. The others wait in the order of their calls. */
 export class RequestLimit {
-  readonly #runningCountMax: number
-  #runningCount = 0
-  /** Each gets the turn of a request that has ended. */
-  readonly #waiting = new Set<() => void>()
+  readonly #turns: Semaphore
 
   constructor(runningCountMax: number) {
-    this.#runningCountMax = runningCountMax
+    this.#turns = new Semaphore(runningCountMax)
   }
 
   /** Error `overloaded`: too many requests wait. */
-  async acquire(): Promise<void> {
-    if (this.#runningCount < this.#runningCountMax) this.#runningCount++
-    else if (this.#waiting.size < waitingCountMax)
-      await new Promise<void>((resolve) => this.#waiting.add(resolve))
-    else throw new QuorateError('overloaded', `${waitingCountMax} requests of this program wait already`)
+  acquire(): Promise<void> {
+    if (this.#turns.waitingCount < waitingCountMax) return this.#turns.acquire()
+    return Promise.reject(
+      new QuorateError('overloaded', `${waitingCountMax} requests of this program wait already`),
+    )
   }
 
   release(): void {
-    const [next] = this.#waiting
-    if (next === undefined) {
-      this.#runningCount--
-      return
-    }
-    this.#waiting.delete(next)
-    next()
+    this.#turns.release()
   }
 }
 
