@@ -1,14 +1,13 @@
-import { appendFileSync, closeSync, openSync, readSync, rmSync } from 'node:fs'
+import { appendFileSync, rmSync } from 'node:fs'
 import { QuorateError } from '../../base/util/index.ts'
 import type { Spool } from '../../server/increments/index.ts'
+import { frameOf, readPieces } from './piece-file.ts'
 
-const sizeBytes = 4
-
-/** A file of the shape `(u32 size | chunk)*` for each name. There can be many, so none stays open. */
+/** A file of pieces for each name. There can be many, so none stays open. */
 export class FileSpool implements Spool {
   readonly #directory: string
   /** The names come from a store, so they are no part of a path. */
-  readonly #files = new Map<string, { readonly path: string; count: number }>()
+  readonly #files = new Map<string, { readonly path: string; bytes: number }>()
   #fileCount = 0
 
   constructor(directory: string) {
@@ -16,12 +15,11 @@ export class FileSpool implements Spool {
   }
 
   append(name: string, chunk: Uint8Array): void {
-    const file = this.#files.get(name) ?? { path: `${this.#directory}/${++this.#fileCount}`, count: 0 }
+    const file = this.#files.get(name) ?? { path: `${this.#directory}/${++this.#fileCount}`, bytes: 0 }
     this.#files.set(name, file)
-    const size = Buffer.alloc(sizeBytes)
-    size.writeUInt32LE(chunk.length)
-    appendFileSync(file.path, Buffer.concat([size, chunk]))
-    file.count++
+    const frame = frameOf(chunk)
+    appendFileSync(file.path, frame)
+    file.bytes += frame.length
   }
 
   clear(name: string): void {
@@ -33,16 +31,7 @@ export class FileSpool implements Spool {
   *read(name: string): Iterable<Uint8Array> {
     const file = this.#files.get(name)
     if (file === undefined) return
-    const descriptor = openSync(file.path, 'r')
-    const next = (size: number): Buffer => {
-      const bytes = Buffer.allocUnsafe(size)
-      if (readSync(descriptor, bytes) === size) return bytes
-      throw new QuorateError('data-damaged', `${file.path} became shorter while it was read`)
-    }
-    try {
-      for (let i = 0; i < file.count; i++) yield next(next(sizeBytes).readUInt32LE())
-    } finally {
-      closeSync(descriptor)
-    }
+    const damaged = new QuorateError('data-damaged', `${file.path} became shorter while it was read`)
+    yield* readPieces(file.path, { bytes: file.bytes, damaged })
   }
 }

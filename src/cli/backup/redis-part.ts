@@ -3,12 +3,13 @@
  * always-writable database in one, and a chunk of a snapshot of the consistent databases in the other.
  */
 import { createHash } from 'node:crypto'
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import type { Disk, DiskFile } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { hasListOrStream } from '../../redis-leaderless/backup/index.ts'
 import type { BackupMessage, BackupSummary, ImageSummary } from '../../server/redis/index.ts'
 import { Progress } from '../shared/progress.ts'
+import { frameOf, headOf, readPieces } from './piece-file.ts'
 
 interface PieceFile {
   /** In hex. */
@@ -27,7 +28,6 @@ export interface RedisPaths {
   readonly consistent: string
 }
 
-const sizeBytes = 4
 /** The size limit of a snapshot chunk. */
 const pieceBytesMax = 16 * 1024 * 1024
 
@@ -72,13 +72,11 @@ class PieceWriter {
     this.#path = path
   }
 
-  async add(content: Uint8Array): Promise<void> {
-    const piece = Buffer.allocUnsafe(sizeBytes + content.length)
-    piece.writeUInt32LE(content.length)
-    piece.set(content, sizeBytes)
-    this.#hash.update(piece)
-    await (await this.#open()).write(this.bytes, [piece])
-    this.bytes += piece.length
+  async add(piece: Uint8Array): Promise<void> {
+    const frame = frameOf(piece)
+    this.#hash.update(frame)
+    await (await this.#open()).write(this.bytes, [frame])
+    this.bytes += frame.length
   }
 
   async finish(): Promise<PieceFile> {
@@ -112,32 +110,20 @@ export function* readRedis(path: string, part: PieceFile, done: string): Generat
     'data-damaged',
     `${path} does not match the manifest: it is damaged or incomplete`,
   )
+  if (statSync(path).size !== part.bytes) throw damaged
   const hash = createHash('sha256')
-  const descriptor = openSync(path, 'r')
-  let position = 0
-  const read = (count: number): Buffer => {
-    if (count > pieceBytesMax) throw damaged
-    const bytes = Buffer.alloc(count)
-    for (let at = 0; at < count; ) {
-      const size = readSync(descriptor, bytes, at, count - at, position + at)
-      if (size === 0) throw damaged
-      at += size
-    }
-    position += count
-    hash.update(bytes)
-    return bytes
-  }
-  const progress = new Progress(() => progressText(position, done))
+  let readBytes = 0
+  const progress = new Progress(() => progressText(readBytes, done))
   try {
-    if (fstatSync(descriptor).size !== part.bytes) throw damaged
-    while (position < part.bytes) {
-      yield read(read(sizeBytes).readUInt32LE())
+    for (const piece of readPieces(path, { bytes: part.bytes, pieceBytesMax, damaged })) {
+      hash.update(headOf(piece)).update(piece)
+      readBytes += piece.length
+      yield piece
       progress.tick()
     }
     if (hash.digest('hex') !== part.sha256) throw damaged
   } finally {
     progress.end()
-    closeSync(descriptor)
   }
 }
 
