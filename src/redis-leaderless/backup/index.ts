@@ -12,8 +12,8 @@
  * 4. Updates keep their actors and timestamps, and merging is idempotent. So all nodes of a new cluster can restore the same
  *    pieces.
  *
- * Files in reading order: `scan`, `messages`, `source`, `collect`, `follower`, `restore`. `keys` reads the pieces for a
- * conversion to the consistent mode.
+ * Files in reading order: `pieces`, `scan`, `messages`, `source`, `collect`, `follower`, `restore`. `keys` reads the pieces
+ * for a conversion to the consistent mode.
  */
 export { type BackupPart, collectRedisData, type RedisSummary } from './collect.ts'
 export { UpdateFollower } from './follower.ts'

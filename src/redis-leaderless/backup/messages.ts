@@ -2,7 +2,8 @@ import { ByteReader, ByteWriter, type NodeId, QuorateError } from '../../base/ut
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Timestamp } from '../../redis/clocks/index.ts'
 import { slotCount } from '../../redis/crdt/index.ts'
-import type { Piece, ScanKind } from './scan.ts'
+import type { Piece } from './pieces.ts'
+import type { ScanKind } from './scan.ts'
 
 /** All requests but `record` are idempotent. `scan` is a random id that the caller chooses. */
 export type Request =

@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises'
 import { Member } from '../../../test/support/redis-member.ts'
 import { ByteReader } from '../../base/util/index.ts'
 import { readUpdate } from '../../redis/crdt/index.ts'
+import { pieceBytes } from './pieces.ts'
 import { type RecordedStore, Recording } from './recording.ts'
-import { pieceBytes } from './scan.ts'
 
 /** A node whose transactions are recorded. */
 class Recorded implements RecordedStore {

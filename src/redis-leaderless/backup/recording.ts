@@ -1,8 +1,8 @@
-import { ByteWriter, QuorateError } from '../../base/util/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import type { Timestamp } from '../../redis/clocks/index.ts'
-import { type Update, withoutLargeSiblings, writeUpdate } from '../../redis/crdt/index.ts'
+import type { Update } from '../../redis/crdt/index.ts'
 import type { LocalStore } from '../store/index.ts'
-import { type Piece, pieceBytes } from './scan.ts'
+import { type Piece, PieceQueue } from './pieces.ts'
 
 export type RecordedStore = Pick<LocalStore, 'recorders' | 'accept' | 'isHeld' | 'released' | 'durable'>
 
@@ -11,10 +11,11 @@ const recordedBytesMax = 32 * 1024 * 1024
 /** The transactions that this node runs from now on, up to a cut that is chosen later. */
 export class Recording {
   readonly #store: RecordedStore
-  readonly #bytes = new ByteWriter()
-  /** For each update: where it ends in `#bytes`, and the clock before its transaction. */
-  #updates: { readonly end: number; readonly before: Timestamp }[] = []
-  #sentCount = 0
+  readonly #pieces = new PieceQueue()
+  /** For each update: the bytes up to its end, and the clock before its transaction. */
+  readonly #updates: { readonly end: number; readonly before: Timestamp }[] = []
+  /** Of the updates before the cut. */
+  #unsentBytes = 0
 
   /** The caller must call `close`. */
   constructor(store: RecordedStore) {
@@ -27,27 +28,19 @@ export class Recording {
     const store = this.#store
     while (store.isHeld) await store.released()
     this.close()
-    if (this.#bytes.size > recordedBytesMax)
+    if (this.#pieces.addedBytes > recordedBytesMax)
       throw new QuorateError('cluster-unhealthy', 'clients write too fast')
     if (!store.accept(timestamp)) throw new QuorateError('cluster-unhealthy', 'the clocks differ too much')
-    this.#updates = this.#updates.filter(({ before }) => before < timestamp)
+    this.#unsentBytes = this.#updates.findLast(({ before }) => before < timestamp)?.end ?? 0
     // The cluster would never delete a write that only the backup has.
     await store.durable()
   }
 
-  /** Call it after `cut`. An update that is larger than a piece gets its own. */
+  /** Call it after `cut`. */
   next(): Piece {
-    const endOf = (count: number): number => this.#updates[count - 1]?.end ?? 0
-    const { length } = this.#updates
-    const start = endOf(this.#sentCount)
-    let count = Math.min(this.#sentCount + 1, length)
-    while (count < length && endOf(count + 1) - start <= pieceBytes) count++
-    this.#sentCount = count
-    return {
-      updates: this.#bytes.view().subarray(start, endOf(count)),
-      keyCount: 0,
-      isLast: count === length,
-    }
+    const updates = this.#pieces.take().subarray(0, this.#unsentBytes)
+    this.#unsentBytes -= updates.length
+    return { updates, keyCount: 0, isLast: this.#unsentBytes === 0 }
   }
 
   close(): void {
@@ -55,10 +48,8 @@ export class Recording {
   }
 
   readonly #record = (update: Update, before: Timestamp): void => {
-    for (const part of withoutLargeSiblings(update)) {
-      writeUpdate(this.#bytes, part)
-      this.#updates.push({ end: this.#bytes.size, before })
-    }
-    if (this.#bytes.size > recordedBytesMax) this.close()
+    this.#pieces.add(update)
+    this.#updates.push({ end: this.#pieces.addedBytes, before })
+    if (this.#pieces.addedBytes > recordedBytesMax) this.close()
   }
 }

@@ -1,16 +1,9 @@
-import { ByteWriter, emptyBytes, QuorateError } from '../../base/util/index.ts'
-import { slotCount, slotOf, type Update, withoutLargeSiblings, writeUpdate } from '../../redis/crdt/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
+import { slotCount, slotOf, type Update } from '../../redis/crdt/index.ts'
 import type { LocalStore } from '../store/index.ts'
+import { type Piece, PieceQueue } from './pieces.ts'
 
 export type ScannedStore = Pick<LocalStore, 'data' | 'followers' | 'isHeld'>
-
-export interface Piece {
-  /** Whole updates. Can be empty. */
-  readonly updates: Uint8Array
-  /** Keys in the slots that were reached so far, each slot as of then. */
-  readonly keyCount: number
-  readonly isLast: boolean
-}
 
 /** `open` reads the data once. `follow` goes on with rounds of changes, and `tail` has only these. */
 export type ScanKind = 'open' | 'follow' | 'tail'
@@ -18,8 +11,6 @@ export type ScanKind = 'open' | 'follow' | 'tail'
 /** One call of `next` reads this much, which takes about a millisecond. */
 const stepBytes = 256 * 1024
 const stepCountMax = 1_000
-/** A piece must fit into a snapshot chunk. So it ends with the update that fills it, and a larger update gets its own. */
-export const pieceBytes: number = 2 * 1024 * 1024
 /** Bounds the changes that the reader has not taken yet. */
 const waitingPiecesMax = 32
 
@@ -33,9 +24,8 @@ export class Scan {
   readonly #unread: Generator<Update | undefined, void, void>
   /** The slots that are read or being read. */
   readonly #reached: Set<number>
-  readonly #open = new ByteWriter()
-  #full: Uint8Array[] = []
-  /** Of the round that has ended. They are the first of `#full`. */
+  readonly #pieces = new PieceQueue()
+  /** Of the round that has ended. They are the first of `#pieces`. */
   #unsentCount = 0
   #keyCount = 0
   #state: 'reading' | 'ended' | 'overrun' = 'reading'
@@ -58,8 +48,7 @@ export class Scan {
     }
     // The scan must not end in the middle of a transaction.
     if (this.#state === 'reading' && !this.#store.isHeld) this.#step()
-    if (this.#full.length === 0) this.#endPiece()
-    const updates = this.#full.shift() ?? emptyBytes
+    const updates = this.#pieces.take()
     const isLast = this.#state === 'ended' && --this.#unsentCount <= 0
     if (isLast && this.#hasRounds) this.#state = 'reading'
     return { updates, keyCount: this.#keyCount, isLast }
@@ -70,14 +59,15 @@ export class Scan {
   }
 
   #step(): void {
-    let bytes = 0
-    for (let count = 0; count < stepCountMax && bytes < stepBytes; count++) {
+    const pieces = this.#pieces
+    const endBytes = pieces.addedBytes + stepBytes
+    for (let count = 0; count < stepCountMax && pieces.addedBytes < endBytes; count++) {
       const { value: update, done: isDone } = this.#unread.next()
-      if (update !== undefined) bytes += this.#add(update)
+      if (update !== undefined) pieces.add(update)
       if (isDone !== true) continue
       if (!this.#hasRounds) this.close()
-      this.#endPiece()
-      this.#unsentCount = this.#full.length
+      pieces.endPiece()
+      this.#unsentCount = pieces.endedCount
       this.#state = 'ended'
       return
     }
@@ -96,32 +86,10 @@ export class Scan {
 
   readonly #changed = (update: Update): void => {
     if (this.#reached.size < slotCount && !this.#reached.has(slotOf(update.key))) return
-    this.#add(update)
-    if (this.#full.length <= waitingPiecesMax) return
+    this.#pieces.add(update)
+    if (this.#pieces.endedCount <= waitingPiecesMax) return
     this.close()
-    this.#full = []
+    this.#pieces.clear()
     this.#state = 'overrun'
-  }
-
-  /** Returns the size of the update. */
-  #add(update: Update): number {
-    return withoutLargeSiblings(update).reduce((bytes, part) => bytes + this.#write(part), 0)
-  }
-
-  #write(update: Update): number {
-    const before = this.#open.size
-    writeUpdate(this.#open, update)
-    const { size } = this.#open
-    if (before > 0 && size - before >= pieceBytes) {
-      const bytes = this.#open.copy()
-      this.#full.push(bytes.subarray(0, before), bytes.subarray(before))
-      this.#open.reset()
-    } else if (size >= pieceBytes) this.#endPiece()
-    return size - before
-  }
-
-  #endPiece(): void {
-    if (this.#open.size > 0) this.#full.push(this.#open.copy())
-    this.#open.reset()
   }
 }
