@@ -33,7 +33,7 @@ import {
   type StartMessage,
 } from './process-messages.ts'
 import { requireFreePorts } from './process-ports.ts'
-import { type ProcessEnd, RestartedProcess } from './restarted-process.ts'
+import { nodePolicy, type ProcessEnd, RestartedProcess } from './restarted-process.ts'
 
 interface SupervisorOptions {
   readonly flags: FlagValues
@@ -101,6 +101,7 @@ class Supervisor {
     const { logger } = this.#options.environment
     const process: RestartedProcess = new RestartedProcess({
       args: [childCommand, name],
+      policy: nodePolicy,
       output: 'inherit',
       started: (spawned) => {
         logger.log('info', 'process-started', { name, pid: spawned.pid })

@@ -1,17 +1,31 @@
-import type { ChildProcess, Serializable } from 'node:child_process'
+import type { ChildProcess, Serializable, SpawnOptions } from 'node:child_process'
+import { type BackoffPolicy, backoffMs } from '../../base/io/index.ts'
 
 export interface ProcessEnd {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
   /** Completes "n1 ...". */
   readonly how: string
+  /** Since its last healthy run. */
+  readonly restartCount: number
   /** The pause before a restart. */
   readonly backoffMs: number
+}
+
+export interface RestartPolicy {
+  readonly backoff: BackoffPolicy
+  /** A process that ran this long counts as healthy, and its backoff starts again. */
+  readonly healthyMs: number
+  /** A process that was asked to stop is killed after this time. */
+  readonly stopMsMax: number
+  askToStop(child: ChildProcess): void
+  readonly spawn: Pick<SpawnOptions, 'detached' | 'serialization'>
 }
 
 interface RestartedProcessOptions {
   /** Those of this program. */
   readonly args: readonly string[]
+  readonly policy: RestartPolicy
   /** `inherit`: it writes to the output of this process. */
   readonly output: 'pipe' | 'inherit'
   /** Called for each run. */
@@ -20,18 +34,22 @@ interface RestartedProcessOptions {
   ended(end: ProcessEnd): boolean
 }
 
-const backoffMsMin = 200
-const backoffMsMax = 10_000
-/** A process that ran this long counts as healthy, and its back-off starts again at the minimum. */
-const healthyMs = 10_000
-const stopTimeoutMs = 10_000
+/** For a node, and for each process of one. */
+export const nodePolicy: RestartPolicy = {
+  backoff: { firstMs: 200, maxMs: 10_000 },
+  healthyMs: 10_000,
+  stopMsMax: 10_000,
+  askToStop: (child) => child.kill('SIGTERM'),
+  // `detached` creates a process group, so that Ctrl-C reaches only the supervisor, which then stops its children.
+  spawn: { detached: true, serialization: 'advanced' },
+}
 
-/** Another run of this program as a child process. It is restarted with back-off, and ends with this process. */
+/** Another run of this program as a child process. It is restarted with backoff, and ends with this process. */
 export class RestartedProcess {
   readonly #options: RestartedProcessOptions
   #child: ChildProcess | undefined
   #restart: NodeJS.Timeout | undefined
-  #backoffMs = backoffMsMin
+  #restartCount = 0
   #stopping: Promise<void> | undefined
 
   constructor(options: RestartedProcessOptions) {
@@ -39,16 +57,15 @@ export class RestartedProcess {
   }
 
   start(): void {
-    const { args, output, started } = this.#options
+    const { args, policy, output, started } = this.#options
     const startedMs = performance.now()
     // Not a static import: all commands are bundled into one file, and a single node would start slower with this module.
     const { spawn } = process.getBuiltinModule('node:child_process')
     const child = spawn(
       process.execPath,
       [...process.execArgv, process.argv[1] as string, ...args],
-      // `detached` creates a process group, so that Ctrl-C reaches only the supervisor, which then stops its children. The `ipc`
-      // channel closes when the supervisor ends for any reason, and then the child stops, too.
-      { stdio: ['ignore', output, output, 'ipc'], detached: true, serialization: 'advanced' },
+      // The `ipc` channel closes when the supervisor ends for any reason, and then the child stops, too.
+      { ...policy.spawn, stdio: ['ignore', output, output, 'ipc'] },
     )
     this.#child = child
     // Use `close`, not `exit`: it comes after the last output.
@@ -73,12 +90,13 @@ export class RestartedProcess {
   }
 
   async #stop(): Promise<void> {
+    const { askToStop, stopMsMax } = this.#options.policy
     const child = this.#child
     clearTimeout(this.#restart)
     if (child === undefined) return
     const closed = new Promise((resolve) => child.on('close', resolve))
-    child.kill('SIGTERM')
-    const killer = setTimeout(() => this.kill(), stopTimeoutMs)
+    askToStop(child)
+    const killer = setTimeout(() => this.kill(), stopMsMax)
     await closed
     clearTimeout(killer)
   }
@@ -86,10 +104,12 @@ export class RestartedProcess {
   #closed(code: number | null, signal: NodeJS.Signals | null, ranMs: number): void {
     this.#child = undefined
     if (this.#stopping !== undefined) return
-    const backoffMs = ranMs > healthyMs ? backoffMsMin : this.#backoffMs
+    const { policy, ended } = this.#options
+    const restartCount = ranMs > policy.healthyMs ? 0 : this.#restartCount
+    const delayMs = backoffMs(policy.backoff, restartCount)
     const how = signal === null ? `exited with code ${code}` : `was killed by ${signal}`
-    if (!this.#options.ended({ code, signal, how, backoffMs })) return
-    this.#restart = setTimeout(() => this.start(), backoffMs)
-    this.#backoffMs = Math.min(2 * backoffMs, backoffMsMax)
+    if (!ended({ code, signal, how, restartCount, backoffMs: delayMs })) return
+    this.#restart = setTimeout(() => this.start(), delayMs)
+    this.#restartCount = restartCount + 1
   }
 }

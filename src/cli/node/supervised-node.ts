@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { isRestartable } from '../exit-codes.ts'
 import { print } from '../shared/terminal.ts'
 import type { ClusterLog } from './cluster-log.ts'
-import { type ProcessEnd, RestartedProcess } from './restarted-process.ts'
+import { nodePolicy, type ProcessEnd, RestartedProcess } from './restarted-process.ts'
 
 const logBytesMax = 16 * 1024 * 1024
 
@@ -50,6 +50,7 @@ export class SupervisedNode {
     this.#onFailed = onFailed
     this.#process = new RestartedProcess({
       args: plan.args,
+      policy: nodePolicy,
       output: 'pipe',
       started: (child) => this.#started(child),
       ended: (end) => this.#ended(end),

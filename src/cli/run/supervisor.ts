@@ -1,10 +1,13 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { RestartedProcess, type RestartPolicy } from '../node/restarted-process.ts'
 
-const backoffMs = { min: 100, max: 10_000 } as const
-/** A worker that has run for this long starts a new count of restarts. */
-const healthyMs = 60_000
-/** A worker that was asked to stop is killed after this time. Its uncommitted work is done again. */
-const stopMsMax = 20_000
+/** A worker that is killed because it does not stop in time loses nothing: its uncommitted work is done again. */
+const policy: RestartPolicy = {
+  backoff: { firstMs: 100, maxMs: 10_000 },
+  healthyMs: 60_000,
+  stopMsMax: 20_000,
+  askToStop: (child) => child.send('stop', () => undefined),
+  spawn: { detached: false, serialization: 'json' },
+}
 
 export interface Supervision<Report> {
   /** Of each process, after those that start this program. */
@@ -20,54 +23,44 @@ export interface Supervision<Report> {
 /** Runs copies of this program, and restarts each that ends before `stop`. They stop when their IPC channel closes. */
 export class Supervisor<Report> {
   /** Resolves after `stop`, when all processes have ended. */
-  readonly ended: Promise<void>
-  readonly #options: Supervision<Report>
-  readonly #children = new Set<ChildProcess>()
-  readonly #end = Promise.withResolvers<void>()
-  #isStopping = false
+  readonly ended: Promise<unknown>
+  readonly #workers: readonly RestartedProcess[]
+  readonly #end = Promise.withResolvers<unknown>()
 
   constructor(options: Supervision<Report>) {
-    this.#options = options
     this.ended = this.#end.promise
-    for (let worker = 1; worker <= options.count; worker++) this.#start(worker, 0)
+    this.#workers = Array.from({ length: options.count }, (_, at) => workerOf(at + 1, options))
+    for (const worker of this.#workers) worker.start()
   }
 
   stop(): void {
-    if (this.#isStopping) return
-    this.#isStopping = true
-    for (const child of this.#children) child.send('stop', () => undefined)
-    setTimeout(() => this.kill(), stopMsMax).unref()
-    if (this.#children.size === 0) this.#end.resolve()
+    this.#end.resolve(Promise.all(this.#workers.map((worker) => worker.stop())))
   }
 
   kill(): void {
     this.stop()
-    for (const child of this.#children) child.kill('SIGKILL')
+    for (const worker of this.#workers) worker.kill()
   }
+}
 
-  #start(worker: number, restarts: number): void {
-    if (this.#isStopping) return
-    const { args, restartsMax, reported, died } = this.#options
-    const startedMs = performance.now()
-    const child = spawn(process.execPath, [...process.execArgv, process.argv[1] as string, ...args], {
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    })
-    this.#children.add(child)
-    child.on('message', (report) => reported(worker, report as Report))
-    const ended = (how: string): void => {
-      if (!this.#children.delete(child)) return
-      if (this.#isStopping) {
-        if (this.#children.size === 0) this.#end.resolve()
-        return
-      }
-      const count = performance.now() - startedMs > healthyMs ? 0 : restarts
-      const delayMs = count < restartsMax ? Math.min(backoffMs.min * 2 ** count, backoffMs.max) : undefined
-      died(worker, how, delayMs)
-      if (delayMs !== undefined) setTimeout(() => this.#start(worker, count + 1), delayMs)
-    }
-    child.on('error', (error) => ended(`could not be started (${error.message})`))
-    child.on('close', (code, signal) =>
-      ended(signal ? `was killed by ${signal}` : `exited with code ${code}`),
-    )
-  }
+function workerOf<Report>(worker: number, options: Supervision<Report>): RestartedProcess {
+  const { args, restartsMax, reported, died } = options
+  let notStarted: string | undefined
+  return new RestartedProcess({
+    args,
+    policy,
+    output: 'inherit',
+    started(child) {
+      notStarted = undefined
+      child.on('message', (report) => reported(worker, report as Report))
+      child.on('error', (error) => {
+        notStarted = `could not be started (${error.message})`
+      })
+    },
+    ended({ how, restartCount, backoffMs }) {
+      const mayRestart = restartCount < restartsMax
+      died(worker, notStarted ?? how, mayRestart ? backoffMs : undefined)
+      return mayRestart
+    },
+  })
 }
