@@ -14,7 +14,7 @@ import type { GroupDirectory } from './directory.ts'
 import type { ReplicaHost } from './replica-host.ts'
 
 /** The numbers are in the messages between nodes, so they never change. */
-export const groupCallKinds = { partitionGroup: 1, transferLeadership: 3 } as const
+export const groupCallKinds = { partitionGroup: 1, transferLeadership: 3, redisSettings: 4 } as const
 type CallKind = (typeof groupCallKinds)[keyof typeof groupCallKinds]
 
 /** Runs on the leader of the group. After `not-leader` it must have done nothing, because the caller retries. */

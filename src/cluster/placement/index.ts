@@ -15,7 +15,7 @@
  *
  * Files in reading order: `contract`, `placement-table` (the catalog entries), `activation`, `replica-host` (this node's
  * replicas), `directory` with `announcements` (the leaders of all groups), `group-calls`, `splits`, and `services`, which starts
- * them.
+ * them. `unfinished-changes` takes a change of settings from the catalog into the logs of the groups.
  */
 export { activatePlacement, allServeGroupCalls } from './activation.ts'
 export type {
@@ -31,3 +31,4 @@ export { type GroupCalls, groupCallKinds } from './group-calls.ts'
 export { type PlacementTable, placementChange, removalFence, settingsName } from './placement-table.ts'
 export type { ReplicaHost } from './replica-host.ts'
 export { openPlacement, type PlacementServices } from './services.ts'
+export { type ChangeKind, UnfinishedChanges, unfinishedPrefix } from './unfinished-changes.ts'

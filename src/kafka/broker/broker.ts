@@ -5,6 +5,7 @@ import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { Liveness } from '../../cluster/liveness/index.ts'
 import type { ClusterVersion, NodeTable } from '../../cluster/nodes/index.ts'
 import type { PlacementServices } from '../../cluster/placement/index.ts'
+import { UnfinishedChanges } from '../../cluster/placement/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { noCompression, type RecordCompression } from '../compression/index.ts'
@@ -55,7 +56,7 @@ import { TopicBackups } from './topic-backups.ts'
 import { TopicChanges } from './topic-changes.ts'
 import { type ConfirmedTopics, deletesTopic, TopicTable } from './topic-table.ts'
 import { Traffic } from './traffic.ts'
-import { UnfinishedChanges } from './unfinished-changes.ts'
+import { changesOfTopics } from './unfinished-changes.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {
@@ -197,7 +198,7 @@ export class TopicBroker implements Broker {
     const teach = coordination.access.defineAtLeader('learn', (replica, name: string, timeoutMs) =>
       settings.learn(replica, [name], timeoutMs),
     )
-    const unfinished = new UnfinishedChanges({ ...options, ...tables, teach })
+    const unfinished = new UnfinishedChanges(options, changesOfTopics(this.#table, teach))
     this.#unfinished = unfinished
     this.#changes = new TopicChanges({
       ...options,
@@ -428,10 +429,7 @@ export class TopicBroker implements Broker {
     this.#ticker = this.#options.time.startTimer(tickMs, () => {
       this.#startTicker()
       this.#planner.poll()
-      if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) {
-        this.reassignments.poll()
-        this.#unfinished.poll()
-      }
+      if (!this.#options.isDataMember && this.#options.node.group.isSettledLeader) this.reassignments.poll()
       this.groups.poll()
       this.shares.poll()
       this.transactions.poll()

@@ -3,6 +3,7 @@ import type { WriteGuard } from '../../base/outages/index.ts'
 import { hexFromBytes, QuorateError } from '../../base/util/index.ts'
 import type { Catalog, CatalogPlan } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
+import type { UnfinishedChanges } from '../../cluster/placement/index.ts'
 import { shareSettingsPrefix, topicSettingsPrefix } from '../state/index.ts'
 import type { ConfigurationTable } from './configuration-table.ts'
 import type {
@@ -16,12 +17,7 @@ import type {
 import type { GroupPlanner } from './group-planner.ts'
 import { isSameConfiguration, sharePartOf } from './logged-settings.ts'
 import { type TopicTable, topicChange } from './topic-table.ts'
-import {
-  shareChangeName,
-  topicChangeName,
-  type UnfinishedChanges,
-  unfinishedChange,
-} from './unfinished-changes.ts'
+import { shareChangeName, topicChangeName, unfinishedChange } from './unfinished-changes.ts'
 
 export interface TopicChangesOptions {
   readonly catalog: Pick<Catalog, 'get' | 'update'>

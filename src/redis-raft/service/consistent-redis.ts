@@ -2,7 +2,7 @@ import { sleep } from '../../base/io/index.ts'
 import { emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
-import type { PlacementServices } from '../../cluster/placement/index.ts'
+import { groupCallKinds, type PlacementServices } from '../../cluster/placement/index.ts'
 import { type NodeRpc, rpcKinds } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import {
@@ -22,7 +22,7 @@ import { withStreamEnds } from './stream-ends.ts'
 
 interface ConsistentRedisOptions
   extends Omit<RedisGroupOptions, 'number' | 'open'>,
-    Pick<PlacementServices, 'replicas'> {
+    Pick<PlacementServices, 'replicas' | 'calls'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
   readonly nodes: Pick<NodeTable, 'all' | 'list'>
@@ -49,12 +49,16 @@ export class ConsistentRedis implements ConsistentDatabases {
   #opening: Promise<void> | undefined
 
   constructor(options: ConsistentRedisOptions) {
-    const { catalog, rpc, replicas, server } = options
+    const { catalog, rpc, calls, replicas, server } = options
     this.#options = options
     const routes = new RedisGroup({ ...options, number: redisGroupNumber, open: () => this.open() })
     this.routes = routes
     this.groups.set(redisGroupNumber, routes)
     rpc.handle(rpcKinds.redisCall, (bytes) => this.#handle(bytes))
+    calls.handle(groupCallKinds.redisSettings, async (number, _, timeoutMs) => {
+      await this.#groupAt(number).learnSettings(timeoutMs)
+      return emptyBytes
+    })
     replicas.host({
       role: 'redis',
       groups: () => {
@@ -196,9 +200,15 @@ export class ConsistentRedis implements ConsistentDatabases {
   #handle(bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {
     const message = readMessage(bytes)
     if (message.type === 'open') return this.open().then(() => emptyBytes)
-    const group = this.groups.get(message.group)
-    if (group !== undefined) return group.handle(message)
-    if (message.type === 'call' || message.type === 'calls') return turnAway(message)
+    const isCall = message.type === 'call' || message.type === 'calls'
+    return isCall && !this.groups.has(message.group)
+      ? turnAway(message)
+      : this.#groupAt(message.group).handle(message)
+  }
+
+  #groupAt(number: number): RedisGroup {
+    const group = this.groups.get(number)
+    if (group !== undefined) return group
     throw new QuorateError('not-leader', 'this node does not have that Redis data')
   }
 }

@@ -16,11 +16,12 @@
  * 6. A node hears each result and notice of the log once and in order, with or without a replica, or is told of the gap.
  * 7. A blocked client of another node takes an element only if that node has vouched for it since the element's call arrived.
  *    A node that does not respond loses that turn for its clients, and delays the others once.
+ * 8. A leader evicts by no settings older than those in the group's data.
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
  * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `stand-ins`, `roll-calls` with `waking`,
- * `follower-reads`, `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a replica:
- * `log-events`, `log-tail`, `recent-events`, `image-transfer`.
+ * `follower-reads`, `logged-settings`, `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a
+ * replica: `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'

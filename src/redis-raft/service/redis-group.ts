@@ -1,5 +1,6 @@
 import { type Logger, type NodeBudget, sleep, type Time, type Timer } from '../../base/io/index.ts'
 import { formatId, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
 import type { LocalReplica, PlacementServices, ReplicaShape } from '../../cluster/placement/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
@@ -20,6 +21,7 @@ import { type Image, ImageTransfers, receiveImage } from './image-transfer.ts'
 import { Leadership } from './leadership.ts'
 import { LogEvents } from './log-events.ts'
 import { LogTail } from './log-tail.ts'
+import { LoggedSettings } from './logged-settings.ts'
 import { type Message, readRoll, type Target, turnAway, writeMessage } from './messages.ts'
 import { readChanges, type Since } from './read-changes.ts'
 import { readImage } from './read-image.ts'
@@ -31,6 +33,7 @@ export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' 
   readonly number: number
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'startGroup' | 'unreachableMs'>
   readonly nodes: Pick<NodeTable, 'list'>
+  readonly catalog: Pick<Catalog, 'get' | 'update'>
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly server: RedisServer
   /** Database 0 is consistent too. */
@@ -81,6 +84,7 @@ export class RedisGroup implements Routes {
   readonly #tail: LogTail
   readonly #events: LogEvents
   readonly #images: ImageTransfers
+  readonly #settings: LoggedSettings
   readonly #fences = new Map<number, number>()
   readonly #stopListening: () => void
   #replica: Replica | undefined
@@ -115,6 +119,7 @@ export class RedisGroup implements Routes {
       own: () => ({ run, open: open(), term: 0 }),
     })
     this.#images = new ImageTransfers(time)
+    this.#settings = new LoggedSettings({ catalog: options.catalog, settings: options.server.admin.settings })
     this.forwarder = new Forwarder({
       ...common,
       leader: () => (this.listen() ? this.location : undefined),
@@ -235,6 +240,13 @@ export class RedisGroup implements Routes {
     if (!group.isSettledLeader || machine.appliedTerm !== group.term || !machine.isAtRest) return undefined
     this.#events.useReplica(machine, true)
     return this.#events.isLocal ? this.#lead(this.#running) : undefined
+  }
+
+  /** See `LoggedSettings.learn`. Errors: its own, and `not-leader`. */
+  learnSettings(timeoutMs: number): Promise<void> {
+    const leadership = this.leadership()
+    if (leadership === undefined) throw noReplicaError()
+    return this.#settings.learn(leadership, timeoutMs)
   }
 
   get isOpening(): boolean {
@@ -461,6 +473,7 @@ export class RedisGroup implements Routes {
       calls: new ForwardedCalls({ ...this.#options, leadership, isReachable, fences: this.#fences }),
     }
     machine.speculation = leadership
+    this.#settings.follow(leadership, running.replica.dataset)
     return leadership
   }
 

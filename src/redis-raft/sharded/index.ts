@@ -18,4 +18,4 @@
  */
 export type { SavedShard } from './shard-images.ts'
 export { ShardedRedis } from './sharded-redis.ts'
-export { encodeShards, slotsEntryName } from './slots-entry.ts'
+export { encodeShards, slotsEntryName, storedShards } from './slots-entry.ts'

@@ -82,6 +82,12 @@ test('a lowered limit is reached over several calls, and each frees what was add
   assert.deepEqual([evict(), evict(), evict(), evict(), keys.size], [400, 256, 256, 222, 10])
 })
 
+test('an eviction ends with its settings', () => {
+  const keys = keysOf(100, () => ({}))
+  const settings = { policy: 'allkeys-random', samples: 5 } as const
+  assert.equal(finish(new Evictor().evict(dataOf(keys), 10, settings, () => keys.size === 97)), 3)
+})
+
 test('a shortage lowers the limit by a tenth every two seconds, and its end lifts it', () => {
   const limit = new ShortageLimit()
   const after = (isShort: boolean, usedBytes: number, nowMs: number): number => {

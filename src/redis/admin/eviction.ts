@@ -48,12 +48,13 @@ export class Evictor {
 
   /**
    * Evicts keys until the data fits, and returns their number. Far above the limit it stops earlier, but not before it has freed
-   * what the writes since the last call have added.
+   * what the writes since the last call have added. It also stops when the limit and the settings no longer hold.
    */
   *evict(
     data: EvictableData,
     limitBytes: number,
     settings: Pick<CurrentSettings, 'policy' | 'samples'>,
+    isOutdated: () => boolean = () => false,
   ): Steps<number> {
     let count = 0
     while (
@@ -61,7 +62,7 @@ export class Evictor {
       (count < catchUpCountMax || data.usedBytes() > this.#reachedBytes)
     ) {
       const chosen = yield* this.#choose(data, settings)
-      if (chosen === undefined) break
+      if (chosen === undefined || isOutdated()) break
       yield* data.evict(chosen.database, chosen.key)
       // A store that cannot write must not make this loop endless.
       if (data.describe(chosen.database, chosen.key) !== undefined) break

@@ -20,11 +20,15 @@ export {
   ShortageLimit,
 } from './eviction.ts'
 export {
+  decidesAboutData,
   decodeSettings,
   encodeSettings,
+  includesSettings,
+  limitsData,
   readChanges,
   Settings,
   type SettingTexts,
+  type StoredSettings,
   settingNames,
   withChanges,
 } from './settings.ts'

@@ -5,7 +5,7 @@ import { aliases, type EvictionPolicy, settingsTable } from './settings-table.ts
 export type SettingTexts = Readonly<Record<string, string>>
 
 /** What CONFIG SET has changed in a cluster. Format: docs/internals/formats/catalog.md. */
-interface StoredSettings {
+export interface StoredSettings {
   /** Counts the changes. */
   readonly revision: number
   readonly values: SettingTexts
@@ -36,6 +36,17 @@ export interface CurrentSettings {
 
 /** The error shows so much of an unknown name. */
 const shownSizeMax = 128
+
+/** They say whether keys are evicted. */
+const limits: readonly string[] = ['maxmemory', 'maxmemory-policy']
+/** The leader of a group deletes keys by them, or tells subscribers of changes. */
+const deciding: readonly string[] = [
+  ...limits,
+  'maxmemory-samples',
+  'lfu-log-factor',
+  'lfu-decay-time',
+  'notify-keyspace-events',
+]
 
 export const settingNames: readonly string[] = [...settingsTable.keys(), ...aliases.keys()]
 
@@ -129,6 +140,22 @@ export function readChanges(
 
 export function withChanges({ revision, values }: StoredSettings, changes: SettingTexts): StoredSettings {
   return { revision: revision + 1, values: { ...values, ...changes } }
+}
+
+export function limitsData(changes: SettingTexts): boolean {
+  return limits.some((name) => name in changes)
+}
+
+export function decidesAboutData(changes: SettingTexts): boolean {
+  return deciding.some((name) => name in changes)
+}
+
+/** Whether `stored` is `other`, or follows it. Two with one revision differ only if the catalog has lost a change. */
+export function includesSettings(stored: StoredSettings, other: StoredSettings): boolean {
+  if (stored.revision !== other.revision) return stored.revision > other.revision
+  return Object.keys({ ...stored.values, ...other.values }).every(
+    (name) => stored.values[name] === other.values[name],
+  )
 }
 
 export function encodeSettings(stored: StoredSettings): Uint8Array {

@@ -1,9 +1,12 @@
+import type { Time } from '../../base/io/index.ts'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
+import { type UnfinishedChanges, unfinishedPrefix } from '../../cluster/placement/index.ts'
 import { type NodeRpc, type RpcKind, requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
+  decidesAboutData,
   decodeSettings,
   encodeSettings,
   type Settings,
@@ -20,7 +23,12 @@ export type Responder = (request: Strings) => Strings | Promise<Strings>
 export interface AdminCluster {
   /** Keeps `settings` up to date, and has `respond` handle the requests of other nodes. Call it once. */
   join(settings: Settings, respond: Responder): void
-  /** Resolves when the change is durable and in force on all nodes that respond. Errors: those of `Catalog.update`. */
+  /** As far as this node knows, a change has not reached all groups. */
+  isChanging(): boolean
+  /**
+   * Resolves when the change is durable, in force on all nodes that respond, and in the logs of all groups if it decides about
+   * data. Errors: those of `Catalog.update` and `UnfinishedChanges.finish`.
+   */
   changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void>
   /** The responses of the other nodes. Those that are down or slow are left out. */
   askOthers(request: Strings): Promise<readonly Strings[]>
@@ -30,9 +38,11 @@ export interface AdminCluster {
 
 interface AdminClusterOptions {
   readonly self: NodeId
-  /** Its catalog is only a copy. */
-  readonly isDataMember: boolean
+  readonly time: Time
+  /** False on a data member, whose catalog is only a copy. */
+  readonly canChangeCatalog: boolean
   readonly catalog: Catalog
+  readonly unfinished: Pick<UnfinishedChanges, 'finish'>
   readonly nodes: Pick<NodeTable, 'list'>
   readonly rpc: NodeRpc
   /** The servers of the sharded database reach only each other. Default: `redisAdmin`. */
@@ -41,6 +51,8 @@ interface AdminClusterOptions {
 
 /** The entry in the catalog. */
 export const settingsName = 'redis/settings'
+/** The entry that says that the groups must still learn it. */
+export const unfinishedSettingsName: string = `${unfinishedPrefix}${settingsName}`
 
 const changeTimeoutMs = 5_000
 const askTimeoutMs = 1_000
@@ -53,6 +65,7 @@ export function noCluster(): AdminCluster {
     join: (settings) => {
       own = settings
     },
+    isChanging: () => false,
     changeSettings: async (changes) => own?.adopt(withChanges(own.stored, changes)),
     askOthers: async () => [],
     nodeNumber: () => 0,
@@ -88,8 +101,12 @@ export class CatalogCluster implements AdminCluster {
     })
   }
 
+  isChanging(): boolean {
+    return this.#options.catalog.get(unfinishedSettingsName) !== undefined
+  }
+
   async changeSettings(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
-    if (!this.#options.isDataMember) return this.#commit(changes, guard)
+    if (this.#options.canChangeCatalog) return this.#commit(changes, guard)
     const request = ['change-settings', JSON.stringify({ values: changes })]
     for (const id of this.#others()) {
       if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs)) !== undefined) return
@@ -108,20 +125,31 @@ export class CatalogCluster implements AdminCluster {
   }
 
   async #commit(changes: SettingTexts, guard?: WriteGuard): Promise<void> {
-    const { catalog, isDataMember } = this.#options
-    if (isDataMember) throw new QuorateError('unimplemented', 'a data member cannot change the catalog')
+    const { time, catalog, canChangeCatalog, unfinished } = this.#options
+    if (!canChangeCatalog) throw new QuorateError('unimplemented', 'a data member cannot change the catalog')
+    const endMs = time.monotonicMs() + changeTimeoutMs
+    const isLogged = decidesAboutData(changes)
+    const marks = isLogged
+      ? [{ name: unfinishedSettingsName, value: utf8Encode('{}'), expected: undefined }]
+      : []
     const plan = () => {
       const entry = catalog.get(settingsName)
       const value = withChanges(decodeSettings(entry?.value), changes)
       return {
         value,
-        changes: [{ name: settingsName, value: encodeSettings(value), expected: entry?.version ?? 0 }],
+        changes: [
+          { name: settingsName, value: encodeSettings(value), expected: entry?.version ?? 0 },
+          ...marks,
+        ],
       }
     }
     const stored = await catalog.update(changeTimeoutMs, plan, guard)
     this.#settings?.adopt(stored)
-    // Followers apply the entry a moment later, and data members poll for it.
-    await this.askOthers(['settings', JSON.stringify(stored)])
+    await Promise.all([
+      // Only for CONFIG GET and the settings of a node itself: followers apply the entry later, and data members poll for it.
+      this.askOthers(['settings', JSON.stringify(stored)]),
+      isLogged && unfinished.finish(unfinishedSettingsName, endMs - time.monotonicMs()),
+    ])
   }
 
   #others(): readonly NodeId[] {

@@ -97,7 +97,10 @@ export class MemoryLimit {
   }
 
   *evict(): Steps<void> {
-    const count = yield* this.#evictor.evict(this.data, this.#limitBytes(), this.#settings.current)
+    const { current } = this.#settings
+    // Between two steps, this node may begin to lead a shard that has later settings.
+    const isOutdated = (): boolean => this.#settings.current !== current
+    const count = yield* this.#evictor.evict(this.data, this.#limitBytes(), current, isOutdated)
     this.evictedCount += count
   }
 

@@ -1,5 +1,5 @@
 import { isQuorateError, type Steps } from '../../base/util/index.ts'
-import { readChanges, settingNames } from '../admin/index.ts'
+import { decidesAboutData, limitsData, readChanges, settingNames } from '../admin/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { Glob } from '../commands/index.ts'
 import type { Client } from './client.ts'
@@ -42,7 +42,9 @@ function set({ server, isConsistent, guard }: Client, args: readonly string[]): 
   const changes = Object.entries(read.changes)
   // Libraries set their settings at each start, and an always-writable database works without a majority.
   const isUnchanged = !isConsistent && changes.every(([name, text]) => settings.text(name) === text)
-  if (changes.length === 0 || isUnchanged) return [ok]
+  // This node may have missed a limit by which others evict, or the call repeats a change that some group still lacks.
+  const isInDoubt = limitsData(read.changes) || (decidesAboutData(read.changes) && cluster.isChanging())
+  if (changes.length === 0 || (isUnchanged && !isInDoubt)) return [ok]
   return cluster.changeSettings(read.changes, guard).then(
     () => [ok],
     (error: unknown) => {

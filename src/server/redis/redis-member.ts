@@ -2,6 +2,7 @@ import { type Address, advertisedAs, type Disk, type Entropy, sleep, type Time }
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
+import { UnfinishedChanges } from '../../cluster/placement/index.ts'
 import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { CatalogCluster } from '../../redis/administration/index.ts'
 import { type RedisAccess, RedisServer, type RedisServerOptions } from '../../redis/server/index.ts'
@@ -12,6 +13,7 @@ import { Databases } from './databases.ts'
 import { type AdvertisedPort, listen, type Networks } from './listeners.ts'
 import { LocalClient, withProgramUser } from './local-client.ts'
 import { NodeSentinel, type SentinelConfig } from './sentinel.ts'
+import { changesOfSettings } from './settings-changes.ts'
 
 export interface ServedRedis {
   readonly addresses: readonly Address[]
@@ -81,14 +83,20 @@ export async function serveRedis(
   let opened: { readonly databases: Databases; readonly sentinel: NodeSentinel } | undefined
   const self = parts.node.group.nodeId
   const common = { ...environment, electionMs: config.electionMs, access: withProgramUser(parts.access) }
+  const unfinished = new UnfinishedChanges(
+    { ...parts, time, logger },
+    changesOfSettings(parts.catalog, parts.calls),
+  )
+  const canChangeCatalog = !parts.isDataMember || parts.coreCalls !== undefined
+  const admin = { ...parts, self, time, unfinished, canChangeCatalog }
   const clusterServer = new RedisServer({
     ...common,
-    adminCluster: new CatalogCluster({ ...parts, self, kind: rpcKinds.shardAdmin }),
+    adminCluster: new CatalogCluster({ ...admin, kind: rpcKinds.shardAdmin }),
     settings: { ...config.redisSettings, 'cluster-enabled': 'yes', databases: '1' },
   })
   const server = new RedisServer({
     ...common,
-    adminCluster: new CatalogCluster({ ...parts, self }),
+    adminCluster: new CatalogCluster(admin),
     groupStatus: () => opened?.databases.consistent.group?.status(),
     followed: () => opened?.sentinel.followed,
     settings: config.redisSettings ?? {},
@@ -117,6 +125,7 @@ export async function serveRedis(
   let clusterAddresses: readonly Address[] = []
   const stop = async (): Promise<void> => {
     const stopped = Promise.all([server.stop(), clusterServer.stop(), sentinel.stop()])
+    unfinished.stop()
     databases.stop()
     await stopped
   }

@@ -1,0 +1,82 @@
+import { isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import type { Catalog } from '../../cluster/catalog/index.ts'
+import {
+  decodeSettings,
+  encodeSettings,
+  includesSettings,
+  type Settings,
+  type StoredSettings,
+} from '../../redis/admin/index.ts'
+import { settingsName } from '../../redis/administration/index.ts'
+import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
+import type { Leadership } from './leadership.ts'
+
+interface LoggedSettingsOptions {
+  readonly catalog: Pick<Catalog, 'get' | 'update'>
+  /** Those of the server that runs the group's commands. */
+  readonly settings: Settings
+}
+
+/** In the system database. It has the value of the catalog's entry, which is ASCII. */
+const settingsKey = 'settings'
+const checkMsMax = 5_000
+
+/**
+ * The settings of CONFIG SET in the data of a group. A change that decides about data is acknowledged only when every group has
+ * it, so a leader follows it however old the catalog of its node is. The child of a split gets a copy with the system database.
+ */
+export class LoggedSettings {
+  readonly #options: LoggedSettingsOptions
+
+  constructor(options: LoggedSettingsOptions) {
+    this.#options = options
+  }
+
+  /** Call it before the first command of a term. */
+  follow(leadership: Leadership, dataset: Dataset): void {
+    const { settings } = this.#options
+    const logged = decodeSettings(utf8Encode(dataset.keyspace(systemDatabase).string(settingsKey) ?? ''))
+    if (includesSettings(settings.stored, logged)) return
+    settings.adopt(logged)
+    // Either the catalog of this node is late, or that of the core has lost a change, and the other nodes must agree again.
+    this.learn(leadership, checkMsMax, logged).catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+    })
+  }
+
+  /**
+   * Resolves when this node follows the settings that the catalog had at the call, or later ones, and the group has committed
+   * them. Errors: `leader-changed`, and those of `Catalog.update`.
+   */
+  async learn(
+    leadership: Leadership,
+    timeoutMs: number,
+    known: StoredSettings = this.#options.settings.stored,
+  ): Promise<void> {
+    const { settings } = this.#options
+    settings.adopt(await this.#confirm(known, timeoutMs))
+    const isCommitted = await leadership.change((dataset) => {
+      dataset.keyspace(systemDatabase).setString(settingsKey, JSON.stringify(settings.stored))
+      return undefined
+    })
+    if (!isCommitted) throw new QuorateError('leader-changed', 'the Redis data has another leader')
+  }
+
+  /**
+   * The settings in the catalog. After a forced new cluster or a restore, their revision can be behind one that is `known`. It
+   * is raised then, or no node that knows the lost change would take a later one.
+   */
+  #confirm(known: StoredSettings, timeoutMs: number): Promise<StoredSettings> {
+    const { catalog } = this.#options
+    return catalog.update(timeoutMs, () => {
+      const entry = catalog.get(settingsName)
+      const listed = decodeSettings(entry?.value)
+      if (includesSettings(listed, known)) return { value: listed, changes: [] }
+      const value = { ...listed, revision: known.revision + 1 }
+      return {
+        value,
+        changes: [{ name: settingsName, value: encodeSettings(value), expected: entry?.version ?? 0 }],
+      }
+    })
+  }
+}
