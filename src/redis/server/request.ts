@@ -27,6 +27,8 @@ export class Request {
   isProbe = false
   /** Its client has sent CLIENT NO-TOUCH. */
   isNoTouch = false
+  /** It is a script that has called FLUSHALL in its last run on this node. */
+  hasFlushedAll = false
   /** See `withTimeLeft`. */
   waitsSinceMs: number | undefined
   /** For a request that no client has sent: the one whose command the user must be allowed to run, if there is one. */

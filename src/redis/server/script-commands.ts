@@ -12,7 +12,7 @@ import { rejected } from './observation.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 import { Request } from './request.ts'
 import { refusalInScript } from './sharding.ts'
-import { isReady, type Replies, type Work } from './store.ts'
+import { isError, isReady, type Replies, type Work } from './store.ts'
 
 /** Runs a command of a script as it runs any other. */
 type Start = (call: Call, request: Request, context: 'lua') => Work
@@ -22,6 +22,11 @@ const otherSlot: Reply = {
     'ERR Other members keep other keys, so a script can only use keys in the slot of those that it names',
 }
 
+const otherMode: Reply = {
+  error:
+    'ERR A script in a consistent database cannot empty the always-writable database 0: use FLUSHDB, or FLUSHALL outside a script',
+}
+
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
 export function runScript(call: Call, script: Request, start: Start): Reply {
   const { args, command } = script
@@ -29,11 +34,15 @@ export function runScript(call: Call, script: Request, start: Start): Reply {
   const { login, server } = client
   const slot = Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
   let areKeysChecked = false
+  script.hasFlushedAll = false
   // Redis checks the declared keys before a script begins. Here that waits for the first refusal, so a script that stays within
   // its permissions runs, whatever it declares.
   const run = (request: Request): Reply | Steps<Reply> => {
     const refusal = login.refusalOf(request)
-    if (refusal === undefined) return runCommand(call, request, start)
+    if (refusal === undefined)
+      return request.command.name === 'FLUSHALL'
+        ? flushAll(call, request, script, start)
+        : runCommand(call, request, start)
     rejected(client, request, refusal, 'lua')
     if (!areKeysChecked) abortIfKeyIsForbidden(login, script)
     areKeysChecked = true
@@ -115,6 +124,16 @@ function runCommand(call: Call, request: Request, start: Start): Reply | Steps<R
       error: `ERR ${command.name.toLowerCase()} command is not allowed with BLOCK option from scripts`,
     }
   return afterSteps(start(call, request, 'lua'), replyIn)
+}
+
+/** It empties one mode. The other follows before the reply only if the script runs on its client's node, which must see that. */
+function flushAll(call: Call, request: Request, script: Request, start: Start): Reply | Steps<Reply> {
+  const { isConsistent, server } = call.client
+  if (isConsistent && server.consistent?.isConsistent(0) === false) return otherMode
+  return afterSteps(runCommand(call, request, start), (reply: Reply) => {
+    script.hasFlushedAll ||= !isConsistent && !isError(reply)
+    return reply
+  })
 }
 
 function unknownCommand(name: string): Reply {

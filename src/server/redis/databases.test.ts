@@ -1,6 +1,7 @@
 // Both modes on whole nodes in virtual time: FLUSHALL, backups, readiness and a lost majority.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { lineOf } from '../../../test/support/consistent-story.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
 import { Dataset } from '../../redis/dataset/index.ts'
@@ -30,6 +31,24 @@ test('FLUSHALL empties the databases of both modes, and creates none', async () 
     assert.deepEqual(await sizesAfter(select, 'MULTI', 'SET b 1', 'FLUSHALL', 'EXEC'), [0, 0])
     assert.deepEqual(await sizesAfter(select, 'FLUSHALL NOW'), [1, 1])
   }
+})
+
+test('FLUSHALL in a script empties the databases of both modes, or is an error and empties none', async () => {
+  const cluster = new WiredCluster(3)
+  await cluster.startAll()
+  const node = cluster.node(0)
+  const flush = "EVAL return(redis.call('flushall')) 0"
+  const outcomeOf = async (...commands: string[]): Promise<string> => {
+    await cluster.run(node, 'SET a 1', 'SELECT 2', 'SET a 1')
+    return lineOf(await cluster.run(node, ...commands, 'SELECT 0', 'DBSIZE', 'SELECT 2', 'DBSIZE'))
+  }
+  assert.equal(await outcomeOf(flush), '+OK +OK :0 +OK :0')
+  assert.match(await outcomeOf('MULTI', flush, 'EXEC'), /\*1 \+OK \+OK :0 \+OK :0$/)
+  assert.equal(await outcomeOf("EVAL return(0)or(redis.call('flushall')) 0"), ':0 +OK :1 +OK :1')
+  assert.match(await outcomeOf('SELECT 1', flush), /cannot empty the always-writable .* \+OK :1 \+OK :1$/)
+  const withKey = flush.replace(/0$/, '1 key')
+  assert.equal(await outcomeOf(withKey), '+OK +OK :0 +OK :0')
+  assert.match(await outcomeOf('SET key 1 NX', withKey), /-ERR A majority decides .* \+OK :2 \+OK :1$/)
 })
 
 for (const role of ['follower', 'data node']) {

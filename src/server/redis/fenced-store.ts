@@ -15,7 +15,7 @@ import {
   withTimeLeft,
 } from '../../redis/server/index.ts'
 import { frozenReply } from '../../redis-leaderless/service/index.ts'
-import { type FlushOthers, hasFlushAll, thenFlush } from './flush-all.ts'
+import { type FlushOthers, hasFlushAll, hasScript, thenFlush } from './flush-all.ts'
 import type { ModeKeeper } from './mode-keeper.ts'
 
 interface FencedStoreOptions {
@@ -43,7 +43,8 @@ export class FencedStore implements Store {
   execute(batch: Batch): Replies {
     if (this.#options.keeper.fence !== 'none' && this.#isHeld(batch)) return this.#hold(batch)
     const replies = this.#next.execute(mayBlock(batch) ? this.#withTimeLeft(batch) : batch)
-    if (hasFlushAll(batch)) return thenFlush(batch, replies, this.#options.flushOthers)
+    if (hasFlushAll(batch) || (!isReady(replies) && hasScript(batch)))
+      return thenFlush(batch, replies, this.#options.flushOthers)
     return isReady(replies) || !mayBlock(batch) ? replies : this.#whileBlocked(batch, replies)
   }
 

@@ -7,14 +7,20 @@ import {
   executeOn,
   isError,
   type Replies,
+  type Request,
 } from '../../redis/server/index.ts'
 
 /** Undefined: the other mode is not in use. */
 export type FlushOthers = () => Promise<Reply | undefined> | undefined
 
+/** For a script, that is known when it has run. */
 export function hasFlushAll({ requests }: Batch): boolean {
-  for (const { command } of requests) if (command.name === 'FLUSHALL') return true
+  for (const request of requests) if (flushesAll(request)) return true
   return false
+}
+
+export function hasScript({ requests }: Batch): boolean {
+  return requests.some(({ command }) => command.kind === 'script')
 }
 
 /** A batch with FLUSHALL travels alone, so that the later requests of its pipeline find all databases empty. */
@@ -30,7 +36,7 @@ export function withFlushAll(store: ConsistentStore, flushOthers: FlushOthers): 
   }
 }
 
-/** `replies` are those of a batch with FLUSHALL. If it has run, `flushOthers` does too. */
+/** `replies` are those of a batch that may have FLUSHALL. If that has run, `flushOthers` does too. */
 export async function thenFlush(
   { requests, isTransaction }: Batch,
   replies: Replies,
@@ -38,10 +44,14 @@ export async function thenFlush(
 ): Promise<readonly Reply[]> {
   const [reply = null] = await replies
   const own: readonly Reply[] = !isTransaction ? [reply] : Array.isArray(reply) ? reply : []
-  if (!own.some((one, at) => requests[at]?.command.name === 'FLUSHALL' && !isError(one))) return [reply]
+  if (!own.some((one, at) => flushesAll(requests[at]) && !isError(one))) return [reply]
   const other = await flushOthers()
   if (other === undefined || !isError(other)) return [reply]
   const error = `ERR FLUSHALL has emptied only the databases in the mode of the selected one: ${other.error}`
   if (!isTransaction) return [{ error }]
-  return [own.map((one, at) => (requests[at]?.command.name === 'FLUSHALL' ? { error } : one))]
+  return [own.map((one, at) => (flushesAll(requests[at]) ? { error } : one))]
+}
+
+function flushesAll(request: Request | undefined): boolean {
+  return request !== undefined && (request.command.name === 'FLUSHALL' || request.hasFlushedAll)
 }
