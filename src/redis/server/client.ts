@@ -241,11 +241,16 @@ export class Client implements Subscriber {
     return isPolicyIdle && !this.server.peers.isAlone() ? shortages.inCluster : shortages.memory
   }
 
+  /** Whether its user may still get the messages of a subscription. */
+  mayHear(command: 'SUBSCRIBE' | 'PSUBSCRIBE', name: string): boolean {
+    return this.login.refusalOf(Request.derived([command, name])) === undefined
+  }
+
   deliver({ channel, text, isSharded }: Message, pattern: string | undefined): void {
-    const subscription = pattern === undefined ? ['SUBSCRIBE', channel] : ['PSUBSCRIBE', pattern]
+    const isAllowed = this.mayHear(pattern === undefined ? 'SUBSCRIBE' : 'PSUBSCRIBE', pattern ?? channel)
     const type = isSharded ? 'smessage' : 'message'
     const push = pattern === undefined ? [type, channel, text] : ['pmessage', pattern, channel, text]
-    if (this.login.refusalOf(Request.derived(subscription)) === undefined) this.link.push({ push })
+    if (isAllowed) this.link.push({ push })
     else this.link.close()
   }
 }

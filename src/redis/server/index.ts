@@ -28,7 +28,8 @@
  * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
  * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`. The web console: `visit`.
  * Sentinel: `sentinel-port`, `empty-backend`.
- * Permissions: `login`, `token-expiry`, `needs`. Commands: `session-commands`, `channel-commands` with
+ * Permissions: `login`, `token-expiry`, `forbidden-listeners`, `needs`.
+ * Commands: `session-commands`, `channel-commands` with
  * `channels`, `blocking-commands` with `blocking`, `waiting-clients`, `time-left` and `abandoned-writes`.
  * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`, `busy-script`.
  * MIGRATE: `migrate-request`, `migration`, `migrate-target`.

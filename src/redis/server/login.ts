@@ -39,6 +39,8 @@ export interface RedisAccess {
     'isEnabled' | 'changeCount' | 'user' | 'isRoot' | 'checkInterval' | 'userNames' | 'role'
   >
   readonly authenticator: Pick<Authenticator, 'verifyPassword' | 'hashForRedis' | 'provider'>
+  /** Calls `listener` after each change of users or permissions. Returns a function that ends the calls. */
+  readonly onChange?: ((listener: () => void) => () => void) | undefined
   /** A login is enough for every request. */
   readonly allowsAll?: boolean
   /** Default: this node is the only one. */

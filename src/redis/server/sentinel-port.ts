@@ -34,9 +34,13 @@ export function runAtSentinel(sentinel: Sentinel, client: Client, request: Reque
 }
 
 /** Every user may run all commands here. No request needs the access lease, so a node without a majority can say so. */
-export function accessAtSentinel({ control, authenticator }: RedisAccess, needsLogin: boolean): RedisAccess {
+export function accessAtSentinel(
+  { control, authenticator, onChange }: RedisAccess,
+  needsLogin: boolean,
+): RedisAccess {
   return {
     authenticator,
+    onChange,
     allowsAll: true,
     control: {
       get isEnabled() {

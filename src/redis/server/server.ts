@@ -23,6 +23,7 @@ import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
 import { ClientConnection } from './connection.ts'
 import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
+import { closeForbiddenListeners } from './forbidden-listeners.ts'
 import { DelayedWakeUp } from './lease-checks.ts'
 import { Login, type RedisAccess } from './login.ts'
 import type { TargetRule } from './migrate-target.ts'
@@ -113,6 +114,7 @@ export class RedisServer {
   readonly #budget: NodeBudget
   readonly #turns: Turns
   readonly #keys: KeyCount
+  readonly #stopListening: (() => void) | undefined
   readonly #waits: Waits = new Map()
   #lastId = 0
   #port = 0
@@ -149,6 +151,9 @@ export class RedisServer {
     this.admin.settings.onChange(() => {
       this.#expireSoon()
       if (this.tracking.table.keyCount > 0) void this.#turns.run(() => this.tracking.evict())
+    })
+    this.#stopListening = options.access?.onChange?.(() => {
+      if (this.#clients.size > 0) void this.#turns.run(() => closeForbiddenListeners(this.#clients))
     })
     this.admin.removed = (mode, database, key, why) => {
       this.tracking.writer?.removed.push(key)
@@ -411,6 +416,7 @@ export class RedisServer {
 
   stop(): Promise<void> {
     this.admin.stop()
+    this.#stopListening?.()
     this.#isStopped = true
     this.#expiryTimer?.cancel()
     return this.#listener.stop()

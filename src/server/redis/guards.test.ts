@@ -97,6 +97,38 @@ test('tracking tells nothing about a key that a script names and its user may no
   assert.deepEqual(listener.messages, ['app/a', 'app/b'])
 })
 
+test('a listener loses its connection at the change of its user, and not in place of its next message', async () => {
+  const story = await Story.begin(1)
+  await story.enableAccessControl()
+  const listen = async (user: string, ...args: readonly string[]): Promise<RedisConnection> => {
+    const connection = await story.client(story.leader, user)
+    assert.equal(errorIn(await story.call(connection, ...args)), '')
+    return connection
+  }
+  const root = await listen('root', 'PING')
+  await story.call(root, 'ACL', 'SETUSER', 'bob', 'on', '>bob', '~*', '&*', '+@all', '-del')
+  await story.administer(
+    { kind: 'addUser', user: 'carol', credentials: credentialsOf('carol') },
+    { kind: 'grantRole', user: 'carol', role: 'root' },
+  )
+  const listeners = [
+    await listen('alice', 'SUBSCRIBE', 'app/news'),
+    await listen('alice', 'PING'),
+    await listen('bob', 'PSUBSCRIBE', 'other*'),
+    await listen('bob', 'SUBSCRIBE', 'news'),
+    await listen('carol', 'MONITOR'),
+  ]
+  const closedAfter = async (...rules: readonly string[]): Promise<string> => {
+    assert.deepEqual(await story.call(root, 'ACL', 'SETUSER', ...rules), { status: 'OK' })
+    await story.scheduler.run(100)
+    return listeners.map(({ isClosed }) => Number(isClosed)).join('')
+  }
+  assert.equal(await closedAfter('bob', '>second'), '00000')
+  assert.equal(await closedAfter('carol', 'off'), '00001')
+  assert.equal(await closedAfter('bob', 'resetchannels', '&news'), '00101')
+  assert.equal(await closedAfter('alice', 'resetpass', '>new'), '10101')
+})
+
 test('a script cannot publish more than it may write', async () => {
   const story = await Story.begin(1, smallBuffers)
   const [subscriber, client] = [await story.client(story.leader), await story.client(story.leader)]

@@ -1,4 +1,5 @@
 import { type Address, advertisedAs, type Disk, type Entropy, sleep, type Time } from '../../base/io/index.ts'
+import { accessName } from '../../cluster/auth/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../cluster/controller/index.ts'
 import type { Cluster } from '../../cluster/nodes/index.ts'
@@ -82,7 +83,12 @@ export async function serveRedis(
   // Other nodes can send calls before `Databases.open` has resolved.
   let opened: { readonly databases: Databases; readonly sentinel: NodeSentinel } | undefined
   const self = parts.node.group.nodeId
-  const common = { ...environment, electionMs: config.electionMs, access: withProgramUser(parts.access) }
+  const onChange = (listener: () => void) =>
+    parts.catalog.onChange((names) => {
+      if (names === undefined || names.has(accessName)) listener()
+    })
+  const access = { ...parts.access, onChange }
+  const common = { ...environment, electionMs: config.electionMs, access: withProgramUser(access) }
   const unfinished = new UnfinishedChanges(
     { ...parts, time, logger },
     changesOfSettings(parts.catalog, parts.calls),
@@ -112,6 +118,7 @@ export async function serveRedis(
   })
   const sentinel = new NodeSentinel(config.redisSentinel, environment, {
     ...parts,
+    access,
     consistent: databases.consistent,
   })
   opened = { databases, sentinel }
