@@ -24,7 +24,7 @@ const otherSlot: Reply = {
 
 const otherMode: Reply = {
   error:
-    'ERR A script in a consistent database cannot empty the always-writable database 0: use FLUSHDB, or FLUSHALL outside a script',
+    'ERR A script in a consistent database cannot empty the always-writable database 0: call FLUSHALL outside of it',
 }
 
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
