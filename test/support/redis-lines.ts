@@ -111,6 +111,13 @@ export class LineClient {
     this.#socket.write(text)
   }
 
+  /** Reads nothing until the kernel has taken all of `text`, as blocking clients do. */
+  async sendUnread(text: string): Promise<void> {
+    this.#socket.pause()
+    await new Promise((resolve) => this.#socket.write(text, resolve))
+    this.#socket.resume()
+  }
+
   close(): void {
     this.#socket.destroy()
   }

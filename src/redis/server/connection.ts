@@ -37,6 +37,8 @@ export interface ClientConnectionOptions {
   /** The connection holds more memory than before. */
   readonly grown: () => void
   readonly closed: () => void
+  /** The buffers of all clients are well below their limit. */
+  readonly hasSpareMemory: () => boolean
 }
 
 const limits = { stringSizeMax, argumentCountMax: 1024 * 1024 }
@@ -46,6 +48,8 @@ const limitsBeforeLogin = { stringSizeMax: 16 * 1024, argumentCountMax: 10 }
 const unsentBytesMax = 4 * 1024 * 1024
 /** The input that is buffered while a request is pending or waits for its turn. */
 const waitingBytesMax = 1024 * 1024
+/** The same while the client does not read. redis-py and others send a whole pipeline before they read its first reply. */
+const unansweredBytesMax = 64 * 1024 * 1024
 /** The storage prefetches the keys of so many requests at once. */
 const aheadCountMax = 16
 /** The first byte of a TLS client. No request begins with it. */
@@ -75,6 +79,7 @@ export class ClientConnection {
   readonly #counts: RedisCounts
   readonly #logger: Logger
   readonly #grown: () => void
+  readonly #hasSpareMemory: () => boolean
   /** Replies that wait for the disk. */
   #unsentBytes = 0
   #heldBytes = 0
@@ -110,6 +115,7 @@ export class ClientConnection {
     this.#counts = server.counts
     this.#logger = logger
     this.#grown = grown
+    this.#hasSpareMemory = options.hasSpareMemory
     this.#connection = connection
     this.#storage = storage
     this.#turns = server.turns
@@ -213,13 +219,16 @@ export class ClientConnection {
     }
     this.#guard.heard(this.#time.monotonicMs(), !this.#isWaiting && this.#reader.heldBytes === 0)
     this.#reader.push(bytes)
-    if (!this.#isWaiting) this.#takeTurn()
+    if (!this.#isWaiting && this.#isBehind) {
+      this.#isWaiting = true
+      this.#awaitsDrain = true
+    } else if (!this.#isWaiting) this.#takeTurn()
     // The task has measured.
     if (this.#reader.heldBytes === 0) return
     const script = busyScriptOf(this.client)
     if (script !== undefined) this.#replyDuring(script)
     this.#reader.keep()
-    if (this.#isWaiting && this.#reader.heldBytes > waitingBytesMax) this.#pauseReading()
+    if (this.#reader.heldBytes > waitingBytesMax && !this.#mayRead) this.#pauseReading()
     if (this.#reader.heldBytes > requestBytesMax) this.close()
     else this.measure()
   }
@@ -386,8 +395,8 @@ export class ClientConnection {
 
   #goOnIfRead(): void {
     this.#awaitsDrain = this.#isBehind && this.#connection.bufferedBytes > unsentBytesMax
-    if (this.#awaitsDrain) return
-    if (this.#hasWork) this.#takeTurn()
+    if (this.#awaitsDrain) this.#readOn()
+    else if (this.#hasWork) this.#takeTurn()
     else {
       this.#isWaiting = false
       this.#readOn()
@@ -512,8 +521,13 @@ export class ClientConnection {
     return all
   }
 
+  get #mayRead(): boolean {
+    if (!this.#awaitsDrain) return !this.#isWaiting
+    return this.#reader.heldBytes < unansweredBytesMax && this.#hasSpareMemory()
+  }
+
   #readOn(): void {
-    if (!this.#isPaused || this.#isBehind || this.#isWaiting) return
+    if (!this.#isPaused || !this.#mayRead) return
     this.#isPaused = false
     this.#connection.resumeReading()
   }
@@ -541,10 +555,7 @@ export class ClientConnection {
     if (this.#isClosed) return
     const connection = this.#connection
     this.#counts.bytesSent += text.length
-    if (!(connection.writeLatin1?.(text) ?? connection.write(bytesFromLatin1(text)))) {
-      this.#isBehind = true
-      this.#pauseReading()
-    }
+    if (!(connection.writeLatin1?.(text) ?? connection.write(bytesFromLatin1(text)))) this.#isBehind = true
     if (isLast) {
       this.#isClosed = true
       // The client may take long to close its side, and counts as a subscriber no longer.

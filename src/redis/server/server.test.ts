@@ -157,6 +157,24 @@ test('a client that half-closes after its requests gets all replies', async (t) 
   assert.equal((await client.closed()).replaceAll('\r\n', ' '), '+OK *-1 *-1 :2 ')
 })
 
+test('a client may send a long pipeline before it reads the first reply, as far as memory is spare', async (t) => {
+  // More than the kernel buffers in both directions.
+  const count = 600
+  const text = `$60000\r\n${'x'.repeat(60_000)}\r\n`
+  const pipeline = `${`*2\r\n$4\r\nECHO\r\n${text}`.repeat(count)}QUIT\r\n`
+  const client = await (await serveRedis(t))()
+  await client.sendUnread(pipeline)
+  assert.equal((await client.closed()).length, count * text.length + '+OK\r\n'.length)
+
+  const open = await serveRedis(t, { heldBytesMax: 12_000_000 })
+  const [large, other] = [await open(), await open()]
+  void large.sendUnread(pipeline)
+  // Each turn could read two mebibytes.
+  for (let turn = 0; turn < 300; turn++) await other.run('PING')
+  assert.match(await other.run('INFO clients'), /connected_clients:2 /)
+  large.close()
+})
+
 test('a request that fails later gets an error reply', async (t) => {
   const open = await serveRedis(t, {
     execute: async () => {

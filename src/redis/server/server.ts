@@ -433,6 +433,7 @@ export class RedisServer {
         this.#listener.noteBuffered(accepted)
         if (this.counts.heldBytes > this.#listener.bufferedBytesMax) this.#listener.enforceBudget()
       },
+      hasSpareMemory: () => this.counts.heldBytes < this.#listener.bufferedBytesMax / 4,
       id: this.admin.uniqueId(++this.#lastId),
       local,
       closed: () => {

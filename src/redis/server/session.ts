@@ -163,7 +163,9 @@ export class Session {
   gather(request: Request): boolean {
     if (!(this.client.isConsistent ? this.#canTravel(request) : this.#hasSameDestination(request)))
       return false
-    if (this.client.status.mutedCount > 0 || this.#isPaused(request)) return false
+    // CLIENT REPLY SKIP counts its request, which must therefore run alone.
+    const { mutedCount } = this.client.status
+    if ((mutedCount > 0 && Number.isFinite(mutedCount)) || this.#isPaused(request)) return false
     if (this.#lacksLease(request) || this.client.login.refusalOf(request) !== undefined) return false
     this.#isGathering = true
     const replies = this.#admit(request, undefined)
