@@ -8,4 +8,4 @@
  */
 export { outagesOf, stallMsMin } from './outages.ts'
 export { readPendingInput } from './pending-input.ts'
-export { abandonedError, type Caller, delayMsMin, WriteGuard } from './write-guard.ts'
+export { abandonedError, type Caller, type CallHistory, delayMsMin, WriteGuard } from './write-guard.ts'

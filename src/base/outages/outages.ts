@@ -18,6 +18,8 @@ export class Outages {
   isAlone = true
   /** When this node last noticed that it was cut off. */
   cutOffAtMs: number = Number.NEGATIVE_INFINITY
+  /** Connections and calls whose delayed requests were dropped. */
+  abandonedCount = 0
   #tickDueMs = Number.POSITIVE_INFINITY
   #resumedMs = Number.NEGATIVE_INFINITY
   /** The longest of the stalls that have followed each other until `#resumedMs`. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { outagesOf } from './outages.ts'
-import { type Verdict, WriteGuard } from './write-guard.ts'
+import { type Caller, type Verdict, WriteGuard } from './write-guard.ts'
 
 const tickMs = 100
 
@@ -82,6 +82,7 @@ test('no write starts behind a slow request of a client that has left, although 
   story.read(false)
   story.hasLeft = true
   assert.deepEqual([story.check(), story.check()], ['left', 'left'])
+  assert.equal(story.outages.abandonedCount, 1)
 })
 
 test('a write does not outlast a partition that may have hidden the close of its client', () => {
@@ -174,6 +175,34 @@ test('after a stall, a call waits for the backlog of its connection, which may c
   assert.equal(story.check(), 'wait')
   await story.guard.inputRead()
   assert.equal(story.check(), 'left')
+})
+
+test('after a partition, the first calls on an old connection wait for its close, and no others do', async () => {
+  const story = new Story()
+  const connect = (): Caller => ({
+    hasLeft: () => story.hasLeft,
+    history: { calledMs: story.time.monotonicMs(), retransmittedByMs: 0 },
+  })
+  /** The client closes 200 ms after its calls have arrived. */
+  const verdictsOn = async (caller: Caller): Promise<Verdict[]> => {
+    story.hasLeft = false
+    const verdicts = [1, 2].map(async () => {
+      const guard = WriteGuard.ofCall(story.time, caller)
+      if (guard.check(story.time.monotonicMs()) === 'wait') await guard.inputRead()
+      return guard.check(story.time.monotonicMs())
+    })
+    for (let turn = 0; turn < 10; turn++) await story.time.yieldTurn()
+    story.run(200)
+    story.hasLeft = true
+    story.run(200)
+    return await Promise.all(verdicts)
+  }
+  const old = connect()
+  story.run(3_000, [0])
+  story.run(tickMs)
+  assert.deepEqual(await verdictsOn(old), ['left', 'left'])
+  assert.deepEqual(await verdictsOn(old), ['start', 'start'])
+  assert.deepEqual(await verdictsOn(connect()), ['start', 'start'])
 })
 
 test('a single node serves every write that it has read, as Redis does', () => {

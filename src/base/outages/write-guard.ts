@@ -17,6 +17,15 @@ export interface Caller {
   hasLeft(): boolean
   /** Bytes that were read wait for their turn, and may cancel the call. Default: never. */
   hasUnparsedInput?(): boolean
+  /** Only of a connection that carries calls. */
+  readonly history?: CallHistory | undefined
+}
+
+/** What the guards of the calls on one connection tell each other. */
+export interface CallHistory {
+  /** When the last of them arrived, or else the connection. */
+  calledMs: number
+  retransmittedByMs: number
 }
 
 /** A client may give up on a write that has waited so long. */
@@ -46,6 +55,8 @@ export class WriteGuard {
   #reading: Promise<void> | undefined
   /** By then, all that the client has sent into the last partition has arrived. */
   #retransmittedByMs = Number.NEGATIVE_INFINITY
+  /** Whether the next drop counts in the metric. */
+  #isCounted = true
 
   private constructor(time: Time, caller: Caller) {
     this.#time = time
@@ -60,14 +71,21 @@ export class WriteGuard {
     return new WriteGuard(time, { hasLeft })
   }
 
-  /** For a call that was read `ageMs` ago, from a connection of unknown age. */
+  /** For a call that was read `ageMs` ago. */
   static ofCall(time: Time, caller: Caller, ageMs = 0): WriteGuard {
     const guard = new WriteGuard(time, caller)
     const [outages, nowMs] = [guard.#outages, guard.#heardMs]
+    const arrivedMs = nowMs - ageMs
+    guard.#heardMs = arrivedMs
+    guard.#advancedMs = arrivedMs
     if (outages.hasJustStalled(nowMs) || outages.mayBeRetransmitted(Number.NEGATIVE_INFINITY, nowMs))
       guard.delay()
-    guard.#heardMs -= ageMs
-    guard.#advancedMs -= ageMs
+    const { history } = caller
+    if (history === undefined) return guard
+    if (outages.mayBeRetransmitted(history.calledMs, nowMs))
+      history.retransmittedByMs = arrivedMs + retransmissionMs
+    history.calledMs = Math.max(history.calledMs, arrivedMs)
+    guard.#retransmittedByMs = history.retransmittedByMs
     return guard
   }
 
@@ -75,6 +93,7 @@ export class WriteGuard {
   static ofLocalCall(time: Time, hasLeft: () => boolean): WriteGuard {
     const guard = new WriteGuard(time, { hasLeft })
     guard.#heardMs = Number.POSITIVE_INFINITY
+    guard.#isCounted = false
     return guard
   }
 
@@ -109,8 +128,8 @@ export class WriteGuard {
   check(nowMs: number): Verdict {
     this.advance(nowMs)
     if (this.#input === undefined || this.#outages.isAlone) return 'start'
-    if (this.#caller.hasLeft()) return 'left'
-    if (this.#heardMs < this.#outages.cutOffAtMs) return 'unseen'
+    if (this.#caller.hasLeft()) return this.#drop('left')
+    if (this.#heardMs < this.#outages.cutOffAtMs) return this.#drop('unseen')
     if (this.#input === 'unread') this.#read()
     if (this.#input === 'reading') return 'wait'
     this.#input = undefined
@@ -130,6 +149,12 @@ export class WriteGuard {
       if (verdict !== 'wait') throw abandonedError(verdict)
       await this.#reading
     }
+  }
+
+  #drop(verdict: Verdict): Verdict {
+    if (this.#isCounted) this.#outages.abandonedCount++
+    this.#isCounted = false
+    return verdict
   }
 
   #read(): void {

@@ -12,8 +12,8 @@
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
  * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `flush-queue`, `listen`, `datagrams`;
- * `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`, `readable-log`, `password-file`,
- * `missing-internals`.
+ * `socket-caller`; `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`,
+ * `readable-log`, `password-file`, `missing-internals`.
  * The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
@@ -32,9 +32,10 @@ export { flushSoon, holdingWrites } from './flush-queue.ts'
 export { refuseForeignDirectory } from './foreign-directory.ts'
 export { type ListenAt, listenAt } from './listen.ts'
 export { createMemoryDisk, type DiskImage, MemoryDisk } from './memory-disk.ts'
-export { createNodeNetwork, hasEnded, type NodeNetworkOptions } from './network.ts'
+export { createNodeNetwork, type NodeNetworkOptions } from './network.ts'
 export { readPassword, utf16Of } from './password-file.ts'
 export { type LogLine, type ReadableStyle, readableLine, styleFor } from './readable-log.ts'
+export { callerOf, noteAccepted } from './socket-caller.ts'
 export { createStreamLogger } from './stream-logger.ts'
 export { createNodeTime } from './time.ts'
 export { checkTlsSettings, clientNameOf, TlsServer, type TlsSettings } from './tls-server.ts'

@@ -292,11 +292,6 @@ class NodeConnection implements Connection {
   }
 }
 
-/** Whether the other side sends nothing more. That is known some turns before the socket closes. */
-export function hasEnded(socket: Socket): boolean {
-  return socket.readableEnded || socket.destroyed
-}
-
 /** Calls a handler. If it throws, only its own connection is closed. */
 function guard(connection: Connection, logger: Logger, handler: string, run: () => void): void {
   try {

@@ -1,4 +1,5 @@
 import { sleep, type Time, type Timer } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { type ErrorCode, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import { type NodeRpc, requestOf, rpcKinds } from '../rpc/index.ts'
@@ -64,11 +65,11 @@ export class CoreCalls {
    * One attempt at the current core node. After a failure, the next attempt goes to another one.
    * Errors: those of the handler; `no-leader` and `stopped` if nothing was sent; `timeout`, `connection-lost`.
    */
-  async once(request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+  async once(request: Uint8Array, timeoutMs: number, isPerishable = false): Promise<Uint8Array> {
     const to = this.current()
     this.#last = to
     try {
-      const response = await this.at(to, request, timeoutMs)
+      const response = await this.at(to, request, timeoutMs, isPerishable)
       this.#respondedMs = this.#options.time.monotonicMs()
       return response
     } catch (error) {
@@ -125,17 +126,22 @@ export class CoreCalls {
    * Like `read`, for a request that must not run twice.
    * Errors: those of the handler; `leader-wait-timeout` and `stopped` if it did not run; `outcome-unknown`.
    */
-  async write(requestFor: (timeoutMs: number) => Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+  async write(
+    requestFor: (timeoutMs: number) => Uint8Array,
+    timeoutMs: number,
+    guard?: WriteGuard,
+  ): Promise<Uint8Array> {
     const attempt = async (leftMs: number): Promise<Uint8Array> => {
       try {
-        return await this.once(requestFor(leftMs), leftMs)
+        return await this.once(requestFor(leftMs), leftMs, true)
       } catch (error) {
+        guard?.delay()
         if (!isQuorateError(error, ...lostCodes) && !(this.#isStopped && isQuorateError(error, 'stopped')))
           throw error
         throw new QuorateError('outcome-unknown', `the core of the cluster did not respond: ${error.message}`)
       }
     }
-    return await this.#retry(attempt, timeoutMs, notDoneCodes, 'leader-wait-timeout')
+    return await this.#retry(attempt, timeoutMs, notDoneCodes, 'leader-wait-timeout', guard)
   }
 
   async #retry(
@@ -143,10 +149,12 @@ export class CoreCalls {
     timeoutMs: number,
     retried: readonly ErrorCode[],
     timeoutCode: ErrorCode,
+    guard?: WriteGuard,
   ): Promise<Uint8Array> {
     const { time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
     while (!this.#isStopped) {
+      if (guard !== undefined) await guard.admit()
       try {
         return await attempt(Math.max(1, endMs - time.monotonicMs()))
       } catch (error) {

@@ -149,13 +149,13 @@ export class FeedFollower {
 
   async #commit(
     changes: readonly CatalogChange[],
-    { timeoutMs, accessVersion }: CommitOptions,
+    { timeoutMs, accessVersion, guard }: CommitOptions,
   ): Promise<number> {
     const { core, time } = this.#options
     const endMs = time.monotonicMs() + timeoutMs
     const requestFor = (limitMs: number): Uint8Array =>
       bytesOf({ kind: 'commit', timeoutMs: limitMs, accessVersion, changes })
-    const { stamp, version } = decodeReceipt(await core.write(requestFor, timeoutMs))
+    const { stamp, version } = decodeReceipt(await core.write(requestFor, timeoutMs, guard))
     await this.#reach(stamp, endMs).catch((cause: unknown) => {
       throw new QuorateError('outcome-unknown', 'the change has not reached this node in time', { cause })
     })

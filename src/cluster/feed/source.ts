@@ -1,4 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../catalog/index.ts'
 import { type NodeRpc, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
@@ -73,13 +74,21 @@ export class FeedSource {
       if (request.term === this.#stamp.term) this.#wentBack(request.cause)
       return emptyBytes
     }
-    const { catalog, hasLeader } = this.#options
+    const { catalog, hasLeader, time } = this.#options
     // Another core node may have one.
     if (!hasLeader()) throw noLeaderError()
     const timeoutMs = Math.min(request.timeoutMs, callMsMax)
     let version = 0
     if (request.kind === 'confirm') await catalog.confirm(timeoutMs)
-    else version = await catalog.commit(request.changes, { timeoutMs, accessVersion: request.accessVersion })
+    else {
+      // Only the data node sees the client. So a delayed change goes back there, as if the client had left.
+      const guard = WriteGuard.ofLocalCall(time, () => true)
+      version = await catalog.commit(request.changes, {
+        timeoutMs,
+        accessVersion: request.accessVersion,
+        guard,
+      })
+    }
     return encodeReceipt({ stamp: this.#stamp, version })
   }
 

@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { type Logger, type NodeBudget, type Time, unlimitedBudget } from '../../base/io/index.ts'
-import { clientNameOf, hasEnded } from '../../base/platform/index.ts'
+import type { Caller } from '../../base/outages/index.ts'
+import { callerOf, clientNameOf } from '../../base/platform/index.ts'
 import {
   type CallContext,
   type Calls,
@@ -41,7 +42,7 @@ export interface GatewayOptions {
   readonly routeOf?: (path: string) => JsonRoute | undefined
 }
 
-export interface JsonCall {
+export interface JsonCall extends Caller {
   /** The body. */
   readonly text: string
   readonly token: string | undefined
@@ -50,8 +51,6 @@ export interface JsonCall {
   /** The client's IP address. */
   readonly host: string
   readonly timeoutMs: number | undefined
-  /** The client has closed its side of the connection. */
-  hasLeft(): boolean
   /** Calls `listener` after the response, or when the client has left. */
   onClose(listener: () => void): void
 }
@@ -153,7 +152,7 @@ export class Gateway {
       clientName: clientNameOf(socket),
       host: socket.remoteAddress ?? '',
       timeoutMs: callOptionsOf(headers).timeoutMs,
-      hasLeft: () => hasEnded(socket),
+      ...callerOf(socket),
       onClose: (listener: () => void) => void response.once('close', listener),
     }
     const text = await readBody(request, this.#jsonBytesMax, this.#held)
@@ -184,7 +183,7 @@ export class Gateway {
     let context = this.#contexts.get(socket)
     if (context === undefined) {
       const peer = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`
-      context = calls.context(peer, clientNameOf(socket), { hasLeft: () => hasEnded(socket) })
+      context = calls.context(peer, clientNameOf(socket), callerOf(socket))
       this.#contexts.set(socket, context)
       socket.once('close', () => this.#contexts.delete(socket))
     }

@@ -1,5 +1,5 @@
 import { compareIds, QuorateError } from '../../base/util/index.ts'
-import type { GrpcMethod } from '../../net/grpc/index.ts'
+import { type GrpcCall, type GrpcMethod, guardOf } from '../../net/grpc/index.ts'
 import type { Member } from '../../replication/groups/index.ts'
 import {
   decodeMemberAddRequest,
@@ -18,6 +18,7 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
   const { group } = node
   const respond = (members: readonly Member[]): Uint8Array =>
     encodeMembersResponse({ header: headerAt(node, 0), members: membersOf(members) })
+  const optionsOf = (call: GrpcCall) => ({ ...longWaitOptions(node, call), guard: guardOf(node.time, call) })
   return [
     [
       '/etcdserverpb.Cluster/MemberList',
@@ -31,8 +32,10 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       unary(node, writeRules, async (bytes, call) => {
         const { peerUrls, isLearner } = decodeMemberAddRequest(bytes)
         checkPeerUrls(peerUrls)
+        const options = optionsOf(call)
+        await options.guard.admit()
         await node.beforeGrowth?.()
-        const { added, members } = await group.addMember(peerUrls, isLearner, longWaitOptions(node, call))
+        const { added, members } = await group.addMember(peerUrls, isLearner, options)
         const header = headerAt(node, 0)
         return encodeMemberAddResponse({ header, member: memberOf(added), members: membersOf(members) })
       }),
@@ -41,11 +44,14 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
       '/etcdserverpb.Cluster/MemberRemove',
       unary(node, writeRules, async (bytes, call) => {
         const { id } = decodeMemberIdRequest(bytes)
+        const options = optionsOf(call)
+        await options.guard.admit()
         // Half of the time, so that the client gets the reason, not a timeout. The drain of Redis data expires, so it is last.
-        const check = await node.placement?.beforeRemoval(id, longWaitOptions(node, call).timeoutMs / 2)
+        const check = await node.placement?.beforeRemoval(id, options.timeoutMs / 2)
         await node.drain?.(id)
+        await options.guard.admit()
         if ((await node.dataMembers?.remove(id, check)) === true) return respond(group.members())
-        return respond(await group.removeMember(id, longWaitOptions(node, call)))
+        return respond(await group.removeMember(id, options))
       }),
     ],
     [
@@ -54,13 +60,13 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
         const { id, peerUrls } = decodeMemberUpdateRequest(bytes)
         // For an unknown member, etcd reports "member not found" even if the URLs are invalid too.
         if (group.members().some((member) => member.id === id)) checkPeerUrls(peerUrls)
-        return respond(await group.updateMember(id, peerUrls, longWaitOptions(node, call)))
+        return respond(await group.updateMember(id, peerUrls, optionsOf(call)))
       }),
     ],
     [
       '/etcdserverpb.Cluster/MemberPromote',
       unary(node, writeRules, async (bytes, call) =>
-        respond(await group.promoteMember(decodeMemberIdRequest(bytes).id, longWaitOptions(node, call))),
+        respond(await group.promoteMember(decodeMemberIdRequest(bytes).id, optionsOf(call))),
       ),
     ],
   ]

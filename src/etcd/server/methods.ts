@@ -199,8 +199,8 @@ export function waitOptions(node: EtcdNode, call: GrpcCall): CallOptions {
 }
 
 /**
- * The client's deadline, however late. For membership changes: they can take long, and they continue when the client stops
- * waiting. Without a deadline the request timeout applies, as in etcd.
+ * The client's deadline, however late. For membership changes, which can take long. Without a deadline the request timeout
+ * applies, as in etcd.
  */
 export function longWaitOptions(node: EtcdNode, call: GrpcCall): CallOptions {
   return { timeoutMs: call.timeoutMs ?? waitOptions(node, call).timeoutMs }

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Logger, Time } from '../../base/io/index.ts'
+import { noteAccepted } from '../../base/platform/index.ts'
 import { clientPreface } from '../http2/index.ts'
 import type { AddressPenalties } from './address-penalties.ts'
 import type { GrpcLimits } from './limits.ts'
@@ -186,6 +187,7 @@ export class ClientConnection {
     this.#received = undefined
     this.#socket.off('data', this.#onFirstBytes)
     this.#socket.pause()
+    noteAccepted(this.#socket, this.#startMs)
     if (isHttp2) {
       this.#protocol = 'http2'
       this.#session = this.#context.startSession(this.#socket, received, this.#onBuffered)

@@ -1,7 +1,7 @@
 import type { ServerHttp2Session, ServerOptions } from 'node:http2'
 import type { Socket } from 'node:net'
 import type { Logger } from '../../base/io/index.ts'
-import { clientNameOf, hasEnded } from '../../base/platform/index.ts'
+import { callerOf, clientNameOf } from '../../base/platform/index.ts'
 import { stackOf } from '../../base/util/index.ts'
 import type { Calls } from '../grpc/index.ts'
 import { headerList } from '../http2/index.ts'
@@ -41,7 +41,7 @@ export class NodeSession implements Session {
     session.once('remoteSettings', () => {
       this.#isEstablished = true
     })
-    const callContext = calls.context(peer, clientNameOf(socket), { hasLeft: () => hasEnded(socket) })
+    const callContext = calls.context(peer, clientNameOf(socket), callerOf(socket))
     this.#endStreams = () => calls.endStreams(callContext)
     const onError = (error: unknown): void => {
       logger.log('error', 'grpc-dispatch-failed', { peer, error: stackOf(error) })

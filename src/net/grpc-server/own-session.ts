@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { type Logger, type Share, schedulerOf, type Time } from '../../base/io/index.ts'
-import { clientNameOf, flushSoon, hasEnded, holdingWrites } from '../../base/platform/index.ts'
+import { callerOf, clientNameOf, flushSoon, holdingWrites } from '../../base/platform/index.ts'
 import { stackOf } from '../../base/util/index.ts'
 import type { CallContext, Calls } from '../grpc/index.ts'
 import {
@@ -164,7 +164,7 @@ export class OwnSession implements Session, ConnectionListener {
   onRequest(stream: ServerStream, headers: HeaderList): void {
     const { calls } = this.#context
     this.#callContext ??= calls.context(peerOf(this.#socket), clientNameOf(this.#socket), {
-      hasLeft: () => hasEnded(this.#socket),
+      ...callerOf(this.#socket),
       hasUnparsedInput: () => this.#reading === 'queued',
     })
     calls.start(stream, headers, this.#callContext)

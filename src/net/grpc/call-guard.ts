@@ -7,6 +7,7 @@ export function guardOf(time: Time, call: GrpcCall): WriteGuard {
   const caller = {
     hasLeft: () => call.isCancelled || call.connection?.hasLeft() === true,
     hasUnparsedInput: () => call.connection?.hasUnparsedInput?.() === true,
+    history: call.connection?.history,
   }
   return WriteGuard.ofCall(time, caller, call.ageMs)
 }

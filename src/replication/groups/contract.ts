@@ -28,7 +28,12 @@ export interface PeerRpc {
   setHandler(handler: RpcHandler): void
 }
 
-export interface ProposeOptions extends CallOptions {
+export interface WriteOptions extends CallOptions {
+  /** This is the write of a client. It fails with `leader-wait-timeout` instead of starting after that has given up. */
+  readonly guard?: WriteGuard | undefined
+}
+
+export interface ProposeOptions extends WriteOptions {
   /**
    * The buffer of the command has `entryHeadBytes` unused bytes before it, and the caller no longer uses it. Then the
    * log entry is made there, without a copy of the command.
@@ -39,8 +44,6 @@ export interface ProposeOptions extends CallOptions {
    * later leader, which may already have acted without it.
    */
   readonly leaderTerm?: number | undefined
-  /** The command is the write of a client. It fails with `leader-wait-timeout` instead of starting after that has given up. */
-  readonly guard?: WriteGuard | undefined
 }
 
 /** The result of a command, as this replica computed it when it applied the command. */
@@ -154,11 +157,11 @@ export interface Group<Result> {
   addMember(
     peerUrls: readonly string[],
     isLearner: boolean,
-    options: CallOptions,
+    options: WriteOptions,
   ): Promise<{ added: Member; members: readonly Member[] }>
-  removeMember(id: NodeId, options: CallOptions): Promise<readonly Member[]>
-  updateMember(id: NodeId, peerUrls: readonly string[], options: CallOptions): Promise<readonly Member[]>
-  promoteMember(id: NodeId, options: CallOptions): Promise<readonly Member[]>
+  removeMember(id: NodeId, options: WriteOptions): Promise<readonly Member[]>
+  updateMember(id: NodeId, peerUrls: readonly string[], options: WriteOptions): Promise<readonly Member[]>
+  promoteMember(id: NodeId, options: WriteOptions): Promise<readonly Member[]>
   /**
    * Resolves when `to` leads. Errors: `not-leader` (only the leader accepts the call), `transferee-invalid`, `outcome-unknown`.
    */

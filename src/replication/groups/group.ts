@@ -12,6 +12,7 @@ import type {
   ProposeOptions,
   RpcHandler,
   RpcOptions,
+  WriteOptions,
 } from './contract.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { type GroupContext, type GroupDependencies, newRaft } from './group-context.ts'
@@ -109,7 +110,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       appliedIndex: () => this.#state.appliedEnd.index,
       // A retry could apply the change twice.
       askLeader: (request, options) =>
-        callLeader(rpc, raft, 'node', request, { ...options, isSentOnce: true }),
+        callLeader(rpc, raft, 'node', request, { ...options, isSentOnce: true, isPerishable: true }),
       readBarrier: (options) => this.readBarrier(options),
       proposed: context.schedule,
     })
@@ -320,20 +321,20 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
   addMember(
     peerUrls: readonly string[],
     isLearner: boolean,
-    options: CallOptions,
+    options: WriteOptions,
   ): Promise<{ added: Member; members: readonly Member[] }> {
     return this.changes.add(peerUrls, isLearner, options)
   }
 
-  removeMember(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
+  removeMember(id: NodeId, options: WriteOptions): Promise<readonly Member[]> {
     return this.changes.remove(id, options)
   }
 
-  updateMember(id: NodeId, peerUrls: readonly string[], options: CallOptions): Promise<readonly Member[]> {
+  updateMember(id: NodeId, peerUrls: readonly string[], options: WriteOptions): Promise<readonly Member[]> {
     return this.changes.update(id, peerUrls, options)
   }
 
-  promoteMember(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
+  promoteMember(id: NodeId, options: WriteOptions): Promise<readonly Member[]> {
     return this.changes.promote(id, options)
   }
 

@@ -1,4 +1,5 @@
 import { sleep } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import {
   assert,
   type ClusterId,
@@ -10,7 +11,7 @@ import {
 } from '../../base/util/index.ts'
 import type { RaftNode } from '../raft/index.ts'
 import type { AppliedMembers } from './applied-members.ts'
-import type { CallOptions, Member } from './contract.ts'
+import type { CallOptions, Member, WriteOptions } from './contract.ts'
 import { checkMemberChange } from './invariants.ts'
 import { MemberRemoval, type MemberRemovalOptions } from './member-removal.ts'
 import {
@@ -93,7 +94,7 @@ export class MemberChanges {
   async add(
     peerUrls: readonly string[],
     isLearner: boolean,
-    options: CallOptions,
+    options: WriteOptions,
   ): Promise<{ added: Member; members: readonly Member[] }> {
     const { clusterId, time } = this.#options
     // The id of a removed member is never used again. The time makes the new id different, even with the same peer URLs.
@@ -105,17 +106,17 @@ export class MemberChanges {
     return { added, members }
   }
 
-  async remove(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
+  async remove(id: NodeId, options: WriteOptions): Promise<readonly Member[]> {
     await this.#change({ kind: 'remove', id }, options)
     return this.members()
   }
 
-  async update(id: NodeId, peerUrls: readonly string[], options: CallOptions): Promise<readonly Member[]> {
+  async update(id: NodeId, peerUrls: readonly string[], options: WriteOptions): Promise<readonly Member[]> {
     await this.#change({ kind: 'update', id, peerUrls }, options)
     return this.members()
   }
 
-  async promote(id: NodeId, options: CallOptions): Promise<readonly Member[]> {
+  async promote(id: NodeId, options: WriteOptions): Promise<readonly Member[]> {
     await this.#change({ kind: 'promote', id }, options)
     return this.members()
   }
@@ -137,11 +138,11 @@ export class MemberChanges {
     return publicMembers(this.#options.applied.configuration)
   }
 
-  async #change(request: MembershipRequest, options: CallOptions): Promise<void> {
+  async #change(request: MembershipRequest, options: WriteOptions): Promise<void> {
     const { time, waiters } = this.#options
     if (this.#options.isStopped()) throw stoppedError()
     const deadlineMs = time.monotonicMs() + options.timeoutMs
-    const index = await this.#sendToLeader(request, deadlineMs)
+    const index = await this.#sendToLeader(request, deadlineMs, options.guard)
     const timeoutMs = Math.max(1, deadlineMs - time.monotonicMs())
     await waiters.waitForEnd(() => this.#isComplete(request, index), { timeoutMs })
   }
@@ -152,11 +153,16 @@ export class MemberChanges {
    * A lost leader may have started the change. The next leader then finds it in effect, or starts it again. It can also
    * refuse the retry because of the change itself, such as the removal of a member that is already removed.
    */
-  async #sendToLeader(request: MembershipRequest, deadlineMs: number): Promise<number> {
+  async #sendToLeader(request: MembershipRequest, deadlineMs: number, guard?: WriteGuard): Promise<number> {
     const { time, limits, applied } = this.#options
     const bytes = encodeMembershipRequest(request)
     let mayHaveStarted = false
     for (;;) {
+      if (guard !== undefined) {
+        await guard.admit().catch((error: QuorateError) => {
+          throw mayHaveStarted ? unknownOutcome(error) : error
+        })
+      }
       const timeoutMs = Math.max(1, deadlineMs - time.monotonicMs())
       try {
         return decodeChangeResponse(await this.#options.askLeader(bytes, { timeoutMs }))
@@ -178,6 +184,7 @@ export class MemberChanges {
           throw isQuorateError(error, 'change-in-progress') ? error : leaderWaitError()
         }
         await sleep(time, limits.tickMs)
+        guard?.delay()
       }
     }
   }

@@ -126,7 +126,13 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/page/queue/delete', removalRoute('delete')],
 ])
 
-/** Runs a route with a client of its own. A read ends when the browser no longer waits for it. Error: `overloaded`. */
+/** If these ended halfway, a dead letter would be there twice. */
+const unstoppableRoutes = new Set([
+  kafkaRoutes.get('/page/queue/retry'),
+  kafkaRoutes.get('/page/queue/delete'),
+])
+
+/** Runs a route with a client of its own, which is closed when the browser no longer waits. Error: `overloaded`. */
 export async function askKafka(
   source: TopicSource,
   route: Route,
@@ -134,7 +140,7 @@ export async function askKafka(
   response: ServerResponse,
   keys: VisitorKeys,
 ): Promise<unknown> {
-  const { method, headers, socket } = response.req
+  const { headers, socket } = response.req
   const visitor = {
     token: headers.authorization?.replace(/^Bearer +/i, ''),
     host: socket.remoteAddress ?? '',
@@ -144,7 +150,7 @@ export async function askKafka(
   if (requestCounts.get(source) === requestsMax)
     throw new QuorateError('overloaded', 'Too many consoles read topics at this node. Try again.')
   const client = source.connect(visitor)
-  if (method !== 'POST') response.once('close', () => client.close())
+  if (!unstoppableRoutes.has(route)) response.once('close', () => client.close())
   count(1)
   try {
     return (await route(client, query, source, { registry: source.registry(visitor), keys })) ?? {}

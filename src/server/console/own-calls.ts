@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
-import { clientNameOf } from '../../base/platform/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
+import { callerOf, clientNameOf } from '../../base/platform/index.ts'
 import {
   decodeAuthRoleGetResponse,
   decodeAuthRolesResponse,
@@ -56,12 +57,14 @@ export class VisitorCalls {
   readonly #calls: Calls
   readonly #context: CallContext
   readonly #metadata: ReadonlyMap<string, string>
+  readonly #guard: WriteGuard | undefined
 
-  /** `token`: of the user, if there is one. */
-  constructor(calls: Calls, socket: Socket, token: string | undefined) {
+  /** `token`: of the user, if there is one. `guard`: of a request that writes. */
+  constructor(calls: Calls, socket: Socket, token: string | undefined, guard?: WriteGuard) {
+    this.#guard = guard
     this.#calls = calls
     const peer = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`
-    this.#context = calls.context(peer, clientNameOf(socket))
+    this.#context = calls.context(peer, clientNameOf(socket), callerOf(socket))
     this.#metadata = new Map(token === undefined ? [] : [['authorization', token]])
   }
 
@@ -70,8 +73,9 @@ export class VisitorCalls {
     return decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(question)))
   }
 
-  /** Returns whether its conditions held. Errors: those of `Txn`, as a GrpcError. */
+  /** Returns whether its conditions held. Errors: those of the guard, and those of `Txn` as a GrpcError. */
   async transact(request: TxnRequest): Promise<boolean> {
+    await this.#guard?.admit()
     return decodeTxnResponse(await this.#call('/etcdserverpb.KV/Txn', encodeTxnRequest(request))).succeeded
   }
 

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import { startTestGateway } from '../../../test/support/gateway-server.ts'
+import { outagesOf } from '../../base/outages/index.ts'
+import { createNodeTime } from '../../base/platform/index.ts'
 import { decodeRangeRequest, encodeRangeResponse } from '../../etcd/codec/index.ts'
 import { GrpcError, type GrpcMethod, grpcStatus } from '../../net/grpc/index.ts'
-import { createPageHandler, LockFinder } from './index.ts'
+import { createPageHandler, LockFinder, type TopicSource } from './index.ts'
 import type { ClusterReport, Level, ReportedMember } from './page-data.ts'
 
 /** The service `Range` over these keys. It counts its calls, and refuses the token "stranger". */
@@ -63,10 +65,12 @@ interface PageSettings {
   readonly members?: readonly ReportedMember[]
   readonly hasUsers?: boolean
   readonly isReadOnly?: boolean
+  readonly topics?: TopicSource
 }
 
 async function startPage(t: TestContext, keys: readonly string[], settings: PageSettings = {}) {
-  const { members = [], hasUsers = false, isReadOnly = false } = settings
+  const { members = [], hasUsers = false, isReadOnly = false, topics } = settings
+  const time = createNodeTime({ monotonicMs: () => 0 })
   const seen = { calls: 0 }
   const { gateway, calls } = await startTestGateway(
     t,
@@ -78,7 +82,7 @@ async function startPage(t: TestContext, keys: readonly string[], settings: Page
   )
   const rules = { hosts: new Set<string>(), origins: new Set<string>(), ownNames: new Set<string>() }
   const report = async () => ({ clusterId: 'c', memberId: 'm', members, builds: [] })
-  const services = { calls, gateway, locks: noLeases, topics: () => undefined }
+  const services = { time, calls, gateway, locks: noLeases, topics: () => topics }
   const replicas = async () => ({
     isActive: false,
     isMeasured: false,
@@ -112,7 +116,7 @@ async function startPage(t: TestContext, keys: readonly string[], settings: Page
     )
     return { names, next: next && Buffer.from(next, 'base64').toString('base64url') }
   }
-  return { url, level, seen }
+  return { url, level, seen, time }
 }
 
 test('a level has the keys and folders directly below a prefix, and joins folders with nothing else inside', async (t) => {
@@ -196,6 +200,23 @@ test('only the page itself may send changes, for a user, and never at an address
       assert.equal(await send(one, { ...own, origin: one }, change), 403, change)
     assert.equal(await send(one, { origin: one }, '/page/v3/kv/range'), 200)
   }
+})
+
+test('after a stall, a change does not start if its browser has given up', async (t) => {
+  let startedCount = 0
+  const topics = { connect: () => assert.fail(`change ${++startedCount}`) } as unknown as TopicSource
+  const { url, time } = await startPage(t, [], { hasUsers: true, topics })
+  Object.assign(outagesOf(time), { isAlone: false }).ticked(-1_000, 100)
+  const { host, port } = new URL(url)
+  const path = '/page/groups/delete?group=g'
+  const socket = connect(Number(port), '127.0.0.1').resume()
+  socket.end(`POST ${path} HTTP/1.1\r\nhost: ${host}\r\norigin: ${url}\r\nauthorization: token\r\n\r\n`)
+  await once(socket, 'close')
+  const patient = await fetch(url + path, {
+    method: 'POST',
+    headers: { origin: url, authorization: 'token' },
+  })
+  assert.match(await patient.text(), /change 1/)
 })
 
 test('other sites can neither read nor show the page', async (t) => {

@@ -1,6 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
-import { clientNameOf } from '../../base/platform/index.ts'
+import type { Time } from '../../base/io/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
+import { callerOf, clientNameOf } from '../../base/platform/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { Gateway } from '../../etcd/gateway/index.ts'
 import { type Calls, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
@@ -18,6 +20,7 @@ import { noKeysText, VisitorKeys } from './visitor-keys.ts'
 
 export interface PageOptions {
   readonly rules: PageRules
+  readonly time: Time
   readonly calls: Calls
   /** Undefined: the server has no JSON API, so the console shows no keys. */
   readonly gateway: Pick<Gateway, 'handle'> | undefined
@@ -126,7 +129,7 @@ export function createPageHandler(
 }
 
 async function serve(
-  { calls, gateway, locks, report, replicas, history, redis, topics }: PageOptions,
+  { time, calls, gateway, locks, report, replicas, history, redis, topics }: PageOptions,
   allowed: NonNullable<ClusterReport['changes']>,
   { pathname, searchParams }: URL,
   request: IncomingMessage,
@@ -163,7 +166,9 @@ async function serve(
   } else if (kafkaRoute !== undefined) {
     const source = topics()
     if (source === undefined) throw new GrpcError(grpcStatus.notFound, noKafkaText)
-    const keys = new VisitorKeys(gateway && new VisitorCalls(calls, request.socket, token))
+    const guard = method === 'POST' ? WriteGuard.ofCall(time, callerOf(request.socket)) : undefined
+    await guard?.admit()
+    const keys = new VisitorKeys(gateway && new VisitorCalls(calls, request.socket, token, guard))
     sendJson(response, 200, await askKafka(source, kafkaRoute, searchParams, response, keys))
   } else if (gateway === undefined) {
     sendJson(response, 404, { code: grpcStatus.notFound, message: noKeysText })

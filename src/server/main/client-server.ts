@@ -128,6 +128,7 @@ export function createClientServer(
   const ownNames = new Set(config.advertisedClientUrls.map((url) => parseClientUrl(url).host.toLowerCase()))
   const page = {
     rules: { ...config.browserRules, ownNames },
+    time,
     calls: grpc.calls,
     gateway,
     locks: isDataMember ? undefined : new LockFinder(leasesForConsole(wired)),

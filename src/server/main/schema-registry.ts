@@ -1,6 +1,7 @@
 import type { Address, NodeBudget } from '../../base/io/index.ts'
 import { advertisedAs } from '../../base/io/index.ts'
-import { clientNameOf, type TlsServer } from '../../base/platform/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
+import { callerOf, clientNameOf, type TlsServer } from '../../base/platform/index.ts'
 import { isQuorateError, QuorateError, stackOf } from '../../base/util/index.ts'
 import { createClientHandler } from '../../etcd/gateway/index.ts'
 import { createGrpcServer } from '../../net/grpc-server/index.ts'
@@ -82,8 +83,9 @@ export class SchemaRegistry {
   #handlerBelow(root: string): HttpHandler {
     return (request, response) => {
       const path = (request.url ?? '').slice(root.length)
+      const guard = WriteGuard.ofCall(this.#parts.wired.platform.time, callerOf(request.socket))
       this.#open()
-        .then((registry) => registry.serve(path, request, response))
+        .then((registry) => registry.serve(path, request, response, guard))
         .catch((error: unknown) => {
           this.#parts.wired.platform.logger.log('error', 'http-handler-failed', {
             path,

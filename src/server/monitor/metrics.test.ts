@@ -98,6 +98,7 @@ function measured(change: Partial<Measured> = {}): Measured {
     instruments: new Instruments(),
     calls: new CallCounts(),
     probes: new ProbeCounts(),
+    abandonedCount: 0,
     memberAt: () => undefined,
     ...change,
   }

@@ -27,6 +27,8 @@ export interface Measured {
   readonly instruments: Instruments
   readonly calls: CallCounts
   readonly probes: ProbeCounts
+  /** Connections and calls whose delayed requests were dropped. */
+  readonly abandonedCount: number
   /** The member that this one connects to at "host:port", if any. */
   memberAt(address: string): NodeId | undefined
 }
@@ -43,6 +45,11 @@ export function nodeFamilies(measured: Measured): Family[] {
     ...callFamilies(measured.calls),
     ...peerFamilies(measured),
     ...processFamilies(measured),
+    counter(
+      'quorate_abandoned_clients_total',
+      'Clients whose delayed requests were dropped.',
+      measured.abandonedCount,
+    ),
     ...ownFamilies(measured.status),
     ...gossipFamilies(measured.status),
   ]

@@ -1,3 +1,4 @@
+import { outagesOf } from '../../base/outages/index.ts'
 import { isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
 import type { PlacementView } from '../../cluster/controller/index.ts'
 import { membersViewOf } from '../../cluster/nodes/index.ts'
@@ -175,6 +176,7 @@ export class ServerMonitor implements StatusSource {
         instruments,
         calls: this.calls,
         probes: this.probes,
+        abandonedCount: outagesOf(wired.platform.time).abandonedCount,
         memberAt: (address) => this.#memberAt(address),
       }),
       ...budgetFamilies(status.budget),

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Logger, NodeBudget, Time } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { stackOf } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import { grpcErrorOf, readBody, sendPieces } from '../../etcd/gateway/index.ts'
@@ -28,7 +29,7 @@ export interface RegistryParts {
 
 export interface OpenRegistry {
   /** `path` is that of the request below the root of the registry. */
-  serve(path: string, request: IncomingMessage, response: ServerResponse): Promise<void>
+  serve(path: string, request: IncomingMessage, response: ServerResponse, guard: WriteGuard): Promise<void>
   /** Without a client, everything is allowed. */
   call(request: RegistryRequest, client?: RegistryClient): Promise<{ status: number; body: string }>
   stop(): void
@@ -73,24 +74,24 @@ export function openRegistry(parts: RegistryParts): OpenRegistry {
     return reply
   }
 
-  const run = async (path: string, request: IncomingMessage): Promise<RegistryReply> => {
+  const run = async (path: string, request: IncomingMessage, guard: WriteGuard): Promise<RegistryReply> => {
     const { method = 'GET', headers, socket } = request
     const host = socket.remoteAddress ?? ''
     const client = await logins.clientOf(headers.authorization ?? '', parts.clientNameOf(socket), host)
     const caller = callerOf(access, client)
-    if (method !== 'POST' && method !== 'PUT') return await registry.run({ method, path }, caller)
+    if (method !== 'POST' && method !== 'PUT') return await registry.run({ method, path }, caller, guard)
     if (request.destroyed) throw new Refusal(errorCodes.malformed, 'The client has disconnected')
     held.admit(0)
     const body = await readBody(request, bodyBytesMax, held)
     held.bytes += body.length
-    return await registry.run({ method, path, body }, caller).finally(() => {
+    return await registry.run({ method, path, body }, caller, guard).finally(() => {
       held.bytes -= body.length
     })
   }
 
   return {
-    async serve(path, request, response) {
-      const { status, body } = await replyOf(path, () => run(path, request))
+    async serve(path, request, response, guard) {
+      const { status, body } = await replyOf(path, () => run(path, request, guard))
       const accepted = request.headers.accept?.toLowerCase() ?? ''
       response.statusCode = status
       response.setHeader(

@@ -4,6 +4,7 @@ import test from 'node:test'
 import { record, root } from '../../../test/support/memory-registry.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { present } from '../../base/util/index.ts'
 import { answer } from './answers.ts'
 import { Registry, refusalOf } from './registry.ts'
@@ -13,14 +14,18 @@ interface Reply {
   readonly id?: number
 }
 
-function clientOf({ wired }: StoryNode): (subject: string, schema?: string) => Promise<Reply> {
+function registryOf({ wired }: StoryNode): Registry {
   const { catalog, platform, access } = present(wired, 'the node runs')
-  const registry = new Registry({
+  return new Registry({
     catalog,
     time: platform.time,
     accessVersion: () => access.control.version,
     answer: async (question) => answer(question),
   })
+}
+
+function clientOf(node: StoryNode): (subject: string, schema?: string) => Promise<Reply> {
+  const registry = registryOf(node)
   return async (subject, schema) => {
     const path = `/subjects/${subject}/versions`
     const request = schema
@@ -78,4 +83,28 @@ test('on voters and a data node, no id is given twice and no check is skipped, a
     stale.map(({ status }) => status),
     [500, 500],
   )
+})
+
+test('an abandoned change of the compatibility level does not undo a later one', async () => {
+  const cluster = new WiredCluster(3, ['--listen-redis-urls='])
+  const { scheduler, network } = cluster
+  await cluster.startAll()
+  const [node, other] = [cluster.node(0), cluster.node(1)]
+  const set = (at: StoryNode, compatibility: string, guard?: WriteGuard): Promise<unknown> =>
+    registryOf(at).run(
+      { method: 'PUT', path: '/config', body: JSON.stringify({ compatibility }) },
+      root,
+      guard,
+    )
+  network.partition([node.name], [other.name, cluster.node(2).name], 'both')
+  let hasLeft = false
+  const guard = WriteGuard.ofCall(present(node.wired, 'it runs').platform.time, { hasLeft: () => hasLeft })
+  const refused = assert.rejects(set(node, 'NONE', guard))
+  await scheduler.run(4_000)
+  hasLeft = true
+  await scheduler.complete(set(other, 'FULL'))
+  network.heal()
+  await scheduler.complete(refused)
+  const { body } = await scheduler.complete(registryOf(other).run({ method: 'GET', path: '/config' }, root))
+  assert.match([...body].join(''), /"FULL"/)
 })

@@ -1,4 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
+import type { WriteGuard } from '../../base/outages/index.ts'
 import { WorkQueue } from '../../base/queues/index.ts'
 import { messageOf, systemCodeOf } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
@@ -28,6 +29,7 @@ export interface RegistryOptions {
 interface Task {
   readonly request: RegistryRequest
   readonly caller: Caller
+  readonly guard: WriteGuard | undefined
   readonly answers: Map<string, Answer>
   /** Refuses when the time is over. */
   leftMs(): number
@@ -63,7 +65,7 @@ export class Registry {
     await this.#options.catalog.confirm(confirmMsMax)
   }
 
-  async run(request: RegistryRequest, caller: Caller): Promise<RegistryReply> {
+  async run(request: RegistryRequest, caller: Caller, guard?: WriteGuard): Promise<RegistryReply> {
     const { time } = this.#options
     const endMs = time.monotonicMs() + requestMsMax
     const leftMs = (): number => {
@@ -71,7 +73,7 @@ export class Registry {
       if (ms > 0) return ms
       throw new Refusal(errorCodes.timeout, `The request has not ended within ${requestMsMax} ms`)
     }
-    const task = { request, caller, answers: new Map(), leftMs }
+    const task = { request, caller, guard, answers: new Map(), leftMs }
     const { reply, changes } = await this.#decide(task)
     return changes.length === 0 ? reply : await this.#changes.run(() => this.#commit(task))
   }
@@ -101,14 +103,16 @@ export class Registry {
 
   async #commit(task: Task): Promise<RegistryReply> {
     const { catalog } = this.#options
+    const { guard, leftMs } = task
     for (;;) {
       const { reply, changes, accessVersion } = await this.#decide(task)
       const [head] = changes
       try {
-        if (head !== undefined) await catalog.commit(changes, { timeoutMs: task.leftMs(), accessVersion })
+        if (head !== undefined) await catalog.commit(changes, { timeoutMs: leftMs(), accessVersion, guard })
         return reply
       } catch (error) {
         if (!['catalog-changed', 'access-changed'].includes(systemCodeOf(error))) throw error
+        guard?.delay()
         // A voter has applied the change that won. With a barrier, it would always lose to a busy leader.
         if (head && (catalog.get(head.name)?.version ?? 0) === head.expected) await this.confirm()
       }

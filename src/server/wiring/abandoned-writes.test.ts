@@ -8,6 +8,7 @@ import { bytes, messagesOf } from '../../../test/support/keys.ts'
 import { decode, encode, type Message } from '../../../test/support/protobuf.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import {
   apiKeys,
@@ -146,7 +147,7 @@ const servicesByNode = new WeakMap<StoryNode, GrpcServices>()
 /** A call with a long deadline, which its client cancels. */
 function call(
   node: StoryNode,
-  name: 'put' | 'range',
+  name: 'put' | 'range' | 'memberAdd' | 'memberList',
   message: Message,
 ): { response: Promise<Message>; cancel(): void } {
   const unused = { openSnapshot: () => assert.fail(), createSha256: () => assert.fail() }
@@ -208,6 +209,79 @@ test('a cancelled put does not undo a later one if its node hangs', async (t) =>
 })
 
 test('a cancelled put does not undo a later one if its node is cut off', () => cancelPuts(cut))
+
+test('a member is not added after its operator has given up', async () => {
+  const cluster = new WiredCluster(3, ['--listen-redis-urls='])
+  const { scheduler } = cluster
+  await cluster.startAll()
+  for (const faultMs of [1_000, 4_000]) {
+    const node = present(
+      cluster.nodes.find(({ wired }) => !wired?.node.group.isSettledLeader),
+      'a follower',
+    )
+    const heal = cut(cluster, node)
+    const abandoned = call(node, 'memberAdd', { peerURLs: ['http://new:2380'], isLearner: true })
+    abandoned.response.catch(ignore)
+    // The call waits for its permission. This change is past that point.
+    let hasLeft = false
+    const { platform, node: own } = present(node.wired, 'it runs')
+    const guard = WriteGuard.ofCall(platform.time, { hasLeft: () => hasLeft })
+    own.group.addMember(['http://newer:2380'], true, { timeoutMs: 60_000, guard }).catch(ignore)
+    await scheduler.run(faultMs - 200)
+    abandoned.cancel()
+    hasLeft = true
+    await scheduler.run(200)
+    heal()
+    await scheduler.run(4_000)
+    const { members } = await scheduler.complete(call(node, 'memberList', { linearizable: true }).response)
+    assert.equal(messagesOf(members).length, 3, `${faultMs} ms`)
+  }
+})
+
+test('an abandoned change of the catalog does not undo a later one, whichever of a data node and its voter is cut off', async () => {
+  const cluster = new WiredCluster(3, ['--listen-redis-urls='])
+  const { scheduler, network } = cluster
+  await cluster.startAll()
+  const voters = [...cluster.nodes]
+  const dataNode = present((await cluster.addDataNodes(['d1'], ['--listen-redis-urls=']))[0], 'it was added')
+  const catalogOf = ({ wired }: StoryNode) => present(wired, 'it runs').catalog
+  const commit = (node: StoryNode, value: string, guard?: WriteGuard): Promise<number> =>
+    catalogOf(node).commit([{ name: 'kafka/order', value: bytes(value), expected: undefined }], {
+      timeoutMs: 30_000,
+      guard,
+    })
+  const leader = present(
+    voters.find(({ wired }) => wired?.node.group.isSettledLeader),
+    'one leads',
+  )
+  const others = voters.filter((voter) => voter !== leader)
+  const other = present(others[0], 'a majority is left')
+  const cutOff = (nodes: readonly StoryNode[], from: readonly StoryNode[]): void =>
+    network.partition(
+      nodes.map(({ name }) => name),
+      from.map(({ name }) => name),
+      'both',
+    )
+  for (const faultMs of [1_000, 4_000]) {
+    if (faultMs === 1_000) cutOff([dataNode], voters)
+    else {
+      // The data node turns to the leader, which is then cut off with it.
+      cutOff([dataNode], others)
+      await scheduler.run(4_000)
+      cutOff([leader], others)
+    }
+    let hasLeft = false
+    const { time } = present(dataNode.wired, 'it runs').platform
+    commit(dataNode, 'pending', WriteGuard.ofCall(time, { hasLeft: () => hasLeft })).catch(ignore)
+    await scheduler.run(faultMs - 200)
+    hasLeft = true
+    await scheduler.complete(commit(other, 'paid'))
+    network.heal()
+    await scheduler.run(4_000)
+    const value = catalogOf(other).get('kafka/order')?.value
+    assert.equal(value && utf8Decode(value), 'paid', `${faultMs} ms`)
+  }
+})
 
 // ---- Kafka ----------------------------------------------------------------------------------------------------
 
