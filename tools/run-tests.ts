@@ -1,96 +1,131 @@
-// Runs the tests with node:test. Without arguments it runs what fits into two minutes, and with `--rest` the other tests that are
-// not marked as slow. `--all` runs everything, and `--slow` only the files that do more then, without test/package.
-// Other arguments are parts of paths: all tests of these files run.
+// Runs the tests with node:test, and reports what they cost. For the options, see `npm test -- --help`.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, readFileSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
-import { resolve } from 'node:path'
-import { text as readText } from 'node:stream/consumers'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { availableParallelism, getPriority, setPriority } from 'node:os'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { type Batch, batchesOf, filesOf, quickCpuMsMax, type Tier } from './tests/batches.ts'
+import type { Measurement } from './tests/meter.ts'
+import { readRecord, reportOf, writeRecord } from './tests/times.ts'
 
-/** What takes most of the time, by path. One test of three real nodes stays in the two minutes. */
-const pathsOfRest = [
-  // Real processes, disks, sockets and password hashes.
-  /^(src\/\w+\/(platform|lmdb|grpc-server|authenticator)\/|test\/processes\/(?!three-nodes))/,
-  // Simulated clusters.
-  /^(src\/\w+\/(simulator|swim|broker|rebalance|routing|cas)\/|test\/explorer)/,
-  // Random input, and a fault at each step or byte.
-  /^test\/fuzz\/|(random|model|crash|crash-sweep|damage|log-recovery|log-repair|snapshot-store)\.test\.ts$/,
-  // Responses of many megabytes.
-  /\/(range-response-writer|cached-ranges)\.test\.ts$/,
-]
-/** The same by imports: whole nodes in virtual time, and work that is counted without V8's optimizer. */
-const importsOfRest =
-  /\/(wired-(cluster|hosts)|placed-cluster|redis-shards|kafka\/(wired-brokers|spread-cluster)|count-work)\.ts'/
-const isOfRest = (path: string): boolean =>
-  pathsOfRest.some((pattern) => pattern.test(path)) || importsOfRest.test(readFileSync(path, 'utf8'))
+const usage = `npm test -- [--rest | --slow | --all] [PART...] [--without PART] [--jobs N] [--record]
+Without arguments, runs the quick tests of the files that need at most ${quickCpuMsMax} ms of CPU time.
+  PART      all tests of the files whose path contains it, also the slow ones
+  --rest    the quick tests of the other files
+  --slow    the files that have slow tests or more seeds, without test/package
+  --all     all tests
+  --without leaves out the files whose path contains this; can be repeated
+  --jobs    processes with real sockets and clocks at a time (default: one more than the cores)
+  --record  after a quick run, saves the CPU time of its files in tools/tests/cpu-times.json
+TEST_PROGRAM names a build to test, instead of a new one. The times of each test are saved in .cache/times.`
 
-const wanted = process.argv.slice(2).filter((argument) => !['--all', '--slow', '--rest'].includes(argument))
-const leavesOutQuick = process.argv.includes('--slow')
-const isThorough = wanted.length > 0 || leavesOutQuick || process.argv.includes('--all')
-const files = globSync('{src,test}/**/*.test.ts')
-  .filter((path) => wanted.length === 0 || wanted.some((part) => path.includes(part)))
-  .filter((path) => !leavesOutQuick || readFileSync(path, 'utf8').includes("/support/slow.ts'"))
-  // The tests of the package build dist/ again, which suites beside this one may be running.
-  .filter((path) => !leavesOutQuick || !path.startsWith('test/package/'))
-  .filter((path) => isThorough || isOfRest(path) === process.argv.includes('--rest'))
-  .sort()
+const preloads = ['resolve-sources', 'meter'].map(
+  (name) => `--import=${import.meta.resolve(`./tests/${name}.ts`)}`,
+)
+const virtualNiceness = 5
+const lowestPriority = 19
+const quickTimeoutMs = 240_000
+/** A test in virtual time may get a small share of a core. */
+const thoroughTimeoutMs = { real: 900_000, virtual: 2_700_000 }
 
-if (files.length === 0) {
-  console.error(`no test file matches: ${wanted.join(' ')}`)
+const { values: given, positionals: parts } = readArguments()
+const tier = tierOf()
+const isThorough = tier === 'slow' || tier === 'all'
+const cores = availableParallelism()
+const jobs = Number(given.jobs ?? cores + 1)
+if (!(jobs >= 1)) fail('--jobs is at least 1')
+if (given.record && isThorough) fail('--record needs a quick run')
+
+const record = readRecord()
+const allPaths = globSync('{src,test}/**/*.test.ts').sort()
+const wanted = allPaths
+  .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
+  .filter((path) => !given.without?.some((part) => path.includes(part)))
+  .map((path) => ({ path, source: readFileSync(path, 'utf8'), cpuMs: record[path] ?? 0 }))
+const batches = batchesOf(filesOf(tier, wanted), isThorough, cores)
+if (batches.length === 0) fail(`no test file matches: ${parts.join(' ')}`)
+
+const timesPath = join(
+  resolve('.cache/times'),
+  `${[tier, ...parts].join('-').replace(/\W+/g, '-').slice(0, 100)}.jsonl`,
+)
+mkdirSync('.cache/times', { recursive: true })
+writeFileSync(timesPath, '')
+const env = {
+  NODE_COMPILE_CACHE: resolve('.cache/compiled'),
+  ...(isThorough && { TEST_SLOW: '1' }),
+  ...process.env,
+  TEST_PROGRAM: process.env.TEST_PROGRAM ?? buildProgram(),
+  TEST_METER: timesPath,
+}
+
+const failed: Batch[] = []
+const { virtual = [], real = [] } = Object.groupBy(batches, ({ isVirtual }) =>
+  isVirtual ? 'virtual' : 'real',
+)
+await Promise.all([runAll(virtual, cores), runAll(real, jobs)])
+
+const lines = readFileSync(timesPath, 'utf8').split('\n').slice(0, -1)
+const measurements = lines.map((line): Measurement => JSON.parse(line))
+for (const line of reportOf(measurements)) console.log(`ℹ ${line}`)
+if (given.record) writeRecord(allPaths, measurements)
+for (const { paths } of failed)
+  console.log(
+    `✖ failures above, in ${paths.length === 1 ? paths[0] : `the files from ${paths[0]} to ${paths.at(-1)}`}`,
+  )
+process.exitCode = failed.length === 0 ? 0 : 1
+
+function readArguments() {
+  const flag = { type: 'boolean' } as const
+  const flags = { rest: flag, slow: flag, all: flag, record: flag, help: flag }
+  const options = { ...flags, jobs: { type: 'string' }, without: { type: 'string', multiple: true } } as const
+  try {
+    const parsed = parseArgs({ options, allowPositionals: true })
+    if (!parsed.values.help) return parsed
+  } catch (error) {
+    fail(`${error}\n${usage}`)
+  }
+  console.log(usage)
+  process.exit(0)
+}
+
+function tierOf(): Tier {
+  if (given.slow) return 'slow'
+  if (given.all || parts.length > 0) return 'all'
+  return given.rest ? 'rest' : 'quick'
+}
+
+function fail(message: string): never {
+  console.error(message)
   process.exit(2)
 }
-const program = resolve('.cache/quorate.cjs')
-const built = spawnSync(process.execPath, ['tools/build.mjs', '--executable', program], { stdio: 'inherit' })
-if (built.status !== 0) process.exit(1)
 
-/**
- * In a quick run, tests share a few processes, because starting one costs more than most of them take. Tests of `platform` and
- * `grpc-server` count turns and replace parts of Node, so each of their files has its own process.
- */
-function sharedProcessOf(path: string): string | undefined {
-  if (/^src\/\w+\/(platform|authenticator|lmdb|grpc-server)\//.test(path)) return undefined
-  // These turn off V8's optimizer, or collect coverage, for their whole process.
-  if (readFileSync(path, 'utf8').includes("/count-work.ts'")) return 'counted work'
-  if (path.startsWith('test/processes/')) return 'processes'
-  if (path.startsWith('test/')) return 'tools'
-  if (/^src\/(cli|sdk\/(client|embedded)|etcd\/gateway|server|testing\/cluster)\//.test(path))
-    return 'servers'
-  // The rest gets sockets, clocks and files through interfaces. Two halves keep both cores busy.
-  return path < 'src/redis' ? 'first half' : 'second half'
+function buildProgram(): string {
+  const program = resolve('.cache/quorate.cjs')
+  const { status } = spawnSync(process.execPath, ['tools/build.mjs', '--executable', program], {
+    stdio: 'inherit',
+  })
+  if (status !== 0) process.exit(1)
+  return program
 }
 
-const timeoutMs = isThorough ? 600_000 : 240_000
-const env = {
-  // Most of what a quick file needs is to read the sources: each is compiled once for all.
-  NODE_COMPILE_CACHE: resolve('.cache/compiled'),
-  TEST_PROGRAM: program,
-  ...(isThorough ? { TEST_SLOW: '1' } : {}),
-  ...process.env,
+/** Runs `count` batches at a time. */
+async function runAll(waiting: Batch[], count: number): Promise<void> {
+  const work = async (): Promise<void> => {
+    for (let batch = waiting.shift(); batch !== undefined; batch = waiting.shift())
+      if (!(await passes(batch))) failed.push(batch)
+  }
+  await Promise.all(Array.from({ length: count }, work))
 }
 
-/** Resolves with the exit code. */
-async function run(
-  options: readonly string[],
-  paths: readonly string[],
-  output: 'inherit' | 'pipe',
-): Promise<number> {
-  if (paths.length === 0) return 0
-  const args = ['--test', `--test-timeout=${timeoutMs}`, ...options, ...paths]
-  const child = spawn(process.execPath, args, { stdio: ['inherit', output, 'inherit'], env })
-  const text = child.stdout === null ? '' : await readText(child.stdout)
-  if (child.exitCode === null) await once(child, 'exit')
-  process.stdout.write(text)
-  return child.exitCode ?? 1
+async function passes({ paths, isVirtual }: Batch): Promise<boolean> {
+  const timeoutMs = isThorough ? thoroughTimeoutMs[isVirtual ? 'virtual' : 'real'] : quickTimeoutMs
+  const options = ['--test', '--test-isolation=none', `--test-timeout=${timeoutMs}`, ...preloads]
+  const child = spawn(process.execPath, [...options, ...paths], { stdio: 'inherit', env })
+  // Tests with real clocks get the processor first.
+  if (isVirtual && batches.some((batch) => !batch.isVirtual) && child.pid !== undefined)
+    setPriority(child.pid, Math.min(getPriority() + virtualNiceness, lowestPriority))
+  const [code] = await once(child, 'exit')
+  return code === 0
 }
-
-const byProcess = Map.groupBy(files, (path) => (isThorough ? undefined : sharedProcessOf(path)))
-const separate = byProcess.get(undefined) ?? []
-byProcess.delete(undefined)
-// Some files wait for child processes, so one more than there are cores can run. In `qualify`, a stage has half of the machine.
-const concurrency = leavesOutQuick ? Math.ceil(availableParallelism() / 2) : availableParallelism() + 1
-const codes = await Promise.all([
-  ...[...byProcess.values()].map((paths) => run(['--test-isolation=none'], paths, 'pipe')),
-  run([`--test-concurrency=${concurrency}`], separate, 'inherit'),
-])
-process.exit(Math.max(...codes))

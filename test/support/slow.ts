@@ -1,5 +1,5 @@
 // `npm test` finishes within two minutes. `npm test -- --all` also runs the slow tests, and uses more seeds for random tests.
-// Only test files import this file: `node tools/run-tests.ts --slow` finds by it those that differ then.
+// Only test files import this file: `npm test -- --slow` finds by it those that differ then.
 import type { TestContext } from 'node:test'
 
 export const isThorough: boolean = process.env.TEST_SLOW === '1'
