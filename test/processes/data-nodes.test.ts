@@ -72,7 +72,7 @@ test('a local cluster gets a data node later, which serves etcd and Redis client
 
 test('released voters refuse a data node with the reason, and a released data member works beside one', async (t) => {
   if (isLeftOut(t)) return
-  const released = await releasedBuild(t, present(releases[1], 'a release has data members'))
+  const released = await releasedBuild(present(releases[1], 'a release has data members'))
   const cluster = await planCluster(t, 1)
   const voter = cluster.node(0)
   const joining = async (name: string, ...flags: string[]): Promise<ProcessNode> => {

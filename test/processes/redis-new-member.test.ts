@@ -47,7 +47,7 @@ test('locks work until an added member starts, and it is ready only with the dat
 test('a new member does not wait for Redis data from a release without any', async (t) => {
   if (isLeftOut(t)) return
   const [first, added] = await planPair(t)
-  first.build = await releasedBuild(t, releases[0])
+  first.build = await releasedBuild(releases[0])
   await listenForRedis(added)
   await first.startReady()
   await first.must('memberAdd', { peerURLs: [added.peerUrl] })

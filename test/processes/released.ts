@@ -1,7 +1,8 @@
 // The released commits, extracted from the repository's history. Their data, members and programs must work with the present
 // build.
 import { execFileSync } from 'node:child_process'
-import { readFileSync, symlinkSync } from 'node:fs'
+import { hash, randomUUID } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
@@ -77,9 +78,13 @@ export const releases: readonly [Release, ...Release[]] = [
   },
 ]
 
-/** The merge gate has no time for every release. It sets TEST_RELEASES=newest, which leaves only the last one here. */
-export const chosenReleases: readonly Release[] =
-  process.env.TEST_RELEASES === 'newest' ? releases.slice(-1) : releases
+const choices: Partial<Record<string, Release[]>> = {
+  newest: releases.slice(-1),
+  older: releases.slice(0, -1),
+}
+
+/** The merge gate has no time for every release. It sets TEST_RELEASES=newest, and `qualify` TEST_RELEASES=older. */
+export const chosenReleases: readonly Release[] = choices[process.env.TEST_RELEASES ?? ''] ?? releases
 
 export function lastReleaseWithout(feature: Feature): Release {
   return present(
@@ -108,9 +113,14 @@ const bundling: BuildOptions = {
   plugins: [sourcePaths],
 }
 
-/** Returns a directory with the files of the release, which is removed after the test. */
-export function releasedTree(t: Pick<TestContext, 'after'>, { commit }: Release): string {
+/** Returns a directory with the files of the release, which the test may change. It is removed after the test. */
+export function releasedTree(t: Pick<TestContext, 'after'>, release: Release): string {
   const tree = temporaryDirectory(t)
+  extract(release, tree)
+  return tree
+}
+
+function extract({ commit }: Release, tree: string): void {
   const archive = join(tree, 'release.tar')
   try {
     execFileSync('git', ['archive', '--output', archive, commit, '--', ':!bench', ':!*.png'], {
@@ -121,16 +131,46 @@ export function releasedTree(t: Pick<TestContext, 'after'>, { commit }: Release)
     throw new Error(`commit ${commit} is missing; run git fetch --unshallow`, { cause })
   }
   execFileSync('tar', ['-x', '-f', archive, '-C', tree])
+  rmSync(archive)
   symlinkSync(join(presentTree, 'node_modules'), join(tree, 'node_modules'))
-  return tree
 }
 
 /** Returns the path of the release's executable. It is one file, which starts several times faster than the sources. */
-export async function releasedBuild(t: Pick<TestContext, 'after'>, release: Release): Promise<string> {
-  const cli = join(releasedTree(t, release), 'src/cli')
-  const outfile = join(cli, 'main.mjs')
-  await build({ ...bundling, entryPoints: [join(cli, 'main.ts')], outfile })
-  return outfile
+export async function releasedBuild(release: Release): Promise<string> {
+  const cli = join(await cachedTree(release), 'src/cli')
+  return await cached(join(cli, 'main.mjs'), (outfile) =>
+    build({ ...bundling, entryPoints: [join(cli, 'main.ts')], outfile }),
+  )
+}
+
+/** Returns the path of the release's library in one file. */
+export async function releasedBundle(release: Release): Promise<string> {
+  const tree = await cachedTree(release)
+  return await cached(join(tree, 'library.mjs'), (outfile) => bundleLibrary(tree, outfile))
+}
+
+/** All tests share this tree. It keeps its path, so Node compiles its bundles once. */
+function cachedTree(release: Release): Promise<string> {
+  // This file decides how a release is built, and a bundle contains the paths of its sources.
+  const recipe = hash('sha1', presentTree + readFileSync(import.meta.filename, 'utf8')).slice(0, 8)
+  return cached(join(presentTree, '.cache/releases', `${release.commit}-${recipe}`), (tree) => {
+    mkdirSync(tree, { recursive: true })
+    extract(release, tree)
+  })
+}
+
+/** Makes the file or directory unless it exists. Other processes may do so at the same time, and see only complete ones. */
+async function cached(path: string, make: (draft: string) => unknown): Promise<string> {
+  if (existsSync(path)) return path
+  const draft = `${path}.${randomUUID()}`
+  try {
+    await make(draft)
+    renameSync(draft, path)
+  } catch (error) {
+    rmSync(draft, { recursive: true, force: true })
+    if (!existsSync(path)) throw error
+  }
+  return path
 }
 
 /** Writes one module with the exports of `quorate` and `quorate/streams`, and with `startTestCluster`. */

@@ -297,7 +297,7 @@ test('with TLS and users, transactions, webhooks, HTTP routes and backups cover 
 
 test('a released cluster is upgraded, and switches on and off host by host under load', async (t) => {
   if (isLeftOut(t)) return
-  const released = await releasedBuild(t, lastReleaseWithout('role processes'))
+  const released = await releasedBuild(lastReleaseWithout('role processes'))
   const { cluster, servers, first } = await planHosts(t, 3)
   for (const node of cluster.nodes) node.build = released
   await cluster.start()

@@ -41,13 +41,13 @@ const upgrades = chosenReleases.flatMap((release) =>
 for (const { release, growth } of upgrades) {
   test(`a rolling upgrade from ${release.commit} with ${growth} loses nothing`, async (t) => {
     if (isLeftOut(t)) return
-    const library = await releasedLibrary(t, release)
+    const library = await releasedLibrary(release)
     const hasBackup = release.features.includes('continuous backup')
     const backupUrl = pathToFileURL(temporaryDirectory(t)).href
     const flags = hasBackup ? [`--backup-url=${backupUrl}`, '--backup-period=2s'] : []
     const { cluster, servers, order } = await startGrownCluster(
       t,
-      await releasedBuild(t, release),
+      await releasedBuild(release),
       growth,
       flags,
     )
@@ -136,7 +136,7 @@ for (const { release, growth } of upgrades) {
 
   test(`a rolling upgrade from ${release.commit} with ${growth} keeps users served, and revocations hold`, async (t) => {
     if (isLeftOut(t)) return
-    const { servers, order } = await startGrownCluster(t, await releasedBuild(t, release), growth)
+    const { servers, order } = await startGrownCluster(t, await releasedBuild(release), growth)
     const [n1] = servers as [Server]
     const hasRules = release.features.includes('redis rules')
     await users.write(n1, presentLibrary)

@@ -22,7 +22,7 @@ const deadlineMs = 90_000
 
 test('a rolling upgrade loses no acknowledged write, and its last step brings the catalog and users', async (t) => {
   if (isLeftOut(t)) return
-  const released = await releasedBuild(t, releases[0])
+  const released = await releasedBuild(releases[0])
   const cluster = await planCluster(t, 3, smallFiles)
   for (const node of cluster.nodes) node.build = released
   await cluster.start()
@@ -80,7 +80,7 @@ test('a rolling upgrade loses no acknowledged write, and its last step brings th
 for (const release of chosenReleases.filter(({ features }) => features.includes('redis'))) {
   test(`a rolling upgrade from ${release.commit} under load on all three protocols loses nothing`, async (t) => {
     if (isLeftOut(t)) return
-    const released = await releasedBuild(t, release)
+    const released = await releasedBuild(release)
     const cluster = await planCluster(t, 3, smallFiles)
     const members = await Promise.all(cluster.nodes.map(memberOf))
     for (const node of cluster.nodes) node.build = released

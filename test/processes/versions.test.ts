@@ -62,7 +62,6 @@ test('each node shows with its build: a voter, a learner, a data node, an older 
   // A node that goes back to an older release must not keep the commit that it has told before.
   await learner.end('SIGTERM')
   learner.build = await releasedBuild(
-    t,
     releases.find((release) => release.commit === '8022855a') ?? assert.fail(),
   )
   await learner.startReady()

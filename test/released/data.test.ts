@@ -96,12 +96,12 @@ async function planNode(t: TestContext, release: Release) {
   const pathOf = (name: string): string => join(cluster.directory, name)
   const samples = samplesOf(release)
   const expected = new Map<string, unknown>()
-  node.build = await releasedBuild(t, release)
+  node.build = await releasedBuild(release)
 
   /** Starts the node, and writes all samples after `prepare`. */
   const write = async (prepare?: () => Promise<void>): Promise<void> => {
     // The samples of older releases use no library.
-    const library = release.features.includes('streams') ? await releasedLibrary(t, release) : presentLibrary
+    const library = release.features.includes('streams') ? await releasedLibrary(release) : presentLibrary
     await node.startReady()
     await prepare?.()
     for (const [, sample] of samples) await sample.write(server, library)

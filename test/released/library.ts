@@ -1,10 +1,8 @@
 // The package `quorate`, as a release had it or as it is now.
-import { join } from 'node:path'
-import type { TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import * as quorate from '../../src/index.ts'
 import * as streams from '../../src/streams.ts'
-import { bundleLibrary, type Release, releasedTree } from '../processes/released.ts'
+import { type Release, releasedBundle } from '../processes/released.ts'
 import type { Server } from './sample.ts'
 
 export type Library = Pick<typeof quorate, 'connect'> & Pick<typeof streams, 'program' | 'startWorker'>
@@ -12,11 +10,8 @@ export type Library = Pick<typeof quorate, 'connect'> & Pick<typeof streams, 'pr
 export const presentLibrary: Library = { ...quorate, ...streams }
 
 /** Only a release with the feature `streams` has all of it. */
-export async function releasedLibrary(t: Pick<TestContext, 'after'>, release: Release): Promise<Library> {
-  const tree = releasedTree(t, release)
-  const outfile = join(tree, 'library.mjs')
-  await bundleLibrary(tree, outfile)
-  return await import(pathToFileURL(outfile).href)
+export async function releasedLibrary(release: Release): Promise<Library> {
+  return await import(pathToFileURL(await releasedBundle(release)).href)
 }
 
 /** Connects, runs `use`, and disconnects. */

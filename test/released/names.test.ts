@@ -40,7 +40,7 @@ for (const release of chosenReleases) {
   test(`the names of ${release.commit} exist`, async (t) => {
     if (isLeftOut(t)) return
     const tree = releasedTree(t, release)
-    const build = await releasedBuild(t, release)
+    const build = await releasedBuild(release)
     const keeps = (name: string, old: () => Promise<Facts>, present: () => Promise<Facts>) =>
       t.test(name, async () => {
         const [wanted, found] = await Promise.all([old(), present()])

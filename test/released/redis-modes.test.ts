@@ -29,7 +29,7 @@ async function converted({ node }: Server): Promise<void> {
 
 test('consistent databases wait for the last upgrade, which can be rolled back until they are used', async (t) => {
   if (isLeftOut(t)) return
-  const released = await releasedBuild(t, release)
+  const released = await releasedBuild(release)
   const cluster = await planCluster(t, 3)
   const servers = await Promise.all(
     cluster.nodes.map(async (node) => ({ node, ...(await serveAllProtocols(node)) })),
@@ -85,7 +85,7 @@ test('the Redis data of that release is converted completely, in its directory a
   const node = cluster.node(0)
   const server: Server = { node, ...(await serveAllProtocols(node)) }
   const backup = join(cluster.directory, 'backup')
-  node.build = await releasedBuild(t, release)
+  node.build = await releasedBuild(release)
   await node.startReady()
   await redis.write(server, presentLibrary)
   const expected = await redis.read(server, presentLibrary)

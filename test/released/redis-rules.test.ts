@@ -26,7 +26,7 @@ test('a node that cannot enforce the rules of a user refuses that user until its
   const directory = temporaryDirectory(t)
   const [password, file] = [join(directory, 'password'), join(directory, 'users')]
   writeFileSync(password, 'secret')
-  const released = await releasedBuild(t, release)
+  const released = await releasedBuild(release)
   const cluster = await planCluster(t, 3)
   const servers = await Promise.all(
     cluster.nodes.map(async (node) => ({ node, ...(await serveAllProtocols(node)) })),

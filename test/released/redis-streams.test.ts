@@ -15,7 +15,7 @@ function run(server: Server, command: string): Promise<unknown> {
 
 test('released entries and idempotent ids outlast a rolling downgrade and upgrade', async (t) => {
   if (isLeftOut(t)) return
-  const released = await releasedBuild(t, release)
+  const released = await releasedBuild(release)
   const cluster = await planCluster(t, 3, ['--redis-mode', 'consistent'])
   const servers = await Promise.all(
     cluster.nodes.map(async (node) => ({ node, ...(await serveAllProtocols(node)) })),

@@ -16,7 +16,7 @@ const firstShardCount = 6
 
 test('shards split during a rolling upgrade, which can be rolled back when the children have snapshots', async (t) => {
   if (isLeftOut(t)) return
-  const [released, disk] = [await releasedBuild(t, release), createNodeDisk()]
+  const [released, disk] = [await releasedBuild(release), createNodeDisk()]
   const cluster = await planCluster(t, 3, ['--split-bytes=64KiB'])
   const servers = await Promise.all(
     cluster.nodes.map(async (node) => ({ node, ...(await serveAllProtocols(node, node.host, true)) })),

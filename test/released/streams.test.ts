@@ -47,7 +47,7 @@ function countingProgram({ program }: Library): Program {
 }
 
 async function connectBoth(t: TestContext, release: Release) {
-  const released = await releasedLibrary(t, release)
+  const released = await releasedLibrary(release)
   const cluster = await startTestCluster({ nodes: 1 })
   const [oldClient, client] = [released.connect(cluster.endpoints), presentLibrary.connect(cluster.endpoints)]
   t.after(async () => {

@@ -141,7 +141,7 @@ test('a new prefix and a base of 200 small partitions take at most 30 requests',
 
 test('the backup begins with the first member of a rolling upgrade, and outlasts it', async (t) => {
   const url = 's3://backups/upgrade'
-  const old = await releasedBuild(t, lastReleaseWithout('continuous backup'))
+  const old = await releasedBuild(lastReleaseWithout('continuous backup'))
   const cluster = await planCluster(t, 3)
   const served = new Map<ProcessNode, Ports>()
   for (const node of cluster.nodes) {
@@ -179,7 +179,6 @@ async function leaderPortOfOrders(broker: string): Promise<number | undefined> {
 test('the backup runs while the coordinator has a release that cannot hold back transactions', async (t) => {
   const url = 's3://backups/without-holds'
   const old = await releasedBuild(
-    t,
     present(
       releases.find(({ commit }) => commit === 'a06c8b13'),
       'it is a release',
@@ -204,7 +203,7 @@ test('the backup runs while the coordinator has a release that cannot hold back 
 test('the backup outlasts the upgrade of a data node, and the conversion of database 0', async (t) => {
   const url = 's3://backups/conversion'
   const token = '--join-token=sixteen-characters'
-  const old = await releasedBuild(t, lastReleaseWithout('continuous backup'))
+  const old = await releasedBuild(lastReleaseWithout('continuous backup'))
   const cluster = await planCluster(t, 3, [token])
   const voter = cluster.node(0)
   const dataNode = new ProcessNode('d1', join(cluster.directory, 'd1'), await freePorts(3), [
