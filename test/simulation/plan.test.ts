@@ -56,6 +56,7 @@ test('the first seed depends on the given text, and seeds wrap around', () => {
 })
 
 for (const [line, problem] of [
+  ['--minutes 1 --until ended', /needs --seeds/],
   ['--seed x', /whole number below/],
   ['--seed -1', /whole number below|unexpected/],
   ['--from 4294967296', /whole number below/],

@@ -1,4 +1,5 @@
 // Runs many seeds, for a given time or number, and shows the progress.
+import { existsSync } from 'node:fs'
 import { type Plan, seedAfter } from './plan.ts'
 import { SeedPool } from './pool.ts'
 import type { SeedReport } from './run-seed.ts'
@@ -21,10 +22,12 @@ export async function runCampaign(plan: Plan, campaign: Campaign): Promise<numbe
   const { tally, startedAt, stop } = campaign
   const end = performance.now() + plan.amount * 60_000
   let taken = 0
+  const hasEnough = (): boolean =>
+    taken >= plan.amount && (plan.endFile === undefined || existsSync(plan.endFile))
   const isOver = (): boolean =>
     stop?.aborted === true ||
     taken === plan.seedsMax ||
-    (plan.kind === 'minutes' ? performance.now() >= end : taken >= plan.amount)
+    (plan.kind === 'minutes' ? performance.now() >= end : hasEnough())
   const progress = new Progress(campaign.progressEveryMs, () => tally.progress(performance.now() - startedAt))
   const onReport = (report: SeedReport): void => {
     tally.add(report)

@@ -10,6 +10,7 @@ export const usage: string = `npm run simulate -- [options]      simulate whole 
 What to run (one of):
   --seeds 20              this number of seeds, one line each
   --minutes 3             new seeds for this time; with --seeds, until one of the two is reached
+  --until FILE            with --seeds: go on after that number, until this file exists
   --seed N                one seed, twice; prints its digest. Same commit, Node version and options: same output
   --speed                 a fixed load without faults: how many times faster than real time the simulation runs
 First seed:
@@ -39,6 +40,8 @@ export interface Plan {
   readonly amount: number
   /** A run for some minutes ends earlier after so many seeds. */
   readonly seedsMax?: number
+  /** A run of a number of seeds goes on until this file exists. */
+  readonly endFile?: string
   readonly firstSeed: number
   readonly jobs: number
   readonly run: RunPlan
@@ -78,6 +81,8 @@ export function planOf(options: Arguments): Plan {
   const firstSeed = kind === 'one' ? Number(single) : text === undefined ? from : seedOfText(text)
   const amount = kind === 'minutes' ? Number(minutes) : kind === 'one' ? 1 : count
   const jobs = options.number('jobs', availableParallelism())
+  const endFile = options.maybe('until')
+  if (endFile !== undefined && kind !== 'count') options.fail('--until needs --seeds')
   const run = runPlanOf(options, kind === 'one' ? 'all' : '10')
   options.refuseUnknown()
   if (!Number.isSafeInteger(firstSeed) || firstSeed < 0 || firstSeed >= seedCount) {
@@ -86,7 +91,8 @@ export function planOf(options: Arguments): Plan {
   if (!(amount > 0)) options.fail('there is nothing to run')
   if (jobs < 1) options.fail('--jobs is at least 1')
   const isBounded = kind === 'minutes' && options.maybe('seeds') !== undefined
-  return { ...(isBounded && { seedsMax: count }), kind, amount, firstSeed, jobs, run }
+  const ends = { ...(isBounded && { seedsMax: count }), ...(endFile !== undefined && { endFile }) }
+  return { ...ends, kind, amount, firstSeed, jobs, run }
 }
 
 function runPlanOf(options: Arguments, replay: string): RunPlan {
