@@ -7,25 +7,24 @@ usage='npm run qualify -- [--seed N] [--list] [STAGE...]
   --list  show the stages'
 source "$(dirname "$0")/stages.sh"
 
-# Name, kind, time limit in seconds with the first installation of its tools, and what it shows. Long stages come first.
-#   ports   needs the ports of the README, which any other node takes if they are free; these run first, one at a time
-#   shared  runs beside one other stage
-#   spare   runs in virtual time, on the processor time that the others leave
-#   alone   measures, needs a quiet machine, or builds dist/ again; these run last
+# Name, kind (see stages.sh), time limit in seconds with the first installation of its tools, and what it shows. Long stages come
+# first. What the gate `.ci/run` runs is not repeated.
 stages='
 kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
-slow-processes   shared  7200  slow tests of real processes, with the data, programs and rolling upgrades of every release
-slow-tests       shared  5400  slow tests of the modules, with more seeds
-kernel           shared  1200  real kernel: kills, errors, power cuts, flipped bits
+slow-tests       busy    5400  slow tests of the modules and simulations, with more seeds
+released         apart   3600  the data, names, programs and tests of each older release with this build
+slow-processes   apart   3600  slow tests of real processes
+upgrades         apart   3600  rolling upgrades from every release
+kernel           apart   1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         shared   900  real clusters under every real fault
 hangs            shared  1500  real clients of all protocols while each node and role process hangs or is cut off
 engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
 streams-packages shared  1300  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
 sdk              shared  1300  the client of the package at Quorate, etcd and Kafka
-streams          shared  1500  stream workers at Quorate and Kafka while workers and brokers are killed; more runs in virtual time; random programs beside Kafka Streams
+streams          shared  1500  stream workers at Quorate and Kafka while workers and brokers are killed; random programs beside Kafka Streams
 run-command      shared   900  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
 redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
 redis-apps       shared   900  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
@@ -44,19 +43,21 @@ kafka-kill       shared   600  kill -9 of nodes while Kafka clients write and re
 kafka-packages   shared   600  the package index through Kafka clients
 test-runners     shared   600  test clusters in node:test, Vitest and Jest
 tls              shared   600  real clients with TLS
-fuzz             shared   700  fuzzing of every decoder, in the process and over sockets
+fuzz             apart    700  fuzzing of every decoder, in the process and over sockets
 models           spare    900  small models of raft, and checkers against every order
-simulation       spare   9000  whole clusters under faults, a third of them with data nodes
-package          alone    900  the package installed from a tarball, a git URL and a folder
-browser          alone    900  the console and the cluster in slow motion, in Chromium
+simulation       spare   9000  fresh seeds of every simulation, until the stages beside it have ended
+package          last     900  the package installed from a tarball, a git URL and a folder
+browser          last     900  the console and the cluster in slow motion, in Chromium
 grow             alone    900  three nodes grow to six under Kafka and Redis load
 kafka-overload   alone    240  more records than are read, with each policy
 groups           alone    240  sixty-four groups on three nodes
 system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
 '
 
-stage_slow_processes() { npx node tools/run-tests.ts --slow test/; }
-stage_slow_tests() { npx node tools/run-tests.ts --slow src/; }
+stage_slow_tests() { npm test -- --slow --jobs 1 --without test/processes/ --without test/released/; }
+stage_slow_processes() { npm test -- --slow --jobs 1 test/processes/ --without processes/upgrade; }
+stage_upgrades() { npm test -- --jobs 1 test/processes/upgrade; }
+stage_released() { TEST_RELEASES=older npm test -- --jobs 1 $(grep -l chosenReleases test/released/*.test.ts); }
 stage_package() { npx node tools/run-tests.ts test/package/; }
 
 stage_etcd_clients() {
@@ -106,7 +107,6 @@ stage_test_runners() { suite test/clients/test-runners.ts; }
 stage_streams() {
   suite test/clients/streams.ts
   SEED=$seed suite test/clients/streams-compare/main.ts
-  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite src/streams/worker/faults.test.ts
 }
 
 stage_run_command() { suite test/clients/run-command.ts; }
@@ -187,15 +187,19 @@ stage_streams_packages() { npx node test/real-input/streams/main.ts --megabytes 
 stage_kafka_overload() { npx node test/clients/kafka/overload-test.ts; }
 stage_grow() { npx node test/grow/main.ts; }
 
+# Three processes share the spare time equally. Each runs its minimum of seeds, and more until the file `ended` exists.
 stage_simulation() {
+  local ended=$results/ended status=0 job jobs=()
   renice -n 19 $$ >/dev/null
-  # The short ones come first, so that their failures show early.
-  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite src/testing/simulator/topic-operator.test.ts
-  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/sdk/sdk.test.ts
-  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 9))) suite test/simulation/processes/processes.test.ts
-  TEST_SLOW=1 SIMULATION_SEED=$(seq -s, "$seed" $((seed + 3))) suite --test-name-pattern=seed test/simulation/backup/backup.test.ts
-  npm run simulate -- --brief --seeds 200 --from "$seed"
-  npm run simulate -- --brief --seeds 100 --from $((seed + 200)) --options '{"dataNodes":3}'
+  simulate_clusters() { npm run simulate -- --brief --jobs 1 --until "$ended" "$@"; }
+  simulate_clusters --seeds 60 --from "$seed" & jobs+=($!)
+  simulate_clusters --seeds 30 --from $((seed + 1000000)) --options '{"dataNodes":3}' & jobs+=($!)
+  for ((round = 0; ; round++)); do
+    [ "$round" -lt 2 ] || [ ! -e "$ended" ] || break
+    simulate_programs $((seed + round)) || { status=1; break; }
+  done
+  for job in "${jobs[@]}"; do wait "$job" || status=1; done
+  return "$status"
 }
 
 stage_groups() { npm run bench -- groups; }
@@ -274,29 +278,8 @@ build_kafka_javascript() {
     npm install --no-audit --no-fund --prefix "$2" @confluentinc/kafka-javascript@1.11.1
 }
 
-# lane KIND...: runs those wanted stages of these kinds that no other lane has taken. A stage prints its output when it ends.
-lane() {
-  local kind name
-  trap 'end_cluster' EXIT
-  trap 'kill -TERM "$running" 2>/dev/null; exit 130' TERM
-  for kind in "$@"; do
-    for name in "${wanted[@]}"; do
-      [ "${kinds[$name]}" = "$kind" ] && mkdir "$results/$name" 2>/dev/null || continue
-      work=$results/$name
-      echo "--- $name begins after $((SECONDS / 60)) min"
-      stage "$name" "${limits[$name]}" >"$work/output.log"
-      flock "$results" cat "$work/output.log"
-    done
-  done
-}
-
-declare -A kinds limits
-names=()
-while read -r name kind limit _; do
-  [ -z "$name" ] || { kinds[$name]=$kind; limits[$name]=$limit; names+=("$name"); }
-done <<<"$stages"
-export seed=$((RANDOM * 32768 + RANDOM)) TEST_PROGRAM=$PWD/dist/quorate.cjs
-wanted=()
+read_stages "$stages"
+export seed=$((RANDOM * 32768 + RANDOM))
 while [ $# -gt 0 ]; do
   case $1 in
     --list) sed -E '/^$/d; s/ +[a-z]+ +[0-9]+  /\t/' <<<"$stages" | expand -t 18; exit ;;
@@ -310,13 +293,19 @@ done
 
 echo "commit $(git describe --always --dirty), seed $seed"
 stage install 400 || conclude
-trap 'kill -TERM $(jobs -p) 2>/dev/null; wait; exit 130' INT TERM
 lane spare &
-lane ports &
+spare=$!
+lanes=()
+lane busy & lanes+=($!)
+lane ports shared apart & lanes+=($!)
+lane apart shared & lanes+=($!)
+lane --if-idle apart shared & lanes+=($!)
+lane --if-idle apart shared & lanes+=($!)
+wait "${lanes[@]}"
+lane last &
 wait $!
-lane shared &
-lane shared &
-wait
+touch "$results/ended"
+wait "$spare"
 lane alone &
 wait
 [ -z "$(failed_stages)" ] || echo "to repeat: npm run qualify -- --seed $seed $(failed_stages)"

@@ -6,31 +6,60 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export tools=${QUORATE_TEST_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/quorate-tools}
 export work=$(mktemp -d)
 export endpoints=127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379 brokers=127.0.0.1:9092,127.0.0.1:19092,127.0.0.1:29092
-# Stages may run side by side, so the results are files: `passed`, `failed` and `failures.log`.
-results=$work
-touch "$results/passed" "$results/failed"
+# Each process would otherwise spend seconds on removing the types from the sources.
+export NODE_COMPILE_CACHE=$PWD/.cache/compiled
+# The stage `install` builds it.
+export TEST_PROGRAM=$PWD/dist/quorate.cjs
+# Stages run side by side, so the results are files: `passed`, `failed`, `failures.log` and `times`.
+export results=$work
+touch "$results/passed" "$results/failed" "$results/times"
 running=''
-trap 'end_cluster; rm -rf "$work"' EXIT
-trap 'kill -TERM "$running" 2>/dev/null; exit 130' INT TERM
+trap 'rm -rf "$results"' EXIT
+trap 'end_lanes; exit 130' INT TERM
 
-# stage NAME SECONDS: runs the function stage_NAME, which ends at its first failing command.
+# ---- stages ----
+
+# The kind of a stage says what may run beside it.
+#   ports   needs the ports of the README, which any other node takes if they are free; one lane has all of these
+#   shared  begins when those have ended
+#   apart   runs in a network namespace of its own, so it can download nothing
+#   busy    the same, but it computes and hardly waits
+#   spare   opens no socket, and uses the processor time that the others leave
+#   last    needs a calm machine or builds dist/ again; only a spare stage runs beside it
+#   alone   measures
+declare -A kinds limits
+names=()
+
+# read_stages TABLE: each line has a name, a kind, a time limit in seconds and a description.
+read_stages() {
+  local name kind limit
+  while read -r name kind limit _; do
+    [ -z "$name" ] || { kinds[$name]=$kind; limits[$name]=$limit; names+=("$name"); }
+  done <<<"$1"
+}
+
+# stage NAME SECONDS [LAUNCHER...]: runs the function stage_NAME, which ends at its first failing command.
 stage() {
-  local name=$1 limit=$2 started=$SECONDS status copier
+  local name=$1 limit=$2 started=$SECONDS status copier cpu
   echo "=== $name"
   export -f $(compgen -A function)
   exec 3> >(tee "$work/stage.log")
   copier=$!
-  timeout --kill-after=20 "$limit" bash -euo pipefail -c "stage_${name//-/_}" </dev/null >&3 2>&1 3>&- &
+  rm -f "$work/cpu"
+  timeout --kill-after=20 "$limit" "${@:3}" bash -euo pipefail -c "run_stage ${name//-/_}" </dev/null >&3 2>&1 3>&- &
   running=$!
   exec 3>&-
   wait "$running"
   status=$?
+  running=''
   end_cluster
   # Waits for the last lines, but not for a process that the stage left behind and that keeps the output open.
   timeout 5 tail --sleep-interval=0.1 --pid="$copier" -f /dev/null
+  cpu=$(cat "$work/cpu" 2>/dev/null | awk -F '[ms ]+' '{ sum += 60 * ($1 + $3) + $2 + $4 } END { printf "%.0f", sum }')
+  printf '%7d %7d %7d  %s\n' "$cpu" $((SECONDS - started)) "$started" "$name" >>"$results/times"
   if [ "$status" -eq 0 ]; then
     echo "$name" >>"$results/passed"
-    echo "=== $name: passed in $((SECONDS - started)) s"
+    echo "=== $name: passed in $((SECONDS - started)) s, with $cpu s of CPU time"
   else
     echo "$name" >>"$results/failed"
     echo "=== $name: FAILED after $((SECONDS - started)) s"
@@ -40,17 +69,90 @@ stage() {
   fi
 }
 
+# `times` counts the processes that have ended and that their parents have waited for.
+run_stage() {
+  trap 'stop_cluster; LC_ALL=C; times >"$work/cpu"' EXIT
+  "stage_$1"
+}
+
+# ---- lanes ----
+
+# A lane runs one stage at a time, in the background. Lanes take their stages from `wanted`.
+wanted=()
+stops_at_failure=false
+
+# lane [--if-idle] KIND...: runs those stages of these kinds that no other lane has taken. A stage prints its output when it ends.
+# With --if-idle, a stage begins only while the stages that wait for real clocks leave enough of the processor.
+lane() {
+  local kind name launcher gate=true
+  [ "$1" != --if-idle ] || { gate=is_idle; shift; }
+  trap 'end_cluster' EXIT
+  trap '[ -z "$running" ] || { kill -TERM "$running"; wait "$running"; }; exit 130' TERM
+  for kind in "$@"; do
+    launcher=()
+    if [[ $kind = @(apart|busy) ]] && unshare --net true 2>/dev/null; then
+      launcher=(unshare --net bash -c 'ip link set lo up && exec "$@"' bash)
+    fi
+    for name in "${wanted[@]}"; do
+      [ "${kinds[$name]}" = "$kind" ] || continue
+      until [ -e "$results/$name" ] || has_stopped || { may_begin "$kind" "${#launcher[@]}" && $gate; }; do sleep 1; done
+      ! has_stopped && mkdir "$results/$name" 2>/dev/null || continue
+      work=$results/$name
+      echo "--- $name begins after $((SECONDS / 60)) min"
+      stage "$name" "${limits[$name]}" "${launcher[@]}" >"$work/output.log"
+      flock "$results" cat "$work/output.log"
+    done
+  done
+}
+
+has_stopped() { $stops_at_failure && [ -s "$results/failed" ]; }
+
+# may_begin KIND IS_APART: a machine without network namespaces runs all stages like shared ones.
+may_begin() {
+  local name
+  [[ $1 = @(shared|apart|busy) && $2 = 0 ]] || return 0
+  for name in "${wanted[@]}"; do
+    [ "${kinds[$name]}" != ports ] || grep -qx "$name" "$results"/{passed,failed} || return 1
+  done
+}
+
+# Succeeds if processes of normal priority have used less than half of the processor for a while. Lanes ask one at a time, so each
+# sees the stage that the other one has begun.
+is_idle() (
+  flock 9
+  ticks() { awk '/^cpu / { print $2 + $4, $2 + $3 + $4 + $5 + $6 }' /proc/stat; }
+  read -r used all < <(ticks)
+  sleep 15
+  read -r used_now all_now < <(ticks)
+  [ $((2 * (used_now - used))) -lt $((all_now - all)) ]
+) 9>"$results/idle.lock"
+
+end_lanes() {
+  kill -TERM $running $(jobs -p) 2>/dev/null
+  wait
+}
+
 failed_stages() { paste -sd ' ' "$results/failed"; }
 
 conclude() {
+  echo '  CPU s  wall s   began'
+  sort -rn "$results/times" | awk '{ print; sum += $1 } END { printf "%7d %24s\n", sum, "all stages" }'
   [ ! -s "$results/failed" ] || { cat "$results/failures.log"; echo "failed stages: $(failed_stages)"; }
   echo "$(wc -l <"$results/passed") passed, $(wc -l <"$results/failed") failed, in $((SECONDS / 60)) min"
   [ ! -s "$results/failed" ]
   exit
 }
 
+# ---- tests ----
+
+# simulate_programs SEED: runs the simulations that are test files. They split SIMULATION_SEED, and end their names with the seed.
+simulate_programs() {
+  TEST_SLOW=1 SIMULATION_SEED=$1 suite --test-isolation=none --test-name-pattern="seed $1\$" \
+    $(grep -rlE --include='*.test.ts' 'env\.SIMULATION_SEED.*\.split\(' src test | sort)
+}
+
 # suite FILE...: tests with real clients, which may leave connections open.
-suite() { npx node --test --test-force-exit "$@"; }
+suite() { npx node --import "$PWD/tools/tests/resolve-sources.ts" --test --test-force-exit "$@"; }
 
 # ---- the cluster of the README ----
 
