@@ -63,6 +63,7 @@ async function runTests(tree: Tree, check: TestCheck): Promise<Result> {
   const { file, name, isThorough } = check
   const pattern = name?.replace(/[^\w ]/g, '\\$&')
   const options = [
+    `--import=${join(tree.directory, 'tools/tests/resolve-sources.ts')}`,
     '--test-reporter=./tools/mutants/reporter.ts',
     '--test-force-exit',
     ...(pattern === undefined ? [] : [`--test-name-pattern=.*${pattern}`]),

@@ -7,7 +7,7 @@ import { type Check, standardSeeds } from './checks.ts'
 import { judge, type Outcome } from './judge.ts'
 import { allChecks, likelyChecks, type NoticedRecord, readRecord, writeRecord } from './order.ts'
 import { describe, describeSimulator, fullReport } from './report.ts'
-import { testFilesOf } from './test-files.ts'
+import { hasMoreSeeds, testFilesOf } from './test-files.ts'
 import { copyTree, type Tree } from './tree.ts'
 
 const usage = `npm run mutants -- [--only NAME,...] [--from NAME] [--quick] [--simulator] [--kernel] [--jobs N] [--write]
@@ -70,7 +70,9 @@ const verdicts = new Map<Mutant, Outcome['verdict']>()
 const startedMs = performance.now()
 const trees = Array.from({ length: Math.min(jobs, chosen.length) }, copyTree)
 await runPass(chosen, (mutant) => {
-  const likely = likelyChecks(mutant, record[mutant.name] ?? {}, testFilesOf(mutant))
+  const likely = likelyChecks(mutant, record[mutant.name] ?? {}, testFilesOf(mutant)).filter(
+    (check) => check.by !== 'tests' || check.isThorough || hasMoreSeeds(check.file),
+  )
   if (mutant.by === 'kernel') return isKernelOnly ? likely.filter(({ by }) => by === 'kernel') : likely
   return isSimulatorFirst ? [{ by: 'simulator' }, ...likely] : likely
 })

@@ -13,6 +13,11 @@ const paths = globSync('{src,test}/**/*.test.ts', { cwd: root })
 const sources = new Map(paths.map((path) => [path, readFileSync(join(root, path), 'utf8')]))
 const caseFiles = globSync('{src,test}/**/testdata/**/*.txt', { cwd: root })
 
+/** Otherwise TEST_SLOW=1 only adds tests to the file, and changes none. */
+export function hasMoreSeeds(path: string): boolean {
+  return sources.get(path)?.includes('isThorough') === true
+}
+
 export function testFilesOf({ file, expect }: Mutant): TestFiles {
   const module = `${dirname(file).split('/').slice(0, 3).join('/')}/`
   const own = paths.filter((path) => path.startsWith(module))
