@@ -1,4 +1,4 @@
-// Measures the tests of its process. The runner loads it with `--import`, and reads one line of JSON for each test from TEST_METER.
+// Measures the tests of its process. The runner loads it with `--import`. It adds a line of JSON for each test to TEST_METER.
 import { appendFileSync, readFileSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { relative } from 'node:path'
