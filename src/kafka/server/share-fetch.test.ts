@@ -39,6 +39,47 @@ test('a hundred groups get their record with 32 reads at a time, and start no fu
   assert.equal(passOn.mock.callCount(), 0)
 })
 
+test('records do not count as delivered when their consumers give up before the slow saves end', async (t) => {
+  let close = (): void => undefined
+  const calls = new DirectCalls({
+    onHurry(listener) {
+      close = listener
+      return () => undefined
+    },
+  })
+  const { broker, time } = calls
+  const shares = new ShareHost({ broker, time, logger: silentLogger })
+  t.after(() => shares.stop())
+  Object.assign(calls.call, { shares })
+  const topic = await calls.createTopic('jobs')
+  const hosted = await shares.open({ topic, partition: 0, group: 'work' })
+  await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+  const fetch = async (): Promise<number[]> => {
+    const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+    const { responses } = await calls.ask(
+      shareFetch,
+      `ShareFetch {groupId: work, memberId: ann, maxWaitMs: 0, topics: ${topics}}`,
+    )
+    return responses
+      .flatMap(({ partitions }) => partitions[0]?.acquiredRecords ?? [])
+      .map((each) => each.deliveryCount)
+  }
+  const save = broker.shares.save.bind(broker.shares)
+  const slow = t.mock.method(broker.shares, 'save', async (...args: Parameters<typeof save>) => {
+    await setImmediate()
+    close()
+    return await save(...args)
+  })
+  const unread: number[] = []
+  for (let i = 0; i < hosted.share.limits.deliveriesMax; i++) {
+    unread.push(...(await fetch()))
+    await hosted.save()
+  }
+  slow.mock.restore()
+  assert.deepEqual(await fetch(), [1])
+  assert.deepEqual(unread, [], 'a session that has ended gets no records')
+})
+
 for (const code of ['outcome-unknown', 'timeout', 'overloaded', 'no-leader'] as const)
   test(`after ${code}, a consumer gets an error for which Java's client fetches again`, async (t) => {
     const calls = new DirectCalls({ onHurry: () => () => undefined })

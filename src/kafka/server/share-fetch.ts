@@ -119,13 +119,22 @@ class ShareFetch {
         // The read and the save take time, too.
         const failure = readRefusal(this.#call, result.share.place) ?? written
         if (failure === none) return
-        result.share.share.takeBack(this.#session.member, result.delivered)
-        result.share.changed()
+        this.#takeBack(result)
         result.failure = failure
-        result.delivered = []
-        result.batches = []
       }),
     )
+    this.#session.unsent.delete(this.#takeBackAll)
+  }
+
+  readonly #takeBackAll = (): void => {
+    for (const result of this.#results.values()) this.#takeBack(result)
+  }
+
+  #takeBack(result: Result): void {
+    result.share?.share.takeBack(this.#session.member, result.delivered)
+    result.share?.changed()
+    result.delivered = []
+    result.batches = []
   }
 
   #resultOf({ topicId, partition }: SessionPartition): Result {
@@ -209,6 +218,7 @@ class ShareFetch {
     )
     if (delivered.length === 0) return false
     const result = this.#resultOf(partition)
+    this.#session.unsent.add(this.#takeBackAll)
     result.share = hosted
     result.delivered = delivered
     result.batches = batchesWith(batches, delivered)

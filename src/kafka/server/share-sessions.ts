@@ -26,6 +26,8 @@ export interface ShareSession {
   readonly member: string
   /** The partitions that the member fetches. The ones that gave records last are at the end. */
   readonly partitions: Map<string, SessionPartition>
+  /** Each takes back records that were chosen for the member, and whose response still waits for a save. */
+  readonly unsent: Set<() => void>
   /** The epoch of the next request. */
   epoch: number
   /** The connection has ended, or the member. */
@@ -123,6 +125,8 @@ export class ShareSessions {
     session.isOver = true
     session.leaveConnection()
     this.#sessions.delete(keyOf(session))
+    // They must not count as delivered. On a slow node, they would reach their limit before any member has seen them.
+    for (const takeBack of session.unsent) takeBack()
     this.#ended(session)
   }
 
@@ -136,6 +140,7 @@ export class ShareSessions {
     const session: ShareSession = {
       ...names,
       partitions: new Map(),
+      unsent: new Set(),
       epoch: 1,
       isOver: false,
       remote: '',
