@@ -39,8 +39,10 @@ const ticksPerReminder = 10
 const goneMs = 1_000
 /** A new leader waits so long for the registrations of nodes that seem to be up. */
 const [settleMsMax, settleLookMs] = [200, 5]
-/** Requests wait so long for an earlier subscription. A large one, or one without a leader, must not hold up other clients. */
-const subscribingMsMax = 500
+/** Requests wait so long for an earlier subscription. That covers an election. */
+const subscribingMsMax = 5_000
+/** A subscription with more names is slow by itself. It must not hold up other clients, so it begins with its confirmation. */
+const [smallNamesMax, largeMsMax] = [1_000, 500]
 /** The end of a subscription needs no majority, but waits so long for its last messages. That covers an election. */
 const lastMessagesMsMax = 3_000
 const noMajority: Reply = { error: 'CLUSTERDOWN No majority of the nodes is reachable from this one.' }
@@ -173,26 +175,34 @@ export class ClusterChannels implements SharedChannels {
     return this.#registrar.whenRegistered(waitMs)
   }
 
-  subscribing(ended: Promise<unknown>): void {
+  subscribing(ended: Promise<unknown>, count: number): () => boolean {
+    const isSmall = count <= smallNamesMax
     // A failure concerns only the client that subscribes.
-    this.pending.add(this.#atMost(subscribingMsMax, Promise.allSettled([ended])))
+    const settled = Promise.allSettled([ended]).then(() => true)
+    let wasOvertaken = (): boolean => false
+    const awaited = this.#atMost(isSmall ? subscribingMsMax : largeMsMax, settled).then((isInTime) => {
+      if (!isInTime && isSmall) wasOvertaken = this.pending.addLate(settled)
+    })
+    this.pending.add(awaited)
+    return () => wasOvertaken()
   }
 
-  deliverCounted(): Promise<void> {
+  deliverCounted(): Promise<boolean> {
     return this.#atMost(lastMessagesMsMax, this.#deliverCounted())
   }
 
-  async #deliverCounted(): Promise<void> {
-    if (!(await this.whenRegistered(lastMessagesMsMax))) return
+  async #deliverCounted(): Promise<boolean> {
+    if (!(await this.whenRegistered(lastMessagesMsMax))) return false
     // The leader counts a message before its commit. It replies to a read when all that it has executed is committed.
-    await this.#options.consistent.run(systemDatabase, [['EXISTS', '']])
-    await this.catchUp(lastMessagesMsMax)
+    const [reply = null] = await this.#options.consistent.run(systemDatabase, [['EXISTS', '']])
+    return (await this.catchUp(lastMessagesMsMax)) === undefined && !isError(reply)
   }
 
-  async #atMost(ms: number, work: Promise<unknown>): Promise<void> {
-    const { promise: timeout, resolve } = Promise.withResolvers<void>()
-    const timer = this.#options.time.startTimer(ms, resolve)
-    await Promise.race([work, timeout]).finally(() => timer.cancel())
+  /** Resolves with false if `work` takes longer. */
+  async #atMost(ms: number, work: Promise<boolean>): Promise<boolean> {
+    const { promise: timeout, resolve } = Promise.withResolvers<boolean>()
+    const timer = this.#options.time.startTimer(ms, () => resolve(false))
+    return await Promise.race([work, timeout]).finally(() => timer.cancel())
   }
 
   #apply(kind: number, strings: readonly string[]): void {

@@ -8,6 +8,9 @@ export class PendingSubscriptions {
   readonly #hasNotifications: () => boolean
   /** Resolves when all so far have ended. Undefined if there are none. */
   #all: Promise<unknown> | undefined
+  #passedCount = 0
+  /** The subscriptions for which requests no longer wait. */
+  #lateCount = 0
 
   /** With keyspace notifications, any write can publish. */
   constructor(hasNotifications: () => boolean) {
@@ -22,13 +25,26 @@ export class PendingSubscriptions {
     this.#all = all
   }
 
+  /** Requests no longer wait for a subscription until `ended`. The result tells whether one that can publish has passed it. */
+  addLate(ended: Promise<unknown>): () => boolean {
+    const before = this.#passedCount
+    this.#lateCount++
+    void ended.then(() => this.#lateCount--)
+    return () => this.#passedCount > before
+  }
+
   /** A store whose messages do not overtake these subscriptions. */
   before(store: ConsistentStore): ConsistentStore {
     return {
       execute: (batches, done, form) => {
-        if (this.#all === undefined || !batches.some(this.#needsSubscribers))
-          store.execute(batches, done, form)
-        else done(this.#all.then(() => executeOn(store, batches, form)))
+        const isAffected =
+          (this.#all !== undefined || this.#lateCount > 0) && batches.some(this.#needsSubscribers)
+        if (!isAffected) return store.execute(batches, done, form)
+        const pass = (): ReturnType<typeof executeOn> => {
+          this.#passedCount++
+          return executeOn(store, batches, form)
+        }
+        done(this.#all === undefined ? pass() : this.#all.then(pass))
       },
       unwatch: () => store.unwatch(),
     }

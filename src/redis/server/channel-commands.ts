@@ -42,9 +42,11 @@ export function subscribe(client: Client, kind: SubscriptionKind, names: readonl
     const replies = await turns.run(() => add(client, kind, names))
     // Clients subscribe again when they reconnect.
     if (!(await shared.whenRegistered(majorityMsMax))) client.link.close()
+    // Only the end of its connection tells a subscriber that it may have missed a message.
+    if (wasOvertaken()) client.isEnding = true
     return replies
   })
-  shared.subscribing(subscribed)
+  const wasOvertaken = shared.subscribing(subscribed, names.length)
   return subscribed
 }
 
@@ -63,20 +65,28 @@ export function endsSubscriptions({ command }: Request): boolean {
   return /^([PS]?UNSUBSCRIBE|RESET|QUIT)$/.test(command.name)
 }
 
-/** In a consistent database, `end` runs when the client has got each message for which these subscriptions were counted. */
+/**
+ * In a consistent database, `end` runs when the client has got each message for which these subscriptions were counted. If its
+ * node cannot make sure of that in time, the connection closes after the reply.
+ */
 function* afterLastMessages(
-  { server, subscriptions, isConsistent }: Client,
+  client: Client,
   kinds: readonly SubscriptionKind[],
   names: readonly string[],
   end: () => Work,
 ): Steps<Replies> {
+  const { server, subscriptions, isConsistent } = client
   const { shared } = server.publisher
   if (shared === undefined || !isConsistent || subscriptions.count === 0) return yield* stepsOf(end())
   for (const kind of kinds) {
     const ending = names.length === 0 ? subscriptions[kind].keys() : names
     yield* eachInSteps(ending, (name) => subscriptions.withdraw(kind, name))
   }
-  return shared.deliverCounted().then(() => server.turns.run(end))
+  return shared.deliverCounted().then(async (isDelivered) => {
+    const replies = await server.turns.run(end)
+    if (!isDelivered) client.isEnding = true
+    return replies
+  })
 }
 
 /** As in Redis, a client hears of it as if it had sent SUNSUBSCRIBE. */

@@ -23,10 +23,13 @@ export interface SharedChannels {
   catchUp(waitMs: number): Promise<Reply | undefined>
   /** Resolves with true when the leader knows all subscriptions of this node so far. */
   whenRegistered(waitMs: number): Promise<boolean>
-  /** A client subscribes until `ended` settles. Meanwhile, later requests of this node that can publish wait. */
-  subscribing(ended: Promise<unknown>): void
-  /** Resolves when this node has delivered each message that was counted for a withdrawn subscription, or has given up. */
-  deliverCounted(): Promise<void>
+  /**
+   * A client subscribes to `count` names until `ended` settles. Meanwhile, later requests of this node that can publish wait, but
+   * not for ever. The result tells whether one of them has overtaken the subscription.
+   */
+  subscribing(ended: Promise<unknown>, count: number): () => boolean
+  /** Resolves with true when this node has delivered each message that was counted for a withdrawn subscription. */
+  deliverCounted(): Promise<boolean>
 }
 
 interface PublisherOptions {

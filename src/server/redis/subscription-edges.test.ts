@@ -115,6 +115,30 @@ test('a subscription ends after a message that is counted and not yet committed'
   assert.deepEqual(await story.end(Promise.all([counted, first])), [':1', '*3 message news last'])
 })
 
+test('a subscriber whose node is cut off gets a message that follows its SUBSCRIBE, or is disconnected', async () => {
+  const story = await Story.begin()
+  const { cluster } = story
+  const [, one] = story.roles
+  const clients = new Clients(cluster, [])
+  /** Resolves with the number of messages, and with whether the connection is closed. */
+  const subscribeDuring = async (cutMs: number, request: string): Promise<[number, boolean]> => {
+    story.isolate(one)
+    await story.pass(2_000)
+    const [subscriber, other] = await story.end(Promise.all([cluster.connect(one), cluster.connect(one)]))
+    const subscribed = clients.call(subscriber, `SUBSCRIBE ${cutMs}`)
+    await story.pass(10)
+    const sent = clients.call(other, request).catch(() => undefined)
+    await story.pass(cutMs)
+    cluster.network.heal()
+    await story.end(Promise.all([subscribed, sent]))
+    await story.pass(1_000)
+    return [subscriber.messages.length, subscriber.isClosed]
+  }
+  assert.deepEqual(await subscribeDuring(1_000, 'PUBLISH 1000 x'), [1, false])
+  assert.equal((await subscribeDuring(5_500, 'PUBLISH 5500 x'))[1], true)
+  assert.deepEqual(await subscribeDuring(5_600, 'GET a'), [0, false], 'nothing was published meanwhile')
+})
+
 test('the subscriptions of a transaction begin and end in their order', async () => {
   const story = await Story.begin()
   const [, one] = story.roles
@@ -142,6 +166,11 @@ test('without a majority, a subscription still ends, and one that cannot begin h
   const tried = script('EVAL return(1) 0')
   assert.equal(await story.end(subscriber('UNSUBSCRIBE')), '*3 unsubscribe news :0')
   assert.ok(scheduler.now - beganMs < 3_100)
+  await assert.rejects(
+    story.end(subscriber('PING')),
+    { code: 'connection-lost' },
+    'it may have missed a message',
+  )
   for (const reply of [refused, tried]) assert.match(await story.end(reply), /^-(CLUSTERDOWN|OUTCOMEUNKNOWN)/)
   assert.ok(scheduler.now - beganMs < 20_000, 'the two waits of ten seconds overlap')
 })
