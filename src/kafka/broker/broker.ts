@@ -52,6 +52,7 @@ import { ReadAhead } from './read-ahead.ts'
 import { Reassignments } from './reassignments.ts'
 import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
 import { LocalReads, replicasInSync } from './replica-reads.ts'
+import { StoredBatches } from './stored-batches.ts'
 import { TopicBackups } from './topic-backups.ts'
 import { TopicChanges } from './topic-changes.ts'
 import { type ConfirmedTopics, deletesTopic, TopicTable } from './topic-table.ts'
@@ -119,6 +120,7 @@ export class TopicBroker implements Broker {
   readonly #placed: PlacedGroups
   readonly #planner: GroupPlanner
   readonly #producerRoom: ProducerRoom
+  readonly #storedBatches: StoredBatches
   readonly #settings: LoggedSettings
   readonly #unfinished: UnfinishedChanges
   readonly #changes: TopicChanges
@@ -144,6 +146,7 @@ export class TopicBroker implements Broker {
     const settings = new LoggedSettings({ ...options, ...tables })
     this.#settings = settings
     this.#producerRoom = new ProducerRoom(options)
+    this.#storedBatches = new StoredBatches(options.logger)
     this.#waiters = new Waiters(time)
     this.#inspector = new BatchInspector(options.compression ?? noCompression, time)
     const local = (number: number): PartitionGroup | undefined => this.#partitionGroups.get(number)
@@ -523,6 +526,12 @@ export class TopicBroker implements Broker {
 
   async appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult> {
     const { topic, partition } = append
+  findStored({ topic, partition, batch }: Append): Promise<number | undefined> | undefined {
+    const group = this.#partitionGroups.get(groupOf(topic, partition))
+    if (group?.isReady !== true) return undefined
+    return this.#storedBatches.find(group, partitionName(topic, partition), batch)
+  }
+
     const number = groupOf(topic, partition)
     await this.awaitLeader(number, timeoutMs)
     const command = { kind: 'append', appends: commandsOf([append]).flat() } as const

@@ -198,6 +198,11 @@ export interface Broker {
    * node, or after a second. The topics must then be looked up again.
    */
   splitOf(appends: readonly Append[]): Promise<unknown> | undefined
+  /**
+   * For a numbered batch whose producer a crowded partition may have forgotten: resolves with its offset if it is stored already.
+   * It must not be appended then. Undefined: `append` recognises a retry. Errors: those of `read`.
+   */
+  findStored(append: Append): Promise<number | undefined> | undefined
   /** Reads all records of a batch that `checkProducedBatch` has accepted. */
   checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords>
   /**

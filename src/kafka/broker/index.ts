@@ -33,7 +33,7 @@
  * - `read-ahead`: the next batches from the files, before a consumer asks for them
  * - `split-part`: what the child of a split gets. `partition-splitter` proposes the split and records it in the catalog.
  * - `batch-inspector` reads inside batches, for searches by time and for `record-check`. `append-commands` packs batches.
- *   `producer-room` limits the producers that they may add.
+ *   `producer-room` limits the producers that they may add, and `stored-batches` finds the retries of forgotten ones.
  * - `group-access`: a partition group, here or elsewhere. `coordination` builds the following parts on it.
  * - `coordinators`, `group-slots`: which group has which slots. `coordinator-store`: their consumer groups
  * - `producer-ids`: the one counter for them, in the first group

@@ -10,7 +10,7 @@ import {
 import type { AppendResult, TransactionResult } from '../state/index.ts'
 import { hasBacklogLimit } from './backlog-gate.ts'
 import { type Call, type Handler, timeoutOf } from './call.ts'
-import { type Failure, failureOf, refusal } from './error-map.ts'
+import { type Failure, failureOf, none, refusal } from './error-map.ts'
 import { endpointsOf, leaderHint, unknownTopic } from './partitions.ts'
 import { type AcceptedBatch, ProduceCheck, type RefusedBatch } from './produce-check.ts'
 import { withinBudget } from './produce-shortage.ts'
@@ -59,6 +59,8 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
         batches = await joinTransactions(call, request, batches, outcomes)
       const split = call.broker.splitOf(batches)
       if (split !== undefined) batches = await afterSplit(call, split, batches)
+      const searches = searchesOf(call, batches)
+      if (searches.size > 0) batches = await withoutStored(batches, searches, outcomes)
       noteRefusals(call, request, outcomes)
       await appendAll(call, request, batches, outcomes)
     } else
@@ -257,6 +259,43 @@ async function afterSplit(
     const topic = broker.topic(batch.topic.name)
     return topic?.id === batch.topic.id ? { ...batch, topic } : batch
   })
+}
+
+type Searches = ReadonlyMap<CheckedBatch, Promise<number | Failure | undefined>>
+
+/** Looks for the batches that their partitions might not recognise as retries. */
+function searchesOf({ broker }: Call, batches: readonly CheckedBatch[]): Searches {
+  const searches = new Map<CheckedBatch, Promise<number | Failure | undefined>>()
+  for (const batch of batches) {
+    const search = batch.isNumbered ? broker.findStored(batch) : undefined
+    if (search !== undefined)
+      searches.set(
+        batch,
+        search.catch((error: unknown) => failureOf(error, true)),
+      )
+  }
+  return searches
+}
+
+/** Batches that are stored already, or whose search has failed, get their response now. Later requests wait behind this one. */
+async function withoutStored(
+  batches: readonly CheckedBatch[],
+  searches: Searches,
+  outcomes: ProduceResponsePartition[],
+): Promise<readonly CheckedBatch[]> {
+  const unstored: CheckedBatch[] = []
+  for (const batch of batches) {
+    const found = await searches.get(batch)
+    if (found === undefined) unstored.push(batch)
+    else if (typeof found !== 'number') outcomes[batch.outcomeAt] = failed(batch.partition, found)
+    else
+      outcomes[batch.outcomeAt] = {
+        ...failed(batch.partition, none),
+        baseOffset: found,
+        logAppendTimeMs: batch.appendTimeMs,
+      }
+  }
+  return unstored
 }
 
 /**

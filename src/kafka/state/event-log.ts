@@ -22,7 +22,13 @@ import { PendingChanges } from './file-changes.ts'
 import { advanceClock, ClockTasks } from './group-clock.ts'
 import type { Partition } from './partition.ts'
 import type { PinnedRecords } from './pinned-records.ts'
-import { loadOf, type ProducerLoad } from './producers.ts'
+import {
+  type BatchTrace,
+  loadOf,
+  type ProducerLoad,
+  producersPerPartition,
+  type SequencedBatch,
+} from './producers.ts'
 import type { RecentBatchesOptions } from './recent-batches.ts'
 import {
   appendBatch,
@@ -186,6 +192,14 @@ export class EventLog {
   /** Visits every partition. */
   producerLoad(): ProducerLoad {
     return loadOf(this.#state.partitions)
+  }
+
+  /** See `Producers.traceOf`. */
+  traceOf(name: PartitionName, batch: SequencedBatch): BatchTrace | undefined {
+    const { partitions, head } = this.#state
+    return partitions
+      .get(name)
+      ?.producers?.traceOf(batch, head.clockMs, producersPerPartition(partitions.size))
   }
 
   /** The producers with numbered batches in a partition. */

@@ -87,6 +87,22 @@ test('a partition that is full of active producers refuses a further one, until 
   assert.equal(group.append(1, 1).baseOffset, 303, 'a forgotten one continues')
 })
 
+test('a full partition names a retry before it is proposed, and says where those of forgotten producers may be', () => {
+  const group = new Group()
+  const traceOf = (producerId: number, baseSequence: number): unknown =>
+    group.log.traceOf('a-0', { producerId, producerEpoch: 0, baseSequence, recordCount: 1 })
+  group.fill(200)
+  assert.deepEqual(traceOf(0, 0), { kind: 'duplicate', baseOffset: 1 }, 'the next producer may displace it')
+  group.pass(20)
+  group.append(200, 0)
+  assert.deepEqual(traceOf(0, 0), { kind: 'forgotten', end: 2 })
+  assert.deepEqual(
+    [traceOf(1, 1), traceOf(201, 0)],
+    [undefined, undefined],
+    'known and new producers cost no search',
+  )
+})
+
 test('a group with a million producers leaves each partition only its share', () => {
   assert.equal(producersMaxAt({ total: 999_999, isCrowded: true }), 50_000)
   const producersMax = producersMaxAt({ total: 1_000_000, isCrowded: true })

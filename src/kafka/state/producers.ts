@@ -12,6 +12,7 @@ import { errorCodes } from '../codec/index.ts'
  *    every producer with a smaller id.
  * 5. A partition with many producers forgets them earlier, but none that is _active_: that one may still retry its last batches.
  *    A partition with too many active producers refuses further ones. The appends of older releases forget active ones too.
+ *    The leader looks for the retry of a forgotten producer among the stored batches: see `traceOf`.
  */
 const batchesKept = 5
 const expiryMs = 24 * 60 * 60 * 1_000
@@ -50,6 +51,11 @@ export type SequenceCheck =
   | { readonly kind: 'next' }
   | { readonly kind: 'duplicate'; readonly baseOffset: number }
   | { readonly kind: 'refused'; readonly errorCode: number }
+
+/** An earlier attempt to send a batch is stored at `baseOffset`, or may be stored before the offset `end`. */
+export type BatchTrace =
+  | Extract<SequenceCheck, { kind: 'duplicate' }>
+  | { readonly kind: 'forgotten'; readonly end: number }
 
 const next: SequenceCheck = { kind: 'next' }
 const outOfOrder: SequenceCheck = { kind: 'refused', errorCode: errorCodes.outOfOrderSequenceNumber }
@@ -116,6 +122,20 @@ export class Producers {
       (kept) => kept.baseSequence === batch.baseSequence && kept.lastSequence === lastSequence,
     )
     return same === undefined ? outOfOrder : { kind: 'duplicate', baseOffset: same.baseOffset }
+  }
+
+  /** For a batch that is not proposed yet. Undefined if `check` will recognise it, should it be a retry. */
+  traceOf(batch: SequencedBatch, clockMs: number, countMax: number): BatchTrace | undefined {
+    // Whoever was forgotten before its expiry has left at least so many later ones.
+    if (this.#byId.size < perPartition.min) return undefined
+    const check = this.check(batch, clockMs)
+    // Its producer may be forgotten before the batch is applied.
+    if (check.kind === 'duplicate') return this.#byId.size >= countMax ? check : undefined
+    // A forgotten producer that has returned is known without its earlier batches.
+    const isDoubtful = check === outOfOrder || !this.#byId.has(batch.producerId)
+    if (!isDoubtful || batch.producerId > this.#forgotten) return undefined
+    const [oldest] = this.#byId.values()
+    return { kind: 'forgotten', end: oldest?.batches.at(-1)?.baseOffset ?? 0 }
   }
 
   /** Returns true if the producer is known, or fewer than `activeMax` are active. */

@@ -302,6 +302,10 @@ export class MemoryBroker implements Broker {
       throw new QuorateError('not-leader', 'another node leads this partition')
   }
 
+  findStored(): undefined {
+    return undefined
+  }
+
   splitOf(): undefined {
     return undefined
   }
