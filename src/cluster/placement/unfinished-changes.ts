@@ -24,6 +24,8 @@ export interface ChangeKind {
   groupsOf(entry: CatalogEntry): Iterable<number>
   /** Has the leader of the group read the catalog, and commit what it says. */
   teach(group: number, entry: CatalogEntry, timeoutMs: number): Promise<unknown>
+  /** What replaces `teach` for this change below that version, with commands of older builds. Undefined: nothing. */
+  substituteFor?(entry: CatalogEntry): ChangeKind['teach'] | undefined
 }
 
 /** The names of all such entries begin with it. */
@@ -43,7 +45,7 @@ const resumedTogether = 16
  * 3. Another commit removes the entry. Only then is the change acknowledged, and the name of a deleted topic free.
  *
  * Each step can be repeated by any node, and the leader of the core continues where another node has stopped. While a node runs
- * an older build, step 2 is left out.
+ * an older build, step 2 is left out, unless the change has a substitute for it.
  */
 export class UnfinishedChanges {
   readonly #options: UnfinishedChangesOptions
@@ -118,11 +120,12 @@ export class UnfinishedChanges {
     const { catalog, clusterVersion } = this.#options
     const kind = this.#kind
     // A higher version ends rollbacks, so only a change that has a group asks for it.
-    const isLeftOut = this.#affected(entry).length > 0 && !(await clusterVersion.reach(kind.clusterVersion))
+    const isOlder = this.#affected(entry).length > 0 && !(await clusterVersion.reach(kind.clusterVersion))
+    const teach = isOlder ? kind.substituteFor?.(entry) : kind.teach.bind(kind)
     const untaught = (): number[] =>
-      isLeftOut ? [] : this.#affected(entry).filter((group) => !taught.has(group))
+      teach === undefined ? [] : this.#affected(entry).filter((group) => !taught.has(group))
     await Promise.all(
-      untaught().map((group) => kind.teach(group, entry, leftMs()).then(() => taught.add(group))),
+      untaught().map((group) => teach?.(group, entry, leftMs()).then(() => taught.add(group))),
     )
     return await catalog.update(leftMs(), () => {
       const { name, version } = entry

@@ -201,7 +201,13 @@ export class TopicBroker implements Broker {
     const teach = coordination.access.defineAtLeader('learn', (replica, name: string, timeoutMs) =>
       settings.learn(replica, [name], timeoutMs),
     )
-    const unfinished = new UnfinishedChanges(options, changesOfTopics(this.#table, teach))
+    const drop = (
+      number: number,
+      partitions: readonly PartitionName[],
+      timeoutMs: number,
+    ): Promise<unknown> =>
+      coordination.access.propose(number, { kind: 'drop', partitions }, 'done', timeoutMs)
+    const unfinished = new UnfinishedChanges(options, changesOfTopics(this.#table, teach, drop))
     this.#unfinished = unfinished
     this.#changes = new TopicChanges({
       ...options,
@@ -520,18 +526,18 @@ export class TopicBroker implements Broker {
     return this.#partitionGroups.splitter.splitOf(appends)
   }
 
-  checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
-    return this.#inspector.check(batch, rules)
-  }
-
-  async appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult> {
-    const { topic, partition } = append
   findStored({ topic, partition, batch }: Append): Promise<number | undefined> | undefined {
     const group = this.#partitionGroups.get(groupOf(topic, partition))
     if (group?.isReady !== true) return undefined
     return this.#storedBatches.find(group, partitionName(topic, partition), batch)
   }
 
+  checkRecords(batch: Uint8Array, rules: RecordRules): Promise<AcceptedRecords | RefusedRecords> {
+    return this.#inspector.check(batch, rules)
+  }
+
+  async appendAnywhere(append: Append, timeoutMs: number): Promise<AppendResult> {
+    const { topic, partition } = append
     const number = groupOf(topic, partition)
     await this.awaitLeader(number, timeoutMs)
     const command = { kind: 'append', appends: commandsOf([append]).flat() } as const

@@ -77,7 +77,12 @@ export class TopicChanges {
     return this.#change(topicChangeName(name), timeoutMs, guard, () => {
       const topic = this.#require(name)
       const groups = [...topic.partitions, ...coordinators.numbers]
-      const unfinished = unfinishedChange(topicChangeName(name), topicSettingsPrefix + topic.id, groups)
+      const unfinished = unfinishedChange(
+        topicChangeName(name),
+        topicSettingsPrefix + topic.id,
+        groups,
+        topic.partitions.length,
+      )
       return { value: undefined, changes: [...table.removalOf(topic), unfinished] }
     })
   }
