@@ -31,6 +31,19 @@ test('a removal and `auth enable` fail while a member that is cut off would make
   assert.match((await quorate(first, 'auth', 'enable')).stderr, /still serve clients without a login: n3/)
 })
 
+test('`auth enable` warns its operator of a member that does not respond', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 3)
+  const first = cluster.node(0)
+  await cluster.start()
+  assert.equal((await quorate(first, 'user', 'add', 'root', '--no-password')).code, 0)
+  await cluster.node(2).end('SIGKILL')
+  await eventually('a leader', () => first.must('put', { key: bytes('leader'), value: bytes('is elected') }))
+  const { code, stdout, stderr } = await quorate(first, 'auth', 'enable')
+  assert.deepEqual([code, stdout], [0, 'access control is on\n'])
+  assert.match(stderr, /^quorate: warning: .* have not confirmed it: n3\./)
+})
+
 test('a founder that served after the loss of its data says how to get those writes', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await planCluster(t, 1)

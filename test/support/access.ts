@@ -46,7 +46,7 @@ export class TestLease implements AccessLease {
     if (this.isLost) throw new QuorateError('no-leader', 'the lease is lost')
   }
 
-  async announce(): Promise<void> {}
+  async announce(): Promise<undefined> {}
 }
 
 function passwordOf(credentials: Credentials | undefined): string | undefined {

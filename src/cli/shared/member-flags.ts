@@ -3,6 +3,7 @@ import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/ut
 import { decodeMembersResponse, encodeMemberListRequest, type Member } from '../../etcd/codec/index.ts'
 import { type Endpoint, MemberClient, readEndpoints } from '../../sdk/client/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
+import { printMessage } from './terminal.ts'
 
 const defaultEndpoint = '127.0.0.1:2379'
 const timeoutMsDefault = 30_000
@@ -26,6 +27,7 @@ export function connectMember(args: ClientArguments, flags: MemberFlags = {}): M
     endpoint: endpointOf(args, address, flags),
     timeoutMs,
     timeoutText: `no answer for ${timeoutMs / 1_000} s (--timeout)`,
+    warn: (text) => printMessage(`quorate: warning: ${text}\n`),
   })
 }
 

@@ -45,17 +45,19 @@ export function effectOf(request: AccessRequest): AccessEffect {
 }
 
 /** See `AccessLease.announce`. */
-export async function announce(options: LeaseOptions, effect: AccessEffect): Promise<void> {
-  if (!options.users.isEnabled && effect !== 'disables') return
+export async function announce(options: LeaseOptions, effect: AccessEffect): Promise<string | undefined> {
+  if (!options.users.isEnabled && effect !== 'disables') return undefined
   // A node that joins later begins with a catalog that has the change.
   const all = options.nodes.all()
   const others = all.filter(({ id }) => id !== options.self)
-  if (others.length === 0) return
+  if (others.length === 0) return undefined
   // A node that restarts has no lease. But it must still know that it needs one, and so must this node.
   const mustBeDurable = effect === 'enables'
   const confirmations = new Confirmations(options, mustBeDurable ? all : others, mustBeDurable)
   try {
+    if (effect === 'enables') return await awaitEnabled(options, confirmations)
     await awaitEnough(options, confirmations, effect)
+    return undefined
   } finally {
     confirmations.end()
   }
@@ -64,13 +66,11 @@ export async function announce(options: LeaseOptions, effect: AccessEffect): Pro
 async function awaitEnough(
   options: LeaseOptions,
   confirmations: Confirmations,
-  effect: AccessEffect,
+  effect: Exclude<AccessEffect, 'enables'>,
 ): Promise<void> {
   if (effect === 'allows' || effect === 'disables') {
     // Clients will use the new permission at any node that they can reach.
     await confirmations.until((node) => options.isConnected(node.id), 0, leaseEndMs)
-  } else if (effect === 'enables') {
-    await awaitEnabled(options, confirmations)
   } else {
     const silent = await confirmations.until(isWitness, witnessesNeeded - 1, confirmMsMax)
     if (silent.length >= witnessesNeeded) throw unconfirmed(options, silent)
@@ -82,16 +82,19 @@ async function awaitEnough(
 /**
  * A node that believes access control to be off has no lease to lose, so no wait would stop it. `Notices` tells it when it is
  * back. The wait is for a node that has also missed the switching off, and still has a lease on the permissions from before.
- * Silence alone is no error, because the call must work while a node is down.
+ * Silence alone is no error, because the call must work while a node is down. It resolves with a warning then.
  */
-async function awaitEnabled(options: LeaseOptions, confirmations: Confirmations): Promise<void> {
+async function awaitEnabled(
+  options: LeaseOptions,
+  confirmations: Confirmations,
+): Promise<string | undefined> {
   const late = await confirmations.until(() => true, 0, leaseEndMs - directAskMs)
   const open = new Set<ListedNode>()
   for (const node of late) void options.servesWithoutLogin(node.id).then((isOpen) => isOpen && open.add(node))
   const silent = await confirmations.until(() => true, 0, directAskMs)
   const stillOpen = silent.filter((node) => open.has(node))
   if (stillOpen.length > 0) throw openNodesError(options, stillOpen)
-  if (silent.length > 0) warnOfOpenNodes(options, silent)
+  return silent.length > 0 ? warnOfOpenNodes(options, silent) : undefined
 }
 
 /** Asks nodes until they have the changes that this node has now. */
@@ -160,11 +163,12 @@ function openNodesError({ logger }: LeaseOptions, open: readonly ListedNode[]): 
   return new QuorateError('access-unconfirmed', cause)
 }
 
-function warnOfOpenNodes({ logger }: LeaseOptions, silent: readonly ListedNode[]): void {
+function warnOfOpenNodes({ logger }: LeaseOptions, silent: readonly ListedNode[]): string {
   const cause =
     `access control is on, but these members have not confirmed it: ${namesOf(silent)}. ` +
     'If they run, they may serve clients without a login until they are back in touch with a voter'
   logger.log('warn', 'access-change-unconfirmed', { cause })
+  return cause
 }
 
 function namesOf(nodes: readonly ListedNode[]): string {

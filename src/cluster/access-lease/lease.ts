@@ -28,10 +28,10 @@ export interface AccessLease {
    */
   renewed(): Promise<void>
   /**
-   * Resolves when the change that this node has just committed may be acknowledged. Error `access-unconfirmed`: it is committed,
-   * and some nodes may still act without it.
+   * Resolves when the change that this node has just committed may be acknowledged, perhaps with a warning for its
+   * caller. Error `access-unconfirmed`: it is committed, and some nodes may still act without it.
    */
-  announce(effect: AccessEffect): Promise<void>
+  announce(effect: AccessEffect): Promise<string | undefined>
 }
 
 /** A lease of this age is renewed when it is used. A busy node never waits for one, and an idle node sends nothing. */
@@ -101,7 +101,7 @@ export class NodeAccessLease implements AccessLease {
     return waiting.promise
   }
 
-  announce(effect: AccessEffect): Promise<void> {
+  announce(effect: AccessEffect): Promise<string | undefined> {
     return announce(this.#options, effect)
   }
 

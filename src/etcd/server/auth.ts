@@ -32,6 +32,7 @@ import {
 } from '../codec/index.ts'
 import { checkUser } from './access.ts'
 import { catalogOf } from './catalog.ts'
+import { warnCaller } from './error-map.ts'
 import { catchUp } from './method-rules.ts'
 import { headerAt, readRules, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode, NodeAccess } from './node.ts'
@@ -166,7 +167,7 @@ async function changeAccess(
     }
     isDone = await catalog.update(options.timeoutMs, plan, guard)
   }
-  await lease?.announce(effectOf(request))
+  warnCaller(call, await lease?.announce(effectOf(request)))
 }
 
 /**

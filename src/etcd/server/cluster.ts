@@ -10,6 +10,7 @@ import {
   encodeMembersResponse,
   type Member as MemberMessage,
 } from '../codec/index.ts'
+import { warnCaller } from './error-map.ts'
 import { headerAt, longWaitOptions, readRules, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 
@@ -48,7 +49,7 @@ export function clusterService(node: EtcdNode): [string, GrpcMethod][] {
         await options.guard.admit()
         // Half of the time, so that the client gets the reason, not a timeout. The drain of Redis data expires, so it is last.
         const check = await node.placement?.beforeRemoval(id, options.timeoutMs / 2)
-        await node.drain?.(id)
+        warnCaller(call, await node.drain?.(id))
         await options.guard.admit()
         if ((await node.dataMembers?.remove(id, check)) === true) return respond(group.members())
         return respond(await group.removeMember(id, options))

@@ -1,5 +1,5 @@
 import { type ErrorCode, errorCodes, QuorateError } from '../../base/util/index.ts'
-import { GrpcError, type GrpcStatus, grpcStatus } from '../../net/grpc/index.ts'
+import { type GrpcCall, GrpcError, type GrpcStatus, grpcStatus } from '../../net/grpc/index.ts'
 
 interface GrpcForm {
   readonly status: GrpcStatus
@@ -179,6 +179,11 @@ export function toGrpcError(
   if (form.text === undefined) return new GrpcError(form.status, `quorate: ${error.message}`, trailers)
   if (error.message !== '') trailers.set('quorate-detail', headerText(error.message))
   return new GrpcError(form.status, form.text, trailers)
+}
+
+/** For a call that succeeds, although its node could not check something that it relies on. */
+export function warnCaller(call: Pick<GrpcCall, 'setTrailer'>, warning: string | undefined): void {
+  if (warning !== undefined) call.setTrailer('quorate-warning', headerText(warning))
 }
 
 /** Trailers may only contain printable ASCII. */

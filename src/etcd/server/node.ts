@@ -61,8 +61,11 @@ export interface EtcdNode {
   readonly checkup?: (() => Promise<object>) | undefined
   /** Resolves when a member may be added, because that takes nothing from Redis clients. Error: `cluster-unhealthy`. */
   readonly beforeGrowth?: () => Promise<void>
-  /** Resolves when a member may be removed, because others have its data of Redis clients. Error: `cluster-unhealthy`. */
-  readonly drain?: (id: NodeId) => Promise<void>
+  /**
+   * Resolves when a member may be removed, because others have its data of Redis clients. For a silent one, it resolves with a
+   * warning instead. Error: `cluster-unhealthy`.
+   */
+  readonly drain?: (id: NodeId) => Promise<string | undefined>
   /** Default: every member has all data. */
   readonly placement?: Pick<
     PlacementControl,

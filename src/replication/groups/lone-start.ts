@@ -22,6 +22,9 @@ export interface LoneStartOptions
 
 /** A peer dials, and this node dials back. */
 const handshakesMs = 500
+const newClusterCause =
+  'this directory had a member of a larger cluster, whose other members do not respond. If that cluster still exists, stop ' +
+  'this node: its writes never reach that cluster'
 
 /** Call it after the node listens for peers, and before group 0 starts. */
 export async function listenForFormerMembers(options: LoneStartOptions): Promise<void> {
@@ -39,7 +42,10 @@ export async function listenForFormerMembers(options: LoneStartOptions): Promise
   }
   if (options.hasFailed()) return
   if (wasRefused) await clearMark(disk, dataDirectory, 'refused-alone')
-  if (hadGrown) await disk.remove(notePathOf(dataDirectory)).catch(ignoreDiskError)
+  if (!hadGrown) return
+  // It is no error: an operator who has deleted all members, and begins again, leaves the same traces.
+  logger.log('warn', 'founder-starts-new-cluster', { cause: newClusterCause })
+  await disk.remove(notePathOf(dataDirectory)).catch(ignoreDiskError)
 }
 
 /**

@@ -11,6 +11,7 @@ export type CallEnd =
       /** Quorate's trailers. Undefined from etcd. */
       readonly detail: string | undefined
       readonly outcome: string | undefined
+      readonly warning?: string
     }
   | {
       readonly kind: 'lost'
@@ -33,7 +34,10 @@ export function endOfTrailers(list: HeaderList, headers?: HeaderList): CallEnd {
     const code = fieldOf(headers ?? list, ':status') ?? 'missing'
     return lost(`the answer has HTTP status ${code} and is not one of gRPC`, true)
   }
-  if (status === '0') return success
+  if (status === '0') {
+    const warning = fieldOf(list, 'quorate-warning')
+    return warning === undefined ? success : { ...success, warning }
+  }
   return {
     kind: 'status',
     status: Number(status),
@@ -51,4 +55,4 @@ export function endWithoutTrailers(headers: HeaderList | undefined): CallEnd {
     : lost('the answer of the server has no status', true)
 }
 
-const success: CallEnd = { kind: 'status', status: 0, text: '', detail: undefined, outcome: undefined }
+const success: Refusal = { kind: 'status', status: 0, text: '', detail: undefined, outcome: undefined }

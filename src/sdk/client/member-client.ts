@@ -20,6 +20,8 @@ export interface MemberClientOptions {
   /** A call may take any time while the member acknowledges pings. It fails after this much silence, with `timeoutText`. */
   readonly timeoutMs: number
   readonly timeoutText: string
+  /** Gets the warning that comes with a successful call. */
+  readonly warn?: (text: string) => void
 }
 
 /**
@@ -87,6 +89,7 @@ export class MemberClient {
       call.cancel()
     }
     if (end.kind === 'lost') throw this.#error('connection-lost', end.text)
+    if (end.warning !== undefined) this.#options.warn?.(end.warning)
     if (end.status === grpcStatus.ok) return
     const text = end.detail === undefined ? end.text : `${end.text}: ${end.detail}`
     if (end.text === authOffText) throw this.#error('auth-not-enabled', text)

@@ -41,6 +41,8 @@ const changes = {
 
 class Story {
   readonly cluster: WiredBrokers
+  /** Those of all successful calls. */
+  readonly trailers = new Map<string, string>()
   readonly #etcd = new Map<WiredNode, GrpcServices>()
 
   constructor(cluster: WiredBrokers) {
@@ -100,7 +102,7 @@ class Story {
   }
 
   call(node: StoryNode, path: string, message: Uint8Array, token = rootToken): Promise<Uint8Array> {
-    return callUnary(this.etcd(node), path, message, new Map([['token', token]]), terms)
+    return callUnary(this.etcd(node), path, message, new Map([['token', token]]), terms, this.trailers)
   }
 
   /** Resolves with the first response to Alice. */
@@ -355,8 +357,13 @@ test('switching access control on fails while a node is seen serving without a l
   story.cutOff(node)
   await assert.rejects(story.change(changes.enable), new RegExp(`without a login: ${node.name}\\.`))
   await story.assertClosed(story.first)
+  assert.equal(story.trailers.size, 0)
   cluster.crash(node)
   assert.ok((await story.change(changes.enable)) < 4_000)
+  assert.match(
+    String(story.trailers.get('quorate-warning')),
+    new RegExp(`have not confirmed it: ${node.name}\\.`),
+  )
 })
 
 test('a node that hung while access control was switched on takes no write that waited in its socket', async () => {

@@ -26,10 +26,14 @@ async function cutOffLast(hostOf: (name: string) => string = (name) => name) {
   })
   const request = encodeMemberIdRequest({ id: wired(last).node.group.nodeId })
   const terms = { timeoutMs: 5_000, onCancel: () => undefined }
-  const remove = (): Promise<unknown> =>
-    cluster.scheduler.complete(
-      callUnary(services, '/etcdserverpb.Cluster/MemberRemove', request, new Map(), terms),
+  /** Resolves with the warning. */
+  const remove = async (): Promise<string | undefined> => {
+    const trailers = new Map<string, string>()
+    await cluster.scheduler.complete(
+      callUnary(services, '/etcdserverpb.Cluster/MemberRemove', request, new Map(), terms, trailers),
     )
+    return trailers.get('quorate-warning')
+  }
   return { cluster, first, last, remove }
 }
 
@@ -40,7 +44,7 @@ test('a member with writes that only it has is not removed before it is back', a
   cluster.network.heal()
   cluster.failed = (node) => assert.equal(node, last)
   await cluster.scheduler.run(5_000)
-  await remove()
+  assert.equal(await remove(), undefined)
   assert.deepEqual(await cluster.run(first, 'GET late'), ['1'])
 })
 
@@ -53,6 +57,27 @@ test('such a member warns when it stops, and can be removed then', async () => {
   cluster.crash(last)
   await remove()
   assert.deepEqual(events, ['redis-writes-not-replicated', 'removing-without-drain'])
+})
+
+test('a member that was removed out of reach says that it has writes, and serves them where it stays alone', async () => {
+  const { cluster, last, remove } = await cutOffLast()
+  cluster.areClientUrlsReachable = false
+  await cluster.run(last, 'SET late 1')
+  assert.match(String(await remove()), /n3 does not respond, so it was not drained/)
+  let failure: unknown
+  cluster.failed = (_, error) => {
+    failure = error
+  }
+  cluster.network.heal()
+  await cluster.until(() => failure !== undefined, 'the member learns of its removal')
+  assert.match(
+    String(failure),
+    /removed from the cluster\. It has acknowledged Redis writes .* keep its data directory/,
+  )
+  cluster.crash(last)
+  cluster.network.partition(['n3'], ['n1', 'n2'], 'both')
+  await cluster.startAll()
+  assert.deepEqual(await cluster.run(last, 'GET late'), ['1'])
 })
 
 test('a member that is cut off is removed if the others have its writes', async () => {

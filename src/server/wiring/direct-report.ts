@@ -57,10 +57,10 @@ export async function askDirectly(
     )
 }
 
-/** Resolves when a member that could not be drained may be removed. Error: `cluster-unhealthy`. */
-export async function allowUndrainedRemoval(wired: Asking, id: NodeId): Promise<void> {
+/** Resolves with a warning when a member that could not be drained may be removed. Error: `cluster-unhealthy`. */
+export async function allowUndrainedRemoval(wired: Asking, id: NodeId): Promise<string | undefined> {
   const member = wired.cluster.nodes.get(id)
-  if (member === undefined) return
+  if (member === undefined) return undefined
   const name = member.name || formatId(id)
   if ((await askDirectly(wired, id))?.hasUnreplicatedWrites === true)
     throw new QuorateError(
@@ -69,6 +69,27 @@ export async function allowUndrainedRemoval(wired: Asking, id: NodeId): Promise<
         'restore its connection, or stop it to give them up',
     )
   wired.platform.logger.log('info', 'removing-without-drain', { member: name })
+  return (
+    `member ${name} does not respond, so it was not drained. Stop it if it runs. ` +
+    'Its data directory may have always-writable Redis writes that no other member has'
+  )
+}
+
+/**
+ * The error with which a node ends. A removed member must not tell its operator to delete the only copy of some writes. It cannot
+ * hand them over: the cluster may have dropped the tombstones of keys that were deleted after those writes.
+ */
+export function withUnreplicatedWrites(error: unknown, wired: Reporting | undefined): unknown {
+  if (!isQuorateError(error, 'member-not-found') || wired === undefined) return error
+  if (!directReportOf(wired).hasUnreplicatedWrites) return error
+  // The further sentences say what to do with the directory.
+  const [event] = error.message.split('. ')
+  return new QuorateError(
+    error.code,
+    `${event}. It has acknowledged Redis writes that no other member has confirmed, so keep its data directory. ` +
+      'To read them, start it where it cannot reach the cluster.',
+    { cause: error },
+  )
 }
 
 function parseReport(text: string | undefined): DirectReport | undefined {

@@ -54,9 +54,8 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     clusterVersion: wired.cluster.clusterVersion,
     placement: wired.controller,
     beforeGrowth: () => wired.beforeGrowth(),
-    async drain(id) {
-      if ((await drain(rpc, id)) === 'silent') await allowUndrainedRemoval(wired, id)
-    },
+    drain: async (id) =>
+      (await drain(rpc, id)) === 'silent' ? await allowUndrainedRemoval(wired, id) : undefined,
     core,
     time: platform.time,
     entropy: platform.entropy,

@@ -73,6 +73,21 @@ test('the first member of a cluster that has grown forms no second one when it h
     assert.equal(await outcomeOfStart(cluster, first), 'refused before it served')
 })
 
+test('on loopback, such a member warns before it begins a new cluster while its former peers are down', async () => {
+  const cluster = new WiredCluster(1)
+  const first = cluster.node(0)
+  first.configure = (config) => ({ ...config, isReachableFromOtherHosts: false })
+  await cluster.startAll()
+  await grow(cluster)
+  for (const node of cluster.nodes) node.machine.kill()
+  await cluster.scheduler.complete(first.machine.disk.removeTree('/data'))
+  first.store = {}
+  const events: string[] = []
+  cluster.logged = (_, event) => void (/founder/.test(event) && events.push(event))
+  await cluster.scheduler.complete(cluster.start(first))
+  assert.deepEqual(events, ['founder-starts-new-cluster'])
+})
+
 test('on loopback, the first member of a cluster that has grown is warned, and forms no second one either', async () => {
   const cluster = new WiredCluster(1)
   const first = cluster.node(0)

@@ -32,7 +32,7 @@ import { compactAutomatically } from './auto-compaction.ts'
 import { BackupSchedule, type RunBackup } from './backup-schedule.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
-import { askDirectly } from './direct-report.ts'
+import { askDirectly, withUnreplicatedWrites } from './direct-report.ts'
 import { watchFounder } from './founder.ts'
 import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
@@ -122,7 +122,9 @@ export class WiredNode implements GroupZero {
       ...processFields({ roleProcess: config.roleProcess }),
     }
     const joinDescription = isDataNode ? encodeDescription(description) : undefined
-    const groupZero = await openGroupZero({ ...config, joinDescription }, platform)
+    let wired: WiredNode | undefined
+    const failed = (error: unknown): void => platform.failed(withUnreplicatedWrites(error, wired))
+    const groupZero = await openGroupZero({ ...config, joinDescription }, { ...platform, failed })
     const { node, core } = groupZero
     parts.add(node)
     platform.overrides?.opened?.(node)
@@ -133,7 +135,8 @@ export class WiredNode implements GroupZero {
       catalog: catalogOf(node.group, core, platform.time),
     })
     const copy = isDataNode ? await CatalogCopy.open({ ...platform, dataDirectory }) : undefined
-    return new WiredNode(config, platform, { ...groupZero, copy }, parts)
+    wired = new WiredNode(config, platform, { ...groupZero, copy }, parts)
+    return wired
   }
 
   private constructor(

@@ -28,8 +28,15 @@ class Call implements GrpcUnaryCall {
   readonly hasSendCapacity = true
   isCancelled = false
   #callbacks: (() => void)[] = []
+  readonly #trailers: Map<string, string> | undefined
 
-  constructor(path: string, metadata: Metadata, timeoutMs: number | undefined) {
+  constructor(
+    path: string,
+    metadata: Metadata,
+    timeoutMs: number | undefined,
+    trailers?: Map<string, string>,
+  ) {
+    this.#trailers = trailers
     this.path = path
     this.metadata = metadata
     this.timeoutMs = timeoutMs
@@ -43,8 +50,9 @@ class Call implements GrpcUnaryCall {
     callback()
   }
 
-  /** Does nothing: no service sends trailers with a successful unary response. */
-  setTrailer(): void {}
+  setTrailer(name: string, value: string): void {
+    this.#trailers?.set(name, value)
+  }
 
   cancelled(): void {
     if (this.isCancelled) return
@@ -53,17 +61,18 @@ class Call implements GrpcUnaryCall {
   }
 }
 
-/** Makes a unary call. Rejects with the handler's `GrpcError`. */
+/** Makes a unary call, and adds the trailers of its success to `trailers`. Rejects with the handler's `GrpcError`. */
 export async function callUnary(
   services: GrpcServices,
   path: string,
   message: Uint8Array,
   metadata: Metadata,
   terms: CallTerms,
+  trailers?: Map<string, string>,
 ): Promise<Uint8Array> {
   const method = services.get(path)
   assert(method?.kind === 'unary', () => `${path} is a unary method`)
-  const call = new Call(path, metadata, terms.timeoutMs)
+  const call = new Call(path, metadata, terms.timeoutMs, trailers)
   terms.onCancel(() => call.cancelled())
   return wholeResponse(await method.handle(message, call))
 }
