@@ -1,5 +1,5 @@
-// The build shares this file between its bundles through the exports of the package, so it can have no other exports.
 import { codes, type ErrorCode } from './error-codes.ts'
+import { shareClass } from './shared-class.ts'
 
 /** An expected failure. Callers test `code`. The text is for people and may change. */
 export class QuorateError extends Error {
@@ -21,6 +21,7 @@ export class QuorateError extends Error {
     return codes[this.code].deterministic
   }
 }
+shareClass(QuorateError, 'QuorateError')
 
 /** Whether `error` is a QuorateError with one of the codes `wanted`, or with any code when none is given. */
 export function isQuorateError(error: unknown, ...wanted: ErrorCode[]): error is QuorateError {

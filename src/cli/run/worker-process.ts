@@ -124,7 +124,7 @@ function textOf(error: unknown): string {
   return isOfProgram ? `${message}\n${stackOf(cause)}` : message
 }
 
-/** Each copy of the package has its own class of errors. */
+/** By its name, because the program may have installed release 0.2.0, whose errors `isQuorateError` does not recognise. */
 function isOfLibrary(error: unknown): error is QuorateError {
   return error instanceof Error && error.name === 'QuorateError'
 }

@@ -1,5 +1,5 @@
 import { Backoff, type BackoffPolicy, sleep } from '../../base/io/index.ts'
-import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, present, QuorateError, shareClass } from '../../base/util/index.ts'
 import { errorCodes, partitionOfKey } from '../codec/index.ts'
 import { calls } from './calls.ts'
 import type { KafkaClient, TopicPartition } from './client.ts'
@@ -65,6 +65,7 @@ type PlacedRecord = TopicPartition & Transaction['records'][number]
 
 /** An error after which a transaction can be tried again with a new epoch, unless another producer has the id. */
 class StaleProducer extends QuorateError {}
+shareClass(StaleProducer, 'StaleProducer')
 
 /**
  * Commits transactions under one id, one at a time (KIP-98). The group's coordinator checks the generation of their offsets

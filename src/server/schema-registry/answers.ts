@@ -1,4 +1,4 @@
-import { messageOf, systemCodeOf } from '../../base/util/index.ts'
+import { isQuorateError, messageOf } from '../../base/util/index.ts'
 import { guidOf, isWellFormed, parseSchema } from '../../schemas/formats/index.ts'
 import type { Answer, Question } from '../../schemas/registry/index.ts'
 import type { SchemaSource } from '../../schemas/values/index.ts'
@@ -61,8 +61,8 @@ function attempt(work: () => Answer): Answer {
   try {
     return work()
   } catch (error) {
-    // Each language has its own class `QuorateError`. A RangeError is an overflow of the stack or of a string.
-    if (systemCodeOf(error) === 'invalid-argument' || error instanceof RangeError)
+    // A RangeError is an overflow of the stack or of a string.
+    if (isQuorateError(error, 'invalid-argument') || error instanceof RangeError)
       return { problem: messageOf(error) }
     throw error
   }

@@ -1,5 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto'
-import { messageOf, systemCodeOf } from '../../base/util/index.ts'
+import { isQuorateError, messageOf } from '../../base/util/index.ts'
 import {
   authorize,
   type Credentials,
@@ -73,7 +73,7 @@ export class Logins {
     try {
       return provider?.owns(token) === true ? await provider.logIn(token) : authenticator.userOfToken(token)
     } catch (error) {
-      if (systemCodeOf(error) !== 'auth-token-invalid') throw error
+      if (!isQuorateError(error, 'auth-token-invalid')) throw error
       throw new Refusal(errorCodes.unauthenticated, messageOf(error).replace(/^the/, 'The'))
     }
   }

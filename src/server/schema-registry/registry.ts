@@ -1,7 +1,7 @@
 import type { Time } from '../../base/io/index.ts'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import { WorkQueue } from '../../base/queues/index.ts'
-import { messageOf, systemCodeOf } from '../../base/util/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import {
   type Answer,
@@ -111,7 +111,7 @@ export class Registry {
         if (head !== undefined) await catalog.commit(changes, { timeoutMs: leftMs(), accessVersion, guard })
         return reply
       } catch (error) {
-        if (!['catalog-changed', 'access-changed'].includes(systemCodeOf(error))) throw error
+        if (!isQuorateError(error, 'catalog-changed', 'access-changed')) throw error
         guard?.delay()
         // A voter has applied the change that won. With a barrier, it would always lose to a busy leader.
         if (head && (catalog.get(head.name)?.version ?? 0) === head.expected) await this.confirm()
@@ -120,10 +120,10 @@ export class Registry {
   }
 }
 
-/** Undefined for a bug. The node may have another class `QuorateError` than this file of the build. */
+/** Undefined for a bug. */
 export function refusalOf(error: unknown): Refusal | undefined {
   if (error instanceof Refusal) return error
-  if (!(error instanceof Error) || error.name !== 'QuorateError') return undefined
+  if (!isQuorateError(error)) return undefined
   const codes: Readonly<Record<string, Refusal['code']>> = {
     overloaded: errorCodes.overloaded,
     'no-leader': errorCodes.noLeader,
@@ -131,5 +131,5 @@ export function refusalOf(error: unknown): Refusal | undefined {
     timeout: errorCodes.timeout,
     'outcome-unknown': errorCodes.timeout,
   }
-  return new Refusal(codes[systemCodeOf(error)] ?? errorCodes.storeFailed, messageOf(error))
+  return new Refusal(codes[error.code] ?? errorCodes.storeFailed, error.message)
 }

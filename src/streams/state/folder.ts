@@ -1,4 +1,4 @@
-import { type ByteWriter, crc32c, present, QuorateError } from '../../base/util/index.ts'
+import { type ByteWriter, crc32c, present, QuorateError, shareClass } from '../../base/util/index.ts'
 
 /** The files of one store. Nothing is synced: after a power cut, the checksums tell what is left. */
 export interface Folder {
@@ -32,6 +32,7 @@ export class Damage extends QuorateError {
     super('conflict', 'the local copy of some state is damaged, and is restored from its changelog')
   }
 }
+shareClass(Damage, 'Damage')
 
 /** Writes `bytes | crc32c`. The seed ties the bytes to their place. */
 export function writeChecked(writer: ByteWriter, bytes: Uint8Array, seed: number): void {

@@ -1,6 +1,6 @@
 // A source may gain partitions. Keyed stages keep theirs, so no state moves. The changelog of the source keeps its size too, and
 // so tells every worker the count of the first start. The new tasks have a second changelog, which grows with the source.
-import { isQuorateError, messageOf, present, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, messageOf, present, QuorateError, shareClass } from '../../base/util/index.ts'
 import { type ClusterTopic, type KafkaClient, setPartitionCount } from '../../kafka/client/index.ts'
 import { onceKnown } from './topics.ts'
 
@@ -10,6 +10,7 @@ export class SourceGrowth extends QuorateError {
     super('conflict', `${topic} has got more partitions`)
   }
 }
+shareClass(SourceGrowth, 'SourceGrowth')
 
 /**
  * Error `SourceGrowth`. Call it after tasks have read their records, and before they commit a watermark: a partition that is

@@ -1,5 +1,5 @@
 import { sleep, type Timer } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, QuorateError, shareClass } from '../../base/util/index.ts'
 import {
   committedOffsets,
   findOffsets,
@@ -36,6 +36,7 @@ export interface WorkerParts extends CommitterParts {
 export class Stall extends QuorateError {
   call: Promise<unknown> | undefined
 }
+shareClass(Stall, 'Stall')
 
 export const handlerTimeoutMsDefault = 60_000
 /** The time that the running handler of a task gets before the task moves. Its record comes again after that. */

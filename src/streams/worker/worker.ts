@@ -6,7 +6,7 @@ import {
   type Time,
   type Timer,
 } from '../../base/io/index.ts'
-import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, messageOf, QuorateError, shareClass } from '../../base/util/index.ts'
 import {
   committedOffsets,
   deleteRecords,
@@ -43,8 +43,10 @@ const stopMsMax = 10_000
 
 /** This worker cannot reach a leader of its input. */
 class CutOff extends Stall {}
+shareClass(CutOff, 'CutOff')
 /** Its commits keep failing, although it is a member of its group. */
 class CannotCommit extends Stall {}
+shareClass(CannotCommit, 'CannotCommit')
 
 /** A member of a program's consumer group. It runs its share of the tasks, through all failures that can pass. */
 export class ProgramWorker {
