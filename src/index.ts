@@ -15,6 +15,9 @@
  * The manuals are docs/use/embedding.md and docs/use/client.md, with docs/use/coordination.md for locks, transactions and more.
  */
 
+import { loadEmbedded } from './lazy.cjs'
+import type { Quorate, QuorateOptions } from './sdk/embedded/index.ts'
+
 export type { LogFields, Logger, LogLevel } from './base/io/index.ts'
 export type { ErrorCode, LeaseId } from './base/util/index.ts'
 export { isQuorateError, QuorateError } from './base/util/index.ts'
@@ -78,15 +81,14 @@ export {
   type ClientTlsOptions,
   connect,
 } from './sdk/client/index.ts'
-export {
-  type KeyVersions,
-  openQuorate,
-  type PutVersionOptions,
-  type Quorate,
-  type QuorateOptions,
-  type Version,
-  type VersionOptions,
-  type Versions,
+export type {
+  KeyVersions,
+  PutVersionOptions,
+  Quorate,
+  QuorateOptions,
+  Version,
+  VersionOptions,
+  Versions,
 } from './sdk/embedded/index.ts'
 export type {
   AddedJob,
@@ -144,3 +146,8 @@ export type {
   TopicTransactionOptions,
 } from './sdk/topics/index.ts'
 export type { FlagName, ServerStatus } from './server/main/index.ts'
+
+/** Opens a node and resolves when it is ready. Errors: `invalid-argument`, and those of a server's start. */
+export async function openQuorate(options?: QuorateOptions): Promise<Quorate> {
+  return loadEmbedded().openQuorate(options)
+}

@@ -129,7 +129,7 @@ test('pure modules know no world and no waiting; async modules know no world', (
     const kind = moduleOf(path)?.kind
     if (kind === undefined || kind === 'platform') continue
     checked++
-    for (const specifier of specifiersOf(textOf(path))) {
+    for (const specifier of specifiersOf(textOf(path), path)) {
       if (!specifier.startsWith('.') && !excepted(path, specifier))
         errors.push(`${path}: ${kind} module imports ${specifier}`)
     }

@@ -1,6 +1,5 @@
 /**
- * The commands that are clients of a cluster, and those for backups. The build puts them into a file of their own, so that a node
- * does not load them. `main` imports this module only for them.
+ * The commands that are clients of a cluster, and those for backups. `main` loads this file only for them.
  */
 import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import type { KafkaClient } from '../kafka/client/index.ts'

@@ -4,6 +4,7 @@ import { clientCommands } from '../server/main/index.ts'
 import { trialCommand } from './backup/trial.ts'
 import { runTrialNode } from './backup/trial-node.ts'
 import { clusterHelpText, helpText, versionText } from './help.ts'
+import { loadClientCommands } from './lazy.cjs'
 import { runCheckConfig } from './node/check-config.ts'
 import { runCluster } from './node/cluster.ts'
 import { childCommand } from './node/process-messages.ts'
@@ -14,10 +15,8 @@ import { print } from './shared/terminal.ts'
 
 async function run(args: readonly string[]): Promise<void> {
   const [first = '', ...rest] = args
-  if (clientCommands.includes(first)) {
-    const { runClientCommand } = await import('./client-commands.ts')
-    await runClientCommand(args)
-  } else if (first === 'help' && clientCommands.includes(rest[0] ?? '')) await run([...rest, '--help'])
+  if (clientCommands.includes(first)) await loadClientCommands().runClientCommand(args)
+  else if (first === 'help' && clientCommands.includes(rest[0] ?? '')) await run([...rest, '--help'])
   else if (first === 'help' || args.some((arg) => ['-h', '-help', '--help'].includes(arg))) {
     const isAboutCluster = first === 'cluster' || (first === 'help' && rest[0] === 'cluster')
     print(isAboutCluster ? clusterHelpText() : helpText())

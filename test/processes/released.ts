@@ -95,7 +95,7 @@ export function lastReleaseWithout(feature: Feature): Release {
 
 export const presentTree: string = join(import.meta.dirname, '../..')
 
-/** Some modules load their neighbours late, such as the schema languages. In a bundle they must still find the sources. */
+/** Some modules find their neighbours by path, such as workers. In a bundle they must still find the sources. */
 const sourcePaths: Plugin = {
   name: 'each module knows the path of its source',
   setup: ({ onLoad }) =>
@@ -111,6 +111,8 @@ const bundling: BuildOptions = {
   format: 'esm',
   packages: 'external',
   plugins: [sourcePaths],
+  // A `lazy.cjs` requires packages, and an ES module has no `require` of its own.
+  banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)" },
 }
 
 /** Returns a directory with the files of the release, which the test may change. It is removed after the test. */

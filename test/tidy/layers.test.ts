@@ -14,7 +14,7 @@ const entryPoint = /^src\/(index|testing|streams|.*\/(main|node-parts|[a-z-]*wor
 const imports: Graph = new Map(
   sourceFiles.map((path) => [
     path,
-    specifiersOf(readFileSync(path, 'utf8'))
+    specifiersOf(readFileSync(path, 'utf8'), path)
       .filter((specifier) => specifier.startsWith('.'))
       .map((specifier) => join(dirname(path), specifier)),
   ]),
@@ -153,7 +153,7 @@ function graphOf(key: 'folder' | 'whole'): Graph {
 
 function importsValues(path: string, target: string): boolean {
   const text = readFileSync(path, 'utf8').replace(/^import type \{[^}]*\} from .*$/gm, '')
-  return specifiersOf(text).some((specifier) => join(dirname(path), specifier) === target)
+  return specifiersOf(text, path).some((specifier) => join(dirname(path), specifier) === target)
 }
 
 /** One cycle for each edge that leads back to a node on the path of a depth-first search. */

@@ -1,5 +1,6 @@
 // A small scanner for TypeScript text: enough to tell code from comments, strings, templates and regular
 // expressions, so that the checks of the code base read what runs and not what is written about it.
+import { lazySpecifiersOf } from './lazy.ts'
 
 /** `text` with comments, string contents, template text and regular expressions blanked; lines keep their place. */
 export function maskNonCode(text: string): string {
@@ -47,8 +48,11 @@ export function maskNonCode(text: string): string {
   return out.join('')
 }
 
-/** Module specifiers of imports, re-exports, `import()` and `new URL('...', import.meta.url)`. */
-export function specifiersOf(text: string): string[] {
+/**
+ * Module specifiers of imports, re-exports, `import()` and `new URL('...', import.meta.url)`. With the `path` of the text, a
+ * `lazy.cjs` stands for the modules that it loads.
+ */
+export function specifiersOf(text: string, path?: string): string[] {
   const masked = maskNonCode(text)
   const found: string[] = []
   const pattern = /(?:\bfrom\s*|\bimport\s*\(?\s*|\bnew URL\(\s*)(['"])/g
@@ -56,7 +60,9 @@ export function specifiersOf(text: string): string[] {
     const quoteAt = match.index + match[0].length - 1
     found.push(text.slice(quoteAt + 1, endOfString(text, quoteAt) - 1))
   }
-  return found
+  return found.flatMap((specifier) =>
+    path && specifier === './lazy.cjs' ? lazySpecifiersOf(path) : specifier,
+  )
 }
 
 /** 1-based. */

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { Backoff, type BackoffPolicy, type StoreLocation, type Time } from '../io/index.ts'
 import { QuorateError } from '../util/index.ts'
 import { failureOf } from './failures.ts'
-import type { Sdk } from './load-sdk.ts'
+import type { Sdk } from './lazy.cjs'
 import type { S3Client } from './sdk.ts'
 
 interface Request {

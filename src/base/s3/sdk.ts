@@ -1,4 +1,4 @@
-// The used part of AWS's client. The build makes dist/s3.cjs of it.
+// The used part of AWS's client.
 export {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,

@@ -9,7 +9,7 @@ import {
 } from '../io/index.ts'
 import { concatBytes, emptyBytes, isQuorateError, QuorateError } from '../util/index.ts'
 import { nameOf, statusOf } from './failures.ts'
-import { loadSdk, type Sdk } from './load-sdk.ts'
+import { loadSdk, type Sdk } from './lazy.cjs'
 import { bodyOf, Requests } from './requests.ts'
 import type { S3Client } from './sdk.ts'
 import { S3Upload } from './upload.ts'
@@ -26,7 +26,7 @@ const defaultRegion = 'us-east-1'
 /** Sends no request yet. Its idle connections do not keep the process alive. Error: `address-invalid`. */
 export async function openS3Store(url: string, time: Time): Promise<ObjectStore> {
   const location = parseStoreUrl(url)
-  const sdk = await loadSdk()
+  const sdk = loadSdk()
   return new S3Store(new Requests(sdk, await createClient(sdk), location, time))
 }
 

@@ -1,7 +1,7 @@
-import { JwtVerifier } from 'aws-jwt-verify'
 import type { Time } from '../../base/io/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { type ProviderTokens, usersOfClaims } from '../auth/index.ts'
+import { loadJwtVerify } from './lazy.cjs'
 import type { KeySet, ProviderKeys } from './provider-keys.ts'
 import { decodePart } from './web-tokens.ts'
 
@@ -105,7 +105,7 @@ export class ProviderVerifier implements ProviderTokens {
       )
     }
     try {
-      const verifier = JwtVerifier.create({
+      const verifier = loadJwtVerify().JwtVerifier.create({
         issuer,
         audience: [...audiences],
         graceSeconds: clockSkewSeconds,

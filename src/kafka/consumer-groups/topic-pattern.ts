@@ -3,9 +3,9 @@
  * time, and within limits that keep one pattern from stalling the node. A pattern must match the whole name. The syntax is what
  * RE2 (Go, Java's SubscriptionPattern) and JavaScript have in common, without `\b`, flags and Unicode classes.
  */
-import { RE2JS, RE2JSException } from 're2js'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { TopicTable } from './epoch-contract.ts'
+import { loadRe2, type RE2JS } from './lazy.cjs'
 
 const lengthMax = 500
 /** RE2 allows this count in a repetition, and in the product of nested ones. */
@@ -94,6 +94,7 @@ function compileAccepted(pattern: string): (name: string) => boolean {
 }
 
 function compile(text: string): RE2JS {
+  const { RE2JS, RE2JSException } = loadRe2()
   try {
     return RE2JS.compile(text)
   } catch (error) {

@@ -1,8 +1,8 @@
 import { open as openPath } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { type Database, open, type RangeOptions, type RootDatabase } from 'lmdb'
+import type { Database, RangeOptions, RootDatabase } from 'lmdb'
 import { confirmOwnership } from '../../base/platform/index.ts'
-import { assert, type ErrorCode, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { assert, type ErrorCode, isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import {
   type Batch,
   type KeyRange,
@@ -23,6 +23,7 @@ import {
   markFailed,
   prepareDataFile,
 } from './file.ts'
+import { loadLmdb } from './lazy.cjs'
 import {
   commitOverheadBytes,
   isOutOfSpace,
@@ -98,7 +99,7 @@ export async function openLmdbStore(directory: string, options?: LmdbStoreOption
       maxReaders: readersMax,
       mapSize: options?.mapSizeBytes ?? defaultMapSizeBytes,
     }
-    const root = open<Uint8Array, Uint8Array>(environment)
+    const root = library().open<Uint8Array, Uint8Array>(environment)
     // Use one transaction. Otherwise each missing database would be created with a sync of its own.
     const { tables, about } = root.transactionSync(() => ({
       tables: Object.fromEntries(
@@ -403,5 +404,16 @@ async function syncDirectory(path: string): Promise<void> {
     await handle.sync()
   } finally {
     await handle.close()
+  }
+}
+
+function library(): ReturnType<typeof loadLmdb> {
+  try {
+    return loadLmdb()
+  } catch (cause) {
+    const [reason] = messageOf(cause).split('\n')
+    throw new Error(`lmdb has no build that runs here (${process.platform} ${process.arch}): ${reason}`, {
+      cause,
+    })
   }
 }

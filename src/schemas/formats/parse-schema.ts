@@ -1,16 +1,16 @@
-import { systemCodeOf } from '../../base/util/index.ts'
+import { isQuorateError } from '../../base/util/index.ts'
 import { invalid, parseJson, type Schema, type SchemaSource, schemaLimits } from '../values/index.ts'
-import { loadLanguage } from './languages.ts'
+import { loadAvro, loadJsonSchema, loadProtobuf } from './lazy.cjs'
 
 const languages = {
-  AVRO: { name: 'Avro', parse: (source: SchemaSource) => new (loadLanguage('avro').AvroSchema)(source) },
+  AVRO: { name: 'Avro', parse: (source: SchemaSource) => new (loadAvro().AvroSchema)(source) },
   PROTOBUF: {
     name: 'Protobuf',
-    parse: (source: SchemaSource) => new (loadLanguage('protobuf').ProtobufSchema)(source),
+    parse: (source: SchemaSource) => new (loadProtobuf().ProtobufSchema)(source),
   },
   JSON: {
     name: 'JSON',
-    parse: (source: SchemaSource) => new (loadLanguage('json-schema').JsonSchema)(source),
+    parse: (source: SchemaSource) => new (loadJsonSchema().JsonSchema)(source),
   },
 }
 
@@ -35,17 +35,16 @@ export function parseSchema(source: SchemaSource): Schema {
  */
 export function isWellFormed({ type, text }: SchemaSource): boolean {
   try {
-    if (type === 'PROTOBUF') loadLanguage('protobuf').checkOutline(text)
+    if (type === 'PROTOBUF') loadProtobuf().checkOutline(text)
     else parseJson(text)
     return type !== 'AVRO'
   } catch (error) {
-    if (systemCodeOf(error) !== 'invalid-argument') throw error
+    if (!isQuorateError(error, 'invalid-argument')) throw error
     return false
   }
 }
 
-/** Adds a subject to an error of a schema. In the package, each language has its own copy of the class of errors. */
+/** Adds a subject to an error of a schema. */
 export function explained(subject: string, error: unknown): unknown {
-  const { code, message } = error as { code?: unknown; message?: unknown }
-  return code === 'invalid-argument' ? invalid(`${subject}: ${message}`) : error
+  return isQuorateError(error, 'invalid-argument') ? invalid(`${subject}: ${error.message}`) : error
 }

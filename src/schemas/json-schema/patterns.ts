@@ -1,6 +1,6 @@
 import { type Context, createContext, Script } from 'node:vm'
-import { RE2JS } from 're2js'
 import { invalid, show, type Walk } from '../values/index.ts'
+import { loadRe2, type RE2JS } from './lazy.cjs'
 import type { Matcher } from './validator.ts'
 
 const checkMsMax = 5_000
@@ -35,7 +35,7 @@ export function boundedMatcher(walk: Walk): Matcher {
       if (size > 50_000 || /\[:|\[\^?\]|\\[AzQaC]/.test(pattern)) undecided(pattern, text)
       walk.spend(size)
       try {
-        known = { size, expression: RE2JS.compile(pattern) }
+        known = { size, expression: loadRe2().RE2JS.compile(pattern) }
       } catch {
         return undecided(pattern, text)
       }

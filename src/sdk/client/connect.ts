@@ -4,9 +4,8 @@ import { QuorateError } from '../../base/util/index.ts'
 import { tokenLoginName } from '../../cluster/auth/index.ts'
 import { type RemoteRegistry, readRegistryUrls, registryOfMembers } from '../../schemas/client/index.ts'
 import { callFields, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
-import { openChannel } from '../channels/index.ts'
 import { Calls, createQuietTime, createVersions, Holdings, lazyMessaging } from '../embedded/index.ts'
-import { type Messaging, remoteRoute, type SaslMechanism } from '../messaging/index.ts'
+import type { Messaging, SaslMechanism } from '../messaging/index.ts'
 import { type Client, createCoordination } from '../recipes/index.ts'
 import type { BrokerRoute } from '../topics/index.ts'
 import { readBrokers } from './brokers.ts'
@@ -14,6 +13,7 @@ import type { Login } from './credentials.ts'
 import { type ClientTlsOptions, tlsOptionsOf } from './dial.ts'
 import { type Discovery, findAddresses } from './discovery.ts'
 import { readEndpoints } from './endpoints.ts'
+import { loadChannels, loadMessaging } from './lazy.cjs'
 import { Members } from './members.ts'
 import { RemoteRedis } from './redis.ts'
 import { RemoteStore } from './remote-store.ts'
@@ -94,7 +94,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   }
   const hosts = endpoints.flatMap(({ at }) => ('host' in at ? at.host : []))
   const channel: Client['channel'] = (name, given) =>
-    openChannel({ recipes, closing: closing.signal, hosts }, name, given)
+    loadChannels().openChannel({ recipes, closing: closing.signal, hosts }, name, given)
   const keys = Object.assign(store, recipes)
   const messaging = lazyMessaging({ route, registry, calls, time, keys }, holdings)
   return Object.assign(keys, redisCalls, { ...messaging, channel })
@@ -124,7 +124,7 @@ async function toldBrokers(discovery: Discovery): Promise<readonly Address[]> {
 }
 
 function routeOf({ tls, login, sasl }: Settings, brokers: readonly Address[]): BrokerRoute {
-  return remoteRoute({ brokers, login, sasl, tls: () => tlsOptionsOf(tls ?? {}) })
+  return loadMessaging().remoteRoute({ brokers, login, sasl, tls: () => tlsOptionsOf(tls ?? {}) })
 }
 
 interface Settings {

@@ -1,13 +1,14 @@
-import { type Messaging, type MessagingOwner, openMessaging } from '../messaging/index.ts'
+import type { Messaging, MessagingOwner } from '../messaging/index.ts'
 import type { TopicOptions } from '../topics/index.ts'
 import type { Holdings } from './holdings.ts'
+import { loadMessaging } from './lazy.cjs'
 
 /** The calls for topics. The first one loads their code. */
 export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messaging {
   let opened: Messaging | undefined
   const open = (): Messaging => {
     if (opened === undefined) {
-      const { messaging, link } = openMessaging(owner)
+      const { messaging, link } = loadMessaging().openMessaging(owner)
       holdings.link(link)
       opened = messaging
     }

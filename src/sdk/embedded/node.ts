@@ -30,7 +30,6 @@ import type {
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
 import { callFields, leaseId, readFields, wholeNumber } from '../arguments/index.ts'
-import { openChannel } from '../channels/index.ts'
 import type { Messaging } from '../messaging/index.ts'
 import { type Coordination, createCoordination, TtlLeases } from '../recipes/index.ts'
 import { Calls, stopped } from './calls.ts'
@@ -38,6 +37,7 @@ import type { Quorate, QuorateOptions } from './contract.ts'
 import { copyList, copyPair, copyPairs, copyTransactionResult } from './copies.ts'
 import { createEmbeddedEnvironment } from './environment.ts'
 import { Holdings } from './holdings.ts'
+import { loadChannels } from './lazy.cjs'
 import { HeldLease } from './leases.ts'
 import { lazyMessaging } from './messaging.ts'
 import { isReadOnly, transactionOperation } from './operations.ts'
@@ -81,7 +81,7 @@ export async function openQuorate(options: QuorateOptions = {}): Promise<Quorate
     })
     const keys = Object.assign(node, recipes)
     const channel: Quorate['channel'] = (name, given) =>
-      openChannel({ recipes, closing: closing.signal, hosts: ownHosts(settings) }, name, given)
+      loadChannels().openChannel({ recipes, closing: closing.signal, hosts: ownHosts(settings) }, name, given)
     return Object.assign(keys, EmbeddedNode.messagingOf(keys), { channel })
   } catch (error) {
     calls.release()

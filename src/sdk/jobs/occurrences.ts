@@ -1,7 +1,7 @@
 /** The times of a schedule. No I/O: the present time is an argument. */
-import { Cron } from 'croner'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import type { Timing } from '../../kafka/jobs/index.ts'
+import { loadCroner } from './lazy.cjs'
 
 /** Returns the first occurrence after a time, or undefined if there is none. */
 export type Calendar = (afterMs: number) => number | undefined
@@ -14,7 +14,7 @@ export function calendarOf(timing: Timing): Calendar {
   const parsed = checked(`cron ${JSON.stringify(cron)}`, () => {
     // The library would take it for a single date.
     if (cron.includes(':')) throw new Error('it has a colon')
-    return new Cron(cron, { timezone: timeZone })
+    return new (loadCroner().Cron)(cron, { timezone: timeZone })
   })
   return (afterMs) => parsed.nextRun(new Date(afterMs))?.getTime()
 }

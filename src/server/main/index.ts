@@ -8,7 +8,7 @@
  * - `environment`: the I/O that callers may replace. `platform` adds TLS, cryptography and measurements.
  * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
  *   `snapshot-download`.
- * - `schema-registry`: the ways into the schema registry, with `load-registry`.
+ * - `schema-registry`: the ways into the schema registry.
  * - `backup-process`, `own-source`: the process of a scheduled backup, and what it reads.
  * - `process-directories`: the data of role processes.
  * - `own-build`: the version and commit of this program, which `read-build` finds.

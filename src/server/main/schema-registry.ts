@@ -10,7 +10,7 @@ import type { ServerConfig } from '../config/index.ts'
 import type { HttpHandler, ServerMonitor } from '../monitor/index.ts'
 import type { OpenRegistry } from '../schema-registry/index.ts'
 import { kafkaAccess, type WiredNode } from '../wiring/index.ts'
-import { loadRegistry } from './load-registry.ts'
+import { loadRegistry } from './lazy.cjs'
 
 /** The root of the registry on the ports for etcd clients. */
 export const schemaRegistryPath = '/schema-registry'
@@ -98,13 +98,13 @@ export class SchemaRegistry {
 
   async #open(): Promise<OpenRegistry> {
     if (this.#isStopped) throw new QuorateError('stopped', 'this node has stopped')
-    this.#opened ??= loadRegistry().then(({ openRegistry }) => {
+    this.#opened ??= Promise.resolve().then(() => {
       const { wired, monitor, budget } = this.#parts
       const { catalog, config, platform } = wired
       const access = kafkaAccess(wired.access, catalog, config, platform)
       const { schemaReplies: counts } = monitor
       const replied = (status: number): void => void counts.set(status, (counts.get(status) ?? 0) + 1)
-      return openRegistry({ ...platform, catalog, access, budget, clientNameOf, replied })
+      return loadRegistry().openRegistry({ ...platform, catalog, access, budget, clientNameOf, replied })
     })
     return await this.#opened
   }

@@ -1,0 +1,2 @@
+// Few programs use S3.
+exports.loadSdk = () => require('#s3')

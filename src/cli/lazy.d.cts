@@ -1,0 +1,1 @@
+export function loadClientCommands(): typeof import('#quorate-client')

@@ -1,0 +1,1 @@
+export function loadJwtVerify(): typeof import('#aws-jwt-verify')

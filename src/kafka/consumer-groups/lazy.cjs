@@ -1,0 +1,2 @@
+// Few consumers subscribe by a pattern.
+exports.loadRe2 = () => require('#re2js')

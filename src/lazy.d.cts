@@ -1,0 +1,1 @@
+export function loadEmbedded(): typeof import('#embedded')

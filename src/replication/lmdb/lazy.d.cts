@@ -1,0 +1,1 @@
+export function loadLmdb(): typeof import('#lmdb')

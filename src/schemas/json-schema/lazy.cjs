@@ -1,0 +1,2 @@
+// Few schemas have a pattern.
+exports.loadRe2 = () => require('#re2js')

@@ -1,0 +1,2 @@
+export function loadChannels(): typeof import('#channels')
+export function loadMessaging(): typeof import('#messaging')

@@ -1,0 +1,2 @@
+// Few queues have a cron expression.
+exports.loadCroner = () => require('#croner')

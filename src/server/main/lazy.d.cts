@@ -1,0 +1,1 @@
+export function loadRegistry(): typeof import('#schema-registry')
