@@ -6,6 +6,7 @@ import test from 'node:test'
 interface LockedPackage {
   readonly resolved?: string
   readonly integrity?: string
+  readonly engines?: { readonly node?: string }
   readonly dependencies?: Readonly<Record<string, string>>
   readonly devDependencies?: Readonly<Record<string, string>>
   readonly optionalDependencies?: Readonly<Record<string, string>>
@@ -38,6 +39,22 @@ test('the lock has the packages of every platform, with their sums and without a
     }
   }
 })
+
+// npm compares the lock with the Node that installs, but the tools for development run on the Node of `devDependencies`.
+test('no package in the lock warns on a supported Node: delete its engines there if it is a tool for development', () => {
+  const [oldestMajor = 0, oldestMinor = 0] = lowestOf(root.engines?.node ?? '')
+  assert.ok(oldestMajor > 0)
+  for (const [path, { engines: { node = '*' } = {} }] of Object.entries(installed)) {
+    if (node === '*') continue
+    const [major = Infinity, minor = 0] = lowestOf(node)
+    assert.ok(major < oldestMajor || (major === oldestMajor && minor <= oldestMinor), `${path} needs ${node}`)
+  }
+})
+
+/** The parts of the version from which a range accepts all later ones. */
+function lowestOf(range: string): number[] {
+  return />= ?(\d+(?:\.\d+)*)[.*x]*$/.exec(range)?.[1]?.split('.').map(Number) ?? []
+}
 
 /** Looks where Node does: beside the package's own, then in each folder above. */
 function isLocked(name: string, from: string): boolean {
