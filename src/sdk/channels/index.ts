@@ -1,7 +1,7 @@
 /**
  * sdk/channels: direct channels, whose messages go from publishers to subscribers as datagrams. The cluster only introduces them:
- * each registers its address and a random secret below NAME/publishers/ or NAME/subscribers/, and follows the other prefix. The
- * build makes this module a file of its own, which is loaded with the first channel.
+ * each registers its address and a random secret below NAME/publishers/ or NAME/subscribers/, and follows the other prefix. It
+ * is a lazy module, which is loaded with the first channel.
  *
  * Invariants
  * 1. The key of a datagram is made of both secrets. So the permissions of the two prefixes decide who publishes and who

@@ -1,6 +1,6 @@
 /**
- * schema-registry: runs the rules of `schemas/registry` on the catalog, and serves them over HTTP. The build makes it a file
- * of its own, which a node loads for the first request.
+ * schema-registry: runs the rules of `schemas/registry` on the catalog, and serves them over HTTP. It is a lazy module,
+ * which a node loads for the first request.
  *
  * No node leads the registry. Each one passes a read barrier, runs the rules on its catalog, and commits their changes by
  * compare-and-swap. The catalog suits it better than keys: etcd clients cannot change it or see its revisions, and data nodes
