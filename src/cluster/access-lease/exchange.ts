@@ -23,7 +23,7 @@ const purposes = {
 export interface LeaseOptions {
   readonly self: NodeId
   readonly isInCore: boolean
-  /** This node has joined without roles, so it polls for its catalog, and has no read barrier. */
+  /** This node has joined without roles, so it may follow an older core that gives it no read barrier. */
   readonly isPolling: boolean
   readonly users: Pick<
     AccessControl,
@@ -101,7 +101,7 @@ export function serveCount(options: LeaseOptions): void {
   })
 }
 
-/** On a data member: resolves when its polls have brought this count. Error: `timeout`. */
+/** On a data member: resolves when its catalog has this count. Error: `timeout`. */
 export function awaitPoll({ users, time }: LeaseOptions, wanted: number): Promise<void> {
   return until(time, () => users.changeCount >= wanted)
 }

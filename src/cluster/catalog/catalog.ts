@@ -50,8 +50,8 @@ export class Catalog implements CatalogReads {
   }
 
   /**
-   * Resolves when the reads show every change that was committed before the call. On a data node, it asks the core. On a data
-   * member, it says nothing about the cluster: see `Cluster.confirmCatalog`.
+   * Resolves when the reads show every change that was committed before the call. Outside the core, it asks the core. A data
+   * member sees only the entries that it copies.
    * Errors: those of a read barrier.
    */
   async confirm(timeoutMs: number): Promise<ConfirmedCatalog> {

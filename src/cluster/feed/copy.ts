@@ -2,7 +2,7 @@ import type { Disk, Logger } from '../../base/io/index.ts'
 import { ByteReader, ByteWriter, crc32c, isQuorateError } from '../../base/util/index.ts'
 import type { CatalogEntry, CatalogReads } from '../catalog/index.ts'
 import { EntrySet } from './entry-set.ts'
-import { decodeUpdate, encodeUpdate, isBefore, type Stamp, type Update } from './messages.ts'
+import { decodeUpdate, encodeUpdate, type Stamp, type Update } from './messages.ts'
 
 /**
  * The catalog of a data node. Its file has a full copy and the updates since, and is written anew when these outweigh the copy.
@@ -60,11 +60,6 @@ export class CatalogCopy implements CatalogReads {
     const call: Listener = (names) => listener(names)
     this.#listeners.add(call)
     return () => void this.#listeners.delete(call)
-  }
-
-  /** Whether the copy has everything up to `stamp`. Most log entries leave the catalog as it is, so an equal digest is enough. */
-  hasReached(stamp: Stamp): boolean {
-    return this.stamp.index > 0 && (this.stamp.digest === stamp.digest || !isBefore(this.stamp, stamp))
   }
 
   /** Stores the update, and then shows each commit. Calls must not overlap. Errors: those of the disk, except a full one. */

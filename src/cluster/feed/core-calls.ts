@@ -1,4 +1,4 @@
-import { sleep, type Time, type Timer } from '../../base/io/index.ts'
+import { backoffMs, sleep, type Time, type Timer } from '../../base/io/index.ts'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import { type ErrorCode, isQuorateError, type NodeId, noNode, QuorateError } from '../../base/util/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
@@ -57,6 +57,11 @@ export class CoreCalls {
     this.#turn = this.#known().indexOf(id) + 1
   }
 
+  /** The next calls go to the core node of the last one, although that has failed. */
+  stay(): void {
+    this.#turn = Math.max(0, this.#known().indexOf(this.#last))
+  }
+
   stop(): void {
     this.#isStopped = true
   }
@@ -106,11 +111,11 @@ export class CoreCalls {
 
   /** Tries the core nodes in turn with a request that may run twice. Errors: those of the handler, `timeout`, `stopped`. */
   async read(requestFor: (timeoutMs: number) => Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    let patienceMs = firstReadMsMax
+    let timeoutCount = 0
     const attempt = (leftMs: number): Promise<Uint8Array> => {
-      const limitMs = Math.min(leftMs, patienceMs)
+      const limitMs = backoffMs({ firstMs: firstReadMsMax, maxMs: leftMs }, timeoutCount)
       return this.once(requestFor(limitMs), limitMs).catch((error: unknown) => {
-        if (isQuorateError(error, 'timeout')) patienceMs *= 2
+        if (isQuorateError(error, 'timeout')) timeoutCount++
         throw error
       })
     }

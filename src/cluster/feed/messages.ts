@@ -78,6 +78,11 @@ export function isBefore(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index)
 }
 
+/** Whether a copy has everything up to `wanted`. Most log entries leave the catalog as it is, so an equal digest is enough. */
+export function hasReached(copy: Stamp, wanted: Stamp): boolean {
+  return copy.index > 0 && (copy.digest === wanted.digest || !isBefore(copy, wanted))
+}
+
 export function encodeRequest(request: FeedRequest): Uint8Array {
   const writer = new ByteWriter()
   writer.u8(requestTags[request.kind])

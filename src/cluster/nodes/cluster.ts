@@ -9,17 +9,18 @@ import {
 } from '../../base/io/index.ts'
 import { formatId, noNode, QuorateError } from '../../base/util/index.ts'
 import { normalizeUrl, type QuorateNode } from '../../replication/groups/index.ts'
-import type { Catalog, CatalogChange, ConfirmedCatalog } from '../catalog/index.ts'
+import type { Catalog, CatalogChange } from '../catalog/index.ts'
 import { idsOf } from '../catalog/index.ts'
 import { type CatalogCopy, CoreCalls, FeedSource } from '../feed/index.ts'
 import { GossipMember, Liveness } from '../liveness/index.ts'
 import { openPlacement, type PlacementServices } from '../placement/index.ts'
 import { NodeRpc, PiecedRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import type { SplitRule } from '../swim/index.ts'
-import { CatalogFollower, type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
+import { type CopyOptions, serveCatalogCopies } from './catalog-copy.ts'
 import { ClusterVersion } from './cluster-version.ts'
 import { encodeCoreMembers } from './core-members.ts'
 import { DataNode, serveDescriptions } from './data-node.ts'
+import { MemberCatalog } from './member-catalog.ts'
 import { processEntry } from './members-view.ts'
 import { type NodeDescription, type NodeRole, recordChanges } from './node-records.ts'
 import { NodeTable } from './node-table.ts'
@@ -64,7 +65,7 @@ export interface ClusterOptions extends Pick<CopyOptions, 'copiedEntries'>, Proc
 /** The cluster, as one node sees and reaches it. */
 export interface Cluster extends PlacementServices {
   readonly rpc: NodeRpc
-  /** On a data node, the fed copy. */
+  /** Outside the core, the fed copy. */
   readonly catalog: Catalog
   /** Only a data node has it. */
   readonly coreCalls: CoreCalls | undefined
@@ -78,15 +79,13 @@ export interface Cluster extends PlacementServices {
    * have been removed. Call it once. Errors: `no-leader`, `stopped`; on a data node `data-wrong-cluster`, `handshake-refused`.
    */
   ready(): Promise<void>
-  /** Like `Catalog.confirm`, but it asks the core also on a data member, which sees only the entries that it copies. */
-  confirmCatalog(timeoutMs: number): Promise<ConfirmedCatalog>
   /** Publishes other client URLs than those in the options. */
   advertise(clientUrls: readonly string[]): void
   stop(): Promise<void>
 }
 
 export function openCluster(given: ClusterOptions): Cluster {
-  const { node, time, logger, entropy, name, peerUrls, isDataMember, copy, roles, zone, host = '' } = given
+  const { node, time, logger, entropy, isDataMember, copy, roles, zone, host = '' } = given
   const self = node.group.nodeId
   const pieced = new PiecedRpc(node.rpc, time, () => randomU64(entropy))
   const rpc = new NodeRpc(pieced)
@@ -101,7 +100,8 @@ export function openCluster(given: ClusterOptions): Cluster {
     ...processFields(given),
   })
   const dataNode = copy && new DataNode({ ...given, rpc, copy, description, seed: Number(self % 1_000n) })
-  const { catalog } = dataNode ?? given
+  const member = isDataMember && dataNode === undefined ? memberCatalogOf(given, rpc) : undefined
+  const { catalog } = dataNode ?? member ?? given
   const options = { ...given, catalog }
   const gossip = gossipOver(rpc, options, () => nodes)
   const nodes: NodeTable = new NodeTable(options)
@@ -119,7 +119,6 @@ export function openCluster(given: ClusterOptions): Cluster {
     },
   })
   let source: FeedSource | undefined
-  let follower: CatalogFollower | undefined
   return {
     ...placement,
     rpc,
@@ -131,24 +130,19 @@ export function openCluster(given: ClusterOptions): Cluster {
     gossip,
     async ready() {
       if (dataNode !== undefined) await dataNode.ready()
-      else if (isDataMember) {
-        const member = { id: self, name, peerUrls: peerUrls.map(normalizeUrl) }
-        const core = new CoreCalls({ ...options, rpc, seed: 0 })
-        follower = new CatalogFollower({ ...options, rpc, core, self: member })
-        await follower.ready()
-      } else source = serveJoinedNodes(options, rpc, nodes)
+      else if (member !== undefined) await member.ready()
+      else source = serveJoinedNodes(options, rpc, nodes)
       // The catalog of this node may have been behind.
       nodes.onChange(() => record.check())
       record.check()
     },
-    confirmCatalog: (timeoutMs) => (follower ?? catalog).confirm(timeoutMs),
     advertise(urls) {
       clientUrls = urls
       node.advertise(urls)
       record.check()
     },
     async stop() {
-      follower?.stop()
+      member?.stop()
       record.stop()
       source?.wake()
       await dataNode?.stop()
@@ -159,6 +153,12 @@ export function openCluster(given: ClusterOptions): Cluster {
       pieced.stop()
     },
   }
+}
+
+function memberCatalogOf(options: ClusterOptions, rpc: NodeRpc): MemberCatalog {
+  const { node, name, peerUrls } = options
+  const self = { id: node.group.nodeId, name, peerUrls: peerUrls.map(normalizeUrl) }
+  return new MemberCatalog({ ...options, rpc, self, core: new CoreCalls({ ...options, rpc, seed: 0 }) })
 }
 
 function serveJoinedNodes(options: ClusterOptions, rpc: NodeRpc, nodes: NodeTable): FeedSource {

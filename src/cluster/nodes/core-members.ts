@@ -32,13 +32,13 @@ export function coreMembersOf({
   return { ids, removed, members, clusterVersion: group.status().clusterVersion }
 }
 
-/** Only a data member needs the position. */
-export function encodeCoreMembers(core: CoreMembers, position?: LogPosition): Uint8Array {
-  return utf8Encode(
-    JSON.stringify({ ...position, ...core }, (_, value) =>
-      typeof value === 'bigint' ? formatId(value) : value,
-    ),
-  )
+export function encodeCoreMembers(core: CoreMembers): Uint8Array {
+  return utf8Encode(JSON.stringify(core, (_, value) => (typeof value === 'bigint' ? formatId(value) : value)))
+}
+
+/** A data member stores the entry with the position of its copy. */
+export function withPosition(value: Uint8Array | undefined, { term, index }: LogPosition): Uint8Array {
+  return utf8Encode(JSON.stringify({ term, index, ...objectOf(value) }))
 }
 
 export function decodeCoreMembers(value: Uint8Array): CoreMembers {

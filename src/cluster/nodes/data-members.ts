@@ -76,6 +76,10 @@ export function withDataMember(
   return { ...list, members, expected: list.expected.filter((url) => !hasOwn(url)) }
 }
 
+export function isSameAddress(one: DataMember, other: DataMember): boolean {
+  return one.name === other.name && one.peerUrls.join() === other.peerUrls.join()
+}
+
 /** Undefined if there is no such member. */
 export function withoutDataMember(list: DataMemberList, id: NodeId): DataMemberList | undefined {
   const members = list.members.filter((member) => member.id !== id)

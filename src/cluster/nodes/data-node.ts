@@ -12,7 +12,13 @@ import { type Catalog, idsOf, objectOf, stringsOf, textOf } from '../catalog/ind
 import { type CatalogCopy, CoreCalls, FeedFollower, membersEntryName, offerCopy } from '../feed/index.ts'
 import { type NodeRpc, requestOf, rpcHeaderBytes, rpcKinds } from '../rpc/index.ts'
 import { decodeCoreMembers } from './core-members.ts'
-import { type DataMember, dataMembersName, decodeDataMembers, removedError } from './data-members.ts'
+import {
+  type DataMember,
+  dataMembersName,
+  decodeDataMembers,
+  isSameAddress,
+  removedError,
+} from './data-members.ts'
 import { encodeDescription, type NodeDescription, recordChanges } from './node-records.ts'
 import type { NodeTable } from './node-table.ts'
 
@@ -105,9 +111,9 @@ export class DataNode {
   }
 
   isPublished(): boolean {
-    const { id, name, peerUrls } = this.#self
+    const { id } = this.#self
     const listed = this.#listed()
-    const isListed = listed?.name === name && listed.peerUrls.join() === peerUrls.join()
+    const isListed = listed !== undefined && isSameAddress(listed, this.#self)
     return isListed && recordChanges(this.catalog, id, this.#options.description()).length === 0
   }
 

@@ -5,7 +5,7 @@
  * - core: the voters and learners of group 0.
  * - data node: a node that has joined with roles. It has no replica of group 0, follows the `feed` of the catalog, and holds
  *   replicas of other groups.
- * - data member: a node that has joined without roles. It polls the core for the few catalog entries that Redis needs.
+ * - data member: a node that has joined without roles. It follows the feed too, and keeps the few entries that Redis needs.
  * - role process: a data node that is a further process of a member, which is then called its main process.
  *
  * The table joins three sources, each with one writer: the Raft configuration of group 0 (the core), one catalog entry (the nodes
@@ -17,7 +17,7 @@
  * 3. A role of a member is held by its main process or by its role processes, never by both or by none.
  *
  * Files in reading order: `cluster`, `node-table`, `own-record`, `role-processes`, `cluster-version`,
- * `data-node`, `catalog-copy` (data members), `members-view`,
+ * `data-node`, `member-catalog` with `catalog-copy` (data members), `members-view`,
  * `recovery` (after `--force-new-cluster`), and the catalog entries `data-members`, `node-records` and `core-members`.
  */
 export { type Cluster, type ClusterOptions, openCluster } from './cluster.ts'

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
-import { type NodeId, present, SeededRandom, utf8Encode } from '../../base/util/index.ts'
+import { type NodeId, present, QuorateError, SeededRandom, utf8Encode } from '../../base/util/index.ts'
 import { type Applied, type ConsistentCore, createConsistentCore } from '../../etcd/mvcc/index.ts'
 import { catalogOf } from '../../etcd/server/index.ts'
 import { defaultGroupLimits, openNode, type QuorateNode } from '../../replication/groups/index.ts'
 import { createMemoryBackend, createStore } from '../../replication/tables/index.ts'
 import { Scheduler, SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/index.ts'
-import type { Catalog } from '../catalog/index.ts'
+import { decodeUpdate, encodeUpdate } from '../feed/messages.ts'
 import { rpcKinds } from '../rpc/index.ts'
 import { type Cluster, membersViewOf, openCluster } from './index.ts'
 
@@ -18,7 +18,6 @@ const timeoutMs = 5_000
 
 interface Running extends Cluster {
   readonly node: QuorateNode<Applied>
-  readonly catalog: Catalog
   readonly failures: unknown[]
 }
 
@@ -96,7 +95,7 @@ class Machines {
     cluster.rpc.handle(rpcKinds.sharedData, () => utf8Encode(name))
     node.group.setRpcHandler(async () => utf8Encode('the leader'))
     await cluster.ready()
-    return { ...cluster, node, catalog, failures }
+    return { ...cluster, node, failures }
   }
 
   #machineOf(name: string): SimulatedMachine {
@@ -113,6 +112,10 @@ class Machines {
 
   done<Result>(promise: Promise<Result>): Promise<Result> {
     return this.#scheduler.complete(promise)
+  }
+
+  get nowMs(): number {
+    return this.#scheduler.now
   }
 
   /** Whether the condition is reached within some seconds. */
@@ -185,6 +188,78 @@ test('a data member starts while it is alone, and one that was removed cannot re
   await assert.rejects(Promise.reject(again.failures[0]), removed)
   machines.kill('one')
   await assert.rejects(machines.start('one', 'core', 2399), { code: 'stopped' })
+})
+
+/** A core of one node, and a data member of it. */
+async function openPair() {
+  const machines = new Machines()
+  const core = await machines.start('core')
+  await machines.done(core.nodes.expect(urlOf('one')))
+  const one = await machines.start('one', 'core')
+  const addUser = (name: string): Promise<number> => {
+    const change = { name: `user/${name}`, value: utf8Encode('{"roles":[]}'), expected: 0 }
+    return machines.done(core.catalog.commit([change], { timeoutMs }))
+  }
+  const confirms = async (name: string): Promise<boolean> =>
+    (await machines.done(one.catalog.confirm(timeoutMs))).get(`user/${name}`) !== undefined
+  return { machines, core, one, addUser, confirms }
+}
+
+test('a data member follows the feed, and confirms its catalog at the core', async (t) => {
+  const { machines, one, addUser, confirms } = await openPair()
+  const calls = t.mock.method(one.rpc, 'call').mock
+  const startMs = machines.nowMs
+  for (const name of ['ann', 'bob', 'eve']) {
+    await addUser(name)
+    assert.equal(await confirms(name), true)
+  }
+  assert.ok(machines.nowMs - startMs < 500, 'nothing waits for a poll')
+  assert.deepEqual([...new Set(calls.calls.map((call) => call.arguments[1][1]))], [rpcKinds.feed])
+  machines.kill('core')
+  await assert.rejects(confirms('ann'), { code: 'timeout' })
+})
+
+test('a data member polls a core without the feed, until that is upgraded', async () => {
+  const { machines, one, addUser, confirms } = await openPair()
+  const call = one.rpc.call.bind(one.rpc)
+  let [hasFeed, pollCount] = [false, 0]
+  one.rpc.call = async (to, request, options) => {
+    if (request[1] === rpcKinds.clusterCopy) pollCount++
+    if (request[1] === rpcKinds.feed && !hasFeed) throw new QuorateError('unimplemented', 'an older release')
+    return await call(to, request, options)
+  }
+  await machines.until('it polls', () => pollCount > 1)
+  await addUser('ann')
+  await machines.until('the user is copied', () => one.catalog.get('user/ann') !== undefined)
+  await addUser('bob')
+  assert.equal(await confirms('bob'), true)
+
+  hasFeed = true
+  const lastCount = pollCount
+  await addUser('eve')
+  assert.equal(await confirms('eve'), true)
+  assert.equal(await machines.reaches(() => pollCount > lastCount), false)
+})
+
+test('a data member that is ahead of the core keeps its copy, and does not stop the core', async () => {
+  const { machines, core, one, addUser } = await openPair()
+  const call = one.rpc.call.bind(one.rpc)
+  let isForced = true
+  // The updates seem to come from the survivor of a forced cluster, whose term is far ahead.
+  one.rpc.call = async (to, request, options) => {
+    const response = await call(to, request, options)
+    if (!isForced || request[1] !== rpcKinds.feed) return response
+    const update = decodeUpdate(response)
+    return encodeUpdate({ ...update, stamp: { ...update.stamp, term: 1_000 } })
+  }
+  for (const name of ['ann', 'bob']) {
+    await addUser(name)
+    await machines.until('the user is copied', () => one.catalog.get(`user/${name}`) !== undefined)
+  }
+  isForced = false
+  await addUser('eve')
+  assert.equal(await machines.reaches(() => one.catalog.get('user/eve') !== undefined), false)
+  assert.deepEqual([...core.failures, ...one.failures], [])
 })
 
 test('a data member whose voters were all replaced finds the new ones where it is to join, and no other cluster', async () => {

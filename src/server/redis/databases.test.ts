@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { lineOf } from '../../../test/support/consistent-story.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { sleep } from '../../base/io/index.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
+import { rpcKinds } from '../../cluster/rpc/index.ts'
 import { Dataset } from '../../redis/dataset/index.ts'
 import { drain } from '../../redis-leaderless/service/index.ts'
 import { WiredNode } from '../wiring/index.ts'
@@ -13,6 +15,20 @@ const ok = { status: 'OK' }
 
 function databasesOf({ wired }: StoryNode): Databases {
   return present(wired?.redis, 'the node serves')
+}
+
+/** From now on, the responses of the catalog's feed reach the node late. */
+async function delayFeed(cluster: WiredCluster, node: StoryNode): Promise<void> {
+  const wired = present(node.wired, 'the node runs')
+  const { rpc } = wired.cluster
+  const call = rpc.call.bind(rpc)
+  let isDelayed = false
+  rpc.call = async (to, request, options) => {
+    if (request[1] !== rpcKinds.feed) return await call(to, request, options)
+    isDelayed = true
+    return await call(to, request, options).finally(() => sleep(wired.platform.time, 300))
+  }
+  await cluster.until(() => isDelayed, 'the next poll is under way')
 }
 
 test('FLUSHALL empties the databases of both modes, and creates none', async () => {
@@ -81,6 +97,7 @@ test('FLUSHALL at a data member that has not heard of the consistent databases e
   await cluster.until(() => !databasesOf(member).isStarting, 'the node serves database 0')
   assert.deepEqual(await cluster.run(member, 'SET a 1', 'FLUSHALL'), [ok, ok])
   assert.equal(databasesOf(cluster.node(0)).consistent.exists, false)
+  await delayFeed(cluster, member)
   assert.deepEqual(await cluster.run(cluster.node(0), 'SELECT 1', 'SET a 1'), [ok, ok])
   assert.equal(databasesOf(member).consistent.exists, false)
   assert.deepEqual(await cluster.run(member, 'FLUSHALL'), [ok])

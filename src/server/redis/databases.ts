@@ -262,7 +262,7 @@ export class Databases {
     if (!consistent.exists) {
       try {
         // Their first use may have been acknowledged at another node.
-        const catalog = await this.#options.confirmCatalog(firstUseMsMax)
+        const catalog = await this.#options.catalog.confirm(firstUseMsMax)
         if (catalog.get(groupEntryName) === undefined) return undefined
       } catch (error) {
         if (!isQuorateError(error)) throw error

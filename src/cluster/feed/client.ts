@@ -1,0 +1,132 @@
+import { type BackoffPolicy, backoffMs, type Logger, sleep, type Time } from '../../base/io/index.ts'
+import { crc32c, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { requestOf, rpcKinds } from '../rpc/index.ts'
+import type { CoreCalls } from './core-calls.ts'
+import {
+  decodeReceipt,
+  decodeUpdate,
+  encodeRequest,
+  type FeedRequest,
+  pollWaitMs,
+  type Stamp,
+  type Update,
+} from './messages.ts'
+
+/** The copy that a client keeps up to date. */
+export interface FeedTarget {
+  /** What the next poll names. `members` is the value of `membersEntryName`. */
+  known(): { readonly stamp: Stamp; readonly members: Uint8Array | undefined }
+  /** Whether the readers of the copy see everything up to `stamp`. */
+  hasReached(stamp: Stamp): boolean
+  /** Gets the response to each poll. The next poll waits for it. */
+  accept(update: Update): Promise<void>
+  /** The same for a poll that has failed. */
+  pollFailed?(error: QuorateError): Promise<void>
+}
+
+interface FeedClientOptions {
+  readonly time: Time
+  readonly logger: Logger
+  readonly core: CoreCalls
+  /** Gets an error of the target, after which the client has stopped. */
+  failed(error: unknown): void
+}
+
+interface Waiter {
+  readonly stamp: Stamp
+  end(error?: QuorateError): void
+}
+
+/** A silent core node is left after the first limit. It doubles while the polls time out, because all may be slow. */
+const pollTimeouts: BackoffPolicy = { firstMs: pollWaitMs + 1_000, maxMs: 16_000 }
+const retryMs = 100
+
+/** On a node outside the core: asks the core for changes, and lets callers wait for them. */
+export class FeedClient {
+  readonly #options: FeedClientOptions
+  readonly #target: FeedTarget
+  readonly #waiters = new Set<Waiter>()
+  #running: Promise<void> | undefined
+  #isStopped = false
+
+  constructor(options: FeedClientOptions, target: FeedTarget) {
+    this.#options = options
+    this.#target = target
+  }
+
+  start(): void {
+    this.#running ??= this.#run().catch((error: unknown) => {
+      if (!this.#isStopped) this.#options.failed(error)
+      this.stop()
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#options.core.stop()
+    for (const waiter of this.#waiters) waiter.end(stoppedError())
+  }
+
+  /** Resolves when the target has every change that was committed before the call. Errors: those of `CoreCalls.read`. */
+  async confirm(timeoutMs: number): Promise<void> {
+    const { core, time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    const response = await core.read((limitMs) => bytesOf({ kind: 'confirm', timeoutMs: limitMs }), timeoutMs)
+    await this.reach(decodeReceipt(response).stamp, endMs)
+  }
+
+  /** Errors: `timeout`, `stopped`. The limit of pending RPCs slows down those who could add more waiters. */
+  async reach(stamp: Stamp, endMs: number): Promise<void> {
+    const { time } = this.#options
+    if (this.#isStopped) throw stoppedError()
+    if (this.#target.hasReached(stamp)) return
+    await new Promise<void>((resolve, reject) => {
+      const waiter: Waiter = {
+        stamp,
+        end: (error) => {
+          timer.cancel()
+          this.#waiters.delete(waiter)
+          if (error === undefined) resolve()
+          else reject(error)
+        },
+      }
+      const timer = time.startTimer(Math.max(1, endMs - time.monotonicMs()), () =>
+        waiter.end(new QuorateError('timeout', 'the copy of the catalog on this node is behind')),
+      )
+      this.#waiters.add(waiter)
+    })
+  }
+
+  async #run(): Promise<void> {
+    const { time, logger, core } = this.#options
+    const target = this.#target
+    let timeoutCount = 0
+    while (!this.#isStopped) {
+      const { stamp, members = emptyBytes } = target.known()
+      const request = bytesOf({ kind: 'poll', stamp, membersChecksum: crc32c(members) })
+      let response: Uint8Array
+      try {
+        response = await core.once(request, backoffMs(pollTimeouts, timeoutCount))
+        timeoutCount = 0
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (error.code === 'timeout') timeoutCount++
+        logger.log('debug', 'catalog-not-fed', { cause: error.message })
+        await target.pollFailed?.(error)
+        await sleep(time, retryMs)
+        continue
+      }
+      if (this.#isStopped) return
+      await target.accept(decodeUpdate(response))
+      for (const waiter of this.#waiters) if (target.hasReached(waiter.stamp)) waiter.end()
+    }
+  }
+}
+
+export function bytesOf(request: FeedRequest): Uint8Array {
+  return requestOf(rpcKinds.feed, encodeRequest(request))
+}
+
+function stoppedError(): QuorateError {
+  return new QuorateError('stopped', 'this node has stopped')
+}

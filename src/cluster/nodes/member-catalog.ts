@@ -1,0 +1,239 @@
+/**
+ * The catalog of a data member. It follows the feed, and stores the entries that it needs in its private group 0, so that it can
+ * start while the core is down. Only a core node without the feed is polled for them.
+ */
+import { sleep, type Time } from '../../base/io/index.ts'
+import { Semaphore } from '../../base/queues/index.ts'
+import { equalBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { accessName } from '../auth/index.ts'
+import { Catalog, type CatalogChange } from '../catalog/index.ts'
+import {
+  type CoreCalls,
+  FeedClient,
+  hasReached,
+  isBefore,
+  membersEntryName,
+  type Stamp,
+  type Update,
+} from '../feed/index.ts'
+import { type CopyOptions, decodeCopy, encodePoll, isCopied, isNeeded } from './catalog-copy.ts'
+import { positionOfCoreMembers, withPosition } from './core-members.ts'
+import {
+  type DataMember,
+  dataMembersName,
+  decodeDataMembers,
+  forgottenError,
+  isSameAddress,
+  removedError,
+} from './data-members.ts'
+
+interface MemberCatalogOptions extends CopyOptions {
+  readonly time: Time
+  readonly core: CoreCalls
+  readonly self: DataMember
+}
+
+type Entries = ReadonlyMap<string, Uint8Array>
+
+/**
+ * A core node stops if a poll names a position that the core has lost. A data member cannot help to recover from that, and it may
+ * have followed a forced cluster that was given up. So its polls name only its digest, with the earliest position of a copy.
+ */
+const earliestPosition = { term: 0, index: 1 }
+const pauseMs = 1_000
+const pollTimeoutMs = 2_000
+/** A start with an older copy waits this long for a new one. */
+const refreshMsMax = 3_000
+const firstCopyMsMax = 30_000
+/** Limit of one catalog command. */
+const changesMax = 1_000
+const changeTimeoutMs = 5_000
+
+export class MemberCatalog {
+  /** It has only the copied entries, with versions of its own. `confirm` asks the core, but a commit stays on this node. */
+  readonly catalog: Catalog
+  readonly #options: MemberCatalogOptions
+  readonly #feed: FeedClient
+  readonly #storing = new Semaphore(1)
+  readonly #isCopied = Promise.withResolvers<void>()
+  /** The needed entries as of `#fedStamp`, which may be behind the stored ones. */
+  readonly #fed = new Map<string, Uint8Array>()
+  #fedStamp: Stamp = { term: 0, index: 0, digest: 0n }
+  #isFedStored = false
+  /** The stored entries are at least as new as this. */
+  #storedStamp = this.#fedStamp
+  /** That of the last copy from a core node without the feed. Undefined: the last response came from the feed. */
+  #polledTag: string | undefined
+
+  constructor(options: MemberCatalogOptions) {
+    const { catalog, node, time } = options
+    this.#options = options
+    this.#isCopied.promise.catch(() => undefined)
+    this.#feed = new FeedClient(
+      { ...options, failed: (error) => node.fail(error) },
+      {
+        known: () => ({
+          stamp: { ...this.#fedStamp, ...(this.#fedStamp.index > 0 && earliestPosition) },
+          members: this.#fed.get(membersEntryName),
+        }),
+        hasReached: (stamp) => hasReached(this.#storedStamp, stamp),
+        accept: (update) => this.#attempt(() => this.#accept(update)),
+        pollFailed: (error) => this.#pollFailed(error),
+      },
+    )
+    this.catalog = new Catalog(
+      {
+        applied: catalog,
+        readBarrier: ({ timeoutMs }) => this.#confirm(timeoutMs),
+        commit: (changes, commitOptions) => catalog.commit(changes, commitOptions),
+      },
+      time,
+    )
+  }
+
+  /**
+   * Resolves when the copy is up to date, or after some seconds if there is an older one.
+   * Errors: `no-leader`, `stopped`.
+   */
+  async ready(): Promise<void> {
+    const { time, catalog } = this.#options
+    this.#feed.start()
+    const hasCopy = catalog.get(membersEntryName) !== undefined
+    const timer = time.startTimer(hasCopy ? refreshMsMax : firstCopyMsMax, () => {
+      if (hasCopy) this.#isCopied.resolve()
+      else
+        this.#isCopied.reject(
+          new QuorateError('no-leader', 'no member of the cluster has told this one who belongs to it'),
+        )
+    })
+    await this.#isCopied.promise.finally(() => timer.cancel())
+  }
+
+  stop(): void {
+    this.#feed.stop()
+    this.#isCopied.reject(new QuorateError('stopped', 'this member has stopped'))
+  }
+
+  async #confirm(timeoutMs: number): Promise<void> {
+    const { core } = this.#options
+    if (this.#polledTag === undefined) return await this.#feed.confirm(timeoutMs)
+    await core.confirmAt(core.current(), timeoutMs).then(
+      () => this.#feed.confirm(timeoutMs),
+      // A release without the feed has no barrier, and only entries that data members may get late.
+      (error: unknown) => (isQuorateError(error, 'unimplemented') ? this.#poll() : Promise.reject(error)),
+    )
+  }
+
+  /** Resolves with false if the source is behind this node. */
+  async #accept({ stamp, isWhole, commits }: Update): Promise<boolean> {
+    const fed = this.#fed
+    if (isWhole) fed.clear()
+    for (const { name, value } of commits.flat()) {
+      if (name !== membersEntryName && !isCopied(name, this.#options)) continue
+      if (value !== undefined && isNeeded({ name, value })) fed.set(name, value)
+      else fed.delete(name)
+      this.#isFedStored = false
+    }
+    this.#fedStamp = stamp
+    this.#polledTag = undefined
+    this.#announce()
+    if (!this.#isFedStored) {
+      const members = withPosition(fed.get(membersEntryName), stamp)
+      this.#isFedStored = await this.#adopt(new Map([...fed, [membersEntryName, members]]))
+    }
+    if (this.#isFedStored) this.#storedStamp = stamp
+    return this.#isFedStored
+  }
+
+  /** This node may have restarted with another name or address. Only a poll can say so. The next update repeats a lost one. */
+  #announce(): void {
+    const { core, self } = this.#options
+    const listed = decodeDataMembers(this.#fed.get(dataMembersName)).members.find(({ id }) => id === self.id)
+    if (listed === undefined || isSameAddress(listed, self)) return
+    core.once(encodePoll('', self), pollTimeoutMs).catch((error: unknown) => this.#note(error))
+  }
+
+  async #pollFailed(error: QuorateError): Promise<void> {
+    const { core, time } = this.#options
+    if (error.code === 'stopped') this.#isCopied.reject(error)
+    if (error.code !== 'unimplemented') return
+    // The tag holds only at the same node.
+    core.stay()
+    await this.#attempt(async () => {
+      const isAdopted = await this.#poll()
+      if (isAdopted) await sleep(time, pauseMs)
+      return isAdopted
+    })
+  }
+
+  /** Resolves with false if the source is behind this node. */
+  async #poll(): Promise<boolean> {
+    const { core, self } = this.#options
+    const known = this.#polledTag ?? ''
+    const { tag, entries } = decodeCopy(await core.once(encodePoll(known, self), pollTimeoutMs))
+    if (tag !== '' && tag === known) return true
+    if (!(await this.#adopt(entries))) return false
+    this.#polledTag = tag
+    this.#isFedStored = false
+    return true
+  }
+
+  /** Pauses after a failure. `copy` resolves with false if another core node should be asked. */
+  async #attempt(copy: () => Promise<boolean>): Promise<void> {
+    const { core, time } = this.#options
+    try {
+      if (await copy()) return
+      core.skip()
+    } catch (error) {
+      this.#note(error)
+    }
+    await sleep(time, this.#storedStamp.index === 0 ? pauseMs / 10 : pauseMs)
+  }
+
+  #note(error: unknown): void {
+    if (!isQuorateError(error)) throw error
+    this.#options.logger.log('debug', 'cluster-not-copied', { cause: error.message })
+  }
+
+  /** Replaces the stored entries. Resolves with false if `entries` are older, or do not list this node. */
+  #adopt(entries: Entries): Promise<boolean> {
+    const { node, catalog, self } = this.#options
+    return this.#storing.run(async () => {
+      const { members, removed } = decodeDataMembers(entries.get(dataMembersName))
+      if (removed.includes(self.id)) {
+        node.fail(removedError())
+        return false
+      }
+      const position = positionOfCoreMembers(entries.get(membersEntryName))
+      const own = catalog.get(membersEntryName)
+      if (isBefore(position, positionOfCoreMembers(own?.value))) return false
+      if (members.every((other) => other.id !== self.id)) {
+        // Every stored copy lists this node. Before the first one, the source may merely be behind.
+        if (own !== undefined) node.fail(forgottenError())
+        return false
+      }
+      await this.#store(entries)
+      this.#isCopied.resolve()
+      return true
+    })
+  }
+
+  async #store(entries: Entries): Promise<void> {
+    const { catalog } = this.#options
+    const gone = catalog.entries('').filter(({ name }) => isCopied(name, this.#options) && !entries.has(name))
+    const changed = [...entries].filter(([name, value]) => {
+      const before = catalog.get(name)?.value
+      return before === undefined || !equalBytes(before, value)
+    })
+    const changes: CatalogChange[] = [
+      ...gone.map(({ name }) => ({ name, value: undefined, expected: undefined })),
+      ...changed.map(([name, value]) => ({ name, value, expected: undefined })),
+    ]
+    // The entry `access` says which users this node has, so it follows them. The log position goes last: after a crash before
+    // it, this copy counts as incomplete.
+    const lastNames = [accessName, membersEntryName]
+    changes.sort((one, other) => lastNames.indexOf(one.name) - lastNames.indexOf(other.name))
+    for (let i = 0; i < changes.length; i += changesMax)
+      await catalog.commit(changes.slice(i, i + changesMax), { timeoutMs: changeTimeoutMs })
+  }
+}
