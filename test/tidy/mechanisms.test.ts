@@ -16,7 +16,11 @@ const mechanisms = [
     file: 'semaphore.ts',
     pattern: /new Promise(<void>)?\(\(resolve\) => this\.#waiting\.(push|add)\(resolve\)\)/,
   },
-  { name: 'a supervised run of this program', file: 'restarted-process.ts', pattern: /\[\.\.\.process\.execArgv, / },
+  {
+    name: 'a supervised run of this program',
+    file: 'restarted-process.ts',
+    pattern: /\[\.\.\.process\.execArgv, /,
+  },
   { name: 'a file of sized pieces', file: 'piece-file.ts', pattern: /\.writeUInt32LE\(\w+\.length\)/ },
 ]
 
