@@ -16,7 +16,8 @@
  * 3. The copy may be late. Whoever deletes data because an entry is missing needs a `ConfirmedCatalog`.
  *
  * Files in reading order: `messages`, `entry-set`, `source` (core node), `client` with `core-calls` (any other node), `follower`
- * (data node), `copy` (its file), `lineage` and `offers` (for a core that has gone back). Format: docs/internals/formats/peers.md.
+ * (data node), `copy` (its file), `lineage` and `offers` (for a core that has gone back).
+ * Format: docs/internals/formats/peers.md.
  */
 export { FeedClient } from './client.ts'
 export { CatalogCopy } from './copy.ts'
