@@ -1,3 +1,4 @@
+import { EarlyBatches } from './early-batches.ts'
 import { RefusedBatches } from './refused-batches.ts'
 import type { SaslExchange } from './sasl-exchange.ts'
 
@@ -17,9 +18,12 @@ export class ClientSession {
   /** From the certificate of the client, if it has one that was verified. */
   readonly certificateName: string | undefined
   readonly refusedBatches: RefusedBatches = new RefusedBatches()
+  readonly earlyBatches: EarlyBatches = new EarlyBatches()
   login: Login | undefined
   /** A login that has begun. */
   exchange: SaslExchange | undefined
+  /** The version of the users when it began. */
+  exchangeVersion: number | undefined
   /** The client sends the messages of the exchange without headers, as clients before Kafka 1.0 do. */
   isRaw = false
   /** Whether the rules of this version let the client write to any topic without a login. */

@@ -1,4 +1,3 @@
-import { sleep } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import { groupOf, partitionName } from '../broker/index.ts'
 import {
@@ -6,6 +5,7 @@ import {
   type ProduceRequest,
   type ProduceResponse,
   type ProduceResponsePartition,
+  readBatchHeader,
 } from '../codec/index.ts'
 import type { AppendResult, TransactionResult } from '../state/index.ts'
 import { hasBacklogLimit } from './backlog-gate.ts'
@@ -31,8 +31,6 @@ interface CheckedBatch extends AcceptedBatch {
   readonly outcomeAt: number
 }
 
-/** Clients retry a batch sooner than this after a retriable error. */
-const earlierBatchMs = 1_000
 /** From this version on, partitions join a transaction with their first batch (KIP-890). */
 const joinVersionMin = 12
 /** The first attempt to join waits so long, and each further one twice as long. */
@@ -357,8 +355,10 @@ async function appendPart(
   const start = startOf(call, appends)
   try {
     let results = await call.broker.append(appends, timeoutMs)
-    if (results.some(({ errorCode }) => errorCode === errorCodes.unknownProducerId))
-      results = await retryEarly(call, appends, [...results], timeoutMs)
+    if (results.some(skipsNumbers))
+      results = await Promise.all(
+        results.map((result, i) => retryEarly(call, appends[i] as CheckedBatch, result, timeoutMs)),
+      )
     for (const [i, { errorCode, baseOffset, startOffset }] of results.entries()) {
       const batch = appends[i]
       if (batch === undefined) continue
@@ -382,35 +382,34 @@ async function appendPart(
   }
 }
 
+function skipsNumbers({ errorCode }: AppendResult): boolean {
+  return errorCode === errorCodes.unknownProducerId || errorCode === errorCodes.outOfOrderSequenceNumber
+}
+
 /**
  * If the first batch of a producer does not begin with 0, an earlier one is still on its way, and the client sends this one
- * again. But if the topic was deleted and created again, its producers continue with any number, and an error would end some of
- * them. Then the batch is accepted after a moment, in case an earlier one is on its way here too. Returns the changed `results`.
+ * again. A topic that was deleted and created again gives the batch a second attempt instead: see `EarlyBatches`.
  */
 async function retryEarly(
-  call: Call,
-  appends: readonly CheckedBatch[],
-  results: AppendResult[],
+  { broker, session, time }: Call,
+  batch: CheckedBatch,
+  result: AppendResult,
   timeoutMs: number,
-): Promise<readonly AppendResult[]> {
-  const early: [number, CheckedBatch][] = []
-  for (const [i, result] of results.entries()) {
-    const batch = appends[i]
-    if (batch === undefined || result.errorCode !== errorCodes.unknownProducerId) continue
-    if (batch.topic.isSuccessor) early.push([i, batch])
-    else results[i] = { ...result, errorCode: errorCodes.outOfOrderSequenceNumber }
+): Promise<AppendResult> {
+  if (!skipsNumbers(result)) return result
+  const { producerId, baseSequence: sequence } = readBatchHeader(batch.batch)
+  const line = `${partitionName(batch.topic, batch.partition)} ${producerId}`
+  const isUnknown = result.errorCode === errorCodes.unknownProducerId
+  const outOfOrder = { ...result, errorCode: errorCodes.outOfOrderSequenceNumber }
+  if (!(isUnknown ? batch.topic.isSuccessor : session.earlyBatches.has(line))) return outOfOrder
+  try {
+    const [again = outOfOrder] = await session.earlyBatches.retry(time, { line, sequence }, (anySequence) =>
+      broker.append([{ ...batch, anySequence }], timeoutMs),
+    )
+    return skipsNumbers(again) ? outOfOrder : again
+  } catch (error) {
+    return { ...failureOf(error, batch.isNumbered), baseOffset: -1, startOffset: -1 }
   }
-  if (early.length === 0) return results
-  await sleep(call.time, earlierBatchMs)
-  const retry = async ([i, batch]: [number, CheckedBatch]): Promise<void> => {
-    try {
-      results.splice(i, 1, ...(await call.broker.append([{ ...batch, anySequence: true }], timeoutMs)))
-    } catch (error) {
-      results.splice(i, 1, { ...failureOf(error, batch.isNumbered), baseOffset: -1, startOffset: -1 })
-    }
-  }
-  await Promise.all(early.map(retry))
-  return results
 }
 
 /** Undefined if no batch belongs to a transaction. All are in one group, and so have one leader epoch. */
