@@ -42,6 +42,10 @@ export class TestLease implements AccessLease {
     return !this.isLost
   }
 
+  confirmed(): Promise<void> {
+    return this.renewed()
+  }
+
   async renewed(): Promise<void> {
     if (this.isLost) throw new QuorateError('no-leader', 'the lease is lost')
   }

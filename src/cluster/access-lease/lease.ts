@@ -27,6 +27,8 @@ export interface AccessLease {
    * from then on at once until the node is back in touch; `stopped`.
    */
   renewed(): Promise<void>
+  /** The same, also for the changes that only allow, which do not wait for the lease to end. Call it before a login is refused. */
+  confirmed(): Promise<void>
   /**
    * Resolves when the change that this node has just committed may be acknowledged, perhaps with a warning for its
    * caller. Error `access-unconfirmed`: it is committed, and some nodes may still act without it.
@@ -90,6 +92,17 @@ export class NodeAccessLease implements AccessLease {
     if (this.#isStopped) return Promise.reject(stoppedError())
     if (!this.#options.users.isEnabled)
       return sleep(this.#options.time, stallPollMs).then(() => this.renewed())
+    return this.#nextRound()
+  }
+
+  confirmed(): Promise<void> {
+    if (!this.#options.users.isEnabled) return Promise.resolve()
+    if (this.#isStopped) return Promise.reject(stoppedError())
+    if (this.#timer === undefined) this.#beginRound()
+    return this.#nextRound()
+  }
+
+  #nextRound(): Promise<void> {
     if (this.#isLost) return Promise.reject(lostError())
     // A round that has begun already may miss a change that was acknowledged since.
     const round = this.#begun + 1

@@ -107,6 +107,7 @@ export const saslHandshake: Handler<SaslHandshakeRequest, SaslHandshakeResponse>
     if (access === undefined || begin === undefined)
       return handshakeResponse(errorCodes.unsupportedSaslMechanism)
     session.exchange = begin(access, entropy)
+    session.exchangeVersion = access.users.version
     session.isRaw = version === 0
     return handshakeResponse(errorCodes.none)
   },
@@ -121,10 +122,25 @@ export const saslAuthenticate: Handler<SaslAuthenticateRequest, SaslAuthenticate
   async handle(call, { authBytes }) {
     const response = await proceed(call, authBytes)
     if (!('errorCode' in response)) return authenticateResponse(response.bytes, undefined, response.lifeMs)
-    call.endAfterResponse(`its login has failed: ${response.text}`)
+    // Clients take every error in this response as final, and connect again after a close.
+    if (await mayBeOutdated(call))
+      call.endConnection('its login has failed, and the users here may be outdated')
+    else call.endAfterResponse(`its login has failed: ${response.text}`)
     return authenticateResponse(emptyBytes, response)
   },
   fail: (_, failure) => authenticateResponse(emptyBytes, failure),
+}
+
+/** Whether a login may have failed only because this node lacked a new user or password. */
+async function mayBeOutdated({ access, session }: LoginCall): Promise<boolean> {
+  if (access?.lease === undefined || session.exchangeVersion === undefined) return false
+  try {
+    await access.lease.confirmed()
+    return access.users.version !== session.exchangeVersion
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return true
+  }
 }
 
 /** `lifeMs`: the client must authenticate again within this time (KIP-368). 0: its login does not end by itself. */

@@ -143,14 +143,8 @@ export class Login {
   }
 
   /** Resolves when they may, or with the error for the client. */
-  async awaitLease(): Promise<Refusal | undefined> {
-    try {
-      await this.access?.lease?.renewed()
-      return undefined
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      return { error: `CLUSTERDOWN Nothing was changed: ${error.message}` }
-    }
+  awaitLease(): Promise<Refusal | undefined> {
+    return refusalAfter(this.access?.lease?.renewed())
   }
 
   /** The name as Redis shows it. */
@@ -183,6 +177,15 @@ export class Login {
 
   /** Resolves with the error, or undefined on success. Passwords are verified one at a time, in some milliseconds each. */
   async prove(name: string | undefined, sentPassword: string): Promise<Reply | undefined> {
+    const { accessCount } = this
+    const refusal = await this.#prove(name, sentPassword)
+    if (refusal === undefined) return undefined
+    // Clients take WRONGPASS as final, and this node may lack a new user or password.
+    const unconfirmed = await refusalAfter(this.access?.lease?.confirmed())
+    return unconfirmed ?? (this.accessCount === accessCount ? refusal : await this.#prove(name, sentPassword))
+  }
+
+  async #prove(name: string | undefined, sentPassword: string): Promise<Reply | undefined> {
     const user = name === undefined ? defaultUser : utf8Decode(bytesFromLatin1(name))
     if (user === undefined) return wrongPassword
     const provider = this.access && providerFor(this.access.authenticator, user, sentPassword)
@@ -273,6 +276,16 @@ export class Login {
     const isRight =
       password !== undefined && (await authenticator.verifyPassword(credentials, { user: name, password }))
     return isRight && credentials !== undefined ? { name, credentials } : undefined
+  }
+}
+
+async function refusalAfter(leaseRound: Promise<void> | undefined): Promise<Refusal | undefined> {
+  try {
+    await leaseRound
+    return undefined
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return { error: `CLUSTERDOWN Nothing was changed: ${error.message}` }
   }
 }
 
