@@ -97,6 +97,11 @@ export class WriteGuard {
     return guard
   }
 
+  /** For a write that another node has sent. Only that node sees the client, so a delayed write is refused and goes back there. */
+  static ofForwarded(time: Time): WriteGuard {
+    return WriteGuard.ofLocalCall(time, () => true)
+  }
+
   /** Bytes of the client were read. `isIdle`: none of its earlier requests waits to be started or retried. */
   heard(nowMs: number, isIdle: boolean): void {
     if (isIdle) {

@@ -81,8 +81,7 @@ export class FeedSource {
     let version = 0
     if (request.kind === 'confirm') await catalog.confirm(timeoutMs)
     else {
-      // Only the data node sees the client. So a delayed change goes back there, as if the client had left.
-      const guard = WriteGuard.ofLocalCall(time, () => true)
+      const guard = WriteGuard.ofForwarded(time)
       version = await catalog.commit(request.changes, {
         timeoutMs,
         accessVersion: request.accessVersion,

@@ -107,8 +107,8 @@ export class ClientStore implements ConsistentStore {
       const replies = Array.isArray(attempt) ? attempt : this.#persist(call, attempt, changeCount, beganMs)
       done(isTransaction || requests[0]?.command.name !== 'WATCH' ? replies : this.#countWatch(replies))
     }
-    const mayBeAbandoned = mayBlock(call) && mayWrite(call) && outagesOf(time).hasJustStalled(beganMs)
-    if (mayBeAbandoned) attempted(this.#attemptIfConnected(call))
+    if (mayBlock(call) && mayWrite(call) && this.#isDelayed(beganMs))
+      attempted(this.#attemptIfConnected(call))
     else this.#attempt(call, this.#client.isReadOnly, attempted)
   }
 
@@ -158,13 +158,26 @@ export class ClientStore implements ConsistentStore {
     return ready
   }
 
+  /** The guard lets everything start on a single node, where a closed connection must still take no element. */
+  #isDelayed(nowMs: number): boolean {
+    const verdict = this.#client.guard?.check(nowMs) ?? 'start'
+    return verdict !== 'start' || outagesOf(this.#routes.time).hasJustStalled(nowMs)
+  }
+
   /**
    * A worker whose node stalls gives up, connects again and repeats its request. The node then reads many requests whose
    * connections have ended. At other times, such a request is from a program like `nc`, which still reads the reply.
    */
   async #attemptIfConnected(call: Call): Promise<Outcome<readonly Reply[]>> {
-    await readPendingInput(this.#routes.time)
-    return this.#client.hasLeft ? [endedInStall] : await this.#outcomeOf(call, this.#client.isReadOnly)
+    const { time } = this.#routes
+    await readPendingInput(time)
+    for (;;) {
+      if (this.#client.hasLeft) return [endedInStall]
+      const mayStart = mayStartWrite(this.#client, time.monotonicMs())
+      if (mayStart === false) return [abandoned]
+      if (mayStart === true) return await this.#outcomeOf(call, this.#client.isReadOnly)
+      await mayStart
+    }
   }
 
   #attempt(whole: Call, mayBeStale: boolean, done: Attempted<readonly Reply[]>): void {
@@ -187,7 +200,7 @@ export class ClientStore implements ConsistentStore {
     else leadership.execute(call, this.#standInOn(leadership.server), done)
   }
 
-  /** See `mayStartWrite`. Without a route, a write goes on waiting. A blocking pop has roll calls instead. */
+  /** See `mayStartWrite`. Without a route, a write goes on waiting. A blocking pop asks once, and then has roll calls. */
   #mayStart(call: Call, leadership: Leadership | undefined): boolean | Promise<void> {
     const { forwarder, time } = this.#routes
     if (this.#client.guard === undefined || !mayWrite(call) || mayBlock(call)) return true

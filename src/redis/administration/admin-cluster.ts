@@ -1,5 +1,5 @@
 import type { Time } from '../../base/io/index.ts'
-import type { WriteGuard } from '../../base/outages/index.ts'
+import { WriteGuard } from '../../base/outages/index.ts'
 import { isQuorateError, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { NodeTable } from '../../cluster/nodes/index.ts'
@@ -95,7 +95,11 @@ export class CatalogCluster implements AdminCluster {
       const request = decode(bytes.subarray(rpcHeaderBytes))
       const [name, json = ''] = request
       if (name === 'settings') settings.adopt(decodeSettings(utf8Encode(json)))
-      else if (name === 'change-settings') await this.#commit(decodeSettings(utf8Encode(json)).values)
+      else if (name === 'change-settings')
+        await this.#commit(
+          decodeSettings(utf8Encode(json)).values,
+          WriteGuard.ofForwarded(this.#options.time),
+        )
       else return encode(await respond(request))
       return encode([])
     })
@@ -109,7 +113,9 @@ export class CatalogCluster implements AdminCluster {
     if (this.#options.canChangeCatalog) return this.#commit(changes, guard)
     const request = ['change-settings', JSON.stringify({ values: changes })]
     for (const id of this.#others()) {
-      if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs)) !== undefined) return
+      await guard?.admit()
+      if ((await this.#ask(id, request, changeTimeoutMs + askTimeoutMs, true)) !== undefined) return
+      guard?.delay()
     }
     throw new QuorateError('no-leader', 'no member has confirmed the change')
   }
@@ -157,10 +163,15 @@ export class CatalogCluster implements AdminCluster {
     return nodes.list().ids.filter((id) => id !== self)
   }
 
-  async #ask(id: NodeId, request: Strings, timeoutMs: number): Promise<Strings | undefined> {
+  async #ask(
+    id: NodeId,
+    request: Strings,
+    timeoutMs: number,
+    isPerishable = false,
+  ): Promise<Strings | undefined> {
     try {
       const bytes = requestOf(this.#kind, encode(request))
-      return decode(await this.#options.rpc.call(id, bytes, { timeoutMs, isSentOnce: true }))
+      return decode(await this.#options.rpc.call(id, bytes, { timeoutMs, isSentOnce: true, isPerishable }))
     } catch (error) {
       if (isQuorateError(error)) return undefined
       throw error

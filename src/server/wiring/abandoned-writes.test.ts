@@ -7,7 +7,7 @@ import { errorOf, valuesOf, WiredBrokers } from '../../../test/support/kafka/wir
 import { bytes, messagesOf } from '../../../test/support/keys.ts'
 import { decode, encode, type Message } from '../../../test/support/protobuf.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
+import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { WriteGuard } from '../../base/outages/index.ts'
 import { present, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import {
@@ -137,6 +137,31 @@ test('a client that writes and half-closes is served by a healthy node, and refu
   for (const database of [0, 1]) {
     assert.equal(await writeAndClose(database, 'served', 0), '+OK served')
     assert.equal(await writeAndClose(database, 'abandoned', 700), '+OK served')
+  }
+})
+
+test('an abandoned CONFIG SET at a data node or a data member does not undo a later one', async () => {
+  const cluster = new WiredCluster(1)
+  const { scheduler } = cluster
+  await cluster.startAll()
+  const member = cluster.plan('m1', [`--join=${peerUrlOf('n1')}`])
+  await cluster.startAll()
+  const nodes = [member, ...(await cluster.addDataNodes(['d1']))]
+  await scheduler.run(3_000)
+  for (const node of nodes) {
+    for (const begin of [hang, cut]) {
+      const connection = await scheduler.complete(cluster.connect(node))
+      connection.halfCloses = true
+      const end = begin(cluster, node)
+      connection.call(['CONFIG', 'SET', 'slowlog-max-len', '1'], 900).catch(ignore)
+      await scheduler.run(1_000)
+      const later = cluster.run(cluster.node(0), 'CONFIG SET slowlog-max-len 2')
+      assert.equal(lineOf(await later), '+OK')
+      end()
+      await scheduler.run(15_000)
+      const stored = lineOf(await cluster.run(cluster.node(0), 'CONFIG GET slowlog-max-len'))
+      assert.equal(stored, '*2 slowlog-max-len 2', `${node.name}, ${begin.name}`)
+    }
   }
 })
 

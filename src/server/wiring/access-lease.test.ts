@@ -6,11 +6,13 @@ import { initialCluster, peerUrlOf, type StoryNode } from '../../../test/support
 import { emptyBytes, present, utf8Encode } from '../../base/util/index.ts'
 import { type Acl, aclChanges, readAcls } from '../../cluster/auth/index.ts'
 import * as codec from '../../etcd/codec/index.ts'
+import * as kafka from '../../kafka/codec/index.ts'
 import type { GrpcServices } from '../../net/grpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { rootPassword, rootToken } from '../../testing/simulator/authenticator.ts'
 import { callUnary, InProcessStream } from '../../testing/simulator/in-process-grpc.ts'
-import type { RedisConnection } from '../../testing/simulator/index.ts'
+import { type RedisConnection, SimulatedProcess } from '../../testing/simulator/index.ts'
+import { KafkaConnection } from '../../testing/simulator/kafka-connection.ts'
 import { storeOf } from '../../testing/simulator/machine-store.ts'
 import { etcdServicesOf, type WiredNode } from './index.ts'
 
@@ -20,6 +22,19 @@ const terms = { timeoutMs: 5_000, onCancel: () => undefined }
 const appKeys = { key: utf8Encode('app/'), rangeEnd: utf8Encode('app0') }
 const wired = (node: StoryNode): WiredNode => present(node.wired, `${node.name} runs`)
 const errorOf = (reply: Reply | undefined): string => String(Object(reply).error)
+
+const saslHandshake = {
+  apiKey: kafka.apiKeys.saslHandshake,
+  apiVersion: 1,
+  write: kafka.writeSaslHandshakeRequest,
+  read: kafka.readSaslHandshakeResponse,
+}
+const saslAuthenticate = {
+  apiKey: kafka.apiKeys.saslAuthenticate,
+  apiVersion: 1,
+  write: kafka.writeSaslAuthenticateRequest,
+  read: kafka.readSaslAuthenticateResponse,
+}
 
 /** The calls of an administrator, as method and request. */
 const changes = {
@@ -223,6 +238,59 @@ test('a voter that is cut off refuses transactions, scripts, messages and admini
   await story.change(changes.grant)
   await story.cluster.pass(5_000)
   assert.deepEqual(await story.send(alice, 'GET app/x', 'SET app/x again'), ['early', ok])
+})
+
+test('a node that is cut off does not call the password of a new user wrong, in Redis or Kafka', async () => {
+  const story = await Story.secured(3)
+  const { cluster, follower } = story
+  const { scheduler } = cluster
+  const network = cluster.network.attach('bob', new SimulatedProcess(scheduler), true)
+  const logIn = async (password: string): Promise<string> => {
+    const redis = await cluster.connect(follower)
+    const broker = await KafkaConnection.open(
+      { scheduler, network, clientId: 'bob' },
+      { host: follower.name, port: 9092 },
+    )
+    await broker.call(saslHandshake, { mechanism: 'PLAIN' }, 60_000)
+    const [reply, response] = await Promise.all([
+      redis.call(['AUTH', 'bob', password], 60_000),
+      broker
+        .call(saslAuthenticate, { authBytes: utf8Encode(`\0bob\0${password}`) }, 60_000)
+        .catch(() => undefined),
+    ])
+    return `${errorOf(reply).split(' ')[0]} ${response?.errorCode ?? 'closed'}`
+  }
+  await story.alice(follower)
+  story.cutOff(follower)
+  const bob = { name: 'bob', password: 'builder', hashedPassword: '', options: undefined }
+  await story.change(['UserAdd', codec.encodeAuthUserAddRequest(bob)])
+  assert.equal(await scheduler.complete(logIn('builder')), 'CLUSTERDOWN closed')
+  cluster.network.heal()
+  await cluster.pass(5_000)
+  assert.equal(await scheduler.complete(logIn('builder')), 'undefined 0')
+  assert.equal(
+    await scheduler.complete(logIn('wrong')),
+    `WRONGPASS ${kafka.errorCodes.saslAuthenticationFailed}`,
+  )
+})
+
+test('a pop that its worker has given up during a stall takes no job, also if it waits for the lease first', async () => {
+  const story = await Story.secured(3)
+  const { cluster, follower } = story
+  const worker = await story.alice(follower, 1)
+  worker.halfCloses = true
+  follower.machine.pause()
+  worker.call(['BLPOP', 'app/jobs', '0'], 60_000).catch(() => undefined)
+  await cluster.pass(3_500)
+  worker.close('the client ends')
+  assert.deepEqual(await story.run('SELECT 1', 'RPUSH app/jobs job'), [ok, 1])
+  await cluster.pass(100)
+  story.cutOff(follower)
+  follower.machine.resume()
+  await cluster.pass(700)
+  cluster.network.heal()
+  await cluster.pass(5_000)
+  assert.deepEqual(await story.run('SELECT 1', 'LLEN app/jobs'), [ok, 1])
 })
 
 test('a data member loses its lease like any other node', async () => {
