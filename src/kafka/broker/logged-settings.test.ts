@@ -8,7 +8,7 @@ import { emptyBytes, present, QuorateError } from '../../base/util/index.ts'
 import { recordChanges } from '../../cluster/nodes/node-records.ts'
 import { placementChange } from '../../cluster/placement/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
-import { shareSettings } from '../server/share-settings.ts'
+import { lockMsIn, shareSettings } from '../server/share-settings.ts'
 import type { Topic, TopicConfiguration } from './contract.ts'
 
 const timeoutMs = 5_000
@@ -141,7 +141,10 @@ test('a late leader keeps the records of a topic whose limit was removed, and fo
   // A node that has not heard of the cluster version would ask the core, and drop nothing.
   await story.configure(dropping)
   await story.cluster.pass(2_000)
-  const committedOnly = () => ({ 'share.isolation.level': 'read_committed' })
+  const committedOnly = () => ({
+    'share.isolation.level': 'read_committed',
+    'share.record.lock.duration.ms': '700',
+  })
   const late = await story.leadLate(async () => {
     await story.configure({})
     await story.run(story.core.broker.configureGroup('work', committedOnly, timeoutMs))
@@ -150,6 +153,18 @@ test('a late leader keeps the records of a topic whose limit was removed, and fo
   assert.deepEqual(broker.groupConfiguration('work'), {}, 'the catalog of the node is late')
   assert.equal(await story.startAfterLoad(late), 0)
   assert.ok(shareSettings(broker, { topic: story.topic, partition: 0, group: 'work' }).isCommittedOnly)
+  assert.equal(lockMsIn(broker, 'work', [{ topicId: story.topic.id, partition: 0 }]), 700)
+})
+
+test('a coordinator that may lack a topic does not say that a share group is gone, but deletes a consumer group', async () => {
+  const story = await Story.start(1)
+  story.cutOff(story.leader)
+  const { results } = await story.cluster.ask(
+    brokerOf(story.leader),
+    'DeleteGroups',
+    '{groupsNames: [work, idle]}',
+  )
+  assert.deepEqual(results.map(errorOf), ['coordinatorNotAvailable', 'none'])
 })
 
 test('a late leader takes no record and no commit for a topic that was deleted and created again', async () => {

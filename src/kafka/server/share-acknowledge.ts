@@ -12,7 +12,7 @@ import type { HostedShare, SharePlace } from './hosted-share.ts'
 import { currentLeader, endpointsOf, partitionProblem } from './partitions.ts'
 import { forbidden } from './permissions.ts'
 import { isFailure, isLastOf, type SessionPartition, type ShareSession } from './share-sessions.ts'
-import { hintedShareLimits } from './share-settings.ts'
+import { lockMsIn } from './share-settings.ts'
 import { mapInTurns, parallelItemsMax } from './turns.ts'
 
 interface AcknowledgedPartition extends SessionPartition {
@@ -147,7 +147,7 @@ function responseWith(
     throttleTimeMs: 0,
     errorCode,
     errorMessage: text,
-    acquisitionLockTimeoutMs: hintedShareLimits(call.broker, groupId).lockMs,
+    acquisitionLockTimeoutMs: lockMsIn(call.broker, groupId, results),
     responses,
     nodeEndpoints: endpointsOf(call, leaders),
   }

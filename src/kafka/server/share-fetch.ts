@@ -22,7 +22,7 @@ import {
   saved,
 } from './share-acknowledge.ts'
 import { isFailure, isLastOf, nameOf, type SessionPartition, type ShareSession } from './share-sessions.ts'
-import { hintedShareLimits, shareSettings } from './share-settings.ts'
+import { lockMsIn, shareSettings } from './share-settings.ts'
 import { Turn } from './turns.ts'
 
 /** `ShareAcquireMode` of Kafka: never more records than the member wants. Otherwise, it gets whole batches. */
@@ -47,7 +47,7 @@ export const shareFetch: Handler<ShareFetchRequest, ShareFetchResponse> = {
     if (!isLastOf(request)) await delivery.deliver()
     await delivery.save()
     if (isLastOf(request)) sessions.end(session)
-    return responseWith(call, request, none, delivery.results)
+    return responseWith(call, request, none, [...delivery.results])
   },
   fail: (request, failure, call) => responseWith(call, request, failure, []),
 }
@@ -304,7 +304,7 @@ function responseWith(
   call: Call,
   { groupId = '' }: ShareFetchRequest,
   { errorCode, text }: Failure,
-  results: Iterable<Result>,
+  results: readonly Result[],
 ): ShareFetchResponse {
   const responses = byTopic(
     Array.from(results, (result) => ({ topicId: result.topicId, response: partitionResponse(call, result) })),
@@ -314,7 +314,7 @@ function responseWith(
     throttleTimeMs: 0,
     errorCode,
     errorMessage: text,
-    acquisitionLockTimeoutMs: hintedShareLimits(call.broker, groupId).lockMs,
+    acquisitionLockTimeoutMs: lockMsIn(call.broker, groupId, results),
     responses,
     nodeEndpoints: endpointsOf(call, leaders),
   }

@@ -24,6 +24,7 @@ import { hintedShareLimits } from './share-settings.ts'
 import { distinct, firstTimes, mapInTurns, parallelItemsMax } from './turns.ts'
 
 const timeoutMs = 30_000
+const confirmMsMax = 5_000
 /** Members that are still busy can change the state at the same time. */
 const attemptsMax = 10
 /** The id of a topic that does not exist. */
@@ -200,14 +201,20 @@ export class SharePlaces {
   readonly #call: Call
   /** The groups that have any. A request can name very many groups. */
   #groups: Promise<ReadonlySet<string>> | undefined
+  #confirmation: Promise<void> | undefined
 
   constructor(call: Call) {
     this.#call = call
   }
 
-  /** Deletes what a group has in all topics. Returns whether there was something. */
+  /**
+   * Deletes what a group has in all topics. Returns whether there was something. The catalog of this node may lack a topic, so it
+   * asks the core first, and fails without it.
+   */
   async forget(group: string): Promise<boolean> {
     const { broker } = this.#call
+    this.#confirmation ??= broker.confirmCatalog(confirmMsMax)
+    await this.#confirmation
     const topics = broker.topics()
     this.#groups ??= broker.shares.groupsIn(partitionsOf(topics), timeoutMs)
     if (!(await this.#groups).has(group)) return false

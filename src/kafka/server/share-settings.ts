@@ -1,6 +1,7 @@
 import type { Broker, Configuration, Topic } from '../broker/index.ts'
 import type { ShareLimits } from '../share-groups/index.ts'
 import { groupSettingOf } from './group-configuration.ts'
+import type { SessionPartition } from './share-sessions.ts'
 
 /** The configuration of a share group. */
 export interface ShareSettings {
@@ -29,6 +30,17 @@ export function shareSettings(
 /** As far as this node's catalog knows them. No record is delivered or given up by these. */
 export function hintedShareLimits(broker: Broker, group: string): ShareLimits {
   return settingsOf(broker.groupConfiguration(group)).limits
+}
+
+/** For the response about these partitions: the time for which their leader locks records. A member plans its renewals by it. */
+export function lockMsIn(broker: Broker, group: string, partitions: Iterable<SessionPartition>): number {
+  let least = Number.POSITIVE_INFINITY
+  for (const { topicId, partition } of partitions) {
+    const topic = broker.topicById(topicId)
+    if (topic?.partitions[partition] !== undefined)
+      least = Math.min(least, shareSettings(broker, { topic, partition, group }).limits.lockMs)
+  }
+  return Number.isFinite(least) ? least : hintedShareLimits(broker, group).lockMs
 }
 
 function settingsOf(configuration: Configuration): ShareSettings {

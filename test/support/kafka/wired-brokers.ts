@@ -11,6 +11,7 @@ interface Responses {
   AlterPartitionReassignments: codec.AlterPartitionReassignmentsResponse
   CreatePartitions: codec.CreatePartitionsResponse
   CreateTopics: codec.CreateTopicsResponse
+  DeleteGroups: codec.DeleteGroupsResponse
   DeleteTopics: codec.DeleteTopicsResponse
   DescribeCluster: codec.DescribeClusterResponse
   DescribeLogDirs: codec.DescribeLogDirsResponse
