@@ -10,29 +10,50 @@ const delayEveryMs = 2_000
 const delayMsMax = 4_000
 const timeoutMs = 1_000
 
+/** A group, as the connections of its node see it. */
+interface Receiver {
+  readonly nodeId: NodeId
+  receive(from: NodeId, message: { readonly kind: string }): void
+}
+
 /**
- * Holds back the responses of the catalog's feed at a data node while `isHeld`. All its other traffic goes on. The poll that is
+ * Holds back what tells a node of the catalog, while `isHeld` says so of it: at a data node the responses of the feed, at a voter
+ * the entries of group 0, and the Redis settings that others send it. All other traffic goes on. A poll of the feed that is
  * under way at this call still gets through.
  */
-function holdCatalog({ cluster: { rpc }, platform: { time } }: WiredNode, isHeld: () => boolean): void {
-  const call = rpc.call.bind(rpc)
+function holdCatalog(
+  { node, cluster: { rpc }, platform: { time } }: WiredNode,
+  isHeld: (id: NodeId) => boolean,
+): void {
+  const group = node.group as unknown as Receiver
+  const [call, receive] = [rpc.call.bind(rpc), group.receive.bind(group)]
   rpc.call = async (to, request, options) => {
     const endMs = time.monotonicMs() + options.timeoutMs
+    if (request[1] === rpcKinds.redisAdmin && isHeld(to)) throw heldBack()
     const response = await call(to, request, options)
-    while (request[1] === rpcKinds.feed && isHeld()) {
-      if (time.monotonicMs() >= endMs) throw new QuorateError('timeout', 'the catalog is held back')
+    while (request[1] === rpcKinds.feed && isHeld(group.nodeId)) {
+      if (time.monotonicMs() >= endMs) throw heldBack()
       await sleep(time, pollMs)
     }
     return response
   }
+  group.receive = (from, message) => {
+    const hasEntries = message.kind === 'appendRequest' || message.kind === 'installSnapshot'
+    if (!hasEntries || !isHeld(group.nodeId)) receive(from, message)
+  }
 }
 
-/** A fault: data nodes get the catalog late, and meanwhile take over the groups in which they vote. */
+function heldBack(): QuorateError {
+  return new QuorateError('timeout', 'the catalog is held back')
+}
+
+/** A fault: nodes get the catalog late, and meanwhile take over the other groups in which they vote. */
 export class CatalogDelays {
   readonly #cluster: SimulatedCluster
   readonly #servers: PlacedServers
   readonly #random: SeededRandom
-  readonly #heldUntil = new WeakMap<WiredNode, number>()
+  readonly #heldUntil = new Map<NodeId, number>()
+  readonly #prepared = new WeakSet<WiredNode>()
 
   constructor(cluster: SimulatedCluster, servers: PlacedServers, random: SeededRandom) {
     this.#cluster = cluster
@@ -45,17 +66,16 @@ export class CatalogDelays {
     const { scheduler, options } = this.#cluster
     while (scheduler.now < options.chaosMs) {
       await scheduler.wait(2 * delayEveryMs * this.#random.unit())
-      const running = this.#cluster.nodes.flatMap((node) => {
-        const wired = this.#servers.at(node)
-        return wired?.isDataNode === true ? [wired] : []
-      })
+      const running = this.#cluster.nodes.flatMap((node) => this.#servers.at(node) ?? [])
       for (const wired of running) this.#prepare(wired)
-      if (running.length === 0) continue
-      const wired = this.#random.pick(running)
+      const candidates = running.filter(({ isDataNode, node }) => isDataNode || !node.group.isSettledLeader)
+      if (candidates.length === 0) continue
+      const { isDataNode, node } = this.#random.pick(candidates)
+      const { nodeId } = node.group
       const delayMs = delayMsMax * this.#random.unit()
-      this.#heldUntil.set(wired, Math.min(scheduler.now + delayMs, options.chaosMs))
-      this.#cluster.mark('catalog delayed')
-      scheduler.after(delayMs * this.#random.unit(), () => this.#handOverTo(wired.node.group.nodeId))
+      this.#heldUntil.set(nodeId, Math.min(scheduler.now + delayMs, options.chaosMs))
+      this.#cluster.mark(isDataNode ? 'catalog delayed' : 'catalog delayed at a voter')
+      scheduler.after(delayMs * this.#random.unit(), () => this.#handOverTo(nodeId))
     }
   }
 
@@ -69,18 +89,19 @@ export class CatalogDelays {
   }
 
   #prepare(wired: WiredNode): void {
-    if (this.#heldUntil.has(wired)) return
-    this.#heldUntil.set(wired, 0)
-    holdCatalog(wired, () => this.#cluster.scheduler.now < (this.#heldUntil.get(wired) ?? 0))
+    if (this.#prepared.has(wired)) return
+    this.#prepared.add(wired)
+    holdCatalog(wired, (id) => this.#cluster.scheduler.now < (this.#heldUntil.get(id) ?? 0))
   }
 }
 
-function handOver({ node, broker, cluster }: WiredNode, to: NodeId): void {
-  for (const { number, isReady } of broker.partitionGroups) {
-    if (!isReady) continue
-    cluster.replicas
-      .get(number)
-      ?.group.transferLeadership(to, { timeoutMs })
+function handOver({ node, broker, cluster, redis }: WiredNode, to: NodeId): void {
+  const ofTopics = [...broker.partitionGroups].flatMap(
+    ({ number, isReady }) => (isReady && cluster.replicas.get(number)?.group) || [],
+  )
+  const ofRedis = redis?.consistent.group?.isSettledLeader === true ? [redis.consistent.group] : []
+  for (const group of [...ofTopics, ...ofRedis])
+    group
+      .transferLeadership(to, { timeoutMs })
       .catch((error: unknown) => isQuorateError(error) || node.fail(error))
-  }
 }

@@ -1,35 +1,27 @@
-import type { Network } from '../../base/io/index.ts'
-import { isQuorateError, type SeededRandom, utf8Encode } from '../../base/util/index.ts'
+import { utf8Encode } from '../../base/util/index.ts'
 import {
   apiKeys,
   errorCodes,
+  type OffsetCommitRequest,
+  type OffsetCommitResponse,
   readOffsetCommitResponse,
-  readProduceResponse,
   writeBatch,
   writeOffsetCommitRequest,
-  writeProduceRequest,
 } from '../../kafka/codec/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
 import type { AcknowledgedWrite } from './check-topic-changes.ts'
-import type { SimulatedCluster } from './cluster.ts'
-import { KafkaConnection } from './kafka-connection.ts'
-import type { PlacedServers } from './placed-servers.ts'
-import { SimulatedProcess } from './process.ts'
-import { kafkaPort, responseTimeoutMs, serverTimeoutMs } from './topic-client.ts'
+import type { ClusterNode } from './cluster-node.ts'
+import type { KafkaCall } from './kafka-connection.ts'
+import type { OperatorCalls } from './operator-calls.ts'
+import { responseTimeoutMs, serverTimeoutMs } from './topic-client.ts'
+import { produce } from './topic-producer.ts'
 
 export const changedTopicName = 'changed'
 /** It never reads, so all records are its backlog. Its commits carry their numbers as metadata. */
 export const idleGroup = 'idle'
 
-const clientId = 'changed-topic'
 const thinkMs = 60
-const produce = {
-  apiKey: apiKeys.produce,
-  apiVersion: 9,
-  write: writeProduceRequest,
-  read: readProduceResponse,
-}
-const commit = {
+export const commit: KafkaCall<OffsetCommitRequest, OffsetCommitResponse> = {
   apiKey: apiKeys.offsetCommit,
   apiVersion: 7,
   write: writeOffsetCommitRequest,
@@ -39,48 +31,45 @@ const commit = {
 /** Produces and commits for the topic that changes. It asks any node that believes it is in charge, as a stale client would. */
 export class ChangedTopicClient {
   readonly writes: AcknowledgedWrite[] = []
-  readonly #cluster: SimulatedCluster
-  readonly #servers: PlacedServers
-  readonly #random: SeededRandom
-  readonly #network: Network
+  readonly #calls: OperatorCalls
   #lastNumber = 0
 
-  constructor(cluster: SimulatedCluster, servers: PlacedServers, random: SeededRandom) {
-    this.#cluster = cluster
-    this.#servers = servers
-    this.#random = random
-    this.#network = cluster.network.attach(clientId, new SimulatedProcess(cluster.scheduler), true)
+  constructor(calls: OperatorCalls) {
+    this.#calls = calls
   }
 
   /** One write at a time, until `isStopped`. */
   async run(kind: AcknowledgedWrite['kind'], isStopped: () => boolean): Promise<void> {
-    const { scheduler } = this.#cluster
+    const { cluster, random } = this.#calls
+    const { scheduler, nodes, placed } = cluster
     while (!isStopped()) {
-      await scheduler.wait(2 * thinkMs * this.#random.unit())
-      const targets = this.#cluster.nodes.flatMap((node) =>
-        partitionsServed(this.#servers.at(node), kind).map((partition) => ({ host: node.name, partition })),
+      await scheduler.wait(2 * thinkMs * random.unit())
+      const targets = nodes.flatMap((node) =>
+        partitionsServed(placed?.at(node), kind).map((partition) => ({ node, partition })),
       )
       if (targets.length === 0) continue
-      const { host, partition } = this.#random.pick(targets)
+      const { node, partition } = random.pick(targets)
       const write = { kind, number: ++this.#lastNumber, partition, calledAt: scheduler.now }
-      if (await this.#send(host, write)) this.writes.push({ ...write, answeredAt: scheduler.now })
+      const text = `${write.number}`
+      const errorCode = await (kind === 'record'
+        ? this.#produce(node, partition, text)
+        : this.#commit(node, partition, text))
+      if (errorCode === errorCodes.none) this.writes.push({ ...write, answeredAt: scheduler.now })
     }
   }
 
-  /** Resolves with whether the write was acknowledged. */
-  async #send(host: string, write: Omit<AcknowledgedWrite, 'answeredAt'>): Promise<boolean> {
-    const client = { scheduler: this.#cluster.scheduler, network: this.#network, clientId }
-    let connection: KafkaConnection | undefined
-    try {
-      connection = await KafkaConnection.open(client, { host, port: kafkaPort })
-      const send = write.kind === 'record' ? sendRecord : sendCommit
-      return (await send(connection, write.partition, `${write.number}`)) === errorCodes.none
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      return false
-    } finally {
-      connection?.close('the client ends')
-    }
+  async #produce(node: ClusterNode, index: number, text: string): Promise<number | undefined> {
+    const batch = writeBatch([{ key: utf8Encode('key'), value: utf8Encode(text) }], { timestamp: 1 })
+    const topicData = [{ name: changedTopicName, partitionData: [{ index, records: [batch] }] }]
+    const request = { transactionalId: undefined, acks: -1, timeoutMs: serverTimeoutMs, topicData }
+    const response = await this.#calls.askBroker(node, produce, request, responseTimeoutMs)
+    return response?.responses[0]?.partitionResponses[0]?.errorCode
+  }
+
+  async #commit(node: ClusterNode, partition: number, text: string): Promise<number | undefined> {
+    const request = commitOf({ group: idleGroup, topic: changedTopicName, partition }, text)
+    const response = await this.#calls.askBroker(node, commit, request, responseTimeoutMs)
+    return response?.topics[0]?.partitions[0]?.errorCode
   }
 }
 
@@ -94,32 +83,20 @@ function partitionsServed(wired: WiredNode | undefined, kind: AcknowledgedWrite[
   })
 }
 
-async function sendRecord(
-  connection: KafkaConnection,
-  index: number,
-  text: string,
-): Promise<number | undefined> {
-  const batch = writeBatch([{ key: utf8Encode('key'), value: utf8Encode(text) }], { timestamp: 1 })
-  const topicData = [{ name: changedTopicName, partitionData: [{ index, records: [batch] }] }]
-  const request = { transactionalId: undefined, acks: -1, timeoutMs: serverTimeoutMs, topicData }
-  const { responses } = await connection.call(produce, request, responseTimeoutMs)
-  return responses[0]?.partitionResponses[0]?.errorCode
-}
-
-async function sendCommit(
-  connection: KafkaConnection,
-  partitionIndex: number,
+/** That of a client which is no member of its group. */
+export function commitOf(
+  { group, topic, partition }: { readonly group: string; readonly topic: string; readonly partition: number },
   committedMetadata: string,
-): Promise<number | undefined> {
-  const partitions = [{ partitionIndex, committedOffset: 0, committedLeaderEpoch: -1, committedMetadata }]
-  const request = {
-    groupId: idleGroup,
+): OffsetCommitRequest {
+  const partitions = [
+    { partitionIndex: partition, committedOffset: 0, committedLeaderEpoch: -1, committedMetadata },
+  ]
+  return {
+    groupId: group,
     generationIdOrMemberEpoch: -1,
     memberId: '',
     groupInstanceId: undefined,
     retentionTimeMs: -1,
-    topics: [{ name: changedTopicName, partitions }],
+    topics: [{ name: topic, partitions }],
   }
-  const { topics } = await connection.call(commit, request, responseTimeoutMs)
-  return topics[0]?.partitions[0]?.errorCode
 }

@@ -86,9 +86,10 @@ export class SimulatedCluster {
     this.checker = new ClusterChecker(options.tuning.inflightMax)
     this.groups = new MoreGroups(options.partitions ? 0 : (options.groups ?? 0), () => scheduler.now)
     this.topics = options.partitions ? new TopicServers(options.partitions) : undefined
-    this.shared = options.redisClients
-      ? new RedisServers(scheduler, options.redisCopies, options.redisMode ?? undefined)
-      : undefined
+    this.shared =
+      options.redisClients || options.servesRedis
+        ? new RedisServers(scheduler, options.redisCopies, options.redisMode ?? undefined)
+        : undefined
     this.placed = options.dataNodes ? new PlacedServers() : undefined
     this.#startServer = setup.startServer
     this.#journal = setup.journal

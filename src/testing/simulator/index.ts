@@ -55,7 +55,9 @@
  * started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
  *
  * Runs with data nodes: placement-operator.ts (moves, drains, and kills during them), placed-servers.ts, check-placement.ts.
- * A topic that changes: topic-operator.ts with changed-topic-client.ts, the fault of catalog-delays.ts, check-topic-changes.ts.
+ * Changes under load: change-operators.ts with operator-calls.ts and the fault of catalog-delays.ts. It runs topic-operator.ts
+ * with changed-topic-client.ts, group-operator.ts, database-operator.ts and user-operator.ts. Checkers: check-topic-changes.ts,
+ * check-group-changes.ts, check-database-changes.ts.
  *
  * Two simulations live elsewhere. test/simulation/sdk runs the SDK's producer, consumer and job worker behind broker-relay.ts,
  * which delays responses and repeats stale ones. server/budget/simulation.test.ts moves the gauges of memory and disk.
@@ -71,6 +73,7 @@
  */
 
 export { type EarlierResponses, type RelayFaults, throughRelay } from './broker-relay.ts'
+export { ChangeOperators } from './change-operators.ts'
 export { checkKv, type KvHistory } from './check-kv.ts'
 export { checkLeases, type LeasePeace, type LeaseRecord, recordLease } from './check-lease.ts'
 export {
@@ -203,5 +206,4 @@ export type {
 export { repeats, simulate, simulateTwice } from './simulation.ts'
 export { tellStory } from './story.ts'
 export { createSimulatedTime, MachineClock } from './time.ts'
-export { TopicOperator } from './topic-operator.ts'
 export { LogCollector, wholeSpan } from './watcher.ts'

@@ -85,6 +85,8 @@ export interface SimulationOptions {
   readonly partitions?: number
   /** Clients of Redis. 0: the servers do not serve any. Default: 0. */
   readonly redisClients?: number
+  /** They serve Redis without those clients too, for a workload of `simulateWith`. */
+  readonly servesRedis?: boolean
   /** They use a consistent database. Default: false, the always-writable one. */
   readonly consistentRedis?: boolean
   /** The flag `--redis-mode`. With it, `consistentRedis` uses database 0. Default: none. */
@@ -116,6 +118,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
   ...(['leases', 'compaction', 'extensions', 'rot', 'members', 'networkDelayMs', 'healsMajority'] as const),
   ...(['maybe', 'tuning', 'groups', 'partitions', 'redisClients', 'consistentRedis', 'redisMode'] as const),
   ...([
+    'servesRedis',
     'redisExtras',
     'redisCopies',
     'dataMembers',

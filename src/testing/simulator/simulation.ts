@@ -162,11 +162,11 @@ class Run {
       this.#topics = new TopicLoad(this.#cluster, topics, this.#random.fork(), keys)
       this.#workloads.push(this.#topics)
     }
-    if (shared !== undefined && options.consistentRedis) {
-      this.#consistent = new ConsistentLoad(this.#cluster, this.#random.fork(), options.redisClients ?? 0)
+    if (options.redisClients && options.consistentRedis) {
+      this.#consistent = new ConsistentLoad(this.#cluster, this.#random.fork(), options.redisClients)
       this.#workloads.push(this.#consistent)
-    } else if (shared !== undefined) {
-      this.#shared = new RedisLoad(this.#cluster, shared, this.#random.fork(), options.redisClients ?? 0)
+    } else if (options.redisClients && shared !== undefined) {
+      this.#shared = new RedisLoad(this.#cluster, shared, this.#random.fork(), options.redisClients)
       this.#workloads.push(this.#shared)
     }
     if (options.impatient)

@@ -1,9 +1,7 @@
-import { isQuorateError, present, type SeededRandom } from '../../base/util/index.ts'
+import { present } from '../../base/util/index.ts'
 import { partitionName, type Topic, type TopicConfiguration } from '../../kafka/broker/index.ts'
 import { lastOffsetOf } from '../../kafka/codec/index.ts'
-import { settingsClusterVersion } from '../../kafka/state/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
-import { CatalogDelays } from './catalog-delays.ts'
 import { ChangedTopicClient, changedTopicName, idleGroup } from './changed-topic-client.ts'
 import {
   type ChangeHistory,
@@ -11,14 +9,12 @@ import {
   type Phase,
   type SeenPartition,
 } from './check-topic-changes.ts'
-import type { SimulatedCluster } from './cluster.ts'
 import type { Violation } from './history.ts'
-import type { PlacedServers } from './placed-servers.ts'
+import { type OperatorCalls, retryMs } from './operator-calls.ts'
 import { seenRecords } from './topic-consumer.ts'
 
 const timeoutMs = 3_000
 const phaseMsMax = 1_500
-const retryMs = 50
 /** A look at the topic is given up after this time. */
 const lookMsMax = 5_000
 const partitionsMax = 4
@@ -36,26 +32,17 @@ interface Change {
 }
 
 /**
- * Creates, reconfigures, grows and deletes one topic again and again, while a client uses it and `CatalogDelays` strikes. After
- * each change that was acknowledged, it lets some time pass, and notes what the topic then has. Needs data nodes.
+ * Creates, reconfigures, grows and deletes one topic again and again, while a client uses it. After each change that was
+ * acknowledged, it lets some time pass, and notes what the topic then has.
  */
 export class TopicOperator {
-  readonly #cluster: SimulatedCluster
-  readonly #servers: PlacedServers
-  readonly #random: SeededRandom
+  readonly #calls: OperatorCalls
   readonly #client: ChangedTopicClient
   readonly #phases: Phase[] = []
-  readonly #unhealed: Violation[] = []
-  #running: Promise<unknown> = Promise.resolve()
-  #isStopped = false
 
-  constructor(cluster: SimulatedCluster, random: SeededRandom) {
-    this.#cluster = cluster
-    this.#servers = present(cluster.placed, 'the run has data nodes')
-    this.#random = random
-    // Other runs imitate older builds, beside which a change reaches no log.
-    for (const node of cluster.nodes) node.version = settingsClusterVersion
-    this.#client = new ChangedTopicClient(cluster, this.#servers, random.fork())
+  constructor(calls: OperatorCalls) {
+    this.#calls = calls
+    this.#client = new ChangedTopicClient(calls)
   }
 
   get history(): ChangeHistory {
@@ -63,43 +50,26 @@ export class TopicOperator {
   }
 
   get violations(): readonly Violation[] {
-    return [...checkTopicChanges(this.history), ...this.#unhealed]
+    return checkTopicChanges(this.history)
   }
 
-  start(): void {
-    const { scheduler, options } = this.#cluster
-    const isStopped = (): boolean => this.#isStopped || scheduler.now >= options.chaosMs
-    this.#running = Promise.all([
-      this.#operate(isStopped),
-      this.#client.run('record', isStopped),
-      this.#client.run('commit', isStopped),
-      new CatalogDelays(this.#cluster, this.#servers, this.#random.fork()).run(),
-    ])
-  }
-
-  /** No interrupted change may block the next one. */
-  async finish(deadline: number): Promise<void> {
-    const { scheduler } = this.#cluster
-    this.#isStopped = true
-    await this.#running
-    const endMs = Math.max(deadline, scheduler.now + 4 * timeoutMs)
-    if ((await this.#retry((wired) => this.#change(wired), endMs)) === undefined)
-      this.#unhealed.push({ promise: 'a healed cluster serves', facts: 'no change of a topic succeeds' })
-  }
-
-  async #operate(isStopped: () => boolean): Promise<void> {
-    const { scheduler, topics } = this.#cluster
-    // Until then, `TopicServers` would take any partition for one of its topic.
-    while (!isStopped() && topics?.isCreated !== true) await scheduler.wait(retryMs)
+  async run(isStopped: () => boolean): Promise<void> {
+    const clients = [this.#client.run('record', isStopped), this.#client.run('commit', isStopped)]
     while (!isStopped()) {
-      const change = await this.#atAnyNode((wired) => this.#change(wired))
-      if (change === undefined) await scheduler.wait(retryMs)
+      const change = await this.#calls.atAnyNode((wired) => this.#change(wired))
+      if (change === undefined) await this.#calls.cluster.scheduler.wait(retryMs)
       else await this.#watch(change)
     }
+    await Promise.all(clients)
+  }
+
+  /** Resolves with whether a change is acknowledged. */
+  async changeOnce(): Promise<boolean> {
+    return (await this.#calls.atAnyNode((wired) => this.#change(wired))) !== undefined
   }
 
   async #change({ broker }: WiredNode): Promise<Change> {
-    const random = this.#random
+    const { random } = this.#calls
     const name = changedTopicName
     const known = broker.topic(name)
     const keeps = known === undefined ? random.chance(0.7) : !keepsAll(known)
@@ -119,10 +89,10 @@ export class TopicOperator {
 
   /** A phase counts only if the topic is still the same at its end: a node that has died may have sent a creation. */
   async #watch({ topic }: Change): Promise<void> {
-    const { scheduler } = this.#cluster
+    const { scheduler } = this.#calls.cluster
     const since = scheduler.now
     const first = topic && (await this.#lookAt(topic))
-    await scheduler.wait(phaseMsMax * this.#random.unit() ** (topic === undefined ? 3 : 1))
+    await scheduler.wait(phaseMsMax * this.#calls.random.unit() ** (topic === undefined ? 3 : 1))
     const until = scheduler.now
     const partitions = topic && (await this.#lookAt(topic))
     const isSame = await this.#retry(async ({ broker }) => {
@@ -139,7 +109,7 @@ export class TopicOperator {
 
   /** Undefined if that takes too long. */
   async #lookAt(topic: Topic): Promise<readonly SeenPartition[] | undefined> {
-    const endMs = this.#cluster.scheduler.now + lookMsMax
+    const endMs = this.#calls.cluster.scheduler.now + lookMsMax
     const offsets = await this.#retry(({ broker }) => broker.groups.offsets(idleGroup, timeoutMs), endMs)
     const seen: SeenPartition[] = []
     for (const partition of topic.partitions.keys()) {
@@ -153,35 +123,8 @@ export class TopicOperator {
     return seen
   }
 
-  async #retry<Result>(
-    work: (wired: WiredNode) => Promise<Result>,
-    endMs: number,
-  ): Promise<Result | undefined> {
-    const { scheduler } = this.#cluster
-    while (scheduler.now < endMs) {
-      const result = await this.#atAnyNode(work)
-      if (result !== undefined) return result
-      await scheduler.wait(retryMs / 5)
-    }
-    return undefined
-  }
-
-  /** Resolves when the work or its node has ended, so no work overlaps with the next. Undefined: it has not succeeded. */
-  #atAnyNode<Result>(work: (wired: WiredNode) => Promise<Result>): Promise<Result | undefined> {
-    const node = this.#random.pick(this.#cluster.nodes)
-    const { life, machine } = node
-    const wired = this.#servers.at(node)
-    if (life === undefined || wired?.served === undefined) return Promise.resolve(undefined)
-    return new Promise((resolve) => {
-      const end = (result?: Result): void => {
-        life.onOver.delete(end)
-        resolve(result)
-      }
-      life.onOver.add(end)
-      machine.process.after(0, () => {
-        work(wired).then(end, (error: unknown) => (isQuorateError(error) ? end() : wired.node.fail(error)))
-      })
-    })
+  #retry<Result>(work: (wired: WiredNode) => Promise<Result>, endMs: number): Promise<Result | undefined> {
+    return this.#calls.retry(() => this.#calls.atAnyNode(work), endMs)
   }
 }
 
