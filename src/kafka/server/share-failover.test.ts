@@ -4,10 +4,11 @@ import test from 'node:test'
 import { isThorough } from '../../../test/support/slow.ts'
 import { TopicMachines, timeoutMs } from '../../../test/support/topic-machines.ts'
 import { silentLogger, type Time, unlimitedBudget } from '../../base/io/index.ts'
-import { SeededRandom } from '../../base/util/index.ts'
+import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
 import type { Topic } from '../broker/index.ts'
 import { errorCodes, type ShareFetchRequest } from '../codec/index.ts'
 import type { Call } from './call.ts'
+import { ClientSession } from './client-session.ts'
 import { FetchMemory } from './fetch-memory.ts'
 import { defaultKafkaLimits } from './limits.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
@@ -151,7 +152,9 @@ class Shift {
       .then((value) => {
         response = value
       })
-      .catch(() => undefined)
+      .catch((error: unknown) => {
+        if (!isQuorateError(error)) throw error
+      })
       .finally(() => {
         isOver = true
       })
@@ -176,6 +179,7 @@ class Shift {
     this.#hosts.set(node, shares)
     const exchange = {
       remote: 'client:1',
+      session: new ClientSession({ isLoginRequired: false, certificateName: undefined }),
       passOn: () => undefined,
       onHurry: () => () => undefined,
       onWanted: () => () => undefined,
