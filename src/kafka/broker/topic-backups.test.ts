@@ -8,6 +8,7 @@ import { partitions, TransactionMachines } from '../../../test/support/transacti
 import { isQuorateError, present, utf8Encode } from '../../base/util/index.ts'
 import type { BackupRow, PartitionRow } from '../backup/index.ts'
 import { readBatchHeader, readMarker, writeBatch } from '../codec/index.ts'
+import { BackupMoments } from './backup-moment.ts'
 import { partitionName, type Topic } from './index.ts'
 
 function partitionRows(rows: readonly BackupRow[]): readonly PartitionRow[] {
@@ -64,6 +65,42 @@ test('at each moment, a backup has the end of a transaction in all partitions or
   }
   assert.deepEqual([...counts].sort(), [0, 1], 'some backups were made before the decision, others after it')
   await cluster.stop()
+})
+
+test('an increment cuts the keys after all changes that were acknowledged before its offsets were read', async (t) => {
+  const machines = new TopicMachines(['n1', 'n2', 'n3'])
+  await machines.start()
+  const wanted = { name: 'orders', partitions: 1, configuration: {} }
+  await machines.run(() => machines.brokerOf('n1').createTopic(wanted, timeoutMs))
+  const isLeader = (name: string): boolean => machines.nodeOf(name).group.raftView?.role === 'leader'
+  const leader = present(machines.names.find(isLeader), 'the keys have a leader')
+  const saver = present(
+    machines.names.find((name) => name !== leader),
+    'it has a follower',
+  )
+  // The catalog is in the group of the keys. Its leader acknowledges a change before a follower knows that it is committed.
+  const change = { name: 'client-quota/late', value: utf8Encode('{}'), expected: 0 }
+  const isKnown = (): boolean => machines.catalogOf(saver).get(change.name) !== undefined
+  const known: boolean[] = []
+  const { takeAndHold } = BackupMoments.prototype
+  const changeFirst: typeof takeAndHold = function (this: BackupMoments, leftMs, work) {
+    return takeAndHold.call(this, leftMs, async () => {
+      await machines.catalogOf(leader).commit([change], { timeoutMs })
+      known.push(isKnown())
+      await work()
+    })
+  }
+  t.mock.method(BackupMoments.prototype, 'takeAndHold', changeFirst)
+  const cutKeys = async (): Promise<string> => {
+    known.push(isKnown())
+    return ''
+  }
+  const { close } = await machines.run(() =>
+    machines.brokerOf(saver).backups.openIncrement('1', timeoutMs, cutKeys),
+  )
+  close()
+  assert.deepEqual(known, [false, true])
+  await machines.stop()
 })
 
 test('a member does not compact while a backup is open, and leaves out no topic', async (t) => {

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { sleep } from '../../base/io/index.ts'
+import { assert } from '../../base/util/index.ts'
 import { deleteRecords, findOffsets, type HeldRecord, offsetAt } from '../../kafka/client/index.ts'
 import { levelCount, type Move, moveOf, movesAlong, releaseMs, stateOf } from '../../kafka/jobs/index.ts'
 import { Failures, type Member, sleepMsMax } from './member.ts'
@@ -61,6 +62,7 @@ async function moveLevel(
         if (isOver()) return
       }
       await writeAll(store, page.unwritten)
+      assert(page.unwritten.size === 0, 'a job is durable in its next place before it leaves the last')
       await deleteRecords(client, [{ ...place, offset: page.end }])
       if (page.end > first.offset) break
       page = undefined

@@ -1,5 +1,5 @@
 import { randomUnit, type Timer } from '../../base/io/index.ts'
-import { emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { assert, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { HeldRecord, KafkaClient } from '../../kafka/client/index.ts'
 import {
   afterFailure,
@@ -136,6 +136,7 @@ export class Runner<Data> {
   }
 
   async #run(record: HeldRecord, state: JobState, data: Data): Promise<Step> {
+    assert(record.deliveryCount <= 1, 'a record runs at most once')
     const { store, settings, report, guarded } = this.#host
     const { time, entropy } = store.link
     const ended = new AbortController()

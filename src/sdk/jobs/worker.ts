@@ -1,5 +1,5 @@
 import { sleep } from '../../base/io/index.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
 import { runsOnItsOwn, stateOf } from '../../kafka/jobs/index.ts'
 import type { Job } from './contract.ts'
@@ -133,6 +133,7 @@ export class Worker<Data> {
   }
 
   #begin(record: HeldRecord, isAlone: boolean): void {
+    assert(!isAlone || this.#slotsTaken === 0, 'a job that has killed workers runs alone')
     this.#slotsTaken++
     const task = this.#runner.process(record, isAlone).then(async ({ type, hasRun }) => {
       const acknowledged = record.acknowledge(type)

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { sleep, type Time } from '../../base/io/index.ts'
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest } from '../increments/index.ts'
 import { type Commit, pieceBytes, type Timeline, type TimelineEnd } from './timeline.ts'
 
@@ -96,6 +96,7 @@ export class IncrementWriter {
   async #send(first: number, frames: readonly Uint8Array[], commit: Commit | undefined): Promise<void> {
     await this.#sending
     const number = this.#end.last + 1
+    assert(this.#end.committed < first && first <= number, 'an increment begins after the last commit')
     this.#end = { ...this.#end, last: number }
     this.#sending = this.#timeline.write({ number, first, previous: this.#end.committed, commit }, frames)
     // The next wait reports a failure.

@@ -1,4 +1,4 @@
-import { utf8Encode } from '../../base/util/index.ts'
+import { assert, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import { accessEntriesIn } from '../../etcd/backup/index.ts'
 import { additionName, type ConsistentCore, type LeaseRecord } from '../../etcd/mvcc/index.ts'
@@ -30,8 +30,9 @@ export interface KeyCut {
   close(): void
 }
 
-/** Since the revision `saved`. No command may be half applied. The caller must call `close`. */
+/** Since the revision `saved`. The caller must call `close`. */
 export function cutKeys(core: ConsistentCore, saved: number | undefined): KeyCut {
+  assert(!core.isApplying, 'keys are cut between two commands')
   const leases = core.leaseRecords()
   const access = accessEntriesIn(core.catalog)
   const { revision, compactRevision, appliedIndex: index, appliedTerm: term } = core

@@ -1,4 +1,4 @@
-import { concatBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import { assert, concatBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import type { CatalogEntry } from '../../cluster/catalog/index.ts'
 import { type BackupRow, type PartitionRow, withBeginning } from '../../kafka/backup/index.ts'
 import type { OpenTopics } from '../../kafka/broker/index.ts'
@@ -105,6 +105,7 @@ async function* newRecords(
   for (let offset = Math.max(start, savedEnd ?? 0); offset < end; ) {
     const part = await topics.read(name, { offset, end, bytesMax: readBytes })
     if (part === undefined) throw new QuorateError('conflict', 'a topic was deleted while it was read')
+    assert(offset < part.next && part.next <= end, 'a read of records advances, and stays before the end')
     if (part.batches.length > 0) yield frameOf('append', recordSeries(name), concatBytes(part.batches))
     start = Math.min(Math.max(start, part.start), end)
     offset = part.next
