@@ -9,6 +9,8 @@ export const kafkaVersion: string = process.env.KAFKA_VERSION ?? '4.2.0'
 /** The broker is compiled against log4j, but does not name it as a dependency. */
 const log4jVersion = '2.25.3'
 export const toolHeap = '-Xmx512m'
+/** Options of `java` for a program that ends within seconds, where the optimizing compiler only costs time. */
+export const briefJava: readonly string[] = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
 
 /** Returns the class path of Kafka with its tools, and with these further artifacts of the project. */
 export function kafkaClassPath(...extras: readonly string[]): string {

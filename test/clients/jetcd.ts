@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { briefJava } from '../../bench/kafka-java.ts'
 import { proveAll, type Report } from './report.ts'
 
 const version = '0.8.6'
@@ -34,7 +35,7 @@ async function proveLocks(classpath: string, endpoints: readonly string[]): Prom
   const urls = endpoints.map((endpoint) => `http://${endpoint}`)
   const prefix = `jetcd-${process.pid}-${Date.now()}-`
   const options = { timeout: deadlineMs, killSignal: 'SIGKILL' } as const
-  await run('java', ['-Xmx256m', '-cp', classpath, source, prefix, ...urls], options)
+  await run('java', [...briefJava, '-cp', classpath, source, prefix, ...urls], options)
 }
 
 async function findClasspath(directory: string): Promise<string> {

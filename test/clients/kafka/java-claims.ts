@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { briefJava } from '../../../bench/kafka-java.ts'
 import type { Claim } from '../report.ts'
 import { produceWithKcat, readWithKcat } from './kcat.ts'
 import { assertSameRecords, newName, numberedRecords } from './records.ts'
@@ -185,7 +186,7 @@ export function javaTool(brokers: readonly string[]): RunTool {
     const server = ['--bootstrap-server', brokers.join()]
     const child = spawn(
       'java',
-      ['-Xmx256m', '-cp', await classpath, `org.apache.kafka.tools.${name}`, ...server, ...args],
+      [...briefJava, '-cp', await classpath, `org.apache.kafka.tools.${name}`, ...server, ...args],
       { stdio: ['ignore', 'pipe', 'pipe'], timeout: toolTimeoutMs },
     )
     let output = ''
@@ -207,7 +208,7 @@ export function javaClaims(brokers: readonly string[]): Claim[] {
   const startCount: StartCount = async (args) => {
     classpath ??= findClasspath()
     const source = fileURLToPath(new URL('CountWithStreams.java', import.meta.url))
-    return spawn('java', ['-Xmx256m', '-cp', await classpath, source, brokers.join(), ...args], {
+    return spawn('java', [...briefJava, '-cp', await classpath, source, brokers.join(), ...args], {
       stdio: 'ignore',
     })
   }

@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import { Etcd3 } from 'etcd3'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
-import { kafkaClassPath } from '../../../bench/kafka-java.ts'
+import { briefJava, kafkaClassPath } from '../../../bench/kafka-java.ts'
 import { nodeOfCommand, waitReady } from '../../processes/harness.ts'
 import { freePorts } from '../../support/ports.ts'
 import { program } from '../../support/program.ts'
@@ -198,7 +198,7 @@ test("Kafka's own tools", { skip: !process.env.KAFKA_CLIENTS?.includes('java') }
   // This tool is a part of the broker.
   const tool = ['-cp', kafkaClassPath(), 'kafka.admin.ConfigCommand', '--bootstrap-server', broker, ...ann]
   const configs = (...args: string[]) =>
-    promisify(execFile)('java', [...tool, ...args], { timeout: 4 * deadlineMs })
+    promisify(execFile)('java', [...briefJava, ...tool, ...args], { timeout: 4 * deadlineMs })
   await configs('--alter', '--add-config', 'producer_byte_rate=200000')
   assert.match((await configs('--describe')).stdout, /'ann' are producer_byte_rate=200000/)
 })

@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { promisify } from 'node:util'
-import { kafkaClassPath } from '../../../bench/kafka-java.ts'
+import { briefJava, kafkaClassPath } from '../../../bench/kafka-java.ts'
 import { messageOf } from '../../../src/base/util/index.ts'
 import { type Client, type ClientOptions, connect, type Job } from '../../../src/index.ts'
 import {
@@ -184,7 +184,7 @@ producer.flush(90)`
   )
   const java = [`-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${tokenUrl}`, '-cp', kafkaClassPath()]
   const tool = ['org.apache.kafka.tools.TopicCommand', '--bootstrap-server', broker, '--command-config', path]
-  assert.equal(await run('java', ...java, ...tool, '--list'), 'shop\n')
+  assert.equal(await run('java', ...briefJava, ...java, ...tool, '--list'), 'shop\n')
 }
 
 async function outliveTokens(

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { kafkaClassPath } from '../../../bench/kafka-java.ts'
+import { briefJava, kafkaClassPath } from '../../../bench/kafka-java.ts'
 import type { ConsumedRecord, SkippedRecords, TopicConsumer } from '../../../src/index.ts'
 import { Arrivals } from '../kafka/arrivals.ts'
 import { connectKafkajs, deleteRecords, quickConsumer } from '../kafka/kafkajs.ts'
@@ -48,7 +48,7 @@ const others: Readonly<Record<string, Join>> = {
   },
   async Java({ brokers }, name, got) {
     const args = ['--bootstrap-server', brokers.join(), '--topic', name, '--group', name, '--from-beginning']
-    const tool = ['-Xmx256m', '-cp', kafkaClassPath(), 'org.apache.kafka.tools.consumer.ConsoleConsumer']
+    const tool = [...briefJava, '-cp', kafkaClassPath(), 'org.apache.kafka.tools.consumer.ConsoleConsumer']
     const child = spawn('java', [...tool, ...args], { stdio: ['ignore', 'pipe', 'ignore'] })
     const ended = once(child, 'close')
     createInterface({ input: child.stdout }).on('line', got)
