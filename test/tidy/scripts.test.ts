@@ -47,6 +47,15 @@ test('a program gets the options after its name, and sets the exit code', () => 
   assert.match(refused.stderr, /--histories/)
 })
 
+test('the tests of every simulation have names by which the gate and qualify find their seeds', () => {
+  const simulations = ['src', 'test']
+    .flatMap((folder) => filesBelow(folder, '.test.ts'))
+    .map((path) => ({ path, source: readFileSync(path, 'utf8') }))
+    .filter(({ source }) => /env\.SIMULATION_SEED.*\.split\(/.test(source))
+  assert.ok(simulations.length >= 6, `only ${simulations.length} simulations`)
+  for (const { path, source } of simulations) assert.ok(/test\(`.*seed \$\{seed\}`/.test(source), path)
+})
+
 function run(...words: string[]) {
   return spawnSync(process.execPath, ['tools/programs/main.ts', ...words], { encoding: 'utf8' })
 }
