@@ -5,6 +5,8 @@ import { abortedReport, type SeedReport } from './run-seed.ts'
 
 /** Time limit for a run and the search for a smaller one. The thread is terminated after it. */
 const seedMsMax = 20 * 60_000
+/** At the lowest priority a run can starve. It gets that time again while the process has used CPU time in this range. */
+const starvedCpuMs = { min: 1_000, max: 5 * 60_000 }
 /** Number of failures with a story. If the code is badly broken, every seed fails, and the later reports contain only facts. */
 const storiesMax = 5
 
@@ -72,17 +74,25 @@ export class SeedPool {
 function runOn(worker: Worker, order: SeedOrder): Promise<SeedReport> {
   return new Promise((resolve, reject) => {
     const settle = (act: () => void): void => {
-      clearTimeout(timeout)
+      clearInterval(watchdog)
       worker.off('message', onMessage).off('error', onError)
       act()
     }
     const onMessage = (report: SeedReport): void => settle(() => resolve(report))
     const onError = (error: unknown): void => settle(() => reject(error))
-    const timeout = setTimeout(
-      () => onError(new Error(`the run did not finish within ${seedMsMax / 60_000} minutes`)),
-      seedMsMax,
-    )
+    const startedCpuMs = cpuMs()
+    let checkedCpuMs = startedCpuMs
+    const watchdog = setInterval(() => {
+      const isStarved = cpuMs() - checkedCpuMs > starvedCpuMs.min && cpuMs() - startedCpuMs < starvedCpuMs.max
+      checkedCpuMs = cpuMs()
+      if (!isStarved) onError(new Error(`the run did not finish within ${seedMsMax / 60_000} minutes`))
+    }, seedMsMax)
     worker.on('message', onMessage).on('error', onError)
     worker.postMessage(order)
   })
+}
+
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
 }
