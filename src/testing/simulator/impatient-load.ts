@@ -107,8 +107,9 @@ export class ImpatientLoad {
   }
 
   #pickNode(): ClusterNode | undefined {
-    const { leader, redisLeader, brokers } = this.#cluster
-    const preferred = this.#random.pick([leader, redisLeader, undefined])
+    const { leader, redisLeader, brokers, topics } = this.#cluster
+    const partitionLeader = brokers.find(({ name }) => topics?.leaderSeenBy(name) === name)
+    const preferred = this.#random.pick([leader, redisLeader, partitionLeader, undefined])
     return preferred ?? (brokers.length === 0 ? undefined : this.#random.pick(brokers))
   }
 

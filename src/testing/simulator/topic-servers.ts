@@ -66,6 +66,13 @@ export class TopicServers {
     this.isCreated ||= !isStopped()
   }
 
+  /** The host that this server takes for the leader of the first partition. */
+  leaderSeenBy(server: string): string | undefined {
+    const broker = this.#brokers.get(server)
+    const topic = broker?.topic(topicName)
+    return topic && broker?.leaderOf(topic, 0).broker?.host
+  }
+
   /** Every server tries it, and one succeeds. */
   async #create(broker: TopicBroker): Promise<void> {
     const configuration = { 'segment.bytes': `${segmentBytes}` }
