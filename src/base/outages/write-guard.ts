@@ -97,7 +97,7 @@ export class WriteGuard {
     return guard
   }
 
-  /** For a write that another node has sent. Only that node sees the client, so a delayed write is refused and goes back there. */
+  /** For a write from another node. Only that one sees the client, so a delayed write is refused and goes back there. */
   static ofForwarded(time: Time): WriteGuard {
     return WriteGuard.ofLocalCall(time, () => true)
   }

@@ -27,7 +27,7 @@ export interface AccessLease {
    * from then on at once until the node is back in touch; `stopped`.
    */
   renewed(): Promise<void>
-  /** The same, also for the changes that only allow, which do not wait for the lease to end. Call it before a login is refused. */
+  /** The same, also for changes that only allow, which wait for no lease to end. Call it before a login is refused. */
   confirmed(): Promise<void>
   /**
    * Resolves when the change that this node has just committed may be acknowledged, perhaps with a warning for its

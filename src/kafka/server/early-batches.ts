@@ -14,9 +14,8 @@ interface Line {
 /**
  * The batches of one connection that a recreated topic has refused, because it does not know their producer.
  *
- * Such a producer may be new, with its batch 0 still on its way. Or it continues with the numbers that it had in the deleted topic,
- * and an error would end it. So its batches wait a moment, and are then appended again in their order. Only the first may have any
- * number.
+ * Such a producer may be new, with its batch 0 still on its way. Or it continues with the numbers of the deleted topic, and an
+ * error would end it. So its batches wait a moment, and are then appended again in their order. The first may have any number.
  */
 export class EarlyBatches {
   readonly #lines = new Map<string, Line>()

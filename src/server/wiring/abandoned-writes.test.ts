@@ -263,7 +263,7 @@ test('a member is not added after its operator has given up', async () => {
   }
 })
 
-test('an abandoned change of the catalog does not undo a later one, whichever of a data node and its voter is cut off', async () => {
+test('an abandoned change of the catalog does not undo a later one, if a data node or its voter is cut off', async () => {
   const cluster = new WiredCluster(3, ['--listen-redis-urls='])
   const { scheduler, network } = cluster
   await cluster.startAll()

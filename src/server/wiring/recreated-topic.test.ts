@@ -36,7 +36,7 @@ async function sendToSuccessor(
   return [errors, valuesOf(await cluster.fetch(1, topicName)).map(Number)]
 }
 
-test('a producer that continues its numbers in a recreated topic gets no error, and no batch overtakes those that wait', async () => {
+test('a producer that continues its numbers in a recreated topic gets no error, and keeps its order', async () => {
   const sequences = Array.from({ length: 12 }, (_, at) => 55 + at)
   assert.deepEqual(await sendToSuccessor(sequences, 260), [new Set(['none']), sequences])
 })

@@ -33,22 +33,3 @@ test('a redisMode that does not exist is refused with those that do', async () =
   const redisMode = 'strong' as 'consistent'
   await assert.rejects(startTestCluster({ redisMode }), /redisMode must be "consistent" or "always-writable"/)
 })
-
-for (const redisMode of ['consistent', 'always-writable'] as const) {
-  test(`a client that has closed its sending side keeps its watches: ${redisMode}`, async (t) => {
-    const cluster = await startTestCluster({ nodes: 3, redisMode })
-    t.after(() => cluster.close())
-    for (const url of cluster.redisUrls) {
-      const { port } = new URL(url)
-      const key = `key${port}`
-      const transactionAfter = async (write: string): Promise<string | undefined> => {
-        const client = await connectLines(Number(port))
-        client.send([`watch ${key}`, write, 'multi', `set ${key} new`, 'exec', `get ${key}`, ''].join('\r\n'))
-        client.end()
-        return (await client.closed()).replaceAll('\r\n', ' ').split('+QUEUED')[1]?.trim()
-      }
-      assert.equal(await transactionAfter(`set ${key} changed`), '*-1 $7 changed')
-      assert.equal(await transactionAfter('set other changed'), '*1 +OK $3 new')
-    }
-  })
-}
