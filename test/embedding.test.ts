@@ -9,18 +9,16 @@ import test, { after, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { openQuorate, type Quorate } from '../src/index.ts'
 import { unnamedTypes } from './support/declarations.ts'
+import { installedPackage, runsTypeScript, writeProgram } from './support/package.ts'
 import { freePorts } from './support/ports.ts'
 import { isLeftOut } from './support/slow.ts'
 
 const root = resolve('.')
 const project = mkdtempSync(join(tmpdir(), 'quorate-embedding-'))
-after(() => {
-  process.chdir(root)
-  rmSync(project, { recursive: true, force: true })
-})
+after(() => rmSync(project, { recursive: true, force: true }))
 
 const installed = join(project, 'node_modules', 'quorate')
-mkdirSync(installed, { recursive: true })
+mkdirSync(join(project, 'node_modules'))
 for (const name of ['@platformatic', '@types', 'kafkajs'])
   symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name))
 const manual = [
@@ -79,6 +77,18 @@ const start = async (setup: ServerSetup): Promise<SimulatedServer> => startQuora
 export const run = async (): Promise<unknown> => [await disk.list('/'), machine.boot(), await simulate(1, start, drawOptions(1))]
 `
 
+const sameOnEveryNode = 'the declarations are the same on every Node'
+
+function installDeclarations(): void {
+  if (installedPackage !== undefined) {
+    symlinkSync(installedPackage, installed)
+    return
+  }
+  mkdirSync(installed)
+  writeFileSync(join(installed, 'package.json'), readFileSync('package.json'))
+  assert.equal(compile('-p', 'tsconfig.build.json', '--outDir', join(installed, 'dist', 'types')), '')
+}
+
 function compile(...args: string[]): string {
   const { stdout, stderr } = spawnSync(join(root, 'node_modules', '.bin', 'tsc'), args, { encoding: 'utf8' })
   return stdout + stderr
@@ -86,10 +96,8 @@ function compile(...args: string[]): string {
 
 test('the examples, an older program and one with quorate/testing compile against the declarations', (t) => {
   if (isLeftOut(t)) return
-  writeFileSync(join(installed, 'package.json'), readFileSync('package.json'))
-  const build = ['-p', 'tsconfig.build.json', '--outDir', join(installed, 'dist', 'types')]
-  assert.equal(compile(...build), '')
-
+  if (!runsTypeScript) return t.skip(sameOnEveryNode)
+  installDeclarations()
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
   const programs = [...examples.map(({ program }) => program), olderProgram, testingProgram]
   for (const [i, program] of programs.entries()) writeFileSync(join(project, `program-${i}.ts`), program)
@@ -115,6 +123,7 @@ test('the examples, an older program and one with quorate/testing compile agains
 
 test('every type that an export mentions can be imported from the same entry', (t) => {
   if (isLeftOut(t)) return
+  if (!runsTypeScript) return t.skip(sameOnEveryNode)
   const declarations = join(installed, 'dist', 'types')
   // Users only read these types. They can refer to their parts as ServerStatus['group'].
   assert.deepEqual(unnamedTypes(join(declarations, 'index.d.ts'), ['ServerStatus']), [])
@@ -135,10 +144,10 @@ test('the examples of the manual print the output shown there', async (t) => {
   assert.ok(streamExamples.length > 0)
   assert.equal(examplesOf(manual).length, manual.split('```ts\n').length - 1, 'each example has its output')
   process.chdir(project)
+  t.after(() => process.chdir(root))
   for (const [i, { program, output }] of examples.entries()) {
-    const file = join(project, `run-${i}.ts`)
     const runnable = await withFreePorts(program)
-    writeFileSync(file, importingSources(runnable))
+    const file = await writeProgram(join(project, `run-${i}`), runnable)
     const server = await serverOf(runnable)
     assert.equal(await printedBy(t, file), output, program)
     await server?.close()
@@ -150,13 +159,6 @@ function examplesOf(page: string): { program: string; output: string }[] {
   return [...page.matchAll(/^```ts\n((?:(?!^```).)*)^```\n\n```text\n(.*?)^```/gms)].map(
     ([, program = '', output = '']) => ({ program, output }),
   )
-}
-
-function importingSources(program: string): string {
-  const source = (name: string): string => `'${pathToFileURL(join(root, 'src', name)).href}'`
-  return program
-    .replaceAll("'quorate'", source('index.ts'))
-    .replaceAll("'quorate/streams'", source('streams.ts'))
 }
 
 async function printedBy(t: TestContext, file: string): Promise<string> {

@@ -1,15 +1,15 @@
 // Runs the programs in examples/ as their README says.
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { openQuorate, type Quorate } from '../src/index.ts'
-import { type Program, startProgram } from './processes/harness.ts'
+import { type Program, startProgram, temporaryDirectory } from './processes/harness.ts'
+import { installedPackage, writeProgram } from './support/package.ts'
 import { isLeftOut } from './support/slow.ts'
 
-/** Programs import the package `quorate`; this gives them the sources. */
-const nodeOptions = `--disable-warning=ExperimentalWarning --import=${resolve('test/support/source-package.ts')}`
+const sourceOf = (name: string): string =>
+  readFileSync(join(installedPackage ?? '.', `examples/${name}.ts`), 'utf8')
 
 async function openNode(t: TestContext): Promise<Quorate> {
   const quorate = await openQuorate()
@@ -17,24 +17,32 @@ async function openNode(t: TestContext): Promise<Quorate> {
   return quorate
 }
 
-function start(
+/** It runs in a directory of its own, where a stream worker keeps its state. */
+async function start(
   t: TestContext,
   quorate: Quorate | undefined,
   name: string,
   ...args: readonly string[]
-): Program {
-  const environment = { QUORATE_ENDPOINTS: quorate?.clientUrl ?? '', NODE_OPTIONS: nodeOptions }
-  const program = startProgram(args, environment, [], resolve(`examples/${name}.ts`))
-  t.after(() => program.send('SIGKILL'))
+): Promise<Program> {
+  let program: Program | undefined
+  // Before the directory is removed.
+  t.after(async () => {
+    program?.send('SIGKILL')
+    await program?.ended()
+  })
+  const directory = temporaryDirectory(t)
+  const path = await writeProgram(join(directory, name), sourceOf(name))
+  const inDirectory = ['sh', '-c', 'cd "$0" && exec "$@"', directory]
+  program = startProgram(args, { QUORATE_ENDPOINTS: quorate?.clientUrl ?? '' }, inDirectory, path)
   return program
 }
 
 test('a job runner continues where a killed one has stopped, and no job is counted twice', async (t) => {
   if (isLeftOut(t)) return
   const quorate = await openNode(t)
-  const ada = start(t, quorate, 'job-runner', 'ada')
+  const ada = await start(t, quorate, 'job-runner', 'ada')
   await ada.printed('ada has done job 2')
-  const bob = start(t, quorate, 'job-runner', 'bob')
+  const bob = await start(t, quorate, 'job-runner', 'bob')
   await bob.printed('bob waits')
   ada.send('SIGKILL')
   await ada.ended()
@@ -48,7 +56,7 @@ test('a job runner continues where a killed one has stopped, and no job is count
 test('feature flags change in a running program, and an invalid one is ignored', async (t) => {
   if (isLeftOut(t)) return
   const quorate = await openNode(t)
-  const program = start(t, quorate, 'feature-flags')
+  const program = await start(t, quorate, 'feature-flags')
   await program.printed('A book costs 20.')
   await quorate.put('/flags/shop', '{"discount":20}')
   await program.printed('A book costs 16.')
@@ -62,11 +70,11 @@ test('a client finds web servers, and forgets one that was killed', async (t) =>
   if (isLeftOut(t)) return
   const quorate = await openNode(t)
   const [one, two] = [
-    start(t, quorate, 'service-discovery', 'serve'),
-    start(t, quorate, 'service-discovery', 'serve'),
+    await start(t, quorate, 'service-discovery', 'serve'),
+    await start(t, quorate, 'service-discovery', 'serve'),
   ]
   await Promise.all([one.printed('serving on port'), two.printed('serving on port')])
-  const client = start(t, quorate, 'service-discovery', 'ask')
+  const client = await start(t, quorate, 'service-discovery', 'ask')
   await client.printed(`2 found: hello from process ${one.pid}`)
   await client.printed(`2 found: hello from process ${two.pid}`)
   one.send('SIGKILL')
@@ -75,7 +83,7 @@ test('a client finds web servers, and forgets one that was killed', async (t) =>
 
 test('a consumer gets the event of each new order once', async (t) => {
   if (isLeftOut(t)) return
-  const program = start(t, undefined, 'outbox')
+  const program = await start(t, undefined, 'outbox')
   assert.equal((await program.ended(60_000)).code, 0, program.stderr)
   assert.equal(
     program.stdout,
@@ -90,8 +98,7 @@ event for order 2: ordered a pen
 
 test('the first program of the page about streams counts orders per customer and minute', async (t) => {
   if (isLeftOut(t)) return
-  const path = resolve('examples/orders-per-minute.ts')
-  assert.ok(readFileSync('docs/use/streams.md', 'utf8').includes(readFileSync(path, 'utf8')))
+  assert.ok(readFileSync('docs/use/streams.md', 'utf8').includes(sourceOf('orders-per-minute')))
   const quorate = await openNode(t)
   const [orders, counts] = [quorate.topic('orders'), quorate.topic('orders-per-minute')]
   for (const topic of [orders, counts]) await topic.create({ partitions: 1 })
@@ -103,10 +110,7 @@ test('the first program of the page about streams counts orders per customer and
   ] as const)
     await orders.publish({ customer }, { timeMs })
 
-  // The worker keeps its state in the working directory.
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-example-'))
-  const environment = { QUORATE_ENDPOINTS: quorate.clientUrl ?? '', NODE_OPTIONS: nodeOptions }
-  const program = startProgram([], environment, ['sh', '-c', 'cd "$0" && exec "$@"', directory], path)
+  const program = await start(t, quorate, 'orders-per-minute')
   const consumer = counts.consume()
   const ended = program.ended(120_000).finally(() => consumer.stop())
   const results: unknown[] = []
@@ -115,7 +119,6 @@ test('the first program of the page about streams counts orders per customer and
   } finally {
     program.send('SIGKILL')
     await ended
-    rmSync(directory, { recursive: true })
   }
   const minute = { startMs: 0, endMs: 60_000 }
   const expected = [

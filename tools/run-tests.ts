@@ -7,15 +7,17 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Batch, batchesOf, filesOf, quickCpuMsMax, type Tier } from './tests/batches.ts'
 import type { Measurement } from './tests/meter.ts'
+import { isPackageTest } from './tests/package-tests.ts'
 import { readRecord, reportOf, writeRecord } from './tests/times.ts'
 
-const usage = `npm test -- [--rest | --slow | --all] [PART...] [--without PART] [--jobs N] [--record]
+const usage = `npm test -- [--rest | --slow | --all] [PART...] [--without PART] [--without-api] [--jobs N] [--record]
 Without arguments, runs the quick tests of the files that need at most ${quickCpuMsMax} ms of CPU time.
   PART      all tests of the files whose path contains it, also the slow ones
   --rest    the quick tests of the other files
   --slow    the files that have slow tests or more seeds, without test/package
   --all     all tests
   --without leaves out the files whose path contains this; can be repeated
+  --without-api  leaves out the tests of the public API, which \`npm run test:package\` runs
   --jobs    processes with real sockets and clocks at a time (default: one more than the cores)
   --record  after a quick run, saves the CPU time of its files in tools/tests/cpu-times.json
 TEST_PROGRAM names a build to test, instead of a new one. The times of each test are saved in .cache/times.`
@@ -43,6 +45,7 @@ const wanted = allPaths
   .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
   .filter((path) => !given.without?.some((part) => path.includes(part)))
   .map((path) => ({ path, source: readFileSync(path, 'utf8'), cpuMs: record[path] ?? 0 }))
+  .filter(({ path, source }) => !(given['without-api'] && isPackageTest(path, source)))
 const batches = batchesOf(filesOf(tier, wanted), isThorough, cores)
 if (batches.length === 0) fail(`no test file matches: ${parts.join(' ')}`)
 
@@ -78,7 +81,7 @@ process.exitCode = failed.length === 0 ? 0 : 1
 
 function readArguments() {
   const flag = { type: 'boolean' } as const
-  const flags = { rest: flag, slow: flag, all: flag, record: flag, help: flag }
+  const flags = { rest: flag, slow: flag, all: flag, record: flag, 'without-api': flag, help: flag }
   const options = { ...flags, jobs: { type: 'string' }, without: { type: 'string', multiple: true } } as const
   try {
     const parsed = parseArgs({ options, allowPositionals: true })

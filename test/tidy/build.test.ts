@@ -1,8 +1,9 @@
 // Checks that the build makes the same program as the sources are.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import test from 'node:test'
+import { isPackageTest } from '../../tools/tests/package-tests.ts'
 import { filesBelow, sourceFiles } from './layers.ts'
 import { lazyModules, loadersOf } from './lazy.ts'
 import { maskNonCode } from './source.ts'
@@ -59,4 +60,16 @@ test('each subclass of QuorateError is recognised in all files of the build', ()
     family.filter(({ path, name }) => !read(path).includes(`\nshareClass(${name}, '${name}')\n`)),
     [],
   )
+})
+
+test('the gate runs the examples and the tests of the public API against the package', () => {
+  const chosen = ['src', 'test']
+    .flatMap((folder) => filesBelow(folder, '.test.ts'))
+    .filter((path) => isPackageTest(path, read(path)))
+  const names = chosen.map((path) => basename(path, '.test.ts'))
+  for (const name of ['examples', 'embedding', 'entries', 'node', 'store', 'cluster', 'start'])
+    assert.ok(names.includes(name), name)
+  const gate = read('.ci/run')
+  assert.match(gate, /^stage_package\(\) .* tools\/test-package\.ts; /m)
+  assert.match(gate, /^package +shared /m)
 })

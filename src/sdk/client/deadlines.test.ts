@@ -4,8 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
-import { openQuorate } from '../embedded/index.ts'
-import { connect } from './index.ts'
+import { connect, openQuorate } from '../../index.ts'
 
 test('a key with a TTL is gone when its node returns after that time, while a lease begins anew', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'deadlines-'))

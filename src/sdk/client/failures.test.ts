@@ -5,10 +5,8 @@ import test, { type TestContext } from 'node:test'
 import { freePorts } from '../../../test/support/ports.ts'
 import { SilentProxy } from '../../../test/support/silent-proxy.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { connect, isQuorateError, openQuorate, type Quorate, type QuorateOptions } from '../../index.ts'
 import type { KeyStore } from '../api/index.ts'
-import { openQuorate, type Quorate, type QuorateOptions } from '../embedded/index.ts'
-import { connect } from './index.ts'
 
 interface Parts {
   readonly node: Quorate

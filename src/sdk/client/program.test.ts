@@ -5,10 +5,11 @@ import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { entryUrl } from '../../../test/support/package.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { openQuorate } from '../embedded/index.ts'
+import { openQuorate } from '../../index.ts'
 
-const entry = new URL('./index.ts', import.meta.url).href
+const entry = entryUrl('index')
 
 /** Runs a module that has `client`. With `pausedMs`, it is stopped for so long after its first output. */
 async function run(

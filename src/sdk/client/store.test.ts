@@ -3,10 +3,9 @@ import test, { type TestContext } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
 import { storeClaims } from '../../../test/support/key-store-claims.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
+import { connect, openQuorate } from '../../index.ts'
 import type { KeyStore, RecordTransactionResult } from '../api/index.ts'
-import { openQuorate } from '../embedded/index.ts'
 import type { Client } from '../recipes/index.ts'
-import { connect } from './index.ts'
 
 async function stores(t: TestContext): Promise<{ node: KeyStore; client: KeyStore }> {
   const node = await openQuorate({ listenKafka: false })

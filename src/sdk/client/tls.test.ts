@@ -5,8 +5,7 @@ import { join } from 'node:path'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { createCertificate } from '../../base/platform/index.ts'
-import { openQuorate } from '../embedded/index.ts'
-import { connect } from './index.ts'
+import { connect, openQuorate } from '../../index.ts'
 
 const validity = { validFrom: new Date(Date.now() - 60_000), validUntil: new Date(Date.now() + 3_600_000) }
 const authority = {

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
 import { promisify } from 'node:util'
+import { entryUrl } from '../../../test/support/package.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { createCertificate } from '../../base/platform/index.ts'
-import { openQuorate } from '../embedded/index.ts'
+import { type ClientOptions, connect, openQuorate } from '../../index.ts'
 import { readBrokers } from './brokers.ts'
-import { type ClientOptions, connect } from './index.ts'
 
 test('addresses of brokers have the forms of the flags', () => {
   assert.deepEqual(readBrokers(['a, kafka://b:1/', 'SASL_SSL://[::1]:2'], 'it'), [
@@ -80,7 +80,7 @@ test('a record keeps a program alive until it is stored, and idle connections do
   if (isLeftOut(t)) return
   await using node = await openQuorate()
   await node.topic('orders').create()
-  const source = `import { connect } from '${new URL('./index.ts', import.meta.url)}'
+  const source = `import { connect } from '${entryUrl('index')}'
     connect('${node.clientUrl}').topic('orders').publish(1).then(({ offset }) => console.log('at ' + offset))`
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', source])
   assert.equal(stdout, 'at 0\n')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
 import { present } from '../../base/util/index.ts'
-import { openQuorate } from './node.ts'
+import { openQuorate } from '../../index.ts'
 
 test('Kafka clients use an embedded node in memory', async () => {
   const quorate = await openQuorate()

@@ -4,10 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import type { Logger } from '../../base/io/index.ts'
-import { type ErrorCode, isQuorateError } from '../../base/util/index.ts'
 import type { KeyValue } from '../../etcd/mvcc/index.ts'
+import { type ErrorCode, isQuorateError, openQuorate } from '../../index.ts'
 import type { Quorate, QuorateOptions } from './contract.ts'
-import { openQuorate } from './node.ts'
 
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString()
 const keysOf = (pairs: readonly KeyValue[]): string => pairs.map(({ key }) => text(key)).join(' ')

@@ -4,9 +4,10 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
+import { entryUrl } from '../../../test/support/package.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 
-const entry = new URL('../../index.ts', import.meta.url).href
+const entry = entryUrl('index')
 
 interface Ended {
   readonly output: string

@@ -5,7 +5,7 @@ import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { type EachMessagePayload, Kafka, logLevel } from 'kafkajs'
 import protobuf from 'protobufjs'
 import { present } from '../../base/util/index.ts'
-import { openQuorate } from './node.ts'
+import { openQuorate } from '../../index.ts'
 
 test('a key and a record are changed in one transaction, and Kafka clients read the record', async () => {
   const quorate = await openQuorate()

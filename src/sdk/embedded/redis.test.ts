@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import test from 'node:test'
 import { connect } from 'node:tls'
 import { connectLines, LineClient } from '../../../test/support/redis-lines.ts'
-import { openQuorate } from './node.ts'
+import { openQuorate } from '../../index.ts'
 
 test('Redis clients use an embedded node if it listens for them', async () => {
   const silent = await openQuorate()

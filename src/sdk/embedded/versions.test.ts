@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { connectLines } from '../../../test/support/redis-lines.ts'
 import { isThorough } from '../../../test/support/slow.ts'
+import { openQuorate } from '../../index.ts'
 import type { Quorate, QuorateOptions } from './contract.ts'
-import { openQuorate } from './node.ts'
 
 async function open(t: TestContext, options?: QuorateOptions): Promise<Quorate> {
   const quorate = await openQuorate({ listen: false, ...options })

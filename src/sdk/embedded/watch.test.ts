@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import type { WatchEvent } from '../../etcd/mvcc/index.ts'
+import { openQuorate } from '../../index.ts'
 import type { WatchOptions } from '../api/index.ts'
 import type { Quorate } from './contract.ts'
-import { openQuorate } from './node.ts'
 
 async function open(t: TestContext): Promise<Quorate> {
   const quorate = await openQuorate({ listen: false })

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
+import { connect, openQuorate } from '../../index.ts'
 import type { ChannelSubscription } from '../../sdk/channels/index.ts'
-import { connect } from '../../sdk/client/index.ts'
-import { openQuorate } from '../../sdk/embedded/index.ts'
-import { startTestCluster } from './cluster.ts'
+import { startTestCluster } from '../../testing.ts'
 
 async function take<Value>(subscription: ChannelSubscription<Value>, count: number): Promise<unknown[]> {
   const values: unknown[] = []

@@ -8,9 +8,9 @@ import { Producer, stringSerializers } from '@platformatic/kafka'
 import { Etcd3 } from 'etcd3'
 import { Kafka, logLevel } from 'kafkajs'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { isQuorateError } from '../../base/util/index.ts'
+import { isQuorateError } from '../../index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
-import { startTestCluster } from './cluster.ts'
+import { startTestCluster } from '../../testing.ts'
 import type { TestCluster, TestClusterOptions } from './contract.ts'
 
 async function start(t: TestContext, options?: TestClusterOptions): Promise<TestCluster> {
@@ -235,6 +235,7 @@ test('a cluster that closes during a restore or a restart does not start again',
 
 test('other clients take the addresses as they are', async (t) => {
   if (isLeftOut(t)) return
+  if (!('withResolvers' in Promise)) return t.skip('@platformatic/kafka needs Node 22')
   const cluster = await start(t, { nodes: 3 })
   const etcd = new Etcd3({ hosts: cluster.endpoints })
   await etcd.put('a').value('1')

@@ -4,7 +4,7 @@ import test, { type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connectLines } from '../../../test/support/redis-lines.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { startTestCluster } from './cluster.ts'
+import { startTestCluster } from '../../testing.ts'
 import type { TestCluster, TestNode } from './contract.ts'
 
 interface Started {

@@ -6,12 +6,11 @@ import { connectLines } from '../../../test/support/redis-lines.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { createNodeNetwork, createNodeTime } from '../../base/platform/index.ts'
+import { connect, openQuorate } from '../../index.ts'
 import { type AccessRule, createAccessRule, KafkaClient } from '../../kafka/client/index.ts'
-import { connect } from '../../sdk/client/index.ts'
-import { openQuorate } from '../../sdk/embedded/index.ts'
 import type { Job } from '../../sdk/jobs/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
-import { startTestCluster } from './cluster.ts'
+import { startTestCluster } from '../../testing.ts'
 
 /** A transaction that has to run twice adds one job. */
 async function ordersOnce(client: Client): Promise<void> {

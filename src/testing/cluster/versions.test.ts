@@ -5,7 +5,7 @@ import { connectLines } from '../../../test/support/redis-lines.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import type { KeyVersions } from '../../sdk/embedded/index.ts'
-import { startTestCluster } from './cluster.ts'
+import { startTestCluster } from '../../testing.ts'
 import type { TestCluster, TestClusterOptions, TestNode } from './contract.ts'
 
 type Three = readonly [TestNode, TestNode, TestNode]
