@@ -1,6 +1,6 @@
-// Packs dist/ as it is, installs the tarball into a new project, and runs the tests of the public API against it, on this Node and
-// on the oldest supported one. Of the slow tests, those in `test` run, which have the examples. Arguments are parts of paths: all
-// tests of these files run.
+// Packs dist/ as it is, installs the tarball into a new project, and runs the tests of the public API against it, on this Node
+// and on the oldest supported one. Of the slow tests, those in `test` run, which have the examples. Arguments are parts of
+// paths: all tests of these files run.
 import { type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -61,8 +61,8 @@ async function installOldestNode(): Promise<string> {
 }
 
 /**
- * Returns one program for the tests in `src` and one for those in `test`, because the oldest Node neither runs TypeScript nor shares
- * a process between test files. Their helpers come from the sources, and the entries from the installed package.
+ * Returns one program for the tests in `src` and one for those in `test`, because the oldest Node neither runs TypeScript nor
+ * shares a process between test files. Their helpers come from the sources, and the entries from the installed package.
  */
 async function bundleTests(): Promise<string[]> {
   const outdir = join(project, 'tests')

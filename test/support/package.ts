@@ -18,7 +18,7 @@ export function entryUrl(name: 'index' | 'streams'): string {
   return pathToFileURL(path).href
 }
 
-/** Writes a TypeScript program that imports `quorate` so that this Node runs it, and returns its file. `stem` has no extension. */
+/** Writes a TypeScript program that imports `quorate` for this Node, and returns its file. `stem` has no extension. */
 export async function writeProgram(stem: string, source: string): Promise<string> {
   const program = source
     .replaceAll("'quorate'", `'${entryUrl('index')}'`)
