@@ -152,7 +152,7 @@ export class CatalogCluster implements AdminCluster {
     const stored = await catalog.update(changeTimeoutMs, plan, guard)
     this.#settings?.adopt(stored)
     await Promise.all([
-      // Only for CONFIG GET and the settings of a node itself: followers apply the entry later, and data members poll for it.
+      // Only for CONFIG GET and the settings of a node itself: the other nodes get the entry later.
       this.askOthers(['settings', JSON.stringify(stored)]),
       isLogged && unfinished.finish(unfinishedSettingsName, endMs - time.monotonicMs()),
     ])
