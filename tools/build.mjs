@@ -115,8 +115,8 @@ function linkNodeModules({ onResolve, onLoad }) {
 }
 
 /**
- * Parsing takes most of the time to load, so the simulator is no part of what `openQuorate` loads. Both share one copy of the node.
- * esbuild splits only ES modules, so each file is converted afterwards.
+ * Parsing takes most of the time to load, so the simulator is no part of what `openQuorate` loads. Both share one copy of the
+ * node. esbuild splits only ES modules, so each file is converted afterwards.
  */
 async function buildLibrary() {
   const { outputFiles } = await build({
@@ -150,8 +150,8 @@ function buildS3Client() {
 }
 
 /**
- * The JavaScript of lmdb, in a folder like an installed package: there lmdb finds its binary for this machine, which npm installs as
- * a package of its own. So nobody needs the package `lmdb`, whose install script makes npm warn.
+ * The JavaScript of lmdb, in a folder like an installed package: there lmdb finds its binary for this machine, which npm
+ * installs as a package of its own. So nobody needs the package `lmdb`, whose install script makes npm warn.
  */
 async function buildLmdb() {
   const bundle = await build({
