@@ -28,17 +28,19 @@ const fileCpuMs = 50
 const thoroughFilesMax = 25
 
 export function filesOf(tier: Tier, files: readonly TestFile[]): TestFile[] {
-  return files.filter(({ path, source, cpuMs }) => {
+  return files.filter((file) => {
+    const { path, source, cpuMs } = file
     if (tier === 'all') return true
     // The tests of the package build dist/ again, which suites beside this one may be running.
     if (tier === 'slow') return source.includes("/support/slow.ts'") && !path.startsWith('test/package/')
-    return (cpuMs <= quickCpuMsMax || path === alwaysQuick) === (tier === 'quick')
+    const isCheap = cpuMs <= quickCpuMsMax && !needsOwnProcess(file)
+    return (isCheap || path === alwaysQuick) === (tier === 'quick')
   })
 }
 
 /** Returns the costliest batches first. */
 export function batchesOf(files: readonly TestFile[], isThorough: boolean, cores: number): Batch[] {
-  const parts = [...Map.groupBy(files, groupOf)].flatMap(([group, members]) => {
+  const parts = [...Map.groupBy(files, (file) => groupOf(file, isThorough))].flatMap(([group, members]) => {
     const isVirtual = group === 'virtual' || group === 'counted work'
     const countMin = group === 'virtual' || (isThorough && group === 'processes') ? cores : 1
     const count = Math.max(countMin, isThorough ? Math.ceil(members.length / thoroughFilesMax) : 1)
@@ -50,10 +52,10 @@ export function batchesOf(files: readonly TestFile[], isThorough: boolean, cores
 }
 
 /** Files of one group can share a process. */
-function groupOf({ path, source }: TestFile): string {
-  // These count turns, replace parts of Node, or mostly wait for other programs.
-  if (/^(src\/\w+\/(platform|authenticator|lmdb|grpc-server)|test\/(released|package))\//.test(path))
-    return path
+function groupOf(file: TestFile, isThorough: boolean): string {
+  const { path, source } = file
+  // The slow tests of these mostly wait for other programs.
+  if (needsOwnProcess(file) || (isThorough && /^test\/(released|package)\//.test(path))) return path
   // These turn off V8's optimizer, or collect coverage, for their whole process.
   if (source.includes("/count-work.ts'")) return 'counted work'
   if (path.startsWith('test/processes/')) return 'processes'
@@ -62,6 +64,13 @@ function groupOf({ path, source }: TestFile): string {
   if (/^src\/(cli|sdk\/(client|embedded)|etcd\/gateway|server|testing\/cluster)\//.test(path))
     return 'servers'
   return 'virtual'
+}
+
+/** These count turns, replace parts of Node, or change the sources while they are loaded. */
+function needsOwnProcess({ path, source }: TestFile): boolean {
+  return (
+    /^src\/\w+\/(platform|authenticator|lmdb|grpc-server)\//.test(path) || source.includes("/open-fields.ts'")
+  )
 }
 
 /** Returns up to `count` parts of similar cost. Neighbours stay together, because they run the same code. */
