@@ -12,7 +12,7 @@ const commandMs = 60_000
 
 test('a data member gets new users, whether it or its voter lacks the feed, also after a rollback', async (t) => {
   if (isLeftOut(t)) return
-  const old = await releasedBuild(t, lastReleaseWithout('data nodes'))
+  const old = await releasedBuild(lastReleaseWithout('data nodes'))
   const cluster = await planCluster(t, 1)
   const voter = cluster.node(0)
   const present = voter.build
