@@ -15,6 +15,7 @@
  * The manuals are docs/use/embedding.md and docs/use/client.md, with docs/use/coordination.md for locks, transactions and more.
  */
 
+import { exportClass, QuorateError } from './base/util/index.ts'
 import { loadEmbedded } from './lazy.cjs'
 import type { Quorate, QuorateOptions } from './sdk/embedded/index.ts'
 
@@ -146,6 +147,8 @@ export type {
   TopicTransactionOptions,
 } from './sdk/topics/index.ts'
 export type { FlagName, ServerStatus } from './server/main/index.ts'
+
+exportClass(QuorateError, 'QuorateError')
 
 /** Opens a node and resolves when it is ready. Errors: `invalid-argument`, and those of a server's start. */
 export async function openQuorate(options?: QuorateOptions): Promise<Quorate> {

@@ -12,7 +12,9 @@ import { installedPackage } from './support/package.ts'
 import { isLeftOut } from './support/slow.ts'
 
 const isInvalid = (error: unknown): boolean =>
-  error instanceof QuorateError && isQuorateError(error, 'invalid-argument')
+  error instanceof QuorateError &&
+  error.constructor === QuorateError &&
+  isQuorateError(error, 'invalid-argument')
 
 test('the errors of every entry and of what it loads are instances of the one exported class', async (t) => {
   if (isLeftOut(t)) return

@@ -37,7 +37,7 @@ export { type JsonShape, parseShaped, shapeProblem } from './json-shape.ts'
 export { nearest } from './nearest.ts'
 export { SeededRandom } from './random.ts'
 export { RingQueue } from './ring-queue.ts'
-export { shareClass } from './shared-class.ts'
+export { exportClass, shareClass } from './shared-class.ts'
 export {
   afterSteps,
   countInSteps,

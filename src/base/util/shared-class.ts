@@ -1,11 +1,20 @@
+type Class = { readonly prototype: object }
+
+/** What the copies of one class in a program know of each other. */
+interface Copies {
+  exported: Class | undefined
+  /** Those that were loaded before it. */
+  readonly early: Class[]
+}
+
 const isOrdinaryInstance = Function.prototype[Symbol.hasInstance]
 
 /**
  * Lets `instanceof` accept the instances of every copy of this class. Each file of the build has its own copy, and so has each
  * installation of the package. Releases agree on `name`, so it must not change. A subclass needs its own call.
  */
-export function shareClass(type: { readonly prototype: object }, name: string): void {
-  const mark = Symbol.for(`quorate.class.${name}`)
+export function shareClass(type: Class, name: string): void {
+  const mark = markOf(name)
   Object.defineProperty(type.prototype, mark, { value: true })
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, given: unknown): boolean {
@@ -14,4 +23,26 @@ export function shareClass(type: { readonly prototype: object }, name: string): 
       return typeof given === 'object' && given !== null && mark in given
     },
   })
+  const { exported, early } = copiesOf(name)
+  if (exported === undefined) early.push(type)
+  else type.prototype.constructor = exported as never
+}
+
+/** The package exports this copy of a shared class. Programs may compare the `constructor` of any instance with it. */
+export function exportClass(type: Class, name: string): void {
+  const copies = copiesOf(name)
+  copies.exported = type
+  for (const { prototype } of [...copies.early.splice(0), type]) prototype.constructor = type as never
+}
+
+function markOf(name: string): symbol {
+  return Symbol.for(`quorate.class.${name}`)
+}
+
+function copiesOf(name: string): Copies {
+  const all = globalThis as Record<symbol, Copies | undefined>
+  const copies = all[markOf(name)] ?? { exported: undefined, early: [] }
+  // Not enumerable, because test runners report new globals.
+  Object.defineProperty(all, markOf(name), { value: copies })
+  return copies
 }
