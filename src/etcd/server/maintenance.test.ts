@@ -39,11 +39,11 @@ test('a membership change waits until the deadline of the client', async () => {
   const waits: unknown[] = []
   const addMember = api.group.addMember.bind(api.group)
   api.group.addMember = (...given) => {
-    waits.push((given as unknown[])[2])
+    waits.push(((given as unknown[])[2] as { timeoutMs: number }).timeoutMs)
     return addMember(...given)
   }
   await call(addPath, encodeText('MemberAddRequest', "{peerUrls: ['http://127.0.0.1:5']}"), 60_000)
-  assert.deepEqual(waits, [{ timeoutMs: 60_000 }])
+  assert.deepEqual(waits, [60_000])
 })
 
 test('disarming returns the alarms whose cause is gone, and fails while the cause remains', async () => {
