@@ -1,6 +1,6 @@
 import { type Disk, silentLogger } from '../../src/base/io/index.ts'
 import { crc32c, type ErrorCode, SeededRandom, utf8Encode } from '../../src/base/util/index.ts'
-import { encodeIdentity, readIdentity } from '../../src/replication/groups/identity.ts'
+import { encodeIdentity, readIdentity } from '../../src/replication/groups/directory/identity.ts'
 import type { Entry, SnapshotMetadata } from '../../src/replication/raft/index.ts'
 import { decodeGroupTable } from '../../src/replication/wal/group-log.ts'
 import { HardStateFile } from '../../src/replication/wal/hard-state-file.ts'

@@ -1,4 +1,17 @@
 import { concatBytes, crc32c, type ErrorCode, isQuorateError, utf8Encode } from '../../src/base/util/index.ts'
+import { decodeEnvelope, encodeEnvelope } from '../../src/replication/groups/log/proposals.ts'
+import {
+  decodeMemberList,
+  encodeMemberList,
+  type MemberList,
+  type MemberRecord,
+} from '../../src/replication/groups/membership/members.ts'
+import {
+  decodeChangeResponse,
+  decodeMembershipRequest,
+  encodeChangeResponse,
+  encodeMembershipRequest,
+} from '../../src/replication/groups/membership/membership.ts'
 import {
   decodeHello,
   decodeHelloResponse,
@@ -8,31 +21,18 @@ import {
   encodeHelloResponse,
   encodeWhoAmI,
   encodeYouAre,
-} from '../../src/replication/groups/handshake.ts'
-import {
-  decodeMemberList,
-  encodeMemberList,
-  type MemberList,
-  type MemberRecord,
-} from '../../src/replication/groups/members.ts'
-import {
-  decodeChangeResponse,
-  decodeMembershipRequest,
-  encodeChangeResponse,
-  encodeMembershipRequest,
-} from '../../src/replication/groups/membership.ts'
+} from '../../src/replication/groups/wire/handshake.ts'
 import {
   decodePeerMessage,
   encodePeerMessage,
   type PeerMessage,
-} from '../../src/replication/groups/peer-codec.ts'
+} from '../../src/replication/groups/wire/peer-codec.ts'
 import {
   FrameReader,
   frameClass,
   frameHeaderSize,
   framesOf,
-} from '../../src/replication/groups/peer-frame.ts'
-import { decodeEnvelope, encodeEnvelope } from '../../src/replication/groups/proposals.ts'
+} from '../../src/replication/groups/wire/peer-frame.ts'
 import { decodeConfiguration, encodeConfiguration } from '../../src/replication/raft/configuration.ts'
 import { createEntry, entryKind } from '../../src/replication/raft/index.ts'
 import { end, peerMessages, route } from '../support/peer-messages.ts'

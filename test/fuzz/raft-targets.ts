@@ -1,5 +1,5 @@
 import { AssertionError, QuorateError, utf8Encode } from '../../src/base/util/index.ts'
-import { decodePeerMessage, encodePeerMessage } from '../../src/replication/groups/peer-codec.ts'
+import { decodePeerMessage, encodePeerMessage } from '../../src/replication/groups/wire/peer-codec.ts'
 import {
   type Configuration,
   createEntry,

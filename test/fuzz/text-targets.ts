@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '../../src/base/util/index.ts'
-import { parseAddress } from '../../src/replication/groups/peer-url.ts'
+import { parseAddress } from '../../src/replication/groups/wire/peer-url.ts'
 import { configFromFlags, type ServerConfig } from '../../src/server/config/config.ts'
 import { parseFlags } from '../../src/server/config/flags.ts'
 import type { FuzzTarget } from './target.ts'

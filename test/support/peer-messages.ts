@@ -1,5 +1,5 @@
 import { type NodeId, utf8Encode } from '../../src/base/util/index.ts'
-import type { PeerMessage } from '../../src/replication/groups/peer-codec.ts'
+import type { PeerMessage } from '../../src/replication/groups/wire/peer-codec.ts'
 import type { EntryId, SnapshotMetadata } from '../../src/replication/raft/index.ts'
 
 /** Sender and receiver of the messages. They are not encoded, because the connection implies them. */

@@ -89,7 +89,7 @@ export interface LoadProgress {
 
 /**
  * The state machine behind the etcd API. The node drives it through the log, the APIs read from it.
- * src/replication/groups/state-machine.ts describes the methods that the node calls.
+ * src/replication/groups/contract/state-machine.ts describes the methods that the node calls.
  */
 export interface ConsistentCore extends ConsistentCoreReads {
   readonly commandVersion: number

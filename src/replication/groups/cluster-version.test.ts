@@ -8,10 +8,10 @@ import { SimulatedMachine } from '../../testing/simulator/machine.ts'
 import { SimulatedNetwork } from '../../testing/simulator/network.ts'
 import { Scheduler } from '../../testing/simulator/scheduler.ts'
 import { createMemoryBackend, createStore, type StoreBackend } from '../tables/index.ts'
+import { defaultGroupLimits } from './contract/options.ts'
+import type { StoredStateMachine } from './contract/state-machine.ts'
 import { openNode } from './node.ts'
 import type { QuorateNode } from './node-contract.ts'
-import { defaultGroupLimits } from './options.ts'
-import type { StoredStateMachine } from './state-machine.ts'
 
 class Host {
   readonly #scheduler = new Scheduler()

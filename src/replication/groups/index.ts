@@ -29,64 +29,65 @@
  * 8. A move adds the new voters before it removes the old ones. A dropped replica keeps its term and its vote, and never votes
  *    for a log that lacks what it had.
  *
- * Files in reading order
- * - `contract`, `node-contract`, `state-machine`, `options`, `node-options`: what callers see, and what they provide.
- * - `node` opens a data directory and starts the groups, which `other-groups` keeps. `group-host` gives them ticks, turns and
- *   messages, and has the condition of their disk. `group-logger` marks their log lines.
- * - `group` queues calls and messages, and `group-turn` handles them. `group-context` is what the group shares with its parts.
- *   No part knows the group.
- * - Calls of clients: `proposals` (writes, and the payload of a log entry), `readers` (linearizable reads, and calls that wait
- *   for the applied state), `refusals` (errors), `group-status`, `group-rpc`.
- * - Disk: `storage-queue` (log), `log-reader`, `logged-entry` (for people), `disk-watch`.
- * - State: `group-state` connects `applier` (also `StoreFlusher`), `snapshot-writer`, `snapshot-offers`, `snapshot-transfer`,
- *   `snapshot-install` with `load-snapshot`, `replica-comparison`, `seeding` with `seeds` and `reseed`, and `state-condition`.
- * - Leadership: `leader-tasks`, `leadership-transfer`, `apply-pauses` (patience with peers after a heavy entry).
- * - Members: `members` (the list), `membership` (its changes), `member-changes`, `needed-majority`, `applied-members`,
- *   `participants` and `placed` with `replica-changes`, `member-removal`, `member-ids`, `publish-member`, `invariants`.
- * - Damage: `open-log` (at the start), `damage-watch` (until it is repaired), `store-part` (found by a read or the scrub).
- * - Moves: `move-pace` (the throttle), `drop-replica`.
- * - After an operator's restore or `--force-new-cluster`: `old-copy`, `stranded`.
- * - Peers: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives), `rpc-endpoint` with `waiting-list`,
- *   `peer-url`, `handshake`, `known-directories`, and the codecs `peer-frame`, `peer-codec`, `raft-message-codec`,
- *   `node-message-codec`, `wire-fields`.
- * - Start: `establish-identity`, `identity`, `join`, `data-owner`, `directory-marks`, `open-store` with `store-upgrade`,
- *   `recovery`, `lone-start`, `force-new-cluster`, and `restore-directory` for a start from a backup. `stopped-log` only reads a
- *   directory.
+ * The parts, of which each imports only those before it:
+ * - What all share: `contract/`, `wire/` (messages between nodes), `calls/` (reads and RPC).
+ * - Of the node: `membership/`, `host/` (ticks and turns), `directory/` (identity and marks), `peers/` (connections).
+ * - Of each group: `log/` (the way of a command), `snapshots/`, and `replica/`, which joins them in the turn.
+ * - `recovery/`: the start from what is on disk.
+ *
+ * Files in reading order: `node-contract` is what callers see. `node` opens a data directory and starts the groups, which
+ * `other-groups` keeps. `publish-member` enters this node into the member list.
  */
-export type {
-  CallOptions,
-  Group,
-  GroupStatus,
-  JoinRequest,
-  Member,
-  MemberIds,
-  PeerRpc,
-  Proposed,
-  ProposeOptions,
-  RpcOptions,
-} from './contract.ts'
-export { clearMark, hasMark, setMark } from './directory-marks.ts'
-export { clearForcedEnd, readForcedEnd, termsAhead } from './force-new-cluster.ts'
-export { groupProblems } from './group-status.ts'
-export { readIdentity } from './identity.ts'
-export { type LoggedEntry, loggedEntry } from './logged-entry.ts'
-export { noteGrowth } from './lone-start.ts'
-export { decodeMemberList, type MemberList } from './members.ts'
+export {
+  type CallOptions,
+  type CommittedCommand,
+  commandBytesLimit,
+  defaultGroupLimits,
+  type Group,
+  type GroupLimits,
+  type GroupStatus,
+  type InitialMember,
+  type JoinRequest,
+  localGroupFirst,
+  type Member,
+  type MemberIds,
+  memoryShareOf,
+  type PeerRpc,
+  type Proposed,
+  type ProposeOptions,
+  type RpcOptions,
+  type SnapshotSink,
+  type SnapshotSource,
+  type Split,
+  type StateMachine,
+} from './contract/index.ts'
+export {
+  clearForcedEnd,
+  clearMark,
+  hasMark,
+  readForcedEnd,
+  readIdentity,
+  setMark,
+  termsAhead,
+} from './directory/index.ts'
+export { entryHeadBytes, type LoggedEntry, loggedEntry } from './log/index.ts'
+export { decodeMemberList, type MemberList, type WantedVoters } from './membership/index.ts'
 export { openNode } from './node.ts'
 export type { GroupDefinition, QuorateNode } from './node-contract.ts'
-export { type InitialMember, localGroupFirst } from './node-options.ts'
-export { commandBytesLimit, defaultGroupLimits, type GroupLimits, memoryShareOf } from './options.ts'
-export { decodePeerMessage, type PeerMessage } from './peer-codec.ts'
-export { FrameReader } from './peer-frame.ts'
-export { normalizeUrl, parseAddress, urlOf } from './peer-url.ts'
-export type { WantedVoters } from './placed.ts'
-export { entryHeadBytes } from './proposals.ts'
-export { beginRestore, restoreDirectory } from './restore-directory.ts'
-export type {
-  CommittedCommand,
-  SnapshotSink,
-  SnapshotSource,
-  Split,
-  StateMachine,
-} from './state-machine.ts'
-export { isMemberDirectory, openMemberLog, type StoppedMemberLog } from './stopped-log.ts'
+export {
+  beginRestore,
+  isMemberDirectory,
+  noteGrowth,
+  openMemberLog,
+  restoreDirectory,
+  type StoppedMemberLog,
+} from './recovery/index.ts'
+export { groupProblems } from './replica/index.ts'
+export {
+  decodePeerMessage,
+  FrameReader,
+  normalizeUrl,
+  type PeerMessage,
+  parseAddress,
+  urlOf,
+} from './wire/index.ts'

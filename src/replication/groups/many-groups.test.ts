@@ -9,12 +9,12 @@ import { SimulatedMachine, SimulatedNetwork } from '../../testing/simulator/inde
 import { Scheduler } from '../../testing/simulator/scheduler.ts'
 import { TallyMachine } from '../../testing/simulator/tally-machine.ts'
 import { createMemoryBackend, createStore } from '../tables/index.ts'
-import type { Group } from './contract.ts'
-import { ReplicatedGroup } from './group.ts'
+import type { Group } from './contract/contract.ts'
+import { localGroupFirst } from './contract/node-options.ts'
+import { defaultGroupLimits, type GroupLimits } from './contract/options.ts'
 import { openNode } from './node.ts'
 import type { QuorateNode } from './node-contract.ts'
-import { localGroupFirst } from './node-options.ts'
-import { defaultGroupLimits, type GroupLimits } from './options.ts'
+import { ReplicatedGroup } from './replica/group.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
 type Name = (typeof names)[number] | 'n4' | 'n5'

@@ -1,15 +1,23 @@
 import type { NodeId } from '../../base/util/index.ts'
 import type { RaftView } from '../raft/index.ts'
 import type { WriteAheadLog } from '../wal/index.ts'
-import type { CallOptions, Group, GroupMarks, GroupQueues, MemberIds, PeerRpc } from './contract.ts'
-import type { NodeDamage } from './damage-watch.ts'
-import type { CatalogedGroups } from './member-removal.ts'
-import type { Transfers } from './move-pace.ts'
-import type { GroupLimits } from './options.ts'
-import type { Peers } from './peers.ts'
-import type { WantedVoters } from './placed.ts'
-import type { Seeds } from './seeds.ts'
-import type { GroupFiles, SnapshotSource, StateMachine } from './state-machine.ts'
+import type {
+  CallOptions,
+  Group,
+  GroupFiles,
+  GroupLimits,
+  GroupMarks,
+  GroupQueues,
+  MemberIds,
+  PeerRpc,
+  SnapshotSource,
+  StateMachine,
+} from './contract/index.ts'
+import type { Transfers } from './host/index.ts'
+import type { CatalogedGroups, WantedVoters } from './membership/index.ts'
+import type { Peers } from './peers/index.ts'
+import type { NodeDamage } from './recovery/index.ts'
+import type { Seeds } from './snapshots/index.ts'
 
 /** A running member of a cluster. */
 export interface QuorateNode<Result> {

@@ -11,47 +11,67 @@ import {
 import type { Configuration, RaftRestore, RaftView } from '../raft/index.ts'
 import type { StoreBackend } from '../tables/index.ts'
 import { openSnapshotStore, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
-import type {
-  CallOptions,
-  Group,
-  GroupMarks,
-  GroupQueues,
-  MemberIds,
-  OutsideMembers,
-  PeerRpc,
-} from './contract.ts'
-import { DamageWatch } from './damage-watch.ts'
-import { checkDataOwner, newestMembers } from './data-owner.ts'
-import { clearMark, hasMark, setMark } from './directory-marks.ts'
-import { dropReplica, type StoredReplica, storedGroups } from './drop-replica.ts'
-import { establishIdentity } from './establish-identity.ts'
-import { clearForcedMark, forceGroup, forceNewCluster, requireMemberData } from './force-new-cluster.ts'
-import { ReplicatedGroup } from './group.ts'
-import { type GroupBasics, limitsOf } from './group-context.ts'
-import { GroupHost } from './group-host.ts'
-import { groupLogger } from './group-logger.ts'
-import { type Identity, writeIdentity } from './identity.ts'
-import { listenForFormerMembers } from './lone-start.ts'
-import { idsWithData } from './member-ids.ts'
-import type { CatalogedGroups } from './member-removal.ts'
-import { configurationOf, decodeMemberList, encodeMemberList, type MemberList } from './members.ts'
-import { findMember } from './membership.ts'
+import {
+  type CallOptions,
+  type Group,
+  type GroupLimits,
+  type GroupMarks,
+  type GroupQueues,
+  localGroupFirst,
+  type MemberIds,
+  type NodeOptions,
+  type OutsideMembers,
+  type PeerRpc,
+  type SnapshotSource,
+  type StoredStateMachine,
+  stoppedError,
+} from './contract/index.ts'
+import {
+  checkDataOwner,
+  clearForcedMark,
+  clearMark,
+  dropReplica,
+  forceGroup,
+  forceNewCluster,
+  hasMark,
+  type Identity,
+  newestMembers,
+  OldCopyWatch,
+  requireMemberData,
+  type StoredReplica,
+  setMark,
+  storedGroups,
+  writeIdentity,
+} from './directory/index.ts'
+import { GroupHost, groupLogger } from './host/index.ts'
+import {
+  type CatalogedGroups,
+  configurationOf,
+  decodeMemberList,
+  encodeMemberList,
+  epochOf,
+  findMember,
+  idsWithData,
+  type MemberList,
+} from './membership/index.ts'
 import type { GroupDefinition, QuorateNode, ReplicaOwner } from './node-contract.ts'
-import { localGroupFirst, type NodeOptions } from './node-options.ts'
-import { OldCopyWatch } from './old-copy.ts'
-import { hasOtherVoters, noteLostTail, openNodeLog } from './open-log.ts'
-import { openNodeStore, recordCleanClose } from './open-store.ts'
-import type { GroupLimits } from './options.ts'
 import { OtherGroups } from './other-groups.ts'
-import { Peers } from './peers.ts'
-import { epochOf } from './placed.ts'
+import { Peers } from './peers/index.ts'
 import { publishMember } from './publish-member.ts'
-import { recoverGroup } from './recovery.ts'
-import { stoppedError } from './refusals.ts'
-import { findUnsavedChildren, reseed } from './reseed.ts'
-import { type Seed, Seeds } from './seeds.ts'
-import type { SnapshotSource, StoredStateMachine } from './state-machine.ts'
-import { watchStore } from './store-part.ts'
+import {
+  DamageWatch,
+  establishIdentity,
+  hasOtherVoters,
+  listenForFormerMembers,
+  noteLostTail,
+  openNodeLog,
+  openNodeStore,
+  recordCleanClose,
+  recoverGroup,
+  watchStore,
+} from './recovery/index.ts'
+import { type GroupBasics, limitsOf, ReplicatedGroup } from './replica/index.ts'
+import { findUnsavedChildren, reseed, type Seed, Seeds } from './snapshots/index.ts'
 
 /** The group that replicates the member list. */
 const groupZero = 0

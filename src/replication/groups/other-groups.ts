@@ -1,11 +1,10 @@
 import { assert } from '../../base/util/index.ts'
-import { dropReplica, type StoredReplica, storedEpoch } from './drop-replica.ts'
-import type { ReplicatedGroup } from './group.ts'
-import type { CatalogedGroups, GroupVotes } from './member-removal.ts'
+import { type GroupFiles, localGroupFirst } from './contract/index.ts'
+import { dropReplica, type StoredReplica, storedEpoch } from './directory/index.ts'
+import type { CatalogedGroups, GroupVotes } from './membership/index.ts'
 import type { ReplicaOwner } from './node-contract.ts'
-import { localGroupFirst } from './node-options.ts'
-import type { Seeds } from './seeds.ts'
-import type { GroupFiles } from './state-machine.ts'
+import type { ReplicatedGroup } from './replica/index.ts'
+import type { Seeds } from './snapshots/index.ts'
 
 interface Started {
   readonly group: ReplicatedGroup<unknown>

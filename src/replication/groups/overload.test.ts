@@ -4,7 +4,7 @@ import test from 'node:test'
 import { LoneNode } from '../../../test/support/lone-node.ts'
 import { isQuorateError, latin1FromBytes, utf8Encode } from '../../base/util/index.ts'
 import { type ConsistentCore, encodeCommand, everyKey, plainRange } from '../../etcd/mvcc/index.ts'
-import type { GroupLimits } from './options.ts'
+import type { GroupLimits } from './contract/options.ts'
 
 const valueBytes = 1_000
 

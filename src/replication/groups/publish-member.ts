@@ -1,7 +1,7 @@
 import type { Logger, Time } from '../../base/io/index.ts'
 import { isQuorateError, noNode } from '../../base/util/index.ts'
-import type { ReplicatedGroup } from './group.ts'
-import { normalizeUrl } from './peer-url.ts'
+import type { ReplicatedGroup } from './replica/index.ts'
+import { normalizeUrl } from './wire/index.ts'
 
 const callOptions = { timeoutMs: 5_000 }
 const retryMs = 500

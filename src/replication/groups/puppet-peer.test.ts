@@ -6,11 +6,11 @@ import { silentLogger } from '../../base/io/index.ts'
 import { compareIds, type NodeId, utf8Encode } from '../../base/util/index.ts'
 import { createSimulatedTime, MachineClock, SimulatedProcess } from '../../testing/simulator/index.ts'
 import { createEntry, type Entry, type EntryId, entryKind } from '../raft/index.ts'
-import { encodeHello } from './handshake.ts'
-import { clusterIdOf, memberIdOf } from './members.ts'
-import { encodePeerMessage, type PeerMessage } from './peer-codec.ts'
-import { frameClass, framesOf } from './peer-frame.ts'
-import { listenForPeers } from './peer-listener.ts'
+import { clusterIdOf, memberIdOf } from './membership/members.ts'
+import { listenForPeers } from './peers/peer-listener.ts'
+import { encodeHello } from './wire/handshake.ts'
+import { encodePeerMessage, type PeerMessage } from './wire/peer-codec.ts'
+import { frameClass, framesOf } from './wire/peer-frame.ts'
 
 const names = ['n1', 'n2', 'n3']
 const idOf = (name: string): NodeId => memberIdOf([peerUrlOf(name)], initialToken)

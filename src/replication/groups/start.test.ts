@@ -10,12 +10,12 @@ import {
 import { QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { type Applied, createConsistentCore, encodeCommand } from '../../etcd/mvcc/index.ts'
 import { createMemoryBackend, createStore } from '../tables/index.ts'
-import { establishIdentity, newIdentity } from './establish-identity.ts'
-import { encodeYouAre } from './handshake.ts'
+import type { NodeOptions } from './contract/node-options.ts'
+import { defaultGroupLimits } from './contract/options.ts'
 import { openNode } from './node.ts'
-import type { NodeOptions } from './node-options.ts'
-import { defaultGroupLimits } from './options.ts'
-import { frameClass, framesOf } from './peer-frame.ts'
+import { establishIdentity, newIdentity } from './recovery/establish-identity.ts'
+import { encodeYouAre } from './wire/handshake.ts'
+import { frameClass, framesOf } from './wire/peer-frame.ts'
 
 function optionsOf(names: readonly string[]): NodeOptions<Applied> {
   const initialCluster = names.map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${i + 1}`] }))

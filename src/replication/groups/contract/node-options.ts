@@ -1,0 +1,63 @@
+import type { Address, Disk, Entropy, Logger, Maybe, Network, Time } from '../../../base/io/index.ts'
+import type { StoreBackend } from '../../tables/index.ts'
+import type { GroupLimits } from './options.ts'
+import type { StoredStateMachine } from './state-machine.ts'
+
+/** From this number on, each member has groups of its own. They take no part in changes of the members. */
+export const localGroupFirst = 0x7fff_fff0
+
+/** A member in the initial configuration of the cluster. */
+export interface InitialMember {
+  readonly name: string
+  readonly peerUrls: readonly string[]
+}
+
+export interface NodeOptions<Result> {
+  readonly disk: Disk
+  readonly network: Network
+  readonly time: Time
+  readonly entropy: Entropy
+  readonly logger: Logger
+  /** Default: never. */
+  readonly maybe?: Maybe | undefined
+  readonly dataDirectory: string
+  readonly name: string
+  /** Where the other members reach this one. */
+  readonly peerUrls: readonly string[]
+  readonly clientUrls: readonly string[]
+  /** Empty for a single node that no other node joins. */
+  readonly listenPeerAddresses: readonly Address[]
+  /** A new cluster of one member then first listens for members of an earlier one: see `lone-start.ts`. Default: false. */
+  readonly isReachableFromOtherHosts?: boolean | undefined
+  readonly initialCluster: readonly InitialMember[]
+  readonly initialToken: string
+  /** `existing`: this node was added to a running cluster, and asks it for its identity. */
+  readonly initialState: 'new' | 'existing'
+  /** This member continues as the only one. For a cluster that has lost its majority for good. Default: false. */
+  readonly forceNewCluster?: boolean
+  /**
+   * Members of a running cluster, which this node joins as a data member: without a vote and without the log. Then its group 0 is
+   * local. Default: none.
+   */
+  readonly joinAddresses?: readonly Address[]
+  /** Sent with the request to join. Default: none. */
+  readonly joinToken?: string | undefined
+  /** Makes that request one of a data node. */
+  readonly joinDescription?: Uint8Array | undefined
+  /** Called before a new data member asks to join. If it rejects, the start ends and the cluster learns nothing of this node. */
+  beforeJoining?(): Promise<void>
+  /** Only nodes with a certificate from known authorities can connect to the peer addresses. Default: false. */
+  readonly arePeersChecked?: boolean
+  /** Addresses to dial instead of the peer URLs, by member name, for example those of a proxy. */
+  readonly dialAddresses: ReadonlyMap<string, Address>
+  readonly limits: GroupLimits
+  readonly segmentBytesMax: number
+  /** `wasClosedCleanly`: the store was not opened since a clean close. Otherwise its content must be checked. */
+  openBackend(directory: string, wasClosedCleanly: boolean): Promise<StoreBackend>
+  createMachine(backend: StoreBackend): StoredStateMachine<Result>
+  /**
+   * The node has failed and does nothing any more. Its store stays open for running reads. The caller ends these reads, and then
+   * calls `stop`.
+   */
+  failed(error: unknown): void
+}

@@ -1,0 +1,176 @@
+import type { Disk, Logger } from '../../../base/io/index.ts'
+import { assert, emptyBytes, formatId, type NodeId, QuorateError } from '../../../base/util/index.ts'
+import {
+  type Configuration,
+  createEntry,
+  encodeConfiguration,
+  entryKind,
+  type LostEnd,
+  type RaftRestore,
+} from '../../raft/index.ts'
+import type { WriteAheadLog } from '../../wal/index.ts'
+import {
+  configurationOf,
+  decodeMemberList,
+  findMember,
+  findPeer,
+  type MemberList,
+  withOnly,
+} from '../membership/index.ts'
+import { clearMark, hasMark, setMark } from './directory-marks.ts'
+import { type Identity, readIdentity } from './identity.ts'
+
+/**
+ * `--force-new-cluster`: a cluster that lost its majority for good continues with this member alone.
+ *
+ * The new cluster starts with one entry at the end of the log: a configuration with this member as the only voter. A
+ * configuration counts as soon as it is in the log, so the member elects itself and commits the whole log. After a crash, the
+ * log has this entry or not, so the member is in the new cluster or still in the old one.
+ *
+ * The log keeps all its entries, even those that are not known to be committed. The old majority may have acknowledged them,
+ * because a follower learns of a commit only with a later message. If an entry was not acknowledged, its client knows that
+ * the outcome is unknown. So it is correct to commit all of them.
+ *
+ * The other members count as removed and are refused when they come back. The term increases by more than the number of
+ * elections that they can have had in the meantime. So no entry of theirs has the same index and term as a new one here.
+ *
+ * The flag takes effect once, because a unit file may still have it at the next restart. That restart must not remove members
+ * that were added since.
+ */
+
+export interface ForceOptions {
+  readonly disk: Disk
+  readonly dataDirectory: string
+  readonly logger: Logger
+  readonly log: WriteAheadLog
+  readonly group: number
+  readonly identity: Identity
+  readonly isStateLost: boolean
+  readonly restore: RaftRestore
+}
+
+/** Added to the term. The removed members cannot have had this many elections since they lost this one. */
+export const termsAhead = 1_000
+/** From this cluster version on, data nodes may have seen later terms, also those of a single voter. */
+const dataNodesVersion = 4
+
+/** Error `flag-invalid`: the directory has no data of a member, so there is nothing to continue with. */
+export async function requireMemberData(disk: Disk, dataDirectory: string): Promise<void> {
+  if ((await readIdentity(disk, dataDirectory)) !== undefined) return
+  throw new QuorateError(
+    'flag-invalid',
+    `--force-new-cluster needs the data of a member, but ${dataDirectory} has none. Check --data-dir, or start without the ` +
+      'flag to create an empty cluster.',
+  )
+}
+
+/**
+ * Makes this member the only one, and returns the state from which raft must start. Undefined: the flag took effect at an
+ * earlier start. Errors: `data-damaged`, `disk-full`, `disk-failed`.
+ */
+export async function forceNewCluster(options: ForceOptions): Promise<RaftRestore | undefined> {
+  const { disk, dataDirectory, logger, restore, identity } = options
+  if (await hasMark(disk, dataDirectory, 'new-cluster-forced')) {
+    const cause = 'the flag took effect at an earlier start; to use it again, first start once without it'
+    logger.log('warn', 'new-cluster-not-forced', { cause })
+    return undefined
+  }
+  checkState(options)
+  const newest = restore.configurations.at(-1)
+  assert(newest !== undefined, 'a group starts with a configuration')
+  const members = decodeMemberList(newest.configuration.context)
+  const self =
+    findPeer(members, identity.nodeId) ?? findMember(decodeMemberList(identity.members), identity.nodeId)
+  assert(self !== undefined, 'the data directory names its own member')
+  const isAlone =
+    newest.configuration.outgoing.length === 0 && members.members.length === 1 && !self.isLearner
+  // The new entry also ends the wait of a damaged log for its lost entries.
+  const isNeeded = !isAlone || restore.lostEnd !== undefined || members.clusterVersion >= dataNodesVersion
+  if (isNeeded && (await readForcedEnd(disk, dataDirectory)) === undefined)
+    await setMark(disk, dataDirectory, `forced-after-${restore.end.term}-${restore.end.index}`)
+  const forced = isNeeded ? await removeOthers(options, withOnly(members, self)) : restore
+  await setMark(disk, dataDirectory, 'new-cluster-forced')
+  return forced
+}
+
+/** Where the log ended before the first force since `clearForcedEnd`. Undefined: there was none. */
+export async function readForcedEnd(disk: Disk, dataDirectory: string): Promise<LostEnd | undefined> {
+  for (const name of await disk.list(dataDirectory)) {
+    const [, term, index] = /^forced-after-(\d+)-(\d+)$/.exec(name) ?? []
+    if (term !== undefined) return { term: Number(term), index: Number(index) }
+  }
+  return undefined
+}
+
+export function clearForcedEnd(disk: Disk, dataDirectory: string, { term, index }: LostEnd): Promise<void> {
+  return clearMark(disk, dataDirectory, `forced-after-${term}-${index}`)
+}
+
+/** Makes this member the only voter of another group, after `forceNewCluster` did so for group 0. */
+export async function forceGroup(
+  options: Pick<ForceOptions, 'log' | 'group' | 'restore'>,
+  nodeId: NodeId,
+): Promise<RaftRestore> {
+  return await append(options, { voters: [nodeId], outgoing: [], learners: [], context: emptyBytes })
+}
+
+async function removeOthers(options: ForceOptions, members: MemberList): Promise<RaftRestore> {
+  const { logger, restore, identity } = options
+  const forced = await append(options, configurationOf(members))
+  logger.log('warn', 'new-cluster-forced', {
+    member: identity.nodeId,
+    lastTerm: restore.end.term,
+    lastIndex: restore.end.index,
+    ...(restore.lostEnd && { hasLostEntries: true }),
+    removed: members.removed.map(formatId).join(','),
+  })
+  return forced
+}
+
+/** Called by a start without the flag. The next start with the flag takes effect again. */
+export async function clearForcedMark(disk: Disk, dataDirectory: string): Promise<void> {
+  if (await hasMark(disk, dataDirectory, 'new-cluster-forced')) {
+    await clearMark(disk, dataDirectory, 'new-cluster-forced')
+  }
+}
+
+function checkState({ dataDirectory, isStateLost, restore }: ForceOptions): void {
+  if (restore.end.index === 0) {
+    throw new QuorateError(
+      'data-damaged',
+      `${dataDirectory} has no data of its cluster yet, but --force-new-cluster needs a member that has its data.`,
+    )
+  }
+  if (!isStateLost) return
+  throw new QuorateError(
+    'data-damaged',
+    `the state in ${dataDirectory} was wrong and was discarded, and no other member has sent a new one yet. ` +
+      '--force-new-cluster needs a member that has its state.',
+  )
+}
+
+/** Appends an entry with this configuration to the log, and returns the state from which raft must start. */
+async function append(
+  { log, group, restore }: Pick<ForceOptions, 'log' | 'group' | 'restore'>,
+  configuration: Configuration,
+): Promise<RaftRestore> {
+  const { end } = restore
+  const hardState = { ...restore.hardState, term: restore.hardState.term + termsAhead, vote: 0n }
+  const entry = createEntry({
+    group,
+    index: end.index + 1,
+    term: hardState.term,
+    kind: entryKind.configuration,
+    payload: encodeConfiguration(configuration),
+    previousChain: end.chain,
+  })
+  await log.write({ group, hardState, truncateAfter: undefined, entries: [entry] })
+  const { index, term, chain } = entry
+  return {
+    ...restore,
+    hardState,
+    end: { index, term, chain },
+    recent: [...restore.recent, entry],
+    configurations: [...restore.configurations, { index, configuration }],
+  }
+}

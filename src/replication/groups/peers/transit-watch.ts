@@ -1,0 +1,35 @@
+import { delayMsMin, stallMsMin } from '../../../base/outages/index.ts'
+
+/** With each send time, the usual delay may grow by so much. That follows a slower route, and the drift of two clocks. */
+const growthMsMax = 100
+
+/**
+ * Tells which messages of one connection were held up by a partition, or by a stall of this node. It needs no synchronised
+ * clocks: the smallest difference between arrival and send time stands for the usual delay.
+ *
+ * A message counts only if the connection was silent while it was under way. One that waits behind other bytes on a slow link
+ * would be just as late if it were sent again.
+ */
+export class TransitWatch {
+  /** This node's clock at an arrival, minus the peer's at the sending. */
+  #usualOffsetMs = Number.POSITIVE_INFINITY
+  #heardMs = Number.NEGATIVE_INFINITY
+  #silenceEndMs = Number.NEGATIVE_INFINITY
+  #judgedMs = Number.NEGATIVE_INFINITY
+
+  /** Bytes have arrived. */
+  heard(nowMs: number): void {
+    if (nowMs - this.#heardMs >= stallMsMin) this.#silenceEndMs = nowMs
+    this.#heardMs = nowMs
+  }
+
+  /** For a message that those bytes have completed. `sentMs` is on the peer's monotonic clock. */
+  wasHeldUp(sentMs: number): boolean {
+    const isHeldUp = this.#silenceEndMs - (sentMs + this.#usualOffsetMs) >= delayMsMin
+    // A backlog arrives at once, so it teaches nothing.
+    const growthMs = Math.min(this.#heardMs - this.#judgedMs, growthMsMax)
+    this.#usualOffsetMs = Math.min(this.#usualOffsetMs + growthMs, this.#heardMs - sentMs)
+    this.#judgedMs = this.#heardMs
+    return isHeldUp
+  }
+}

@@ -1,0 +1,188 @@
+import { type Address, randomU64 } from '../../../base/io/index.ts'
+import { compareIds, formatId, isQuorateError, QuorateError } from '../../../base/util/index.ts'
+import type { NodeOptions } from '../contract/index.ts'
+import {
+  clearMark,
+  hasMark,
+  type Identity,
+  readIdentity,
+  setMark,
+  writeIdentity,
+} from '../directory/index.ts'
+import {
+  clusterIdOf,
+  decodeMemberList,
+  encodeMemberList,
+  type MemberRecord,
+  memberIdOf,
+  withMember,
+} from '../membership/index.ts'
+import { askWhoIAm } from '../peers/index.ts'
+import { dialledAddresses } from '../wire/index.ts'
+
+const joinTimeoutMs = 30_000
+/** What released builds say to a data node, because they find no peer URL in its request. */
+const olderRefusal = /a data member needs a peer URL$|no member was added with the peer URLs $/
+
+/**
+ * The identity in the data directory. A new directory gets one, either from the flags or from a running cluster that the
+ * member joins. Errors: `flag-invalid`; `data-damaged` and `format-unsupported` from an existing file, `data-damaged` after an
+ * interrupted restore; those of `beforeJoining` and `askWhoIAm`.
+ */
+export async function establishIdentity<Result>(options: NodeOptions<Result>): Promise<Identity> {
+  const { disk, dataDirectory, joinAddresses = [] } = options
+  const isDataMember = joinAddresses.length > 0
+  await disk.makeDirectory(dataDirectory)
+  if (await hasMark(disk, dataDirectory, 'restoring')) {
+    const advice =
+      'run "quorate backup restore" or "quorate snapshot restore" again; for --cluster, delete all node directories first'
+    const text = `a backup was not completely restored into ${dataDirectory}: ${advice}`
+    throw new QuorateError('data-damaged', text)
+  }
+  const found = await readIdentity(disk, dataDirectory)
+  if (found !== undefined) {
+    if ((found.isDataMember ?? false) !== isDataMember) throw otherRoleError(dataDirectory, isDataMember)
+    return found
+  }
+  if (isDataMember) return await joinWithLastingId(options, joinAddresses)
+  const identity = options.initialState === 'existing' ? await joinCluster(options) : newIdentity(options)
+  await writeIdentity(disk, dataDirectory, identity)
+  return identity
+}
+
+/** After a lost response, the next start asks with the same id. With another one, the first would hold its peer URL. */
+async function joinWithLastingId<Result>(
+  options: NodeOptions<Result>,
+  addresses: readonly Address[],
+): Promise<Identity> {
+  const { disk, dataDirectory, entropy } = options
+  await options.beforeJoining?.()
+  const [earlier] = (await disk.list(dataDirectory)).flatMap(
+    (name) => /(?<=^joining-)[0-9a-f]{16}$/.exec(name) ?? [],
+  )
+  const id = earlier === undefined ? randomU64(entropy) || 1n : BigInt(`0x${earlier}`)
+  const mark = `joining-${formatId(id)}` as const
+  await setMark(disk, dataDirectory, mark)
+  const identity = await joinAsDataMember(options, addresses, id).catch(async (error: unknown) => {
+    // An operator may have removed that id meanwhile.
+    if (isQuorateError(error, 'handshake-refused')) await clearMark(disk, dataDirectory, mark)
+    throw error
+  })
+  await writeIdentity(disk, dataDirectory, identity)
+  await clearMark(disk, dataDirectory, mark)
+  return identity
+}
+
+/** Computes all ids from the flags, so the first members of a cluster start independently and still agree. */
+export function newIdentity(
+  options: Pick<NodeOptions<unknown>, 'initialCluster' | 'initialToken' | 'name' | 'entropy'>,
+): Identity {
+  const { initialCluster, initialToken, name, entropy } = options
+  const members: MemberRecord[] = initialCluster
+    .map((member) => ({ ...newMember(member.peerUrls), id: memberIdOf(member.peerUrls, initialToken) }))
+    .sort((left, right) => compareIds(left.id, right.id))
+  const self = initialCluster.find((member) => member.name === name)
+  if (self === undefined) {
+    throw new QuorateError('flag-invalid', `--initial-cluster does not name this member, "${name}"`)
+  }
+  return {
+    clusterId: clusterIdOf(
+      members.map((member) => member.id),
+      initialToken,
+    ),
+    nodeId: memberIdOf(self.peerUrls, initialToken),
+    directoryId: randomU64(entropy) || 1n,
+    isReady: false,
+    isJoined: false,
+    members: encodeMemberList({ members, leaving: [], removed: [], clusterVersion: 1 }),
+  }
+}
+
+function newMember(peerUrls: readonly string[]): Omit<MemberRecord, 'id'> {
+  return {
+    directoryId: 0n,
+    name: '',
+    peerUrls: [...peerUrls],
+    clientUrls: [],
+    commandVersion: 0,
+    isLearner: false,
+    promoteWhenReady: false,
+  }
+}
+
+/** Asks a running cluster for the id that this member got when it was added. */
+async function joinCluster<Result>(options: NodeOptions<Result>): Promise<Identity> {
+  const { network, time, entropy, logger, peerUrls, initialCluster, name, dialAddresses } = options
+  const addresses = initialCluster
+    .filter((member) => member.name !== name)
+    .flatMap((member) => dialledAddresses(member.peerUrls, dialAddresses.get(member.name)))
+  if (addresses.length === 0) {
+    const text = 'with --initial-cluster-state existing, --initial-cluster must also name the other members'
+    throw new QuorateError('flag-invalid', text)
+  }
+  const asked = addresses.map(({ host, port }) => `${host}:${port}`).join()
+  logger.log('info', 'joining', { asked, peerUrls: peerUrls.join(), forAtMostMs: joinTimeoutMs })
+  const { clusterId, nodeId, members } = await askWhoIAm({
+    network,
+    time,
+    addresses,
+    request: { peerUrls },
+    timeoutMs: joinTimeoutMs,
+  })
+  const directoryId = randomU64(entropy) || 1n
+  return { clusterId, nodeId, directoryId, isReady: false, isJoined: true, members: members.slice() }
+}
+
+/** Asks a running cluster to admit this node as a data member. Its id is that of its data directory. */
+async function joinAsDataMember<Result>(
+  { network, time, logger, peerUrls, name, joinToken, joinDescription }: NodeOptions<Result>,
+  addresses: readonly Address[],
+  id: bigint,
+): Promise<Identity> {
+  const asked = addresses.map(({ host, port }) => `${host}:${port}`).join()
+  logger.log('info', 'joining', { asked, peerUrls: peerUrls.join(), forAtMostMs: joinTimeoutMs })
+  const request = {
+    peerUrls,
+    joining: {
+      id,
+      name,
+      isChecked: true,
+      ...(joinToken && { token: joinToken }),
+      ...(joinDescription && { description: joinDescription }),
+    },
+  }
+  const response = await askWhoIAm({ network, time, addresses, request, timeoutMs: joinTimeoutMs }).catch(
+    (error: unknown) => {
+      if (joinDescription === undefined || !isQuorateError(error) || !olderRefusal.test(error.message))
+        throw error
+      throw new QuorateError(
+        'handshake-refused',
+        `the release at ${asked} has no data nodes: upgrade all members first`,
+      )
+    },
+  )
+  if (response.nodeId !== id) {
+    const other = `an older version runs there, and takes this node for member ${formatId(response.nodeId)}`
+    const advice = 'upgrade all members first, and start this one with a peer URL of its own'
+    throw new QuorateError('handshake-refused', `${other}: ${advice}`)
+  }
+  const self = { ...newMember(peerUrls), id, directoryId: id }
+  const members = encodeMemberList(withMember(decodeMemberList(response.members), self))
+  const { clusterId } = response
+  return {
+    clusterId,
+    nodeId: id,
+    directoryId: id,
+    isReady: false,
+    isJoined: false,
+    isDataMember: true,
+    members,
+  }
+}
+
+function otherRoleError(dataDirectory: string, isDataMember: boolean): QuorateError {
+  const text = isDataMember
+    ? 'a member with a copy of the log, which cannot become a data member: start it without --join, or use another directory'
+    : 'a data member: start it with --join, or use another directory'
+  return new QuorateError('data-wrong-cluster', `${dataDirectory} belongs to ${text}`)
+}

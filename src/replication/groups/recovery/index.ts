@@ -1,0 +1,19 @@
+/**
+ * groups/recovery: the start of a node from a new, used, damaged or restored data directory. Reasons:
+ * docs/internals/design/storage.md.
+ *
+ * Files in reading order:
+ * - `establish-identity` finds out which member this is. `lone-start` guards a member that would create a cluster alone.
+ * - `open-log`, `open-store` with `store-upgrade`, then `recovery`, which makes the state and the log of a group fit together.
+ * - Damage: `damage-watch` (until it is repaired), `store-part` (found by a read or the scrub).
+ * - Without a running node: `restore-directory` creates a directory from a backup, and `stopped-log` only reads one.
+ */
+export { DamageWatch, type NodeDamage } from './damage-watch.ts'
+export { establishIdentity } from './establish-identity.ts'
+export { listenForFormerMembers, noteGrowth } from './lone-start.ts'
+export { hasOtherVoters, noteLostTail, openNodeLog } from './open-log.ts'
+export { openNodeStore, recordCleanClose } from './open-store.ts'
+export { recoverGroup } from './recovery.ts'
+export { beginRestore, restoreDirectory } from './restore-directory.ts'
+export { isMemberDirectory, openMemberLog, type StoppedMemberLog } from './stopped-log.ts'
+export { watchStore } from './store-part.ts'

@@ -1,0 +1,103 @@
+import type { Logger, Time } from '../../../base/io/index.ts'
+import { formatId, type NodeId, noNode, QuorateError } from '../../../base/util/index.ts'
+import type { RaftNode } from '../../raft/index.ts'
+import type { AppliedWaiters } from '../calls/index.ts'
+import { type CallOptions, type GroupLimits, notLeaderError } from '../contract/index.ts'
+
+export interface LeadershipTransferOptions {
+  readonly raft: RaftNode
+  readonly time: Time
+  readonly logger: Logger
+  readonly limits: GroupLimits
+  readonly waiters: AppliedWaiters
+  /** Runs `action` in the next turn of the group. */
+  event(action: () => void): void
+}
+
+/** Pause between two attempts to reach the preferred leader, in election timeouts: the first and the longest one. */
+const pauseMin = 2
+const pauseMax = 64
+/** A leader that leaves the group waits this many election timeouts for its successor. */
+const leavingTimeouts = 2
+
+/**
+ * Moves the leadership to another node: on request, before this node stops, and to the preferred leader of a group, so that the
+ * leaders of many groups are spread over the nodes.
+ */
+export class LeadershipTransfer {
+  readonly #options: LeadershipTransferOptions
+  #preferred: NodeId | undefined
+  #pause = pauseMin
+  #ticks = 0
+  #leavingTicks = 0
+
+  constructor(options: LeadershipTransferOptions) {
+    this.#options = options
+  }
+
+  /** Resolves when `to` leads. Errors: `not-leader`, `transferee-invalid`, `outcome-unknown`. */
+  async transfer(to: NodeId, options: CallOptions): Promise<void> {
+    const { raft, waiters } = this.#options
+    if (raft.role !== 'leader') throw notLeaderError(raft.leader)
+    if (to === raft.id) return
+    if (!raft.configuration.voters.includes(to)) {
+      throw new QuorateError('transferee-invalid', `${formatId(to)} is not a voting member`)
+    }
+    this.#options.event(() => {
+      raft.transferLeadership(to)
+    })
+    await waiters.waitForEnd(() => raft.leader === to, options)
+  }
+
+  /** Resigns and waits for the next leader, for one election timeout at most. */
+  async handOver(): Promise<void> {
+    const { raft, time, limits, logger, waiters } = this.#options
+    const startMs = time.monotonicMs()
+    this.#options.event(() => raft.resign())
+    const isOver = (): boolean => raft.leader !== noNode && raft.leader !== raft.id
+    await waiters.wait(isOver, { timeoutMs: limits.tickMs * limits.electionTicks }).catch(() => undefined)
+    const ms = Math.round(time.monotonicMs() - startMs)
+    if (isOver()) logger.log('info', 'leadership-handed-over', { to: formatId(raft.leader), ms })
+    else logger.log('warn', 'leadership-not-handed-over', { ms })
+  }
+
+  leaderChanged(): void {
+    this.#ticks = 0
+    this.#leavingTicks = 0
+  }
+
+  /**
+   * Moves the leadership to `preferred` if that node is ready. Called with every tick on the settled leader. The pause doubles
+   * with each attempt, so a node that cannot keep the leadership, for example because its disk is full, gets it ever more rarely.
+   */
+  tickTowards(preferred: NodeId | undefined): void {
+    const { raft, limits } = this.#options
+    this.#ticks++
+    if (preferred !== this.#preferred) this.#pause = pauseMin
+    this.#preferred = preferred
+    if (preferred === undefined || preferred === raft.id) return
+    if (this.#ticks < this.#pause * limits.electionTicks || !this.#isReady(preferred)) return
+    this.#ticks = 0
+    this.#pause = Math.min(2 * this.#pause, pauseMax)
+    raft.transferLeadership(preferred)
+  }
+
+  /**
+   * Moves the leadership to `preferred` before this leader gives up its vote. Otherwise it would go to any voter, and
+   * from there to the preferred one. Called with every tick. Returns false when the group need not wait for that any longer.
+   */
+  tickLeaving(preferred: NodeId | undefined): boolean {
+    const { raft, limits } = this.#options
+    if (preferred === undefined || ++this.#leavingTicks > leavingTimeouts * limits.electionTicks) return false
+    // This node is the preferred leader until the groups are spread anew.
+    if (preferred !== raft.id && this.#isReady(preferred)) raft.transferLeadership(preferred)
+    return true
+  }
+
+  /** Under load, a few entries are always in flight. They reach the node before it is asked to take over. */
+  #isReady(id: NodeId): boolean {
+    const { raft } = this.#options
+    const progress = raft.progress().get(id)
+    return progress !== undefined && progress.match >= raft.commitIndex && progress.silentTicks <= 1
+  }
+}

@@ -1,0 +1,359 @@
+import { type Logger, type Maybe, sleep, type Time } from '../../../base/io/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
+import type { RaftNode, RaftRestore, SnapshotMetadata } from '../../raft/index.ts'
+import type { SnapshotFile, SnapshotStore, WriteAheadLog } from '../../wal/index.ts'
+import { type GroupLimits, type SnapshotSource, type StateMachine, stoppedError } from '../contract/index.ts'
+import type { GroupHost } from '../host/index.ts'
+import type { Applier, StateCondition, StorageQueue, StoreFlusher } from '../log/index.ts'
+import type { AppliedMembers } from '../membership/index.ts'
+import type { Seeding } from './seeding.ts'
+import type { Seeds } from './seeds.ts'
+
+export interface SnapshotWriterOptions<Result> {
+  readonly group: number
+  readonly time: Time
+  readonly logger: Logger
+  readonly maybe?: Maybe | undefined
+  readonly limits: GroupLimits
+  readonly log: WriteAheadLog
+  readonly snapshots: SnapshotStore
+  readonly machine: StateMachine<Result>
+  readonly restore: Pick<RaftRestore, 'base'>
+  readonly raft: Pick<RaftNode, 'applyLag' | 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
+  readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings' | 'snapshotCost'>>
+  readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
+  readonly applier: Pick<Applier<Result>, 'pausedCommand' | 'appliedEnd' | 'appliedBytes'>
+  readonly flusher: Pick<StoreFlusher<Result>, 'durableIndex' | 'flush' | 'reach'>
+  readonly storage: Pick<StorageQueue, 'awaits'>
+  /** Undefined if snapshots contain the whole state. */
+  readonly files: object | undefined
+  readonly condition: Pick<StateCondition, 'phase' | 'lossCount'>
+  readonly seeds?: Pick<Seeds, 'isUnsaved'>
+  readonly seeding?: Pick<Seeding, 'lastIndex' | 'writing'> | undefined
+  /** Whether a peer that was sent a snapshot, or is being sent one, still needs the log from `index` on. */
+  needsLog(index: number): boolean
+  /** Whether all voters have the log up to `index`. */
+  isOnlyForLearners?(index: number): boolean
+  /** Runs `action` in the next turn of the group. */
+  event(action: () => void): void
+  isStopped(): boolean
+  failed(error: unknown): void
+}
+
+/** One snapshot may be damaged, so two are kept. While another is written, there are three. */
+export const snapshotsKept = 2
+const logPollMs = 5
+const firstElectionMs = 200
+/** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
+const syncsShare = 1 / 16
+/** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
+const learnerLogsMax = 8
+/** A replica that has more committed entries than this to apply is catching up. */
+const applyLagMax = 1_000
+/** A snapshot would slow it and soon be outdated. So it waits for the end, or for this multiple of the usual log. */
+const catchUpLogsMax = 4
+
+/**
+ * Writes a snapshot when the log has grown enough, and then releases the log before the oldest snapshot that is kept. The log on
+ * disk begins after that _low-water mark_.
+ *
+ * A _cut_ is the state as of one index, read in chunks while further entries are applied.
+ *
+ * 1. One cut is open at a time.
+ * 2. The low-water mark is never after the oldest snapshot that is kept, and never after the durable content of the store.
+ * 3. If the state proves to be wrong while a snapshot is written, the snapshot is dropped.
+ * 4. A snapshot that refers to files is saved when they have everything up to its index.
+ * 5. A snapshot with changes after its index is saved when the log has them.
+ * 6. A snapshot after a split entry is saved when the child has its own. One that was open at that entry is dropped, because it
+ *    may lack the child's part. The next one follows at once: the files that earlier ones refer to have left the group.
+ */
+export class SnapshotWriter<Result> {
+  /** End of the last snapshot. For a new child, the base of its log. */
+  lastIndex: number
+  /** The last attempt has failed, so the next one waits for a tick. */
+  hasFailed = false
+  readonly #options: SnapshotWriterOptions<Result>
+  #isWriting = false
+  /** Resolves when no snapshot is being written. */
+  #writing: Promise<void> = Promise.resolve()
+  /** Resolves when the last requested cut is closed. */
+  #cut: Promise<void> = Promise.resolve()
+  #lowWaterMark: number
+  /** `applier.appliedBytes` when the last snapshot began. */
+  #bytesAtLast: number
+  /** `host.appliedBytes` when the last snapshot began. */
+  #bytesOfAllAtLast = 0
+  /** `host.shortenings` when it was last looked at. */
+  #shortenings = 0
+  /** Snapshots that are still needed to release all of the log before the last request. */
+  #snapshotsOwed = 0
+  #firstPollMs: number | undefined
+
+  constructor(options: SnapshotWriterOptions<Result>) {
+    this.#options = options
+    this.lastIndex = options.snapshots.list()[0]?.mark.end.index ?? options.restore.base.index
+    this.#lowWaterMark = options.restore.base.index
+    // After a restart it is unknown how much of the log is newer than the last snapshot. This assumes all of it.
+    this.#bytesAtLast = -options.log.gauges.bytes
+  }
+
+  /** The log on disk begins after this index. */
+  get lowWaterMark(): number {
+    return this.#lowWaterMark
+  }
+
+  /**
+   * Starts a snapshot if the log has grown enough since the last one. Called with each tick, and in each turn once there are
+   * `snapshotCount` new entries.
+   */
+  poll(): void {
+    if (this.#awaitsChild()) return
+    if (!this.#isWriting && this.#repairs()) return
+    const { limits, snapshots, raft } = this.#options
+    const entries = this.#options.applier.appliedEnd.index - this.lastIndex
+    const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
+    const isPinning = !this.#isWriting && (this.#isPinning() || this.#owesSnapshot())
+    if (isPinning) this.#options.flusher.flush()
+    // One new entry is enough: none is added while another one is in flight.
+    const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
+    if (isPinning && entries === 0 && isQuiet && raft.isSettledLeader) raft.proposeNoop()
+    if (this.#isWriting || entries === 0) return
+    const splitIndex = this.#options.seeding?.lastIndex ?? 0
+    if (this.lastIndex < splitIndex && splitIndex <= this.lastIndex + entries) {
+      this.start()
+      return
+    }
+    if (entries < limits.snapshotCount && !isChosen && !isPinning) return
+    // A peer that receives a snapshot needs the log after it. Releasing that log now would make it need snapshot after snapshot.
+    const newestIndex = snapshots.list()[0]?.mark.end.index ?? 0
+    if (this.#options.needsLog(newestIndex) && !this.#givesUpLearners(newestIndex)) return
+    const logsMax = raft.applyLag > applyLagMax ? catchUpLogsMax : 1
+    if (isChosen || isPinning || this.#logBytesSinceLast > logsMax * this.#logBytesMax) this.start()
+  }
+
+  /** What a snapshot costs, in bytes written. */
+  get cost(): number {
+    const { limits, snapshots } = this.#options
+    const bytes = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
+    return Math.max(bytes, syncsShare * limits.snapshotLogBytesMin)
+  }
+
+  /** Clients wait for the first election of a child, so it comes before the child's snapshot, and that before the parent's. */
+  #awaitsChild(): boolean {
+    const { group, time, seeds, seeding } = this.#options
+    if (seeds?.isUnsaved(group) !== true) return seeding?.writing !== undefined
+    this.#firstPollMs ??= time.monotonicMs()
+    return time.monotonicMs() - this.#firstPollMs < firstElectionMs
+  }
+
+  #givesUpLearners(index: number): boolean {
+    const { host, isOnlyForLearners } = this.#options
+    const keptBytesMax = learnerLogsMax * this.#pinnedBytesMax
+    return host.appliedBytes - this.#bytesOfAllAtLast > keptBytesMax && isOnlyForLearners?.(index) === true
+  }
+
+  /** Replaces a damaged snapshot, and the entries in a damaged log segment. Returns false if there is nothing to do now. */
+  #repairs(): boolean {
+    const { log, group, snapshots, applier, flusher } = this.#options
+    const damagedEnd = log.damage.endOf(group)
+    const newest = snapshots.list()[0]
+    const needed = Math.max(damagedEnd, this.lastIndex, this.#lowWaterMark)
+    if ((newest?.mark.end.index ?? 0) < needed) {
+      if (applier.appliedEnd.index < needed) return false
+      this.start()
+    } else if (newest === undefined || damagedEnd === 0) return false
+    else if (flusher.durableIndex < newest.mark.end.index) flusher.flush()
+    else this.#run(this.#keepOnly(newest))
+    return true
+  }
+
+  async #keepOnly(file: SnapshotFile): Promise<void> {
+    const { snapshots, time, condition } = this.#options
+    const { lossCount } = condition
+    // It is about to be the only copy on this node.
+    if (!(await snapshots.verify(file, () => time.yieldBulkTurn()))) return
+    if (condition.phase === 'serving' && condition.lossCount === lossCount) await this.#release(1)
+  }
+
+  get #logBytesSinceLast(): number {
+    return this.#options.applier.appliedBytes - this.#bytesAtLast
+  }
+
+  /**
+   * Uses the size of the last snapshot. The current state may grow as fast as the log, and then the log would never exceed it.
+   */
+  get #logBytesMax(): number {
+    const { limits, snapshots } = this.#options
+    const share = limits.snapshotLogShare * (snapshots.list()[0]?.sizeBytes ?? 0)
+    return Math.max(share, limits.snapshotLogBytesMin)
+  }
+
+  /**
+   * Whether this group keeps log files that other groups have filled since its last snapshot. All groups share the files, so one
+   * old entry of a quiet group keeps all later files. A new snapshot releases them. If there is no entry since the last snapshot,
+   * the leader first adds an empty one.
+   */
+  #isPinning(): boolean {
+    const ofAll = this.#options.host.appliedBytes - this.#bytesOfAllAtLast
+    return ofAll - this.#logBytesSinceLast > this.#pinnedBytesMax
+  }
+
+  /** All quiet groups pin the same files. Their snapshots together must not cost more than the log that they release. */
+  get #pinnedBytesMax(): number {
+    return Math.max(this.#logBytesMax, this.#options.host.snapshotCost ?? 0)
+  }
+
+  /** Whether the node is short of disk space, and a snapshot takes less of it than the log. */
+  #owesSnapshot(): boolean {
+    const { host, snapshots, log } = this.#options
+    const { shortenings = 0 } = host
+    if (shortenings > this.#shortenings) {
+      this.#shortenings = shortenings
+      const isSmall = snapshotsKept * (snapshots.list()[0]?.sizeBytes ?? 0) < log.gauges.bytes
+      this.#snapshotsOwed = isSmall ? snapshotsKept : 0
+    }
+    return this.#snapshotsOwed > 0
+  }
+
+  /** Starts a snapshot of the current state, unless one is being written. */
+  start(): void {
+    if (this.#isWriting || this.#options.applier.appliedEnd.index === 0) return
+    this.#snapshotsOwed = Math.max(this.#snapshotsOwed - 1, 0)
+    this.#run(this.#write())
+  }
+
+  #run(work: Promise<void>): void {
+    this.#isWriting = true
+    this.hasFailed = false
+    this.#writing = work.then(
+      () => {
+        this.#isWriting = false
+      },
+      (error: unknown) => {
+        this.#isWriting = false
+        this.hasFailed = true
+        if (!isQuorateError(error, 'disk-full', 'no-leader', 'leader-changed', 'stopped'))
+          this.#options.failed(error)
+        else this.#options.logger.log('warn', 'snapshot-failed', { cause: error.message })
+      },
+    )
+  }
+
+  /** Returns a cut of the state and its metadata, as soon as no other cut is open. Errors: `no-leader`, `stopped`. */
+  async openCut(): Promise<{ source: SnapshotSource; mark: SnapshotMetadata }> {
+    const { machine, members, applier } = this.#options
+    const before = this.#cut
+    let release: () => void = () => undefined
+    this.#cut = new Promise((resolve) => {
+      release = resolve
+    })
+    await before
+    for (let paused = applier.pausedCommand(); paused !== undefined; paused = applier.pausedCommand())
+      await paused
+    const isStopped = this.#options.isStopped()
+    if (isStopped || this.#options.condition.phase !== 'serving') {
+      release()
+      throw isStopped ? stoppedError() : new QuorateError('no-leader', 'the state is being replaced')
+    }
+    // No `await` between source and mark, so that nothing is applied between them.
+    const source = machine.openSnapshot()
+    const { index: configurationIndex, configuration } = members
+    const mark: SnapshotMetadata = {
+      end: applier.appliedEnd,
+      configuration,
+      configurationIndex,
+    }
+    assert(source.appliedIndex === mark.end.index, 'a cut contains the state as of its mark')
+    const cut: SnapshotSource = {
+      appliedIndex: source.appliedIndex,
+      appliedTerm: source.appliedTerm,
+      next: () => {
+        // After a stop, the store may be closed.
+        if (this.#options.isStopped()) throw stoppedError()
+        return source.next()
+      },
+      isLogged: source.isLogged,
+      done: () => {
+        source.done()
+        release()
+      },
+    }
+    return { source: cut, mark }
+  }
+
+  /** A received snapshot that ends at `index` has replaced the state, and the log unless `keepsLog`. */
+  installed(index: number, keepsLog: boolean): void {
+    this.lastIndex = index
+    if (!keepsLog) this.#lowWaterMark = index
+    this.#startCounting()
+  }
+
+  #startCounting(): void {
+    this.#bytesAtLast = this.#options.applier.appliedBytes
+    this.#bytesOfAllAtLast = this.#options.host.appliedBytes
+  }
+
+  /** Resolves when no snapshot is being written. */
+  async settle(): Promise<void> {
+    await this.#writing
+  }
+
+  async #write(): Promise<void> {
+    const { snapshots, logger, time, files, flusher } = this.#options
+    const { source, mark } = await this.openCut()
+    const startMs = time.monotonicMs()
+    const lossCount = this.#options.condition.lossCount
+    this.#startCounting()
+    try {
+      if (files !== undefined) await flusher.reach(mark.end.index)
+      const approve = (): Promise<void> => this.#approve(source)
+      const file = await snapshots.save(mark, () => source.next(), approve)
+      this.lastIndex = Math.max(this.lastIndex, mark.end.index)
+      if (lossCount !== this.#options.condition.lossCount) {
+        snapshots.forget(file)
+        return
+      }
+      const ms = Math.round(time.monotonicMs() - startMs)
+      logger.log('info', 'snapshot-saved', { index: mark.end.index, bytes: file.sizeBytes, ms })
+    } finally {
+      source.done()
+    }
+    await this.#release()
+  }
+
+  /** Resolves when the written snapshot may be listed. */
+  async #approve({ isLogged, appliedIndex }: SnapshotSource): Promise<void> {
+    const { time, seeding, isStopped } = this.#options
+    while (isLogged?.() === false) {
+      if (isStopped()) throw stoppedError()
+      await sleep(time, logPollMs)
+    }
+    if (seeding === undefined) return
+    await seeding.writing
+    if (isStopped() && seeding.lastIndex > 0) throw stoppedError()
+    if (seeding.lastIndex > appliedIndex)
+      throw new QuorateError('leader-changed', 'the group has split since the snapshot began')
+  }
+
+  /**
+   * Releases the log up to the second newest snapshot, or up to an older one if the store has not reached that index yet. Older
+   * snapshots are deleted only afterwards, because the snapshot at the start of the log contains the configuration for it.
+   */
+  async #release(count = snapshotsKept): Promise<void> {
+    const { snapshots, log, logger, group } = this.#options
+    const durableIndex = this.#options.flusher.durableIndex
+    const kept = snapshots
+      .list()
+      .findIndex(({ mark: { end } }, slot) => slot + 1 >= count && end.index <= durableIndex)
+    const oldest = snapshots.list()[kept]
+    if (oldest === undefined || this.#options.isStopped()) return
+    if (this.#options.seeding?.writing !== undefined) return
+    const { end } = oldest.mark
+    assert(end.index <= durableIndex, 'the log keeps every entry that the durable store lacks')
+    await log.release(group, end)
+    this.#lowWaterMark = Math.max(this.#lowWaterMark, end.index)
+    logger.log('info', 'log-released', { index: end.index })
+    this.#options.event(() => this.#options.raft.released(end))
+    await snapshots.prune(kept + 1, (mark) => this.#options.storage.awaits(mark.end.index))
+  }
+}

@@ -1,0 +1,196 @@
+import {
+  ByteReader,
+  ByteWriter,
+  type ClusterId,
+  type NodeId,
+  QuorateError,
+} from '../../../base/util/index.ts'
+import { readString, readStrings, writeString, writeStrings } from './wire-fields.ts'
+
+/**
+ * The first message in each direction of a peer connection. A hello names the cluster, both members, the data directory and
+ * the protocol version. So a foreign node, a removed member, or a member that lost its disk is refused before it can vote,
+ * and it learns the reason.
+ *
+ * Format: docs/internals/formats/peers.md.
+ */
+
+export const peerProtocolVersion = 2
+
+/** Sent by the node that dialled. */
+export interface Hello {
+  readonly clusterId: ClusterId
+  readonly from: NodeId
+  readonly to: NodeId
+  /** Data directory of the sender. */
+  readonly directoryId: bigint
+  /** Addresses of the sender, for a receiver that is far behind and does not have the sender in its member list yet. */
+  readonly peerUrls: readonly string[]
+}
+
+/** Version of the messages that this build understands. Version 1 adds `forwardInTerm`, 2 `logPositions`, and 3 send times. */
+export const peerMessagesVersion = 3
+
+export type HelloResponse =
+  | { readonly kind: 'welcome'; readonly directoryId: bigint; readonly messagesVersion?: number }
+  | ({ readonly kind: 'refused' } & Refusal)
+
+/** `wiped`: the member had another data directory before. `removed`: the member was removed from the cluster. */
+export const refusalReasons = ['version', 'cluster', 'identity', 'wiped', 'removed'] as const
+export type RefusalReason = (typeof refusalReasons)[number]
+
+export interface Refusal {
+  readonly reason: RefusalReason
+  readonly text: string
+}
+
+/** Sent instead of a hello by a new member without data. Any member can look up its id by its peer URLs. */
+export interface WhoAmI {
+  readonly peerUrls: readonly string[]
+  /** The node wants to be a data member. Then it brings its id. Older builds ignore this, and refuse URLs that were not added. */
+  readonly joining?: Joining
+}
+export interface Joining {
+  readonly id: NodeId
+  readonly name: string
+  /** Every member on the way of this request has checked the certificate of its sender. */
+  readonly isChecked: boolean
+  /** A secret that permits the join instead of a certificate. */
+  readonly token?: string
+  /** Only a data node has one. Its meaning is up to the members that admit it. */
+  readonly description?: Uint8Array
+}
+export interface YouAre {
+  readonly clusterId: ClusterId
+  readonly nodeId: NodeId
+  /** The member list, encoded as in the context of a configuration. */
+  readonly members: Uint8Array
+}
+
+const typeHello = 40
+const typeWelcome = 41
+const typeRefused = 42
+const typeWhoAmI = 43
+const typeYouAre = 44
+
+export function encodeHello(hello: Hello): Uint8Array {
+  const writer = new ByteWriter(64)
+  writer.u8(typeHello)
+  writer.u16(peerProtocolVersion)
+  writer.u64(hello.clusterId)
+  writer.u64(hello.from)
+  writer.u64(hello.to)
+  writer.u64(hello.directoryId)
+  writeStrings(writer, hello.peerUrls)
+  return writer.copy()
+}
+
+/** Error `handshake-refused`: the message is not a hello, or has another protocol version. */
+export function decodeHello(payload: Uint8Array): Hello {
+  const reader = new ByteReader(payload)
+  if (reader.u8() !== typeHello)
+    throw new QuorateError('handshake-refused', 'the first message of a connection is not a hello')
+  const version = reader.u16()
+  if (version !== peerProtocolVersion) {
+    throw new QuorateError(
+      'handshake-refused',
+      `the peer has protocol version ${version}, but this node has version ${peerProtocolVersion}`,
+    )
+  }
+  const hello = {
+    clusterId: reader.u64(),
+    from: reader.u64(),
+    to: reader.u64(),
+    directoryId: reader.u64(),
+    peerUrls: readStrings(reader),
+  }
+  reader.finish('a hello')
+  return hello
+}
+
+export function encodeHelloResponse(response: HelloResponse): Uint8Array {
+  const writer = new ByteWriter(64)
+  if (response.kind === 'welcome') {
+    writer.u8(typeWelcome)
+    writer.u64(response.directoryId)
+    if (response.messagesVersion !== undefined) writer.u8(response.messagesVersion)
+  } else {
+    writer.u8(typeRefused)
+    writer.u8(refusalReasons.indexOf(response.reason))
+    writeString(writer, response.text)
+  }
+  return writer.copy()
+}
+
+export function decodeHelloResponse(payload: Uint8Array): HelloResponse {
+  const reader = new ByteReader(payload)
+  const type = reader.u8()
+  if (type === typeWelcome) {
+    const directoryId = reader.u64()
+    // Builds without a messages version send nothing more.
+    if (reader.remaining === 0) return { kind: 'welcome', directoryId }
+    return { kind: 'welcome', directoryId, messagesVersion: reader.u8() }
+  }
+  if (type !== typeRefused)
+    throw new QuorateError('frame-malformed', 'the answer to a hello is neither a welcome nor a refusal')
+  const reason = refusalReasons[reader.u8()] ?? 'identity'
+  return { kind: 'refused', reason, text: readString(reader) }
+}
+
+export function encodeWhoAmI(request: WhoAmI): Uint8Array {
+  const writer = new ByteWriter(64)
+  writer.u8(typeWhoAmI)
+  writer.u16(peerProtocolVersion)
+  const { peerUrls, joining } = request
+  // An older build would admit a data node as a data member. It refuses a request without URLs.
+  writeStrings(writer, joining?.description === undefined ? peerUrls : [])
+  if (joining === undefined) return writer.copy()
+  const { id, name, isChecked, token, description } = joining
+  writer.u64(id)
+  writer.u8(isChecked ? 1 : 0)
+  writeString(writer, name)
+  if (token !== undefined || description !== undefined) writeString(writer, token ?? '')
+  if (description !== undefined) {
+    writer.sized(description)
+    writeStrings(writer, peerUrls)
+  }
+  return writer.copy()
+}
+
+/** Undefined: the payload is another first message. */
+export function decodeWhoAmI(payload: Uint8Array): WhoAmI | undefined {
+  const reader = new ByteReader(payload)
+  if (reader.u8() !== typeWhoAmI) return undefined
+  reader.u16()
+  const peerUrls = readStrings(reader)
+  if (reader.remaining === 0) return { peerUrls }
+  const [id, isChecked] = [reader.u64(), reader.u8() === 1]
+  const name = readString(reader)
+  const token = reader.remaining === 0 ? '' : readString(reader)
+  const joining = { id, isChecked, name, ...(token !== '' && { token }) }
+  if (reader.remaining === 0) return { peerUrls, joining }
+  const description = reader.sized().slice()
+  return { peerUrls: readStrings(reader), joining: { ...joining, description } }
+}
+
+export function encodeYouAre(response: YouAre): Uint8Array {
+  const writer = new ByteWriter(64 + response.members.length)
+  writer.u8(typeYouAre)
+  writer.u64(response.clusterId)
+  writer.u64(response.nodeId)
+  writer.sized(response.members)
+  return writer.copy()
+}
+
+/** Error `handshake-refused`: the member refused, and the message has its reason. */
+export function decodeYouAre(payload: Uint8Array): YouAre {
+  const reader = new ByteReader(payload)
+  if (reader.u8() !== typeYouAre) {
+    const response = decodeHelloResponse(payload)
+    throw new QuorateError(
+      'handshake-refused',
+      response.kind === 'refused' ? `a member refused: ${response.text}` : 'an unexpected answer',
+    )
+  }
+  return { clusterId: reader.u64(), nodeId: reader.u64(), members: reader.sized() }
+}
