@@ -8,7 +8,7 @@ import { emptyBytes, present, QuorateError } from '../../base/util/index.ts'
 import { recordChanges } from '../../cluster/nodes/node-records.ts'
 import { placementChange } from '../../cluster/placement/index.ts'
 import type { WiredNode } from '../../server/wiring/index.ts'
-import { lockMsIn, shareSettings } from '../server/share-settings.ts'
+import { lockMsIn, shareSettings } from '../server/shares/share-settings.ts'
 import type { Topic, TopicConfiguration } from './contract.ts'
 
 const timeoutMs = 5_000

@@ -4,12 +4,12 @@ import { ManualTime } from '../../../test/support/kafka/manual-time.ts'
 import { MemoryAccess } from '../../../test/support/kafka/memory-access.ts'
 import { utf8Encode } from '../../base/util/index.ts'
 import { type Acl, aclChanges } from '../../cluster/auth/index.ts'
-import { currentPermissions, isUnauthenticated } from './access.ts'
-import { createAcls } from './acl-admin.ts'
-import type { Call } from './call.ts'
-import { ClientSession } from './client-session.ts'
-import { saslAuthenticate, saslHandshake } from './sasl.ts'
-import { alterUserScramCredentials } from './scram-admin.ts'
+import { currentPermissions, isUnauthenticated } from './access/access.ts'
+import { ClientSession } from './access/client-session.ts'
+import { createAcls } from './handlers/acl-admin.ts'
+import type { Call } from './handlers/call.ts'
+import { saslAuthenticate, saslHandshake } from './handlers/sasl.ts'
+import { alterUserScramCredentials } from './handlers/scram-admin.ts'
 
 test('the common name of a certificate is a user only while there is such a user', async () => {
   const access = new MemoryAccess(new ManualTime())

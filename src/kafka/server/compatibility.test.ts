@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'node:test'
-import { groupSettings } from './group-configuration.ts'
-import { servedApis } from './served-apis.ts'
-import { topicSettings } from './topic-configuration.ts'
+import { servedApis } from './handlers/served-apis.ts'
+import { groupSettings } from './settings/group-configuration.ts'
+import { topicSettings } from './settings/topic-configuration.ts'
 
 const page = readFileSync('docs/reference/compatibility/kafka.md', 'utf8')
 

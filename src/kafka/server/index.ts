@@ -19,34 +19,17 @@
  *
  * docs/reference/compatibility/kafka.md lists the requests, the limits and the differences from Kafka.
  *
- * Files in reading order
- * - `server` finds the handler of a request. `served-apis` is the table of all APIs with what each one needs, `call` what a
- *   handler gets, `error-map` the errors.
- * - Access: `guard` and `permissions` check what a client may do. `client-session` is the state of a client,
- *   `sasl` and `sasl-exchange` are the logins, `access` has the users and rules, `acl-admin` and `scram-admin` change them.
- *   `delegation` has the permissions of what the servers do on behalf of a user, `group-guards` those of groups.
- * - Connections: `connection-server`, `client-connection`, `request-reader`, `request-buffers`, `request-memory`, `limits`,
- *   `response-parts`, `foreign-protocol`, `counts`.
- * - Records: `produce` with `produce-check`, `produce-shortage` and `refused-batches`, `fetch` with `fetch-memory` and
- *   `nearest-replica`, `partitions` (offsets), `transactions`, `transaction-admin`.
- * - Large requests: `turns` divides their work, `changes` orders what they change in the catalog.
- * - Topics: `cluster` (metadata) with `cluster-view`, `topics`, `topic-name`, `topic-assignments`, `configurations` with
- *   `topic-configuration` and `broker-settings`. `replica-apis`: `reassignments` and `elections`.
- * - Groups and their members: `groups`, `epoch-groups`, `group-offsets`, `group-admin`. `group-host` runs the rules of
- *   `consumer-groups`.
- * - Records of share groups: `share-fetch`, `share-acknowledge`, `share-sessions`, `share-offsets`, `share-settings`.
- *   `share-host` has the partitions that this node leads (`hosted-share`), `dead-letters` copies the records that no member
- *   accepts, and `share-measures` is for the metrics. The rules are in `share-groups`.
+ * The parts, of which each imports only those before it: `requests/` (limits, turns and errors), `settings/`, `access/`,
+ * `connections/`, `quotas/`, `groups/` (their members), `shares/` (the records of share groups), `handlers/`.
+ *
+ * Files in reading order: `server` creates the parts, and finds the handler of each request. Then handlers/served-apis.ts.
  *
  * Sources: the message definitions and the protocol guide of Apache Kafka 4.2; KIP-511 (ApiVersions), KIP-74 (size of a Fetch
  * response), KIP-392 (the nearest replica), KIP-951 (new leaders in responses), KIP-890 (transactions),
  * KIP-932 (share groups).
  */
-export type { KafkaAccess } from './access.ts'
-export type { BrokerSettings } from './broker-settings.ts'
-export type { KafkaCounts } from './counts.ts'
-export { ownerProblem } from './delegation.ts'
-export { groupSettingOf } from './group-configuration.ts'
-
+export { type KafkaAccess, ownerProblem } from './access/index.ts'
+export type { KafkaCounts } from './requests/index.ts'
 export { createKafkaServer, type KafkaServer, type KafkaServerOptions } from './server.ts'
-export type { ShareWork } from './share-measures.ts'
+export { type BrokerSettings, groupSettingOf } from './settings/index.ts'
+export type { ShareWork } from './shares/index.ts'

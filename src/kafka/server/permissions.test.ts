@@ -5,7 +5,7 @@ import test from 'node:test'
 import { createConversation } from '../../../test/support/kafka/conversation.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { aclNumbers, apis } from '../codec/index.ts'
-import { loginApis, servedApis } from './served-apis.ts'
+import { loginApis, servedApis } from './handlers/served-apis.ts'
 
 interface Row {
   readonly api: string

@@ -21,22 +21,28 @@ import {
   writeResponseHeader,
 } from '../codec/index.ts'
 import type { RecordCompression } from '../compression/index.ts'
-import { currentPermissions, isUnauthenticated, type KafkaAccess } from './access.ts'
-import { BacklogGate } from './backlog-gate.ts'
-import { type BrokerSettings, defaultBrokerSettings } from './broker-settings.ts'
-import type { Call, Services } from './call.ts'
-import type { Exchange, ResponseBytes } from './client-connection.ts'
-import { ClientQuotas } from './client-quotas.ts'
-import { ConnectionServer } from './connection-server.ts'
-import { countOne, createCounts, type KafkaCounts } from './counts.ts'
-import { FetchMemory } from './fetch-memory.ts'
-import { GroupHost } from './group-host.ts'
-import { defaultKafkaLimits, type KafkaLimits } from './limits.ts'
-import { serveRaw } from './sasl.ts'
-import type { Served } from './served-api.ts'
-import { loginApis, servedApis, unknownApiVersions } from './served-apis.ts'
-import { ShareHost } from './share-host.ts'
-import type { MeasuredShares } from './share-measures.ts'
+import { currentPermissions, isUnauthenticated, type KafkaAccess } from './access/index.ts'
+import { ConnectionServer, type Exchange, FetchMemory, type ResponseBytes } from './connections/index.ts'
+import { GroupHost } from './groups/index.ts'
+import {
+  type Call,
+  loginApis,
+  type Served,
+  type Services,
+  servedApis,
+  serveRaw,
+  unknownApiVersions,
+} from './handlers/index.ts'
+import { BacklogGate, ClientQuotas } from './quotas/index.ts'
+import {
+  countOne,
+  createCounts,
+  defaultKafkaLimits,
+  type KafkaCounts,
+  type KafkaLimits,
+} from './requests/index.ts'
+import { type BrokerSettings, defaultBrokerSettings } from './settings/index.ts'
+import { type MeasuredShares, ShareHost } from './shares/index.ts'
 
 export interface KafkaServerOptions {
   readonly broker: Broker

@@ -8,8 +8,8 @@ import { strangeMessage } from '../../../test/support/kafka/strange-message.ts'
 import type { Logger } from '../../base/io/index.ts'
 import { concatBytes, SeededRandom } from '../../base/util/index.ts'
 import * as codec from '../codec/index.ts'
+import { servedApis } from './handlers/served-apis.ts'
 import { createKafkaServer } from './index.ts'
-import { servedApis } from './served-apis.ts'
 
 type WriteMessage = (writer: codec.KafkaWriter, message: object, version: number) => void
 const functions = codec as unknown as Readonly<Record<string, WriteMessage>>

@@ -7,11 +7,11 @@ import { MemoryNetwork } from '../../../test/support/kafka/memory-network.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { concatBytes } from '../../base/util/index.ts'
 import * as codec from '../codec/index.ts'
-import type { Call } from './call.ts'
-import { refusal } from './error-map.ts'
-import { guardEach } from './guard.ts'
+import type { Call } from './handlers/call.ts'
+import { guardEach } from './handlers/guard.ts'
+import { refusal } from './requests/error-map.ts'
+import { mapInTurns, sortInTurns } from './requests/turns.ts'
 import { createKafkaServer } from './server.ts'
-import { mapInTurns, sortInTurns } from './turns.ts'
 
 const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i)
 

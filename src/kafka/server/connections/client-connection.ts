@@ -1,0 +1,613 @@
+import { type Connection, type Share, schedulerOf, type Time, type Timer } from '../../../base/io/index.ts'
+import { WriteGuard } from '../../../base/outages/index.ts'
+import { assert, isQuorateError, QuorateError, RingQueue } from '../../../base/util/index.ts'
+import { apiKeys } from '../../codec/index.ts'
+import type { ClientSession } from '../access/index.ts'
+import type { KafkaCounts, KafkaLimits } from '../requests/index.ts'
+import { foreignProtocol } from './foreign-protocol.ts'
+import type { RequestBuffers } from './request-buffers.ts'
+import type { RequestMemory, Space } from './request-memory.ts'
+import { RequestReader } from './request-reader.ts'
+import { joinSmall, sizeOf } from './response-parts.ts'
+
+/** The bytes of a response, in order. Undefined: the request has no response. */
+export type ResponseBytes = readonly Uint8Array[] | undefined
+
+/** A request while it is served. */
+export interface Exchange {
+  /** Address of the client, for logs and lists of members. */
+  readonly remote: string
+  readonly session: ClientSession
+  /** For a change that waits after its request has started. */
+  readonly guard: WriteGuard
+  /**
+   * Says that this request only waits from now on, so the next one of its connection may start. Without this call, the next one
+   * starts after the response.
+   */
+  passOn(): void
+  /** `listener` is called when the response is wanted at once: the connection has closed, or the server stops. */
+  onHurry(listener: () => void): () => void
+  /** The same for a response that can leave at any time. It is also wanted when a later request awaits its turn. */
+  onWanted(listener: () => void): () => void
+  /**
+   * Resolves when all earlier requests of the connection have their responses. A response that is made before that may be old
+   * when it leaves, because theirs leave first.
+   */
+  awaitTurn(): Promise<void>
+  /** Whether all earlier requests of the connection have their responses, so that this one's can leave at once. */
+  hasTurn(): boolean
+  /** When it had arrived, or could have. */
+  readonly receivedMs: number
+  /** For this time, no further request of this connection is read or started. Returns the function that ends it earlier. */
+  pause(ms: number): () => void
+  /** Nothing else refers to the memory of these bytes, so it is freed when the response is sent. */
+  freeAfterResponse(bytes: Uint8Array): void
+  /** Closes the connection, because the client must learn of an error for which there is no response. */
+  endConnection(cause: string): void
+  /** Reads no further request, and closes the connection after the response to this one. */
+  endAfterResponse(cause: string): void
+}
+
+export interface ClientConnectionOptions {
+  readonly connection: Connection
+  readonly session: ClientSession
+  readonly time: Time
+  readonly limits: KafkaLimits
+  readonly counts: KafkaCounts
+  /** Request bytes of all connections. */
+  readonly requestMemory: RequestMemory
+  readonly requestBuffers: RequestBuffers
+  /** Whether the client has yet to log in before it may write. */
+  isUnauthenticated(): boolean
+  /** Must keep nothing of `request` after its response. A `frame-malformed` closes the connection. */
+  serve(request: Uint8Array, exchange: Exchange): Promise<ResponseBytes>
+  /** The server closes the connection because of a mistake of the client or a limit. */
+  onMistake(remote: string, cause: string): void
+  /** `responseBytes` has grown by at most this since the last call. */
+  onResponsesHeld(bytes: number): void
+  onClosed(): void
+}
+
+interface Request extends Exchange {
+  readonly bytes: Uint8Array
+  readonly claim: Claim
+  /** Undefined until it is known. `sent` keeps the place of a request without a response. */
+  response: readonly Uint8Array[] | undefined
+  /** The arguments of `freeAfterResponse`. */
+  readonly unused: Uint8Array[]
+}
+
+/** Memory that a request has or waits for. */
+interface Claim {
+  readonly space: Space
+  readonly bytes: number
+  /** Undefined while it waits. */
+  grantedMs: number | undefined
+}
+
+/** While others wait for memory, a client has this long to send a request, or to read a response that holds up its requests. */
+const holdMsMax = 10_000
+
+/** A request that is read within this time after a pause was sent during the pause. */
+const lateMs = 1_000
+
+/**
+ * One connection of a client. Requests start in their order, and responds leave in the same order. A request starts when the one
+ * before it has its response or only waits (`passOn`). So producers have several batches under way, whose appends keep their
+ * order, and a heartbeat does not wait for a long poll.
+ *
+ * Invariants
+ * - A request is covered by the request memory from its first byte until its response is known.
+ * - While too many response bytes are unsent, no request is started, so a slow reader delays only itself.
+ * - A request starts only if the `WriteGuard` of the connection allows it.
+ */
+export class ClientConnection {
+  readonly remote: string
+  readonly #options: ClientConnectionOptions
+  readonly #share: Share
+  readonly #reader: RequestReader
+  readonly #guard: WriteGuard
+  /** All requests without a sent response, oldest first. */
+  readonly #requests: RingQueue<Request>
+  /** The requests that have not started. */
+  readonly #waiting: RingQueue<Request>
+  /** The last one that started, until it has its response or only waits. */
+  #current: Request | undefined
+  /** Set while the current request awaits its turn. */
+  #onTurn: (() => void) | undefined
+  #isStarting = false
+  #isSendDue = false
+  /** The claim of the request that is being received. */
+  #claim: Claim | undefined
+  /** Bytes of the received requests whose responses are not known. */
+  #requestBytes = 0
+  /** When this connection last got its turn in the event loop. */
+  #sliceStartMs = 0
+  #isYielding = false
+  #isReadingPaused = false
+  /** Runs while the client has to wait because of its quota. */
+  #pause: { readonly timer: Timer; readonly untilMs: number } | undefined
+  /** When the last pause began and ended. */
+  #paused = { fromMs: 0, untilMs: Number.NEGATIVE_INFINITY }
+  /** Since when the client reads its responses too slowly. */
+  #blockedMs: number | undefined
+  #isStopping = false
+  #isClosed = false
+  /** The client has closed its side, which is known some turns before the connection has closed. */
+  #hasLeft = false
+  #isFirstData = true
+  /** Bytes of responses that wait for an earlier response. */
+  #heldBytes = 0
+  /** The bytes of the responses since the last `onResponsesHeld`. */
+  #newResponseBytes = 0
+  #lastTrafficMs: number
+  #lastBufferedBytes = 0
+  #timer: Timer | undefined
+  readonly #hurryListeners = new Set<() => void>()
+  readonly #wantedListeners = new Set<() => void>()
+
+  constructor(options: ClientConnectionOptions) {
+    const { connection, limits, time } = options
+    this.#options = options
+    this.#share = schedulerOf(time).kafka
+    this.remote = connection.remote
+    this.#reader = new RequestReader(limits.requestBytesMax, options.requestBuffers)
+    this.#requests = new RingQueue(limits.requestCountMax)
+    this.#waiting = new RingQueue(limits.requestCountMax)
+    this.#lastTrafficMs = time.monotonicMs()
+    this.#guard = WriteGuard.ofConnection(time, () => this.#hasLeft || this.#isClosed)
+    connection.setHandlers({
+      onData: (bytes) => this.#received(bytes),
+      borrowsData: true,
+      onDrain: () => this.#drained(),
+      onEnd: () => {
+        this.#hasLeft = true
+        connection.end()
+      },
+      onClose: () => {
+        const unfinished = this.#isStopping ? undefined : this.#reader.unfinished
+        if (!this.#isClosed && unfinished !== undefined)
+          options.onMistake(this.remote, `the client closed it ${unfinished}`)
+        // A producer with acks=0 closes as soon as it has sent its batches.
+        this.#finish(this.#mayStart())
+      },
+    })
+    this.#watchTraffic()
+  }
+
+  /** Time since the last traffic; undefined while a request is in progress. */
+  get idleMs(): number | undefined {
+    return this.#requests.size > 0 ? undefined : this.#options.time.monotonicMs() - this.#lastTrafficMs
+  }
+
+  /** Bytes of responses that the client has not read. */
+  get responseBytes(): number {
+    return this.#heldBytes + this.#options.connection.bufferedBytes
+  }
+
+  /** How long the oldest unread response has been in the way. */
+  get slowMs(): number {
+    const sinceMs = this.#blockedMs ?? (this.#heldBytes > 0 ? this.#requests.peek()?.receivedMs : undefined)
+    return sinceMs === undefined ? 0 : this.#options.time.monotonicMs() - sinceMs
+  }
+
+  /** Request memory for which others wait, and which only this client keeps from them. 0 if there is none. */
+  get hoardedBytes(): number {
+    const nowMs = this.#options.time.monotonicMs()
+    const [claim, oldest] = [this.#claim, this.#requests.peek()]
+    // A client that waits for its quota sends nothing, and a batch waits for the server.
+    if (this.#pause !== undefined) return 0
+    const isStuck =
+      nowMs - (this.#blockedMs ?? nowMs) >= holdMsMax ||
+      (oldest !== undefined && !isProduce(oldest.bytes) && nowMs - oldest.receivedMs >= holdMsMax)
+    const stuckBytes = isStuck && oldest?.claim.space.isWanted === true ? this.#requestBytes : 0
+    if (claim?.grantedMs === undefined || !claim.space.isWanted) return stuckBytes
+    const heldMs = nowMs - claim.grantedMs
+    // The first second is for the sender to get going.
+    const isSlow = this.#reader.receivedBytes < (claim.bytes * (heldMs - 1_000)) / holdMsMax
+    return stuckBytes + (isStuck || (isSlow && !this.#isReadingPaused) ? claim.bytes : 0)
+  }
+
+  /** Closes at once because of a mistake of the client or a limit. */
+  refuse(cause: string): void {
+    if (this.#isClosed) return
+    this.#options.onMistake(this.remote, cause)
+    this.close()
+  }
+
+  close(): void {
+    if (this.#isClosed) return
+    this.#finish()
+    this.#options.connection.destroy()
+  }
+
+  /** Reads no further request, and closes when all have their responses. */
+  stop(): void {
+    if (this.#isClosed) return
+    this.#isStopping = true
+    this.#pauseReading()
+    this.#endPause()
+    this.#hurry()
+    this.#endIfDone()
+  }
+
+  /** `keepsBatches`: the Produce requests that have arrived are still served. */
+  #finish(keepsBatches = false): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#timer?.cancel()
+    this.#pause?.timer.cancel()
+    const claim = this.#claim
+    this.#claim = undefined
+    if (claim?.grantedMs === undefined) claim?.space.cancel(this)
+    else claim.space.give(claim.bytes)
+    this.#dropWaiting(keepsBatches)
+    this.#options.onClosed()
+    this.#hurry()
+  }
+
+  #dropWaiting(keepsBatches: boolean): void {
+    const waiting = Array.from({ length: this.#waiting.size }, () => this.#waiting.shift() ?? []).flat()
+    for (const request of waiting) {
+      if (keepsBatches && isProduce(request.bytes)) this.#waiting.push(request)
+      else this.#release(request)
+    }
+  }
+
+  #hurry(): void {
+    this.#want()
+    for (const listener of [...this.#hurryListeners]) listener()
+    this.#beginTurn()
+  }
+
+  /** Ends the long polls. */
+  #want(): void {
+    for (const listener of [...this.#wantedListeners]) listener()
+  }
+
+  #endIfDone(): void {
+    if (!this.#isStopping || this.#requests.size > 0 || this.#isClosed) return
+    this.#finish()
+    this.#options.connection.end()
+  }
+
+  // ---- requests ---------------------------------------------------------------------------------------------
+
+  #received(bytes: Uint8Array): void {
+    if (this.#isClosed) return
+    this.#options.counts.bytesReceived += bytes.length
+    this.#lastTrafficMs = this.#options.time.monotonicMs()
+    if (this.#requests.size === 0) this.#sliceStartMs = this.#lastTrafficMs
+    const isIdle = this.#current === undefined && this.#waiting.size === 0 && this.#claim === undefined
+    this.#guard.heard(this.#lastTrafficMs, isIdle)
+    if (this.#isFirstData) {
+      this.#isFirstData = false
+      const foreign = foreignProtocol(bytes)
+      if (foreign !== undefined) {
+        this.#endForeign(foreign)
+        return
+      }
+    }
+    this.#reader.receive(bytes, () => this.#read())
+  }
+
+  #endForeign(foreign: { cause: string; response: Uint8Array | undefined }): void {
+    const { connection, onMistake } = this.#options
+    onMistake(this.remote, foreign.cause)
+    this.#finish()
+    if (foreign.response !== undefined) connection.write(foreign.response)
+    connection.end()
+  }
+
+  /** Takes over complete requests until a limit is reached or bytes are missing. */
+  #read(): void {
+    try {
+      while (!this.#isClosed && !this.#isStopping) {
+        if (this.#blockedMs !== undefined || this.#pause !== undefined || this.#requests.isFull) {
+          this.#pauseReading()
+          return
+        }
+        // Messages of a login can be shorter than any request.
+        this.#reader.isRaw = this.#options.session.isRaw
+        const { size } = this.#reader
+        if (size === undefined) break
+        this.#claim ??= this.#claimMemory(size)
+        const claim = this.#claim
+        if (claim?.grantedMs === undefined) {
+          this.#pauseReading()
+          return
+        }
+        const bytes = this.#reader.read()
+        if (bytes === undefined) break
+        this.#claim = undefined
+        this.#add(bytes, claim)
+      }
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.refuse(error.message)
+    }
+    if (!this.#isReadingPaused || this.#isClosed || this.#isStopping) return
+    this.#isReadingPaused = false
+    this.#options.connection.resumeReading()
+  }
+
+  /** Undefined: earlier requests must finish first. Error: `frame-too-large`. */
+  #claimMemory(bytes: number): Claim | undefined {
+    const { requestMemory, limits, time, isUnauthenticated } = this.#options
+    const isUnknown = isUnauthenticated()
+    if (isUnknown && bytes > limits.unauthenticatedRequestBytesMax) {
+      // One of them may be its login.
+      if (this.#requests.size > 0) return undefined
+      const limit = `the limit of ${limits.unauthenticatedRequestBytesMax} bytes before a login`
+      throw new QuorateError('frame-too-large', `a request of ${bytes} bytes is larger than ${limit}`)
+    }
+    const space = requestMemory.spaceFor(bytes, isUnknown)
+    if (space.isShareUsed(this.#requestBytes)) return undefined
+    const claim: Claim = { space, bytes, grantedMs: undefined }
+    const granted = (): void => {
+      claim.grantedMs = time.monotonicMs()
+      this.#lastTrafficMs = claim.grantedMs
+      this.#read()
+    }
+    if (space.take(this, bytes, granted)) claim.grantedMs = time.monotonicMs()
+    return claim
+  }
+
+  #release({ claim }: Request): void {
+    this.#requestBytes -= claim.bytes
+    claim.space.give(claim.bytes)
+  }
+
+  #pauseReading(): void {
+    if (this.#isReadingPaused) return
+    this.#isReadingPaused = true
+    this.#options.connection.pauseReading()
+  }
+
+  #pauseFor(ms: number): () => void {
+    const { time } = this.#options
+    const untilMs = time.monotonicMs() + ms
+    if (ms <= 0 || this.#isClosed || this.#isStopping || untilMs <= (this.#pause?.untilMs ?? 0))
+      return () => undefined
+    if (this.#pause === undefined) this.#paused.fromMs = time.monotonicMs()
+    this.#pause?.timer.cancel()
+    const pause = { untilMs, timer: time.startTimer(ms, () => this.#endPause()) }
+    this.#pause = pause
+    this.#pauseReading()
+    return () => {
+      if (this.#pause === pause) this.#endPause()
+    }
+  }
+
+  #endPause(): void {
+    if (this.#pause === undefined) return
+    this.#pause.timer.cancel()
+    this.#pause = undefined
+    // The client was not silent.
+    this.#lastTrafficMs = this.#options.time.monotonicMs()
+    if (this.#claim?.grantedMs !== undefined) this.#claim.grantedMs = this.#lastTrafficMs
+    this.#paused.untilMs = this.#lastTrafficMs
+    this.#start()
+    this.#read()
+  }
+
+  #add(bytes: Uint8Array, claim: Claim): void {
+    const nowMs = this.#options.time.monotonicMs()
+    this.#share.noteRequest(nowMs)
+    const isLate = nowMs - this.#paused.untilMs < lateMs
+    const request: Request = {
+      bytes,
+      claim,
+      response: undefined,
+      unused: [],
+      remote: this.remote,
+      session: this.#options.session,
+      guard: this.#guard,
+      receivedMs: isLate ? this.#paused.fromMs : nowMs,
+      passOn: () => this.#passOn(request),
+      onHurry: (listener) => this.#listen(this.#hurryListeners, listener),
+      onWanted: (listener) => this.#listen(this.#wantedListeners, listener),
+      awaitTurn: () => this.#awaitTurn(request),
+      hasTurn: () => this.#requests.peek() === request,
+      pause: (ms) => this.#pauseFor(ms),
+      freeAfterResponse: (memory) => request.unused.push(memory),
+      endConnection: (cause) => this.refuse(cause),
+      endAfterResponse: (cause) => {
+        this.#options.onMistake(this.remote, cause)
+        this.stop()
+      },
+    }
+    this.#requestBytes += bytes.length
+    this.#requests.push(request)
+    this.#waiting.push(request)
+    this.#start()
+  }
+
+  #passOn(request: Request): void {
+    if (this.#current !== request) return
+    this.#current = undefined
+    this.#start()
+  }
+
+  #awaitTurn(request: Request): Promise<void> {
+    assert(this.#current === request, 'a request that awaits its turn has not passed on')
+    if (this.#requests.peek() === request || this.#isStopping || this.#isClosed) return Promise.resolve()
+    this.#want()
+    return new Promise((resolve) => {
+      this.#onTurn = resolve
+    })
+  }
+
+  #beginTurn(): void {
+    this.#onTurn?.()
+    this.#onTurn = undefined
+  }
+
+  #listen(listeners: Set<() => void>, listener: () => void): () => void {
+    if (this.#isStopping || this.#isClosed) this.#options.time.startTimer(0, listener)
+    listeners.add(listener)
+    return () => listeners.delete(listener)
+  }
+
+  /** The client neither has to wait nor is behind with its responses. */
+  #mayStart(): boolean {
+    const isBehind = this.#blockedMs !== undefined || this.#heldBytes > this.#options.limits.responseBytesMax
+    return this.#pause === undefined && !isBehind
+  }
+
+  /** `hasWaited`: the share has chosen this connection, so its next request is not held back. */
+  #start(hasWaited = false): void {
+    // A request may pass on while it is started here.
+    if (this.#isStarting) return
+    this.#isStarting = true
+    const { time } = this.#options
+    for (let isDue = hasWaited; this.#current === undefined && this.#mayStart(); isDue = false) {
+      const request = this.#waiting.peek()
+      if (request === undefined || this.#isYielding) break
+      const nowMs = time.monotonicMs()
+      if (!isDue && this.#mustYield(nowMs)) this.#yield()
+      else if (this.#isWanted(nowMs)) {
+        this.#waiting.shift()
+        this.#serve(request)
+        if (this.#share.isContended) this.#share.spend(time.monotonicMs() - nowMs)
+      }
+    }
+    this.#isStarting = false
+  }
+
+  /** Whether the client still wants its next request. If that is not known yet, the requests start later. */
+  #isWanted(nowMs: number): boolean {
+    const verdict = this.#guard.check(nowMs)
+    if (verdict === 'wait') {
+      this.#isYielding = true
+      void this.#guard.inputRead().then(() => this.#goOn())
+    } else if (verdict !== 'start') {
+      this.#dropWaiting(false)
+      this.close()
+    }
+    return verdict === 'start'
+  }
+
+  #serve(request: Request): void {
+    const { serve, requestBuffers } = this.#options
+    this.#current = request
+    serve(request.bytes, request).then(
+      (response) => {
+        this.#release(request)
+        if (isProduce(request.bytes)) requestBuffers.give(request.bytes)
+        this.#responded(request, response)
+      },
+      (error: unknown) => {
+        this.#release(request)
+        if (!isQuorateError(error)) throw error
+        this.refuse(error.message)
+        this.#dropWaiting(false)
+      },
+    )
+  }
+
+  /** Requests that need no waiting follow each other as promise jobs, so a pipeline would never let the event loop turn. */
+  #mustYield(nowMs: number): boolean {
+    return this.#share.isHoldingBack || nowMs - this.#sliceStartMs >= this.#share.sliceMs
+  }
+
+  #yield(): void {
+    this.#isYielding = true
+    this.#share.wait(() => this.#goOn())
+  }
+
+  #goOn(): void {
+    this.#isYielding = false
+    this.#sliceStartMs = this.#options.time.monotonicMs()
+    this.#start(true)
+  }
+
+  // ---- responses --------------------------------------------------------------------------------------------
+
+  #responded(request: Request, response: ResponseBytes): void {
+    if (this.#isClosed) {
+      this.#passOn(request)
+      return
+    }
+    assert(request.response === undefined, 'a request is answered once')
+    request.response = response ?? []
+    const size = sizeOf(request.response)
+    this.#heldBytes += size
+    this.#newResponseBytes += size
+    if (this.#current === request) this.#current = undefined
+    if (this.#isSendDue) return
+    this.#isSendDue = true
+    // One durable write completes several requests. The others follow before this runs, and all leave in one packet.
+    void Promise.resolve().then(() => this.#sendDue())
+  }
+
+  #sendDue(): void {
+    this.#isSendDue = false
+    if (this.#isClosed) return
+    this.#send()
+    // The responses may have ended the connection.
+    if (this.#isClosed) return
+    // Also after an earlier request: the responses that waited for this one no longer hold back new requests.
+    this.#start()
+    this.#read()
+    this.#endIfDone()
+  }
+
+  /** Sends all responses that no earlier one holds back. */
+  #send(): void {
+    const { connection, counts, onResponsesHeld, time } = this.#options
+    const parts: Uint8Array[] = []
+    const unused: Uint8Array[] = []
+    for (let next = this.#requests.peek(); next?.response !== undefined; next = this.#requests.peek()) {
+      this.#requests.shift()
+      const size = sizeOf(next.response)
+      this.#heldBytes -= size
+      counts.bytesSent += size
+      for (const part of next.response) parts.push(part)
+      for (const memory of next.unused) unused.push(memory)
+      this.#lastTrafficMs = time.monotonicMs()
+    }
+    const joined = joinSmall(parts, unused)
+    for (const [i, part] of joined.entries()) {
+      const isLast = i === joined.length - 1 && unused.length > 0
+      if (!connection.write(part, isLast ? unused : undefined)) this.#blockedMs ??= time.monotonicMs()
+    }
+    const newBytes = this.#newResponseBytes
+    this.#newResponseBytes = 0
+    onResponsesHeld(newBytes)
+    if (this.#requests.peek() === this.#current) this.#beginTurn()
+  }
+
+  #drained(): void {
+    if (this.#isClosed) return
+    this.#lastTrafficMs = this.#options.time.monotonicMs()
+    this.#blockedMs = undefined
+    this.#start()
+    this.#read()
+  }
+
+  // ---- silence ----------------------------------------------------------------------------------------------
+
+  /** Closes the connection of a client that is gone, that stopped inside a request, or that does not read. */
+  #watchTraffic(): void {
+    const { time, limits, connection } = this.#options
+    this.#timer = time.startTimer(Math.min(limits.stalledRequestMs, limits.idleMs), () => {
+      const { bufferedBytes } = connection
+      if (bufferedBytes !== this.#lastBufferedBytes) this.#lastTrafficMs = time.monotonicMs()
+      this.#lastBufferedBytes = bufferedBytes
+      const silentMs = time.monotonicMs() - this.#lastTrafficMs
+      const { unfinished } = this.#reader
+      if (unfinished !== undefined && !this.#isReadingPaused && silentMs >= limits.stalledRequestMs)
+        this.refuse(`no further byte arrived for ${limits.stalledRequestMs} ms ${unfinished}`)
+      else if (silentMs < limits.idleMs || (this.#requests.size > 0 && bufferedBytes === 0))
+        this.#watchTraffic()
+      else if (bufferedBytes > 0) this.refuse(`the client read no answer for ${limits.idleMs} ms`)
+      else this.close()
+    })
+  }
+}
+
+/** Only these requests are large, and their batches are copied into the log before the response. */
+function isProduce(request: Uint8Array): boolean {
+  return request[0] === 0 && request[1] === apiKeys.produce
+}

@@ -1,0 +1,47 @@
+import { isQuorateError } from '../../../base/util/index.ts'
+import type { Broker, ReplicaReads, Topic } from '../../broker/index.ts'
+import { type Failure, refusal } from '../requests/index.ts'
+
+const catchUpTimeoutMs = 500
+
+/**
+ * One Fetch of a consumer that names its rack (KIP-392). A broker in that rack serves it from any replica that is in sync.
+ * A leader in another rack sends it to such a broker.
+ */
+export class NearestReplica {
+  readonly reads: Omit<ReplicaReads, 'catchUp'>
+  readonly #broker: Broker
+  readonly #isHere: boolean
+  /** The other brokers in the rack, unless this one is there too. */
+  readonly #nearer: readonly number[]
+  #hasFailed = false
+
+  constructor(broker: Broker, rack: string) {
+    this.#broker = broker
+    this.#isHere = broker.address?.rack === rack
+    this.reads = this.#isHere ? broker.replicaReads : broker
+    this.#nearer = this.#isHere ? [] : broker.brokers().flatMap((each) => (each.rack === rack ? each.id : []))
+  }
+
+  /** Undefined: the client should stay. */
+  nearerReplica(topic: Topic, partition: number): number | undefined {
+    if (this.#nearer.length === 0) return undefined
+    const near = this.#broker.replicasOf(topic, partition).inSync.filter((id) => this.#nearer.includes(id))
+    return near[partition % near.length]
+  }
+
+  /**
+   * The client wants an offset that this replica lacks. OFFSET_OUT_OF_RANGE could make it skip or repeat records, so a follower
+   * may say that only after this has returned no failure. A request waits in vain once at most.
+   */
+  async catchUp(topic: Topic, partition: number): Promise<Failure | undefined> {
+    try {
+      if (this.#isHere && !this.#hasFailed)
+        await this.#broker.replicaReads.catchUp(topic, partition, catchUpTimeoutMs)
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      this.#hasFailed = true
+    }
+    return this.#hasFailed ? refusal('offsetNotAvailable', 'this replica is behind its leader') : undefined
+  }
+}

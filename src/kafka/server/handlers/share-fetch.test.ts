@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { createBatch } from '../../../../test/support/broker/batches.ts'
+import { DirectCalls } from '../../../../test/support/kafka/direct-calls.ts'
+import { silentLogger } from '../../../base/io/index.ts'
+import { QuorateError } from '../../../base/util/index.ts'
+import { errorCodes } from '../../codec/index.ts'
+import { ShareHost } from '../shares/share-host.ts'
+import { fetchBatches } from './fetch.ts'
+import { shareFetch } from './share-fetch.ts'
+
+test('a hundred groups get their record with 32 reads at a time, and start no further request meanwhile', async (t) => {
+  const passOn = t.mock.fn(() => undefined)
+  const calls = new DirectCalls({ passOn, onHurry: () => () => undefined })
+  const { broker, time } = calls
+  const shares = new ShareHost({ broker, time, logger: silentLogger })
+  t.after(() => shares.stop())
+  Object.assign(calls.call, { shares })
+  const topic = await calls.createTopic('jobs')
+  const groups = Array.from({ length: 100 }, (_, at) => `group${at}`)
+  for (const group of groups) await shares.open({ topic, partition: 0, group })
+  await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+  const read = broker.read.bind(broker)
+  const reads = { running: 0, most: 0 }
+  broker.read = async (...args) => {
+    reads.most = Math.max(reads.most, ++reads.running)
+    await setImmediate()
+    reads.running--
+    return await read(...args)
+  }
+  const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+  const requests = groups.map((group) =>
+    calls.ask(shareFetch, `ShareFetch {groupId: ${group}, memberId: ann, topics: ${topics}}`),
+  )
+  for (const { responses } of await Promise.all(requests))
+    assert.equal(responses[0]?.partitions[0]?.records.length, 1)
+  assert.equal(reads.most, 32)
+  assert.equal(passOn.mock.callCount(), 0)
+})
+
+test('records do not count as delivered when their consumers give up before the slow saves end', async (t) => {
+  let close = (): void => undefined
+  const calls = new DirectCalls({
+    onHurry(listener) {
+      close = listener
+      return () => undefined
+    },
+  })
+  const { broker, time } = calls
+  const shares = new ShareHost({ broker, time, logger: silentLogger })
+  t.after(() => shares.stop())
+  Object.assign(calls.call, { shares })
+  const topic = await calls.createTopic('jobs')
+  const hosted = await shares.open({ topic, partition: 0, group: 'work' })
+  await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+  const fetch = async (): Promise<number[]> => {
+    const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+    const { responses } = await calls.ask(
+      shareFetch,
+      `ShareFetch {groupId: work, memberId: ann, maxWaitMs: 0, topics: ${topics}}`,
+    )
+    return responses
+      .flatMap(({ partitions }) => partitions[0]?.acquiredRecords ?? [])
+      .map((each) => each.deliveryCount)
+  }
+  const save = broker.shares.save.bind(broker.shares)
+  const slow = t.mock.method(broker.shares, 'save', async (...args: Parameters<typeof save>) => {
+    await setImmediate()
+    close()
+    return await save(...args)
+  })
+  const unread: number[] = []
+  for (let i = 0; i < hosted.share.limits.deliveriesMax; i++) {
+    unread.push(...(await fetch()))
+    await hosted.save()
+  }
+  slow.mock.restore()
+  assert.deepEqual(await fetch(), [1])
+  assert.deepEqual(unread, [], 'a session that has ended gets no records')
+})
+
+for (const code of ['outcome-unknown', 'timeout', 'overloaded', 'no-leader'] as const)
+  test(`after ${code}, a consumer gets an error for which Java's client fetches again`, async (t) => {
+    const calls = new DirectCalls({ onHurry: () => () => undefined })
+    const { broker, time } = calls
+    const shares = new ShareHost({ broker, time, logger: silentLogger })
+    t.after(() => shares.stop())
+    Object.assign(calls.call, { shares })
+    const topic = await calls.createTopic('jobs')
+    await shares.open({ topic, partition: 0, group: 'begun' })
+    await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+    const fail = (): Promise<never> => Promise.reject(new QuorateError(code, 'the majority is silent'))
+
+    t.mock.method(broker.shares, 'save', fail)
+    for (const group of ['begun', 'new']) {
+      const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+      const request = `ShareFetch {groupId: ${group}, memberId: ann, topics: ${topics}}`
+      const { responses } = await calls.ask(shareFetch, request)
+      assert.equal(responses[0]?.partitions[0]?.errorCode, errorCodes.notLeaderOrFollower)
+    }
+
+    t.mock.method(broker, 'read', fail)
+    const { responses } = await calls.ask(fetchBatches, 'Fetch {topics: [{topic: jobs, partitions: [{}]}]}')
+    assert.equal(responses[0]?.partitions[0]?.errorCode, errorCodes.notLeaderOrFollower)
+  })
