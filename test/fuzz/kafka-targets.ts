@@ -8,7 +8,7 @@ import {
   present,
   utf8Encode,
 } from '../../src/base/util/index.ts'
-import { checkRecords } from '../../src/kafka/broker/record-check.ts'
+import { checkRecords } from '../../src/kafka/broker/contract/record-check.ts'
 import * as codec from '../../src/kafka/codec/index.ts'
 import {
   compressLz4,

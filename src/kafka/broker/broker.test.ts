@@ -3,7 +3,7 @@ import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { TopicMachines, timeoutMs } from '../../../test/support/topic-machines.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
-import { partitionName } from './contract.ts'
+import { partitionName } from './contract/contract.ts'
 
 const orders = { name: 'orders', partitions: 3, configuration: {} }
 

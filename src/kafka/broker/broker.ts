@@ -16,13 +16,12 @@ import type {
   PartitionProducer,
   PartitionState,
 } from '../state/index.ts'
-import { commandsOf, segmentsOf } from './append-commands.ts'
 import { AppendListeners } from './append-listeners.ts'
-import { BatchInspector } from './batch-inspector.ts'
-import { BrokerView } from './broker-view.ts'
-import { CleanupSchedule } from './cleanup-schedule.ts'
-import { ConfigurationTable } from './configuration-table.ts'
+import { IncrementHolds, TopicBackups } from './backups/index.ts'
+import { changesOfTopics, LoggedSettings, TopicChanges } from './changes/index.ts'
+import { CleanupSchedule } from './cleanup/index.ts'
 import {
+  type AcceptedRecords,
   type Append,
   type Assignments,
   type Broker,
@@ -34,30 +33,36 @@ import {
   type PartitionLeader,
   type PartitionReplicas,
   partitionName,
+  type RecordRules,
+  type RefusedRecords,
   type Topic,
   type TopicConfiguration,
   topicIdOf,
-} from './contract.ts'
+} from './contract/index.ts'
 import { type Coordination, openCoordination } from './coordination.ts'
-import { Coordinators } from './coordinators.ts'
-import { GroupPlanner } from './group-planner.ts'
-import { IncrementHolds } from './increment-holds.ts'
-import { LoggedSettings } from './logged-settings.ts'
-import { Outbox } from './outbox.ts'
-import type { PartitionGroup } from './partition-group.ts'
-import { PartitionGroups } from './partition-groups.ts'
-import { PlacedGroups, type PlacedGroupsOptions } from './placed-groups.ts'
-import { ProducerRoom } from './producer-room.ts'
-import { ReadAhead } from './read-ahead.ts'
-import { Reassignments } from './reassignments.ts'
-import type { AcceptedRecords, RecordRules, RefusedRecords } from './record-check.ts'
-import { LocalReads, replicasInSync } from './replica-reads.ts'
-import { StoredBatches } from './stored-batches.ts'
-import { TopicBackups } from './topic-backups.ts'
-import { TopicChanges } from './topic-changes.ts'
-import { type ConfirmedTopics, deletesTopic, TopicTable } from './topic-table.ts'
-import { Traffic } from './traffic.ts'
-import { changesOfTopics } from './unfinished-changes.ts'
+import {
+  BrokerView,
+  ConfigurationTable,
+  type ConfirmedTopics,
+  deletesTopic,
+  TopicTable,
+} from './metadata/index.ts'
+import {
+  BatchInspector,
+  Coordinators,
+  commandsOf,
+  LocalReads,
+  type PartitionGroup,
+  PartitionGroups,
+  ProducerRoom,
+  ReadAhead,
+  replicasInSync,
+  StoredBatches,
+  segmentsOf,
+  Traffic,
+} from './partitions/index.ts'
+import { GroupPlanner, PlacedGroups, type PlacedGroupsOptions, Reassignments } from './placement/index.ts'
+import { Outbox } from './transactions/index.ts'
 import { Waiters } from './waiters.ts'
 
 export interface BrokerOptions extends PlacementServices {

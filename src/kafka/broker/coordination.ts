@@ -1,16 +1,26 @@
 import type { Logger } from '../../base/io/index.ts'
 import type { PartitionName } from '../state/index.ts'
-import { Backlogs, type BacklogsOptions } from './backlogs.ts'
-import { BackupMoments } from './backup-moment.ts'
-import { CommittedOffsets } from './committed-offsets.ts'
-import { CoordinatorStore } from './coordinator-store.ts'
-import type { Coordinators } from './coordinators.ts'
-import { endOffsetsOver } from './end-offsets.ts'
-import { GroupAccess, type GroupAccessOptions, type Replica } from './group-access.ts'
-import { firstGroupNumber } from './group-slots.ts'
-import { ProducerIds } from './producer-ids.ts'
-import { PartitionShares } from './share-store.ts'
-import { TransactionCoordinator, type TransactionCoordinatorOptions } from './transaction-coordinator.ts'
+import { BackupMoments } from './backups/index.ts'
+import {
+  Backlogs,
+  type BacklogsOptions,
+  CommittedOffsets,
+  CoordinatorStore,
+  endOffsetsOver,
+  PartitionShares,
+} from './consumers/index.ts'
+import {
+  type Coordinators,
+  firstGroupNumber,
+  GroupAccess,
+  type GroupAccessOptions,
+  type Replica,
+} from './partitions/index.ts'
+import {
+  ProducerIds,
+  TransactionCoordinator,
+  type TransactionCoordinatorOptions,
+} from './transactions/index.ts'
 
 interface CoordinationOptions
   extends GroupAccessOptions,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { TopicMachines, timeoutMs } from '../../../test/support/topic-machines.ts'
 import { present } from '../../base/util/index.ts'
-import type { Topic } from './contract.ts'
+import type { Topic } from './contract/contract.ts'
 
 const snapshots = /^\/data\/snapshots\/00000001-.*\.snapshot$/
 const segments = /^\/data\/topics\/1\/.*\.log$/

@@ -14,7 +14,7 @@ import {
   ShareConsumer,
 } from '../client/index.ts'
 import { errorCodes, readRecords, writeBatch } from '../codec/index.ts'
-import { partitionName, type Topic } from './contract.ts'
+import { partitionName, type Topic } from './contract/contract.ts'
 
 const timeoutMs = 20_000
 const timestamp = 1_700_000_000_000

@@ -19,7 +19,7 @@ import { describeGroup, GroupMember, listGroups } from '../client/index.ts'
 import * as codec from '../codec/index.ts'
 import { segmentPath } from '../segments/index.ts'
 import { type AbortedTransaction, EventLog } from '../state/index.ts'
-import { partitionName } from './contract.ts'
+import { partitionName } from './contract/contract.ts'
 
 const listTransactions = callOf(
   codec.apiKeys.listTransactions,

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { silentLogger } from '../../../src/base/io/index.ts'
 import { createNodeTime } from '../../../src/base/platform/index.ts'
-import type { Topic } from '../../../src/kafka/broker/contract.ts'
+import type { Topic } from '../../../src/kafka/broker/contract/contract.ts'
 import { type Coordination, openCoordination } from '../../../src/kafka/broker/coordination.ts'
-import { Coordinators } from '../../../src/kafka/broker/coordinators.ts'
-import type { Replica } from '../../../src/kafka/broker/group-access.ts'
-import type { OutboxOptions } from '../../../src/kafka/broker/outbox.ts'
-import { Traffic } from '../../../src/kafka/broker/traffic.ts'
+import { Coordinators } from '../../../src/kafka/broker/partitions/coordinators.ts'
+import type { Replica } from '../../../src/kafka/broker/partitions/group-access.ts'
+import { Traffic } from '../../../src/kafka/broker/partitions/traffic.ts'
+import type { OutboxOptions } from '../../../src/kafka/broker/transactions/outbox.ts'
 import type { EventLog } from '../../../src/kafka/state/index.ts'
 
 const emptyPartition = { startOffset: 0, endOffset: 0, stableOffset: 0, segments: [], epochs: [] }

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict'
 import type { Time } from '../../../src/base/io/index.ts'
 import { createNodeTime } from '../../../src/base/platform/index.ts'
 import { hexFromBytes, QuorateError } from '../../../src/base/util/index.ts'
-import { BatchInspector } from '../../../src/kafka/broker/batch-inspector.ts'
-import type { Replica } from '../../../src/kafka/broker/group-access.ts'
 import type {
   Append,
   BacklogStore,
@@ -21,6 +19,8 @@ import type {
   Topic,
   TransactionStore,
 } from '../../../src/kafka/broker/index.ts'
+import { BatchInspector } from '../../../src/kafka/broker/partitions/batch-inspector.ts'
+import type { Replica } from '../../../src/kafka/broker/partitions/group-access.ts'
 import { maxTimestampOf } from '../../../src/kafka/codec/index.ts'
 import {
   type AbortedTransaction,

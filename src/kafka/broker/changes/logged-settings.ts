@@ -1,0 +1,138 @@
+import type { Time } from '../../../base/io/index.ts'
+import { QuorateError } from '../../../base/util/index.ts'
+import type { Catalog, ConfirmedCatalog } from '../../../cluster/catalog/index.ts'
+import type { ClusterVersion } from '../../../cluster/nodes/index.ts'
+import {
+  type Settings,
+  settingsClusterVersion,
+  shareSettingsPrefix,
+  topicSettingsPrefix,
+} from '../../state/index.ts'
+import type { Configuration, TopicConfiguration } from '../contract/index.ts'
+import type { ConfigurationTable, TopicTable } from '../metadata/index.ts'
+import type { Replica } from '../partitions/index.ts'
+import { shareChangeName } from './unfinished-changes.ts'
+
+export interface LoggedSettingsOptions {
+  readonly time: Pick<Time, 'monotonicMs'>
+  readonly catalog: Pick<Catalog, 'confirm'>
+  readonly clusterVersion: Pick<ClusterVersion, 'has'>
+  readonly table: TopicTable
+  readonly groupConfigurations: Pick<ConfigurationTable, 'all' | 'versionOf'>
+}
+
+/**
+ * The settings by which records may be deleted: no change of them is missing that was acknowledged before `bind`. A leader must
+ * propose in the turn in which it reads them, and only for its own term. A later change then follows the deletion in the log.
+ */
+export interface BindingSettings {
+  /** Undefined: this node knows no such topic. */
+  configurationOf(topicId: string): TopicConfiguration | undefined
+}
+
+/** The settings of a consumer group that the leaders of partitions follow. */
+const sharePrefixes: readonly string[] = ['share.', 'errors.deadletterqueue.', '@dead-letters.']
+
+/**
+ * The settings of topics and share groups in the logs of partition groups. A change is acknowledged only when these have it, so
+ * a replica follows it however old the catalog of its node is. Of a row and the catalog, the higher version counts.
+ */
+export class LoggedSettings {
+  readonly #options: LoggedSettingsOptions
+
+  constructor(options: LoggedSettingsOptions) {
+    this.#options = options
+  }
+
+  /** Errors: those of a read barrier, in the group or in the core. */
+  async bind(replica: Pick<Replica, 'catchUp'>, timeoutMs: number): Promise<BindingSettings> {
+    const { clusterVersion, catalog, table } = this.#options
+    // Below this version, a change may have been acknowledged that only the core has.
+    if (clusterVersion.has(settingsClusterVersion)) await replica.catchUp(timeoutMs)
+    else await catalog.confirm(timeoutMs)
+    return { configurationOf: (id) => table.topicById(id)?.configuration }
+  }
+
+  /** The settings of a share group in the partitions of this replica. Its other settings may be missing. */
+  ofShareGroup(replica: Pick<Replica, 'log'> | undefined, group: string): Configuration {
+    const { groupConfigurations } = this.#options
+    const row = replica?.log.settings.get(shareSettingsPrefix + group)
+    const isNewer = row !== undefined && row.version > groupConfigurations.versionOf(group)
+    return (isNewer ? row.configuration : groupConfigurations.all.get(group)) ?? {}
+  }
+
+  /**
+   * On the leader: resolves when the group's log has these settings as the catalog had them at the call, or later. Errors: those
+   * of `Catalog.confirm` and `PartitionGroup.propose`; `format-unsupported`.
+   *
+   * A command names the row that it replaces, and that row was read before the catalog. So no row is replaced by an older one.
+   * Versions could not tell that: they fall when a forced new cluster has lost changes.
+   */
+  async learn(replica: Replica, names: readonly string[], timeoutMs: number): Promise<void> {
+    const { time, catalog } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    const leftMs = (): number => Math.max(1, endMs - time.monotonicMs())
+    const isMissing = (wanted: Settings): boolean => !isSame(replica.log.settings.get(wanted.name), wanted)
+    for (let open = names; open.length > 0; ) {
+      const { term } = replica
+      const rows = open.map((name) => ({ name, row: replica.log.settings.get(name) }))
+      const confirmed = await catalog.confirm(leftMs())
+      const commands = rows
+        .map(({ name, row }) => ({ ...this.#wanted(name, row, confirmed), replaces: row?.index ?? 0 }))
+        .filter(isMissing)
+      await Promise.all(
+        commands.map((command) => replica.propose({ kind: 'configure', ...command }, 'done', leftMs(), term)),
+      )
+      open = commands.filter(isMissing).map(({ name }) => name)
+    }
+  }
+
+  /**
+   * The names of the rows that differ from this node's catalog. A split may have left them where no change reaches them, a
+   * forced new cluster may have lost their change, or the catalog is late.
+   */
+  doubtful({ log }: Pick<Replica, 'log'>): readonly string[] {
+    const { table, groupConfigurations } = this.#options
+    const listed = (name: string): Configuration | undefined =>
+      name.startsWith(topicSettingsPrefix)
+        ? table.listedSettings(name.slice(topicSettingsPrefix.length))?.configuration
+        : sharePartOf(groupConfigurations.all.get(name.slice(shareSettingsPrefix.length)))
+    const names: string[] = []
+    for (const { name, configuration } of log.settings.values())
+      if (!isSameConfiguration(configuration, listed(name))) names.push(name)
+    return names
+  }
+
+  #wanted(name: string, row: Settings | undefined, confirmed: ConfirmedCatalog): Settings {
+    const { table, groupConfigurations } = this.#options
+    if (name.startsWith(shareSettingsPrefix)) {
+      const group = name.slice(shareSettingsPrefix.length)
+      // A group without settings has no entry, and so no version of its own.
+      const removal = confirmed.get(shareChangeName(group)) ?? row
+      const version = groupConfigurations.versionOf(group) || (removal?.version ?? 0)
+      return { name, version, configuration: sharePartOf(groupConfigurations.all.get(group)) }
+    }
+    const id = name.slice(topicSettingsPrefix.length)
+    if (table.confirmed(confirmed).isDeleted(id)) return { name, version: 0, configuration: undefined }
+    const listed = table.listedSettings(id)
+    if (listed !== undefined) return { name, ...listed }
+    throw new QuorateError('format-unsupported', 'this version cannot read all topics')
+  }
+}
+
+export function sharePartOf(configuration: Configuration = {}): Configuration {
+  const isShared = (name: string): boolean => sharePrefixes.some((prefix) => name.startsWith(prefix))
+  return Object.fromEntries(Object.entries(configuration).filter(([name]) => isShared(name)))
+}
+
+export function isSameConfiguration(
+  left: Configuration | undefined,
+  right: Configuration | undefined,
+): boolean {
+  if (left === undefined || right === undefined) return left === right
+  return Object.keys({ ...left, ...right }).every((name) => left[name] === right[name])
+}
+
+function isSame(row: Settings | undefined, wanted: Settings): boolean {
+  return row?.version === wanted.version && isSameConfiguration(row.configuration, wanted.configuration)
+}

@@ -1,0 +1,174 @@
+import type { Entropy, Time } from '../../../base/io/index.ts'
+import type { WriteGuard } from '../../../base/outages/index.ts'
+import { hexFromBytes, QuorateError } from '../../../base/util/index.ts'
+import type { Catalog, CatalogPlan } from '../../../cluster/catalog/index.ts'
+import type { PlacementControl } from '../../../cluster/controller/index.ts'
+import type { UnfinishedChanges } from '../../../cluster/placement/index.ts'
+import { shareSettingsPrefix, topicSettingsPrefix } from '../../state/index.ts'
+import type {
+  Assignments,
+  Configuration,
+  CoordinatorMap,
+  NewTopic,
+  Topic,
+  TopicConfiguration,
+} from '../contract/index.ts'
+import { type ConfigurationTable, type TopicTable, topicChange } from '../metadata/index.ts'
+import type { GroupPlanner } from '../placement/index.ts'
+import { isSameConfiguration, sharePartOf } from './logged-settings.ts'
+import { shareChangeName, topicChangeName, unfinishedChange } from './unfinished-changes.ts'
+
+export interface TopicChangesOptions {
+  readonly catalog: Pick<Catalog, 'get' | 'update'>
+  readonly time: Pick<Time, 'monotonicMs'>
+  readonly entropy: Entropy
+  readonly table: TopicTable
+  readonly groupConfigurations: ConfigurationTable
+  readonly coordinators: CoordinatorMap
+  readonly unfinished: UnfinishedChanges
+  readonly planner: GroupPlanner
+  readonly controller: Pick<PlacementControl, 'activate'>
+}
+
+/** Changes the topics and the settings of consumer groups. `Broker` describes the methods. */
+export class TopicChanges {
+  readonly #options: TopicChangesOptions
+
+  constructor(options: TopicChangesOptions) {
+    this.#options = options
+  }
+
+  async create(wanted: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic> {
+    const { catalog, entropy, controller, unfinished } = this.#options
+    const bytes = new Uint8Array(16)
+    entropy.fill(bytes)
+    if (wanted.assignments !== undefined) await controller.activate()
+    const leftMs = this.#countDown(timeoutMs)
+    for (;;) {
+      const topic = await catalog.update(
+        leftMs(),
+        () => this.#planCreation(wanted, hexFromBytes(bytes)),
+        guard,
+      )
+      if (topic !== undefined) return topic
+      await unfinished.finish(topicChangeName(wanted.name), leftMs())
+    }
+  }
+
+  /** Its value is undefined while a group may still take a deleted topic for the one of this name. */
+  #planCreation(
+    { name, partitions: count, ...settings }: NewTopic,
+    id: string,
+  ): CatalogPlan<Topic | undefined> {
+    const { catalog, table, planner } = this.#options
+    if (table.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
+    const noDeletion = { name: topicChangeName(name), value: undefined, expected: 0 }
+    if (catalog.get(noDeletion.name) !== undefined) return { value: undefined, changes: [] }
+    const former = table.formerPartitions(name)
+    const { partitions, changes } = planner.planPartitions({ ...settings, present: [], count, former })
+    const isSuccessor = table.deletedTopics.includes(name) || undefined
+    const topic = { name, id, partitions, ...settings, ...(isSuccessor && { isSuccessor }) }
+    return { value: topic, changes: [...changes, topicChange(topic, table.versionOf(name)), noDeletion] }
+  }
+
+  delete(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void> {
+    const { table, coordinators } = this.#options
+    return this.#change(topicChangeName(name), timeoutMs, guard, () => {
+      const topic = this.#require(name)
+      const groups = [...topic.partitions, ...coordinators.numbers]
+      const unfinished = unfinishedChange(
+        topicChangeName(name),
+        topicSettingsPrefix + topic.id,
+        groups,
+        topic.partitions.length,
+      )
+      return { value: undefined, changes: [...table.removalOf(topic), unfinished] }
+    })
+  }
+
+  async addPartitions(
+    name: string,
+    total: number,
+    timeoutMs: number,
+    assignments?: Assignments,
+    guard?: WriteGuard,
+  ): Promise<Topic> {
+    const { catalog, table, planner, controller } = this.#options
+    if (assignments !== undefined) await controller.activate()
+    const plan = (): CatalogPlan<Topic> => {
+      const old = this.#require(name)
+      const { partitions: present, replicationFactor } = old
+      const count = total - present.length
+      if (count <= 0 || assignments?.[present.length - 1] !== undefined)
+        throw new QuorateError('invalid-argument', `topic ${name} has ${present.length} partitions already`)
+      const former = table.formerPartitions(name)
+      const added = planner.planPartitions({ present, count, former, replicationFactor, assignments })
+      const topic = {
+        ...old,
+        partitions: [...present, ...added.partitions],
+        ...(assignments && { assignments: { ...old.assignments, ...assignments } }),
+      }
+      return { value: topic, changes: [...added.changes, topicChange(topic, table.versionOf(name))] }
+    }
+    return await catalog.update(timeoutMs, plan, guard)
+  }
+
+  configure(
+    name: string,
+    change: (configuration: TopicConfiguration) => TopicConfiguration,
+    timeoutMs: number,
+    guard?: WriteGuard,
+  ): Promise<Topic> {
+    const { table } = this.#options
+    return this.#change(topicChangeName(name), timeoutMs, guard, () => {
+      const old = this.#require(name)
+      const topic = { ...old, configuration: change(old.configuration) }
+      const unfinished = unfinishedChange(topicChangeName(name), topicSettingsPrefix + old.id, old.partitions)
+      return { value: topic, changes: [topicChange(topic, table.versionOf(name)), unfinished] }
+    })
+  }
+
+  /** A share group may read any partition, so a change of its settings affects every group. */
+  configureGroup(
+    group: string,
+    change: (configuration: Configuration) => Configuration,
+    timeoutMs: number,
+    guard?: WriteGuard,
+  ): Promise<Configuration> {
+    const { table, groupConfigurations } = this.#options
+    return this.#change(shareChangeName(group), timeoutMs, guard, () => {
+      const plan = groupConfigurations.change(group, change)
+      if (isSameConfiguration(sharePartOf(groupConfigurations.all.get(group)), sharePartOf(plan.value)))
+        return plan
+      const groups = table.groups.map(({ number }) => number)
+      const unfinished = unfinishedChange(shareChangeName(group), shareSettingsPrefix + group, groups)
+      return { ...plan, changes: [...plan.changes, unfinished] }
+    })
+  }
+
+  /** A retry that changes nothing also waits for the unfinished change `name`. */
+  async #change<T>(
+    name: string,
+    timeoutMs: number,
+    guard: WriteGuard | undefined,
+    plan: () => CatalogPlan<T>,
+  ): Promise<T> {
+    const { catalog, unfinished } = this.#options
+    const leftMs = this.#countDown(timeoutMs)
+    const value = await catalog.update(timeoutMs, plan, guard)
+    await unfinished.finish(name, leftMs())
+    return value
+  }
+
+  #countDown(timeoutMs: number): () => number {
+    const { time } = this.#options
+    const endMs = time.monotonicMs() + timeoutMs
+    return () => Math.max(1, endMs - time.monotonicMs())
+  }
+
+  #require(name: string): Topic {
+    const topic = this.#options.table.topic(name)
+    if (topic === undefined) throw new QuorateError('topic-not-found', `there is no topic ${name}`)
+    return topic
+  }
+}

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { recordFrom, recordsOf } from '../../../../test/support/broker/compacted-partition.ts'
+import { TopicMachines, timeoutMs } from '../../../../test/support/topic-machines.ts'
+import { present, utf8Decode } from '../../../base/util/index.ts'
+import { lastOffsetOf, writeBatch } from '../../codec/index.ts'
+
+test('every member compacts, and readers get the result from each leader', async () => {
+  const machines = new TopicMachines(['n1', 'n2', 'n3'])
+  await machines.start()
+  const configuration = {
+    'cleanup.policy': 'compact',
+    'segment.ms': '5000',
+    'min.cleanable.dirty.ratio': '0',
+  }
+  const wanted = { name: 'state', partitions: 1, configuration }
+  const topic = await machines.run(() => machines.brokerOf('n1').createTopic(wanted, timeoutMs))
+  const leader = async (): Promise<string> => {
+    await machines.until(() => machines.leaderOf(topic, 0) !== undefined, 'the partition has a leader')
+    return present(machines.leaderOf(topic, 0), 'the partition has a leader')
+  }
+  for (const text of ['a=1', 'b=1', 'a=2', 'a=3', 'b=2', 'c=1']) {
+    // The newest timestamp is that of a record which goes.
+    const batch = writeBatch([recordFrom(text)], { timestamp: text === 'a=1' ? 9_000 : 1_000 })
+    const broker = machines.brokerOf(await leader())
+    await machines.run(() => broker.append([{ topic, partition: 0, batch }], timeoutMs))
+    await machines.scheduler.run(6_000)
+  }
+  await machines.scheduler.run(30_000)
+
+  for (const end of ['kill', 'stop']) {
+    const name = await leader()
+    assert.ok(machines.events.includes(`${name} partition-compacted`))
+    const found: string[] = []
+    for (let offset = 0; offset < 6; ) {
+      const batches = await machines.run(() => machines.brokerOf(name).read(topic, 0, offset, 100))
+      offset = lastOffsetOf(present(batches.at(-1), 'a read returns a batch')) + 1
+      for (const { key, value } of recordsOf(batches))
+        found.push(`${utf8Decode(present(key, 'a key'))}=${utf8Decode(present(value, 'a value'))}`)
+    }
+    assert.deepEqual(found, ['a=3', 'b=2', 'c=1'])
+    const state = await machines.run(() => machines.brokerOf(name).confirmPartition(topic, 0, timeoutMs))
+    assert.equal(Math.max(...state.segments.map(({ maxTimestamp }) => maxTimestamp)), 1_000)
+    assert.equal(await machines.run(() => machines.brokerOf(name).findTimestamp(topic, 0, 1_001)), undefined)
+    if (end === 'kill') machines.kill(name)
+  }
+  await machines.stop()
+})

@@ -1,0 +1,61 @@
+import type { CompactionSettings } from '../../segments/index.ts'
+import type { Retention } from '../../state/index.ts'
+import type { TopicConfiguration } from '../contract/index.ts'
+
+/** Kafka's defaults. Times without an entry are not limited. */
+const defaults = {
+  'cleanup.policy': 'delete',
+  'retention.ms': 7 * 24 * 60 * 60 * 1_000,
+  'retention.bytes': -1,
+  'segment.ms': 7 * 24 * 60 * 60 * 1_000,
+  'min.cleanable.dirty.ratio': 0.5,
+  'min.compaction.lag.ms': 0,
+  'max.compaction.lag.ms': Number.POSITIVE_INFINITY,
+  'delete.retention.ms': 24 * 60 * 60 * 1_000,
+} as const
+
+/** A topic can have both policies: then it keeps the newest record of each key, and deletes that too when it is old. */
+export function hasPolicy(configuration: TopicConfiguration, policy: 'compact' | 'delete'): boolean {
+  return (configuration['cleanup.policy'] ?? defaults['cleanup.policy']).includes(policy)
+}
+
+/** When records expire. */
+export function retentionOf(configuration: TopicConfiguration): Retention {
+  if (!hasPolicy(configuration, 'delete')) return { retentionMs: undefined, retentionBytes: undefined }
+  const limit = (name: 'retention.ms' | 'retention.bytes'): number | undefined => {
+    const value = numberOf(configuration, name)
+    return value < 0 ? undefined : value
+  }
+  return { retentionMs: limit('retention.ms'), retentionBytes: limit('retention.bytes') }
+}
+
+/** Only a client deletes its records. Job queues and stream programs do that when they have passed them on. */
+export function isNeverCleaned(configuration: TopicConfiguration): boolean {
+  const { retentionMs, retentionBytes } = retentionOf(configuration)
+  return retentionMs === undefined && retentionBytes === undefined && !hasPolicy(configuration, 'compact')
+}
+
+export function compactionSettingsOf(configuration: TopicConfiguration): CompactionSettings {
+  return {
+    dirtyRatioMin: numberOf(configuration, 'min.cleanable.dirty.ratio'),
+    lagMsMin: numberOf(configuration, 'min.compaction.lag.ms'),
+    lagMsMax: numberOf(configuration, 'max.compaction.lag.ms'),
+    deleteRetentionMs: numberOf(configuration, 'delete.retention.ms'),
+  }
+}
+
+/** The age at which a segment ends. Only then can it be compacted, so it ends earlier if its records may not wait for that. */
+export function segmentMsOf(configuration: TopicConfiguration): number {
+  const segmentMs = numberOf(configuration, 'segment.ms')
+  return hasPolicy(configuration, 'compact')
+    ? Math.min(segmentMs, numberOf(configuration, 'max.compaction.lag.ms'))
+    : segmentMs
+}
+
+function numberOf(
+  configuration: TopicConfiguration,
+  name: Exclude<keyof typeof defaults, 'cleanup.policy'>,
+): number {
+  const value = configuration[name]
+  return value === undefined ? defaults[name] : Number(value)
+}

@@ -1,0 +1,270 @@
+import { sleep, type Time } from '../../../base/io/index.ts'
+import {
+  assert,
+  ByteReader,
+  ByteWriter,
+  isQuorateError,
+  QuorateError,
+  utf8Decode,
+  utf8Encode,
+} from '../../../base/util/index.ts'
+import { type GroupCalls, groupCallKinds } from '../../../cluster/placement/index.ts'
+import {
+  decodeEventCommand,
+  type EventCommand,
+  type EventResult,
+  encodeEventCommand,
+  type PartitionName,
+} from '../../state/index.ts'
+import type { PartitionGroup } from './partition-group.ts'
+
+/** A replica of a partition group on this node, without its files. */
+export type Replica = Pick<
+  PartitionGroup,
+  | 'number'
+  | 'log'
+  | 'term'
+  | 'isReady'
+  | 'requireReady'
+  | 'confirm'
+  | 'catchUp'
+  | 'propose'
+  | 'waitApplied'
+  | 'partition'
+>
+
+export interface GroupAccessOptions {
+  readonly time: Time
+  readonly calls: Pick<GroupCalls, 'call' | 'handle'>
+  local(number: number): Replica | undefined
+  /** The group is not placed, and this node is one of those that all have it. */
+  isEverywhere(number: number): boolean
+  /** Undefined: this node knows no such topic. */
+  groupOf(partition: PartitionName): number | undefined
+}
+
+/** Questions and responses travel as JSON. It may run more than once for a call. */
+type Run<Question, Response> = (
+  replica: Replica,
+  question: Question,
+  timeoutMs: number,
+) => Response | Promise<Response>
+
+/** Errors: those of `GroupCalls.call` and of the work; `not-leader` if a split has given away what it names. */
+export type Ask<Question, Response> = (
+  number: number,
+  question: Question,
+  timeoutMs: number,
+) => Promise<Response>
+
+/** Each response is for some of the partitions. Those of unknown topics are left out. Errors: those of `Ask`. */
+export type AskPartitions<Question, Response> = (
+  partitions: Iterable<PartitionName>,
+  question: Question,
+  timeoutMs: number,
+) => Promise<Response[]>
+
+/** The names are in the messages between nodes, so they never change. */
+type CallName =
+  | 'propose'
+  | 'transaction'
+  | 'committed'
+  | 'shares'
+  | 'shareGroups'
+  | 'ends'
+  | 'lastDelivery'
+  | 'delivery'
+  | 'hold'
+  | 'ended'
+  | 'coordinatorRows'
+  | 'release'
+  | 'pause'
+  | 'partitionRows'
+  | 'position'
+  | 'learn'
+
+type Reply = { readonly value: unknown } | { readonly moved: string }
+
+/** Partitions in one call. */
+const partitionsMax = 1_000
+/** The catalog has a split about this much later than its group. */
+const movedRetryMs = 50
+
+/**
+ * Partition groups, here or elsewhere. A group that is not placed is used through its local replica, because other members may
+ * run a release without calls. Any other is used at its leader, because a replica that joins or leaves may be far behind.
+ *
+ * Shape of a call: `sized name | JSON`, or `sized "propose" | sized kind of the result | command`. Its response is JSON.
+ */
+export class GroupAccess {
+  readonly #options: GroupAccessOptions
+  readonly #handlers = new Map<string, Run<Uint8Array, unknown>>()
+
+  constructor(options: GroupAccessOptions) {
+    this.#options = options
+    this.#handlers.set('propose', (replica, body, timeoutMs) => {
+      const reader = new ByteReader(body)
+      const kind = utf8Decode(reader.sized()) as EventResult['kind']
+      const { command } = decodeEventCommand(reader.raw(reader.remaining))
+      return replica.propose(command, kind, timeoutMs)
+    })
+    options.calls.handle(groupCallKinds.partitionGroup, (...call) => this.#serve(...call))
+  }
+
+  /** It may be behind. */
+  local(number: number): Replica | undefined {
+    return this.#options.local(number)
+  }
+
+  /** Undefined: this node knows no such topic. It may be behind a split. */
+  groupOf(partition: PartitionName): number | undefined {
+    return this.#options.groupOf(partition)
+  }
+
+  /** The group is not placed, and this node is one of those that all have it. */
+  isEverywhere(number: number): boolean {
+    return this.#options.isEverywhere(number)
+  }
+
+  /** The local replica if it is used instead of calls. */
+  near(number: number): Replica | undefined {
+    const replica = this.local(number)
+    return replica?.isReady === true || this.#options.isEverywhere(number) ? replica : undefined
+  }
+
+  /** Errors: those of `PartitionGroup.propose` and of `Ask`. */
+  async propose<Kind extends EventResult['kind']>(
+    number: number,
+    command: EventCommand,
+    kind: Kind,
+    timeoutMs: number,
+  ): Promise<Extract<EventResult, { kind: Kind }>> {
+    const near = this.#nearUnlessPlaced(number)
+    if (near !== undefined) return await near.propose(command, kind, timeoutMs)
+    const body = named(kind, encodeEventCommand(command))
+    const isIdempotent = command.kind !== 'append' && command.kind !== 'saveShare'
+    const result = await this.#call(number, named('propose', body), { timeoutMs, isIdempotent })
+    return result as Extract<EventResult, { kind: Kind }>
+  }
+
+  /** Defines work that needs a replica of a group, and returns the function that has it done. */
+  define<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
+    const askLeader = this.defineAtLeader(name, run)
+    return async (number, question, timeoutMs) => {
+      const near = this.#nearUnlessPlaced(number)
+      return await (near === undefined
+        ? askLeader(number, question, timeoutMs)
+        : run(near, question, timeoutMs))
+    }
+  }
+
+  /** The same for work that needs the leader. For a group that is not placed, the caller must check `allServeGroupCalls`. */
+  defineAtLeader<Question, Response>(name: CallName, run: Run<Question, Response>): Ask<Question, Response> {
+    assert(!this.#handlers.has(name), 'a call has one definition')
+    this.#handlers.set(name, (replica, body, timeoutMs) => run(replica, parse(body) as Question, timeoutMs))
+    return async (number, question, timeoutMs) => {
+      const local = this.local(number)
+      if (local?.isReady === true) return await run(local, question, timeoutMs)
+      const request = named(name, utf8Encode(JSON.stringify(question)))
+      return (await this.#call(number, request, { timeoutMs, isIdempotent: true })) as Response
+    }
+  }
+
+  /** Defines a read of partitions, which finds their groups also during a split. */
+  defineForPartitions<Question extends object, Response>(
+    name: CallName,
+    run: Run<Question & { readonly partitions: readonly PartitionName[] }, Response>,
+  ): AskPartitions<Question, Response> {
+    const { time } = this.#options
+    const ask = this.define<Parameters<typeof run>[1], Response>(
+      name,
+      async (replica, question, timeoutMs) => {
+        const response = await run(replica, question, timeoutMs)
+        requirePartitions(replica, question.partitions)
+        return response
+      },
+    )
+    const askAll: AskPartitions<Question, Response> = async (all, question, timeoutMs) => {
+      const endMs = time.monotonicMs() + timeoutMs
+      const askPart = async (number: number, partitions: readonly PartitionName[]): Promise<Response[]> => {
+        try {
+          return [await ask(number, { ...question, partitions }, Math.max(1, endMs - time.monotonicMs()))]
+        } catch (error) {
+          const leftMs = endMs - time.monotonicMs() - movedRetryMs
+          if (!isQuorateError(error, 'not-leader') || leftMs <= 0) throw error
+          await sleep(time, movedRetryMs)
+          return await askAll(partitions, question, leftMs)
+        }
+      }
+      const byGroup = Map.groupBy(all, (partition) => this.groupOf(partition))
+      const responses = Array.from(byGroup, async ([number, partitions]) => {
+        const parts: Response[] = []
+        for (let i = 0; number !== undefined && i < partitions.length; i += partitionsMax)
+          parts.push(...(await askPart(number, partitions.slice(i, i + partitionsMax))))
+        return parts
+      })
+      return (await Promise.all(responses)).flat() as Response[]
+    }
+    return askAll
+  }
+
+  /** Like `near`, but undefined only if the group may be called. */
+  #nearUnlessPlaced(number: number): Replica | undefined {
+    const near = this.near(number)
+    if (near === undefined && this.isEverywhere(number))
+      throw new QuorateError('not-leader', `this node does not run partition group ${number}`)
+    return near
+  }
+
+  async #call(
+    number: number,
+    request: Uint8Array,
+    options: Parameters<GroupCalls['call']>[3],
+  ): Promise<unknown> {
+    const { calls } = this.#options
+    const reply = parse(await calls.call(number, groupCallKinds.partitionGroup, request, options)) as Reply
+    if ('moved' in reply) throw new QuorateError('not-leader', reply.moved)
+    return reply.value
+  }
+
+  async #serve(number: number, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    const reader = new ByteReader(request)
+    const name = utf8Decode(reader.sized()) ?? ''
+    const handler = this.#handlers.get(name)
+    if (handler === undefined) throw new QuorateError('unimplemented', `this version has no call "${name}"`)
+    const replica = this.local(number)
+    if (replica?.isReady !== true)
+      throw new QuorateError('not-leader', `this node does not lead partition group ${number}`)
+    let reply: Reply
+    try {
+      reply = { value: await handler(replica, reader.raw(reader.remaining), timeoutMs) }
+    } catch (error) {
+      // After the error, the caller would ask the same group again.
+      if (!isQuorateError(error, 'not-leader') || !replica.isReady) throw error
+      reply = { moved: error.message }
+    }
+    return utf8Encode(JSON.stringify(reply))
+  }
+}
+
+/** Error `not-leader` if a split has given one of them to another group. */
+export function requirePartitions({ log, number }: Replica, partitions: readonly PartitionName[]): void {
+  const given = partitions.find((partition) => log.hasGivenAway(partition))
+  if (given !== undefined)
+    throw new QuorateError('not-leader', `partition group ${number} has given away ${given}`)
+}
+
+function named(name: string, body: Uint8Array): Uint8Array {
+  const writer = new ByteWriter(32 + body.length)
+  writer.sized(utf8Encode(name))
+  writer.raw(body)
+  return writer.view()
+}
+
+function parse(json: Uint8Array): unknown {
+  try {
+    return JSON.parse(utf8Decode(json) ?? '')
+  } catch {
+    throw new QuorateError('frame-malformed', 'a call to a partition group has no valid JSON')
+  }
+}

@@ -1,0 +1,453 @@
+import { type Disk, type Logger, sleep, type Time } from '../../../base/io/index.ts'
+import {
+  assert,
+  isQuorateError,
+  type NodeId,
+  noNode,
+  present,
+  QuorateError,
+} from '../../../base/util/index.ts'
+import type { LocalReplica, ReplicaShape } from '../../../cluster/placement/index.ts'
+import {
+  commandBytesLimit,
+  entryHeadBytes,
+  type Group,
+  type QuorateNode,
+} from '../../../replication/groups/index.ts'
+import { type BatchHeader, readBatchHeader } from '../../codec/index.ts'
+import {
+  FetchedSegments,
+  type FindReplicas,
+  fetchPartitions,
+  PartitionFiles,
+  type PartitionThreads,
+  replicaOf,
+  segmentParts,
+  servePart,
+} from '../../segments/index.ts'
+import {
+  type EventCommand,
+  EventLog,
+  type EventResult,
+  encodeEventCommand,
+  type FileChanges,
+  type PartitionName,
+  type PartitionState,
+  type SpareSlabs,
+  slotCount,
+} from '../../state/index.ts'
+import type { SearchedPartition } from './batch-inspector.ts'
+import { slotsOf } from './group-slots.ts'
+import type { ReadAhead, ReadSource } from './read-ahead.ts'
+import { SentEntries } from './sent-entries.ts'
+
+export interface PartitionGroupOptions {
+  readonly node: Pick<QuorateNode<unknown>, 'startGroup'>
+  readonly disk: Disk
+  readonly time: Time
+  readonly logger: Logger
+  /** Directory for the partition files of this group. */
+  readonly directory: string
+  /** For the partition files of all groups. */
+  readonly threads: PartitionThreads
+  readonly readAhead: ReadAhead
+  /** Memory for the last batches of all partitions. */
+  readonly recentBytesMax: number
+  readonly spareSlabs: SpareSlabs
+  appended(partitions: readonly PartitionName[]): void
+  /** These settings in the group's log may have changed. */
+  configured(names: Iterable<string>): void
+}
+
+/**
+ * The changes for the partition files are written in large steps, because the log already made them durable. After a crash, the
+ * log since the last snapshot is applied again; it has at most about twice this size.
+ */
+const limits = {
+  commandBytesMax: commandBytesLimit,
+  flushOperations: Number.MAX_SAFE_INTEGER,
+  flushBytes: 16 * 1024 * 1024,
+  flushIntervalMs: 1_000,
+  snapshotCount: 1,
+  snapshotLogShare: 0,
+}
+const emptyPartition: PartitionState = {
+  startOffset: 0,
+  endOffset: 0,
+  stableOffset: 0,
+  segments: [],
+  epochs: [],
+}
+const ownBufferBytesMin = 2 * 1024
+/** The leader writes its files about once a second. */
+const pauseMs = 200
+const rpcTimeoutMs = 10_000
+/** A consumer may wait for the response, and another member may have it, too. */
+const copyTimeoutMs = 2_000
+
+/** One partition group on this node: the log, the state and the files of its partitions. */
+export class PartitionGroup {
+  readonly number: number
+  readonly #options: PartitionGroupOptions
+  readonly #group: Group<EventResult>
+  readonly #log: EventLog
+  readonly #files: PartitionFiles
+  readonly #sentEntries = new SentEntries((index) => this.#group.holdsEntry(index))
+  /** Index of the last snapshot whose files were fetched. Below it, the files may differ from the state. */
+  #fetchedIndex = 0
+
+  private constructor(
+    options: PartitionGroupOptions,
+    number: number,
+    group: Group<EventResult>,
+    log: EventLog,
+    files: PartitionFiles,
+  ) {
+    this.#options = options
+    this.number = number
+    this.#group = group
+    this.#log = log
+    this.#files = files
+    const source = {
+      appliedIndex: () => log.appliedIndex,
+      segments: (partition: PartitionName) => this.partition(partition).segments,
+      files,
+    }
+    group.setRpcHandler((request) => servePart(request, source))
+  }
+
+  /** Errors: those of `startGroup`. */
+  static async start(shape: ReplicaShape, options: PartitionGroupOptions): Promise<PartitionGroup> {
+    const { node, disk, logger, directory, threads, recentBytesMax, spareSlabs, appended, configured } =
+      options
+    const replicas: FindReplicas = (...segment) =>
+      started === undefined ? [] : started.#replicas(...segment)
+    const isKept = async (partition: PartitionName, baseOffset: number): Promise<boolean> => {
+      if (started === undefined) throw new QuorateError('no-leader', `group ${shape.group} is starting`)
+      return await started.#isKept(partition, baseOffset)
+    }
+    const files = new PartitionFiles({ disk, logger, directory, threads, replicas, isKept })
+    const fetched = new FetchedSegments()
+    let log: EventLog | undefined
+    let started: PartitionGroup | undefined
+    const group = await node.startGroup<EventResult, FileChanges>({
+      ...shape,
+      limits,
+      files: {
+        commit: (changes) => {
+          // This node may have lost its leadership, and then it makes no further entries.
+          if (started !== undefined) started.#sentEntries.free()
+          fetched.clear()
+          return files.commit(changes)
+        },
+        complete: (read, isWanted, pace) =>
+          present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched, pace),
+        parts: () =>
+          segmentParts({
+            directory,
+            files,
+            partitions: () => log?.partitions() ?? [],
+            segments: (name) => log?.partition(name)?.segments ?? [],
+          }),
+        close: () => files.close(),
+      },
+      createMachine: () => {
+        log = new EventLog({ recentBytesMax, spareSlabs, appended, configured })
+        return log
+      },
+    })
+    started = new PartitionGroup(
+      options,
+      shape.group,
+      group,
+      present(log, 'an open group has a state machine'),
+      files,
+    )
+    return started
+  }
+
+  get log(): EventLog {
+    return this.#log
+  }
+
+  get replica(): LocalReplica {
+    const log = this.#log
+    const firstIndex = log.appliedIndex
+    return {
+      group: this.#group,
+      children: () => log.splits.keys(),
+      measure: () => {
+        const slots = slotsOf(this).length
+        let [bytes, units] = [0, slots]
+        for (const name of log.partitions()) {
+          units++
+          for (const segment of this.compactedPartition(name).segments) bytes += segment.bytes
+        }
+        return {
+          bytes,
+          units,
+          dutyPercent: (100 * slots) / slotCount,
+          operations: log.appliedIndex - firstIndex,
+        }
+      },
+    }
+  }
+
+  /** Only for compaction and its measures. Records are read with `read`. */
+  get files(): PartitionFiles {
+    return this.#files
+  }
+
+  get term(): number {
+    return this.#group.term
+  }
+
+  get leader(): NodeId {
+    return this.#group.leader
+  }
+
+  /**
+   * This node leads the group and has applied everything that was acknowledged by earlier leaders. Before that, a partition
+   * may seem to end too early, and a consumer would be told that its offset does not exist. The first entry of its own term
+   * follows all of theirs.
+   */
+  get isReady(): boolean {
+    return this.#group.isSettledLeader && this.#log.appliedTerm === this.#group.term
+  }
+
+  /** Another node leads, and this one has applied everything before that term. Its state is not being replaced. */
+  get isFollowing(): boolean {
+    const { leader, nodeId, term } = this.#group
+    const { appliedTerm, appliedIndex } = this.#log
+    return (
+      leader !== noNode && leader !== nodeId && appliedTerm === term && appliedIndex >= this.#fetchedIndex
+    )
+  }
+
+  /** Error `not-leader`. */
+  requireReady(): void {
+    if (!this.isReady)
+      throw new QuorateError('not-leader', `this node does not lead partition group ${this.number}`)
+  }
+
+  get hasLeader(): boolean {
+    return this.#group.leader !== noNode
+  }
+
+  /** Resolves when this node has applied everything that was acknowledged before the call, and still leads. */
+  async confirm(timeoutMs: number): Promise<void> {
+    await this.#group.confirmLeadership({ timeoutMs })
+  }
+
+  /** Resolves when this node has applied everything that was acknowledged before the call. */
+  async catchUp(timeoutMs: number): Promise<void> {
+    await this.#group.readBarrier({ timeoutMs })
+  }
+
+  /** Errors: those of `Group.propose`. */
+  async propose<Kind extends EventResult['kind']>(
+    command: EventCommand,
+    kind: Kind,
+    timeoutMs: number,
+    leaderTerm?: number,
+  ): Promise<Extract<EventResult, { kind: Kind }>> {
+    const encoded = encodeEventCommand(command, entryHeadBytes)
+    // The log copies small commands to memory that they share. Each buffer of its own would need more than its content.
+    const hasHeadSpace = encoded.length >= ownBufferBytesMin
+    const { result, index } = await this.#group.propose(encoded, { timeoutMs, hasHeadSpace, leaderTerm })
+    if (hasHeadSpace) this.#sentEntries.applied(index, encoded)
+    if (result.kind === 'moved') throw new QuorateError('not-leader', `group ${this.number} has split`)
+    assert(result.kind === kind, 'a command has the result of its kind')
+    return result as Extract<EventResult, { kind: Kind }>
+  }
+
+  /** Resolves when `isReached` returns true. It is called after entries were applied. Error: `revision-wait-timeout`. */
+  async waitApplied(isReached: () => boolean, timeoutMs: number): Promise<void> {
+    await this.#group.waitApplied(isReached, { timeoutMs })
+  }
+
+  /** Error `not-leader` if a split has given the partition away. */
+  requireOwn(name: PartitionName): void {
+    if (this.#log.hasGivenAway(name))
+      throw new QuorateError('not-leader', `${name} has left group ${this.number}`)
+  }
+
+  /** Error: that of `requireOwn`. */
+  partition(name: PartitionName): PartitionState {
+    this.requireOwn(name)
+    return this.#log.partition(name) ?? emptyPartition
+  }
+
+  /** The same, with the sizes and timestamps that compaction has left. */
+  compactedPartition(name: PartitionName): PartitionState {
+    const state = this.partition(name)
+    if (this.#files.compactedEnd(name) === 0) return state
+    const segments = state.segments.map((segment) => {
+      const stored = this.#files.closedSegment(name, segment)
+      if (stored?.compaction === undefined) return segment
+      const { bytes, maxTimestamp } = stored.compaction
+      return { ...segment, bytes, maxTimestamp }
+    })
+    return { ...state, segments }
+  }
+
+  /** Errors: `offset-out-of-range`, and that of `requireOwn`, also if the files leave during the read. */
+  async read(name: PartitionName, offset: number, bytesMax: number): Promise<readonly Uint8Array[]> {
+    const { startOffset, endOffset } = this.partition(name)
+    if (offset < startOffset || offset > endOffset) {
+      const text = `offset ${offset} is not in ${name}, which has ${startOffset} to ${endOffset}`
+      throw new QuorateError('offset-out-of-range', text)
+    }
+    const recent = this.#readRecent(name, offset, bytesMax)
+    if (recent !== undefined) return recent
+    const reading = this.#options.readAhead.read(this.#filesOf(name), offset, bytesMax)
+    return await reading.finally(() => this.requireOwn(name))
+  }
+
+  /** Reads records that may be deleted. Undefined if no pin has them. Error `data-damaged`, and that of `requireOwn`. */
+  async readPinned(
+    name: PartitionName,
+    offset: number,
+    bytesMax: number,
+  ): Promise<readonly Uint8Array[] | undefined> {
+    const pin = this.#log.pins.get(name)
+    if (pin === undefined || offset < pin.startOffset) return undefined
+    const isRemoved = offset < (pin.segments.at(-1)?.endOffset ?? 0)
+    const { segments } = isRemoved ? pin : this.partition(name)
+    try {
+      return (
+        this.#readRecent(name, offset, bytesMax) ?? (await this.#files.read(name, segments, offset, bytesMax))
+      )
+    } catch (error) {
+      if (isQuorateError(error, 'offset-out-of-range')) return undefined
+      throw error
+    }
+  }
+
+  #readRecent(name: PartitionName, offset: number, bytesMax: number): readonly Uint8Array[] | undefined {
+    const isCompacted = offset < this.#files.compactedEnd(name)
+    return isCompacted ? undefined : this.#log.readRecent(name, offset, bytesMax)
+  }
+
+  #filesOf(name: PartitionName): ReadSource {
+    const files = this.#files
+    return {
+      key: `${name} ${this.#fetchedIndex} ${files.compactedEnd(name)}`,
+      read: (offset, bytesMax) => files.read(name, this.partition(name).segments, offset, bytesMax),
+      has: (offset) => offset < files.endOffset(name) && this.#log.peekRecent(name, offset) === undefined,
+    }
+  }
+
+  searched(name: PartitionName): SearchedPartition {
+    return {
+      findBatch: (timestamp, offset) => this.#findBatch(name, timestamp, offset),
+      startOffset: () => this.partition(name).startOffset,
+    }
+  }
+
+  async #findBatch(name: PartitionName, timestamp: number, offset: number): Promise<Uint8Array | undefined> {
+    await this.#files.ready()
+    const { startOffset, segments } = this.partition(name)
+    const first = Math.max(offset, startOffset)
+    // First the batches in memory, because they may be written to the files meanwhile.
+    const recent = this.#findRecent(name, timestamp, first)
+    const inFiles = this.#files.find(name, segments, timestamp, first).finally(() => this.requireOwn(name))
+    const found = (await inFiles) ?? recent
+    if (found === undefined) return undefined
+    const [batch] = await this.read(name, Math.max(found.baseOffset, this.partition(name).startOffset), 1)
+    return batch
+  }
+
+  /** Searches the batches that are not yet in the files. They stay in memory until they are. */
+  #findRecent(name: PartitionName, timestamp: number, first: number): BatchHeader | undefined {
+    const { endOffset } = this.partition(name)
+    for (let offset = Math.max(first, this.#files.endOffset(name)); offset < endOffset; ) {
+      const batch = this.#log.peekRecent(name, offset)
+      const header = readBatchHeader(present(batch, 'batches that are not in the files are in memory'))
+      if (header.maxTimestamp >= timestamp) return header
+      offset = header.lastOffset + 1
+    }
+    return undefined
+  }
+
+  /** Whether the partition has this segment after all committed entries. Errors: `no-leader`, `stopped`. */
+  async #isKept(name: PartitionName, baseOffset: number): Promise<boolean> {
+    try {
+      await this.catchUp(copyTimeoutMs)
+    } catch (cause) {
+      if (!isQuorateError(cause, 'timeout', 'overloaded')) throw cause
+      throw new QuorateError('no-leader', `no leader tells whether ${name} still has a missing segment`, {
+        cause,
+      })
+    }
+    return this.#log.partition(name)?.segments.some((segment) => segment.baseOffset === baseOffset) === true
+  }
+
+  // ---- partition files for other members --------------------------------------------------------------------------
+
+  /** Waits while too many RPCs are pending. Errors: the others of `Group.askLeader`. */
+  async #askLeader(request: Uint8Array): Promise<Uint8Array> {
+    for (;;) {
+      try {
+        return await this.#group.askLeader(request, { timeoutMs: rpcTimeoutMs })
+      } catch (error) {
+        if (!isQuorateError(error, 'overloaded')) throw error
+        await sleep(this.#options.time, pauseMs)
+      }
+    }
+  }
+
+  #replicas(...[partition, baseOffset]: Parameters<FindReplicas>): ReturnType<FindReplicas> {
+    const { replicas, nodeId } = this.#group
+    const others = [...replicas.voters, ...replicas.learners].filter((id) => id !== nodeId)
+    return others.map((id) =>
+      replicaOf(
+        (request) => this.#group.askReplica(id, request, { timeoutMs: copyTimeoutMs }),
+        partition,
+        baseOffset,
+      ),
+    )
+  }
+
+  /** Fetches what a received snapshot refers to. `read` passes the chunks of the snapshot. */
+  async #fetchFiles(
+    read: (visit: (chunk: Uint8Array) => void) => Promise<void>,
+    isWanted: () => boolean,
+    fetched: FetchedSegments,
+    pace: ((bytes: number) => Promise<void>) | undefined,
+  ): Promise<void> {
+    const { disk, time, directory, logger } = this.#options
+    const received = new EventLog({ recentBytesMax: 0, appended: () => undefined })
+    const restore = received.beginRestore()
+    await read((chunk) => restore.write(chunk))
+    restore.finish()
+    this.#fetchedIndex = received.appliedIndex
+    const wanted = new Map(
+      Array.from(received.partitions(), (name) => [name, received.partition(name)?.segments ?? []]),
+    )
+    const startMs = time.monotonicMs()
+    await fetchPartitions(
+      {
+        snapshotIndex: received.appliedIndex,
+        disk,
+        directory,
+        present: (partition, { baseOffset }) => {
+          const own = this.partition(partition).segments.find((segment) => segment.baseOffset === baseOffset)
+          return own === undefined ? { bytes: 0, cleanEnd: 0 } : this.#files.present(partition, own)
+        },
+        askLeader: async (request) => {
+          const response = await this.#askLeader(request)
+          await pace?.(response.length)
+          return response
+        },
+        replicas: (partition, baseOffset) => this.#replicas(partition, baseOffset),
+        fetched,
+        isWanted,
+        pause: () => sleep(time, pauseMs),
+      },
+      wanted,
+    )
+    const ms = Math.round(time.monotonicMs() - startMs)
+    logger.log('info', 'partition-files-received', { group: this.number, partitions: wanted.size, ms })
+  }
+}

@@ -1,0 +1,124 @@
+import type { NodeId } from '../../../base/util/index.ts'
+import type { GroupKind, LocalReplica, ReplicaHost, ReplicaShape } from '../../../cluster/placement/index.ts'
+import { memoryShareOf } from '../../../replication/groups/index.ts'
+import { PartitionThreads } from '../../segments/index.ts'
+import { type Settings, SpareSlabs } from '../../state/index.ts'
+import type { PartitionGroupEntry } from '../metadata/index.ts'
+import { PartitionGroup, type PartitionGroupOptions } from './partition-group.ts'
+import { PartitionSplitter, type PartitionSplitterOptions } from './partition-splitter.ts'
+
+export interface PartitionGroupsOptions
+  extends Omit<PartitionGroupOptions, 'directory' | 'threads' | 'spareSlabs'>,
+    Omit<PartitionSplitterOptions, 'groups'> {
+  readonly replicas: Pick<ReplicaHost, 'host' | 'update' | 'holds'>
+  /** For all groups together. */
+  readonly recentBytesMax: number
+  /** Directory for the partition files of all groups. */
+  readonly directory: string
+  /** A group was started. */
+  started(): void
+  /** The voter that should lead instead of the planned one, or that one. */
+  servingLeader(group: number, planned: NodeId | undefined): NodeId | undefined
+}
+
+/** The partition groups of this node. The replica host says which ones it runs. */
+export class PartitionGroups implements GroupKind {
+  readonly role = 'kafka'
+  readonly splitter: PartitionSplitter
+  readonly #options: PartitionGroupsOptions
+  readonly #running = new Map<number, PartitionGroup>()
+  readonly #threads = new PartitionThreads()
+  readonly #spareSlabs: SpareSlabs
+  #named: readonly PartitionGroupEntry[] = []
+
+  constructor(options: PartitionGroupsOptions) {
+    this.#options = options
+    this.#spareSlabs = new SpareSlabs(options.recentBytesMax / 2)
+    this.splitter = new PartitionSplitter({ ...options, groups: this })
+    options.splits.onChange(() => this.splitter.updateRoutes())
+    this.splitter.updateRoutes()
+    options.replicas.host(this)
+  }
+
+  get(number: number): PartitionGroup | undefined {
+    return this.#running.get(number)
+  }
+
+  get all(): Iterable<PartitionGroup> {
+    return this.#running.values()
+  }
+
+  /** A tombstone if any group has one, or else the settings with the highest version. */
+  newestSettings(name: string): Settings | undefined {
+    let newest: Settings | undefined
+    for (const { log } of this.all) {
+      const row = log.settings.get(name)
+      if (row === undefined) continue
+      if (row.configuration === undefined) return row
+      if (newest === undefined || row.version > newest.version) newest = row
+    }
+    return newest
+  }
+
+  /** `named` are all groups in the catalog. */
+  update(named: readonly PartitionGroupEntry[]): void {
+    if (named === this.#named) return
+    this.#named = named
+    this.splitter.updateRoutes()
+    void this.#options.replicas.update()
+  }
+
+  groups(): readonly PartitionGroupEntry[] {
+    return this.#named
+  }
+
+  async start(shape: ReplicaShape): Promise<LocalReplica> {
+    const { directory, started, servingLeader } = this.#options
+    const { group: number } = shape
+    const failed = (error: unknown): void => {
+      this.#running.delete(number)
+      shape.failed(error)
+    }
+    const group = await PartitionGroup.start(
+      { ...shape, failed, preferredLeader: () => servingLeader(number, shape.preferredLeader()) },
+      {
+        ...this.#options,
+        recentBytesMax: this.#recentShare(),
+        directory: `${directory}/${number}`,
+        threads: this.#threads,
+        spareSlabs: this.#spareSlabs,
+      },
+    )
+    this.#running.set(number, group)
+    this.#options.configured(group.log.settings.keys())
+    this.#shareMemory()
+    this.splitter.updateRoutes()
+    started()
+    return group.replica
+  }
+
+  async dropped(number: number): Promise<void> {
+    const { disk, directory } = this.#options
+    this.#running.delete(number)
+    this.#shareMemory()
+    await disk.removeTree(`${directory}/${number}`)
+  }
+
+  async withFiles(): Promise<readonly number[]> {
+    const { disk, directory } = this.#options
+    return (await disk.exists(directory)) ? (await disk.list(directory)).map(Number) : []
+  }
+
+  /** Groups that run give up memory for each one that starts. */
+  #shareMemory(): void {
+    const recentBytesMax = this.#recentShare()
+    for (const { log } of this.all) log.limitRecent(recentBytesMax)
+    this.#threads.share = memoryShareOf(this.#running.size)
+  }
+
+  #recentShare(): number {
+    const { replicas, recentBytesMax } = this.#options
+    const held = this.#named.filter(({ number }) => replicas.holds(number))
+    return recentBytesMax / Math.max(1, held.length, this.#running.size)
+  }
+}

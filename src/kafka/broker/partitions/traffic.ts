@@ -1,0 +1,69 @@
+import { lastOffsetOf } from '../../codec/index.ts'
+import type { AppendResult } from '../../state/index.ts'
+import type { Append, Topic } from '../contract/index.ts'
+
+export interface TrafficCounts {
+  recordsIn: number
+  bytesIn: number
+  bytesOut: number
+  /** Records that were deleted before the slowest consumer group had committed them. */
+  recordsDropped: number
+}
+
+/** Counts what clients write to each topic and read from it through this node. The metrics show it. */
+export class Traffic {
+  readonly #topics = new Map<string, TrafficCounts>()
+  readonly #forgotten = { recordsIn: 0, bytesOut: 0 }
+
+  /** By the name of the topic. */
+  get topics(): ReadonlyMap<string, TrafficCounts> {
+    return this.#topics
+  }
+
+  /** Of all topics, also deleted ones. */
+  total(): Pick<TrafficCounts, 'recordsIn' | 'bytesOut'> {
+    const total = { ...this.#forgotten }
+    for (const { recordsIn, bytesOut } of this.#topics.values()) {
+      total.recordsIn += recordsIn
+      total.bytesOut += bytesOut
+    }
+    return total
+  }
+
+  appended(appends: readonly Pick<Append, 'topic' | 'batch'>[], results: readonly AppendResult[]): void {
+    for (const [i, { topic, batch }] of appends.entries()) {
+      if (results[i]?.errorCode !== 0) continue
+      const counts = this.#countsOf(topic)
+      counts.recordsIn += lastOffsetOf(batch) + 1
+      counts.bytesIn += batch.length
+    }
+  }
+
+  read(topic: Topic, batches: readonly Uint8Array[]): void {
+    const counts = this.#countsOf(topic)
+    for (const batch of batches) counts.bytesOut += batch.length
+  }
+
+  dropped(topic: Topic, records: number): void {
+    this.#countsOf(topic).recordsDropped += records
+  }
+
+  /** Forgets the topics that do not exist any more. */
+  keep(topics: readonly Topic[]): void {
+    const names = new Set(topics.map(({ name }) => name))
+    for (const [name, { recordsIn, bytesOut }] of this.#topics) {
+      if (names.has(name)) continue
+      this.#topics.delete(name)
+      this.#forgotten.recordsIn += recordsIn
+      this.#forgotten.bytesOut += bytesOut
+    }
+  }
+
+  #countsOf({ name }: Topic): TrafficCounts {
+    const known = this.#topics.get(name)
+    if (known !== undefined) return known
+    const counts = { recordsIn: 0, bytesIn: 0, bytesOut: 0, recordsDropped: 0 }
+    this.#topics.set(name, counts)
+    return counts
+  }
+}

@@ -1,0 +1,204 @@
+import { type NodeId, present, QuorateError } from '../../../base/util/index.ts'
+import type { CatalogChange } from '../../../cluster/catalog/index.ts'
+import type { PlacementControl } from '../../../cluster/controller/index.ts'
+import type { NodeTable } from '../../../cluster/nodes/index.ts'
+import { type Placement, type PlacementTable, placementChange } from '../../../cluster/placement/index.ts'
+import type { Topic } from '../contract/index.ts'
+import { type BrokerView, groupChange, type TopicTable } from '../metadata/index.ts'
+import { groupsPerNode, type PlacedGroup, placePartitions } from './placement.ts'
+import { fulfils, pinningProblem, safeCopies, type Target } from './reassignment-rules.ts'
+
+export interface PlacedGroupsOptions {
+  readonly controller: Pick<PlacementControl, 'activate' | 'defaultCopies' | 'newGroups'>
+  readonly nodes: Pick<NodeTable, 'all' | 'memberOf'>
+  readonly placements: PlacementTable
+  readonly table: TopicTable
+  readonly view: BrokerView
+}
+
+/** The next `count` partitions of a topic. */
+export interface NewPartitions extends Pick<Topic, 'replicationFactor' | 'assignments'> {
+  /** The groups of those that it has. */
+  readonly present: readonly number[]
+  readonly count: number
+  /** The groups in which deleted topics of this name had their partitions. */
+  readonly former: readonly number[]
+}
+
+export interface PlannedPartitions {
+  readonly partitions: number[]
+  /** They create the missing groups. */
+  readonly changes: readonly CatalogChange[]
+}
+
+/** A group in the catalog, or one that the plan adds. */
+interface Candidate extends PlacedGroup, Pick<Placement, 'voters' | 'copies' | 'isPinned' | 'former'> {
+  readonly isNew?: true
+}
+
+/** A commit changes at most 1,000 entries, and a group has two. Later topics add the others. */
+const newGroupsMax = 200
+
+/**
+ * Chooses the groups of new partitions while placement is active.
+ *
+ * Most topics share the groups with the default number of copies. A higher replication factor has groups of its own. A partition
+ * with an assignment gets a pinned group, which it shares with all others of the same leader and nodes.
+ */
+export class PlacedGroups {
+  readonly #options: PlacedGroupsOptions
+
+  constructor(options: PlacedGroupsOptions) {
+    this.#options = options
+  }
+
+  /** Those that take further replicas. */
+  ableNodes(): NodeId[] {
+    const able = this.#options.nodes
+      .all()
+      .filter(({ heldRoles, isDraining }) => heldRoles.includes('kafka') && !isDraining)
+    return able.map(({ id }) => id)
+  }
+
+  readonly memberOf = (id: NodeId): NodeId => this.#options.nodes.memberOf(id)
+
+  /** The copies that these nodes can hold: the processes of one member hold one. */
+  copiesOn(ids: readonly NodeId[]): number {
+    return new Set(ids.map(this.memberOf)).size
+  }
+
+  get defaultCopies(): number {
+    return Math.min(this.#options.controller.defaultCopies('kafka'), this.copiesOn(this.ableNodes()))
+  }
+
+  /** The first number above `after` that no group has. */
+  freeNumber(after = 0): number {
+    const { table, placements } = this.#options
+    let number = after + 1
+    while (table.hasGroup(number) || placements.isTaken(number)) number++
+    return number
+  }
+
+  /** Error `placement-refused`: there are too few nodes, or too many pinned groups. */
+  plan(wanted: NewPartitions): PlannedPartitions {
+    const groups = this.#candidates()
+    const shared = this.#sharedGroups(groups, undefined, groupsPerNode * this.ableNodes().length)
+    const { present, count, assignments, replicationFactor = 0 } = wanted
+    const isAssigned = count > 0 && assignments?.[present.length] !== undefined
+    const own = (): Candidate[] =>
+      this.#sharedGroups(groups, replicationFactor, Math.min(present.length + count, this.ableNodes().length))
+    const partitions = isAssigned
+      ? this.#assign(groups, wanted)
+      : spread(groups, replicationFactor > this.defaultCopies ? own() : shared, wanted)
+    const used = new Set(partitions)
+    const changes = groups.flatMap((group) => this.#changesFor(group, used.has(group.number)))
+    return { partitions, changes: this.#options.placements.fenced(changes) }
+  }
+
+  /** Without the groups whose replicas were all on removed nodes. A move cannot repair those. */
+  #candidates(): Candidate[] {
+    const { table, placements, nodes } = this.#options
+    const ids = new Set(nodes.all().map(({ id }) => id))
+    return table.groups.flatMap(({ number, voters, leader }) => {
+      const placement = placements.get(number)
+      if (placement && !(placement.former ?? placement.voters).some((id) => ids.has(id))) return []
+      const placed = placement ?? { voters, leader }
+      return { ...placed, number, leader: placed.leader, partitions: table.partitionsIn(number) }
+    })
+  }
+
+  /** The groups with `copies` that are not pinned. Adds some to `groups` if there are fewer than `count`. */
+  #sharedGroups(groups: Candidate[], copies: number | undefined, count: number): Candidate[] {
+    const isShared = (group: Candidate): boolean => !group.isPinned && group.copies === copies
+    const missing = Math.min(Math.max(count, 1) - groups.filter(isShared).length, newGroupsMax)
+    if (missing > 0) this.#add(groups, { count: missing, copies }, { copies })
+    return groups.filter(isShared)
+  }
+
+  #assign(groups: Candidate[], { present: before, count, former, assignments }: NewPartitions): number[] {
+    const { view } = this.#options
+    const pinned = (): Candidate[] => groups.filter(({ isPinned }) => isPinned)
+    const byNumber = new Map(groups.map((group) => [group.number, group]))
+    const byAssignment = new Map<string, number>()
+    return Array.from({ length: count }, (_, i) => {
+      const brokers = present(assignments?.[before.length + i], 'each new partition has an assignment')
+      const target: Target = brokers.map((broker) => view.memberOf(broker) ?? 0n)
+      const fits = (group: Candidate): boolean => group.former === undefined && fulfils(group, target)
+      const last = byNumber.get(former[before.length + i] ?? 0)
+      if (last?.isPinned && fits(last)) return last.number
+      const known = byAssignment.get(brokers.join())
+      const number = known ?? pinned().find(fits)?.number ?? this.#addPinned(groups, target)
+      byAssignment.set(brokers.join(), number)
+      return number
+    })
+  }
+
+  #addPinned(groups: Candidate[], target: Target): number {
+    const pinned = groups.flatMap(({ isPinned, voters }) => (isPinned ? [voters] : []))
+    const copies = Math.max(target.length, Math.min(safeCopies, this.copiesOn(this.ableNodes())))
+    const settings = { isPinned: true, leader: target[0], copies: Math.max(copies, safeCopies) }
+    this.#add(groups, { count: 1, copies, including: target }, settings)
+    const { number, voters } = present(groups.at(-1), 'a group was added')
+    const isComplete = target.every((id) => voters.includes(id))
+    if (!isComplete)
+      throw new QuorateError('placement-refused', 'a broker of the assignment takes no replicas any more')
+    const problem = pinningProblem(pinned, [voters])
+    if (problem !== undefined) throw new QuorateError('placement-refused', problem)
+    return number
+  }
+
+  #add(
+    groups: Candidate[],
+    wanted: { readonly count: number; readonly copies: number | undefined; readonly including?: Target },
+    settings: Pick<Placement, 'copies' | 'isPinned' | 'leader'>,
+  ): void {
+    const added = this.#options.controller.newGroups({ ...wanted, role: 'kafka' })
+    let number = groups.findLast(({ isNew }) => isNew)?.number ?? 0
+    for (const { voters, leader } of added) {
+      number = this.freeNumber(number)
+      groups.push({
+        ...settings,
+        number,
+        voters,
+        leader: settings.leader ?? leader,
+        partitions: 0,
+        isNew: true,
+      })
+    }
+  }
+
+  #changesFor(
+    { number, voters, leader, copies, isPinned, isNew }: Candidate,
+    isUsed: boolean,
+  ): CatalogChange[] {
+    const { placements } = this.#options
+    const placement = placements.get(number)
+    // A reassignment moves a pinned group only if it has not got further partitions meanwhile.
+    if (isUsed && placement?.isPinned) return [placementChange(placement, placements.versionOf(number))]
+    if (!isNew) return []
+    return [
+      groupChange({ number, voters }, 0),
+      placementChange({ number, role: 'kafka', epoch: 1, voters, leader, copies, isPinned }, 0),
+    ]
+  }
+}
+
+/** A partition returns to its former group if that has enough copies, because the leader epoch of another one may be lower. */
+function spread(groups: readonly Candidate[], shared: readonly Candidate[], wanted: NewPartitions): number[] {
+  const { present: before, count, former, replicationFactor = 0 } = wanted
+  const fitting = new Set(
+    groups.flatMap(({ number, voters }) => (voters.length >= replicationFactor ? number : [])),
+  )
+  const kept = Array.from({ length: count }, (_, i) => former[before.length + i]).map((number) =>
+    fitting.has(number ?? 0) ? number : undefined,
+  )
+  const taken = kept.filter((number) => number !== undefined)
+  // In a cluster that has just grown, the older groups are still getting their copies.
+  const complete = shared.filter(({ number }) => fitting.has(number))
+  const others = placePartitions(
+    complete.length > 0 ? complete : shared,
+    [...before, ...taken],
+    count - taken.length,
+  ).reverse()
+  return kept.map((number) => number ?? present(others.pop(), 'each new partition is placed'))
+}
