@@ -6,8 +6,8 @@ import {
   includesSettings,
   type Settings,
   type StoredSettings,
-} from '../../redis/admin/index.ts'
-import { settingsName } from '../../redis/administration/index.ts'
+} from '../../redis/admin-rules/index.ts'
+import { settingsName } from '../../redis/admin-state/index.ts'
 import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
 import type { Leadership } from './leadership.ts'
 

@@ -1,6 +1,6 @@
 import { type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Among, Candidate } from '../../redis/admin/index.ts'
-import type { DatabaseSize, MeasuredData } from '../../redis/administration/index.ts'
+import type { Among, Candidate } from '../../redis/admin-rules/index.ts'
+import type { DatabaseSize, MeasuredData } from '../../redis/admin-state/index.ts'
 import type { KeyCounts, Lfu } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import type { RedisGroup } from '../service/index.ts'

@@ -1,5 +1,5 @@
 // The commands and categories that a rule can name.
-import { categories } from '../admin/index.ts'
+import { categories } from '../admin-rules/index.ts'
 import { commandFacts, subcommandsOf, whyLeftOut } from '../commands/index.ts'
 
 /** They reach beyond the keys of a user: to the users of all protocols, to all data, or to other hosts. */

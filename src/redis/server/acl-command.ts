@@ -2,7 +2,7 @@
 import { bytesFromLatin1, finish, latin1FromBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { RedisRules, RedisSelector } from '../../cluster/auth/index.ts'
 import { keyRuleText, patternOf } from '../acl/index.ts'
-import { categories } from '../admin/index.ts'
+import { categories } from '../admin-rules/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
 import { deleteUsers, setUser } from './acl-changes.ts'

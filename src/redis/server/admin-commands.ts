@@ -1,5 +1,5 @@
 import { QuorateError, type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Strings } from '../administration/index.ts'
+import type { Strings } from '../admin-state/index.ts'
 import { aclCommand } from './acl-command.ts'
 import type { Client, ServerState } from './client.ts'
 import { clientRequests, clientSubcommands } from './client-command.ts'

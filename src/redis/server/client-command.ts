@@ -1,5 +1,5 @@
 import { mapInSteps } from '../../base/util/index.ts'
-import type { Strings } from '../administration/index.ts'
+import type { Strings } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
 import { inUnicode, userNames } from './acl-command.ts'

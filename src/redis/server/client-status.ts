@@ -1,5 +1,5 @@
 import type { Timer } from '../../base/io/index.ts'
-import type { Monitor } from '../administration/index.ts'
+import type { Monitor } from '../admin-state/index.ts'
 
 /** What CLIENT shows and changes about a connection, besides its name and its subscriptions. */
 export class ClientStatus {

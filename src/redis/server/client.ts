@@ -1,7 +1,7 @@
 import type { NodeBudget } from '../../base/io/index.ts'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
-import type { Administration, MemoryLimit } from '../administration/index.ts'
+import type { Administration, MemoryLimit } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { mayGrow, type Watch } from '../commands/index.ts'
 import type { FrozenDataset } from '../dataset/index.ts'

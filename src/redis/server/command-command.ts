@@ -1,6 +1,6 @@
 // COMMAND: what clients, proxies and shells learn about the commands.
 import type { Steps } from '../../base/util/index.ts'
-import { categoriesOf, groupOf } from '../admin/index.ts'
+import { categoriesOf, groupOf } from '../admin-rules/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { Glob, listOf } from '../commands/index.ts'
 import { allFlagsOf, childrenOf, commands, type Entry, entries, namesIn } from './command-entries.ts'

@@ -1,5 +1,5 @@
 // All commands and subcommands, with the flags of COMMAND INFO and the ACL categories that follow from them.
-import { categoriesOf, flagsOf } from '../admin/index.ts'
+import { categoriesOf, flagsOf } from '../admin-rules/index.ts'
 import { mayGrow, type Subcommand } from '../commands/index.ts'
 import { type CommandInfo, commandTable } from './command-table.ts'
 

@@ -1,4 +1,4 @@
-import { CommandStatistics } from '../admin/index.ts'
+import { CommandStatistics } from '../admin-rules/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client } from './client.ts'
 import { everywhere, type NodeRequest } from './everywhere.ts'

@@ -1,5 +1,5 @@
 import { isQuorateError, type Steps } from '../../base/util/index.ts'
-import { decidesAboutData, limitsData, readChanges, settingNames } from '../admin/index.ts'
+import { decidesAboutData, limitsData, readChanges, settingNames } from '../admin-rules/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { Glob } from '../commands/index.ts'
 import type { Client } from './client.ts'

@@ -1,7 +1,7 @@
 import type { Connection, Logger, Time } from '../../base/io/index.ts'
 import { WriteGuard } from '../../base/outages/index.ts'
 import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/index.ts'
-import { countError } from '../admin/index.ts'
+import { countError } from '../admin-rules/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
 import { stringSizeMax } from '../commands/index.ts'
 import { busyScriptOf } from './busy-script.ts'

@@ -1,7 +1,7 @@
 // SLOWLOG, LATENCY and MONITOR.
 
-import type { CommandStatistics, Spikes } from '../admin/index.ts'
-import type { Monitor, Strings } from '../administration/index.ts'
+import type { CommandStatistics, Spikes } from '../admin-rules/index.ts'
+import type { Monitor, Strings } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseIndex } from '../commands/index.ts'
 import type { Client } from './client.ts'

@@ -1,5 +1,5 @@
 import { type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Strings } from '../administration/index.ts'
+import type { Strings } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Client, ServerState } from './client.ts'
 import type { Replies } from './store.ts'

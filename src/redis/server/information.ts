@@ -1,8 +1,8 @@
 // INFO and MEMORY. A figure that Quorate does not have is left out.
 
 import { type Steps, stepsOf } from '../../base/util/index.ts'
-import type { CommandStatistics } from '../admin/index.ts'
-import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../administration/index.ts'
+import type { CommandStatistics } from '../admin-rules/index.ts'
+import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { redisVersion } from '../commands/index.ts'
 import { type SentinelView, sentinelFields } from '../sentinel/index.ts'

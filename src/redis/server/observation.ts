@@ -1,8 +1,8 @@
 // Records the commands that run on this node: for INFO, SLOWLOG, LATENCY, MONITOR and ACL LOG.
 
 import { bytesFromLatin1, isSteps, latin1FromBytes, type Steps } from '../../base/util/index.ts'
-import { type CommandStatistics, flagsOf, isAdministrative } from '../admin/index.ts'
-import type { Denial } from '../administration/index.ts'
+import { type CommandStatistics, flagsOf, isAdministrative } from '../admin-rules/index.ts'
+import type { Denial } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { systemDatabase } from '../dataset/index.ts'
 import type { Client } from './client.ts'

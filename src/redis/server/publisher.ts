@@ -1,5 +1,5 @@
 import { finish, type Steps } from '../../base/util/index.ts'
-import type { Removal } from '../administration/index.ts'
+import type { Removal } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { changeBytes, databaseCount, tooMuchWritten } from '../commands/index.ts'
 import { EventClasses, type KeyEvent, runWithEvents } from '../notifications/index.ts'

@@ -11,7 +11,7 @@ import {
 } from '../../base/io/index.ts'
 import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
-import { Administration, type AdministrationOptions } from '../administration/index.ts'
+import { Administration, type AdministrationOptions } from '../admin-state/index.ts'
 import { type Reply, writeReply } from '../codec/index.ts'
 import { isTooMuchWritten } from '../commands/index.ts'
 import { Scripts } from '../scripting/index.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { time } from '../../../test/support/local-store.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
-import { MemoryLimit } from '../administration/memory-limit.ts'
+import { MemoryLimit } from '../admin-state/memory-limit.ts'
 import type { Client } from './client.ts'
 import { Session } from './session.ts'
 

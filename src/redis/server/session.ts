@@ -1,5 +1,5 @@
 import { assert, finish, type NodeId, type Steps } from '../../base/util/index.ts'
-import type { MemoryLimit } from '../administration/index.ts'
+import type { MemoryLimit } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
 import { endSubscriptions } from './channel-commands.ts'

@@ -1,5 +1,5 @@
 import { isSteps, type NodeId, present, type Steps, stepsOf } from '../../base/util/index.ts'
-import type { MemoryLimit } from '../administration/index.ts'
+import type { MemoryLimit } from '../admin-state/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { Client, type Link, type ServerState } from './client.ts'
 import { Executor } from './executor.ts'

@@ -1,4 +1,4 @@
-import { evictionPolicies, parseBytes, type SettingTexts } from '../../redis/admin/index.ts'
+import { evictionPolicies, parseBytes, type SettingTexts } from '../../redis/admin-rules/index.ts'
 import { type FlagValues, invalid } from './flags.ts'
 
 /** The settings of Redis that flags give, by the names of CONFIG SET. Error `flag-invalid`. */

@@ -1,6 +1,6 @@
 import { isQuorateError, noNode } from '../../base/util/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
-import { makerOf } from '../../redis/administration/index.ts'
+import { makerOf } from '../../redis/admin-state/index.ts'
 import { databaseCount } from '../../redis/commands/index.ts'
 import type { KnownDatabase, RedisSource } from '../console/index.ts'
 import type { ServedRedis } from '../redis/index.ts'

@@ -1,6 +1,6 @@
 import { emptyBytes, type NodeId, QuorateError, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
-import { settingsName } from '../../redis/administration/index.ts'
+import { settingsName } from '../../redis/admin-state/index.ts'
 import type { BackupPart, RedisSummary } from '../../redis-leaderless/backup/index.ts'
 import { restoredSnapshot } from '../../redis-raft/log/index.ts'
 import {

@@ -7,8 +7,8 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
 import { recordChanges } from '../../cluster/nodes/node-records.ts'
-import { encodeSettings } from '../../redis/admin/index.ts'
-import { settingsName, unfinishedSettingsName } from '../../redis/administration/index.ts'
+import { encodeSettings } from '../../redis/admin-rules/index.ts'
+import { settingsName, unfinishedSettingsName } from '../../redis/admin-state/index.ts'
 import type { WiredNode } from '../wiring/index.ts'
 
 const timeoutMs = 5_000

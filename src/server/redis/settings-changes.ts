@@ -2,7 +2,7 @@
 import { emptyBytes } from '../../base/util/index.ts'
 import type { CatalogReads } from '../../cluster/catalog/index.ts'
 import { type ChangeKind, type GroupCalls, groupCallKinds } from '../../cluster/placement/index.ts'
-import { unfinishedSettingsName } from '../../redis/administration/index.ts'
+import { unfinishedSettingsName } from '../../redis/admin-state/index.ts'
 import { groupEntryName, redisGroupNumber } from '../../redis-raft/service/index.ts'
 import { storedShards } from '../../redis-raft/sharded/index.ts'
 

@@ -20,7 +20,7 @@ import {
   type TransactRecords,
 } from '../../etcd/server/index.ts'
 import { TopicBroker } from '../../kafka/broker/index.ts'
-import { settingsName } from '../../redis/administration/index.ts'
+import { settingsName } from '../../redis/admin-state/index.ts'
 import { placementName } from '../../redis-leaderless/rebalance/index.ts'
 import { deferDrain } from '../../redis-leaderless/service/index.ts'
 import { groupEntryName } from '../../redis-raft/service/index.ts'

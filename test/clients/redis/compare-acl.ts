@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { present, SeededRandom } from '../../../src/base/util/index.ts'
-import { categories } from '../../../src/redis/admin/index.ts'
+import { categories } from '../../../src/redis/admin-rules/index.ts'
 import { Request } from '../../../src/redis/server/index.ts'
 import { serveWithUsers } from '../../support/redis-users.ts'
 import { drawCurrentRequest } from './draw-current-request.ts'

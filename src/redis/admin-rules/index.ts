@@ -1,5 +1,5 @@
 /**
- * admin: the rules of Redis' administration: settings, eviction, statistics, and what COMMAND tells about commands.
+ * admin-rules: the rules of Redis' administration: settings, eviction, statistics, and what COMMAND tells about commands.
  *
  * Invariants
  * 1. A setting that would change a guarantee cannot change.

@@ -1,5 +1,5 @@
 import type { Time, Timer } from '../../base/io/index.ts'
-import { monitorLine } from '../admin/index.ts'
+import { monitorLine } from '../admin-rules/index.ts'
 import type { AdminCluster, Strings } from './admin-cluster.ts'
 
 /** A client that has sent MONITOR. */

@@ -8,7 +8,7 @@ import {
   Evictor,
   type Settings,
   ShortageLimit,
-} from '../admin/index.ts'
+} from '../admin-rules/index.ts'
 import type { KeyCounts, Lfu } from '../commands/index.ts'
 
 export interface DatabaseSize {

@@ -12,7 +12,7 @@ import {
   type Settings,
   type SettingTexts,
   withChanges,
-} from '../admin/index.ts'
+} from '../admin-rules/index.ts'
 
 /** A request between nodes, which begins with its name, or its response. Format: docs/internals/formats/redis.md. */
 export type Strings = readonly string[]

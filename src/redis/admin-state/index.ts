@@ -1,5 +1,5 @@
 /**
- * administration: the state behind the administrative commands of `redis/server`, and its exchange with the other nodes.
+ * admin-state: the state behind the administrative commands of `redis/server`, and its exchange with the other nodes.
  *
  * Invariants
  * 1. A change of the settings is in the catalog before any node uses it. One that decides about data is in the log of

@@ -1,6 +1,12 @@
 import type { Time } from '../../base/io/index.ts'
 import { bytesFromLatin1, latin1FromBytes } from '../../base/util/index.ts'
-import { CommandStatistics, RecentEntries, type Settings, Spikes, slowLogArguments } from '../admin/index.ts'
+import {
+  CommandStatistics,
+  RecentEntries,
+  type Settings,
+  Spikes,
+  slowLogArguments,
+} from '../admin-rules/index.ts'
 
 interface SlowCommand {
   readonly id: number

@@ -1,6 +1,6 @@
 import { type Entropy, type NodeBudget, type Time, unlimitedBudget } from '../../base/io/index.ts'
 import { hexFromBytes, type NodeId } from '../../base/util/index.ts'
-import { Settings, type SettingTexts } from '../admin/index.ts'
+import { Settings, type SettingTexts } from '../admin-rules/index.ts'
 import { Activity } from './activity.ts'
 import { type AdminCluster, noCluster, nodeNumbers, type Responder } from './admin-cluster.ts'
 import { emptyDataBytes, type MeasuredData, MemoryLimit, type Removal } from './memory-limit.ts'
