@@ -3,10 +3,9 @@
 import type { Reply } from '../codec/index.ts'
 import { systemDatabase } from '../dataset/index.ts'
 import { sourceRequest } from '../scripting/index.ts'
-import type { Client } from './client.ts'
-import { afterLibraries } from './replicated-scripts.ts'
-import type { Request } from './request.ts'
-import type { Replies } from './store.ts'
+import type { Client } from './clients/index.ts'
+import { afterLibraries } from './handlers/index.ts'
+import type { Replies, Request } from './requests/index.ts'
 
 const notRun: Reply = { error: 'ERR The connection has ended during CLIENT PAUSE. Nothing was changed.' }
 const noWrites = /^#!lua[^\n]*[=,]no-writes/

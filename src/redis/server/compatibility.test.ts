@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
 import { listed, notInRedis } from '../../../test/support/redis-page.ts'
-import { commandTable } from './command-table.ts'
+import { commandTable } from './requests/command-table.ts'
 
 /** In COMMAND LIST of Redis 7.0, without subcommands. */
 const redisCommandCount = 240
@@ -19,10 +19,10 @@ const commandTests = [
   'src/redis/commands/version-commands.test.ts',
   'src/redis/dataset/dataset.test.ts',
   'src/redis/server/administration.test.ts',
-  'src/redis/server/blocking.test.ts',
+  'src/redis/server/clients/blocking.test.ts',
   'src/redis/server/commands.test.ts',
   'src/redis/server/current-commands.test.ts',
-  'src/redis/server/login.test.ts',
+  'src/redis/server/access/login.test.ts',
   'src/redis/server/pushes.test.ts',
   'src/redis/server/server.test.ts',
   'src/server/main/console-redis.test.ts',

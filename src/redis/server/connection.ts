@@ -4,25 +4,31 @@ import { bytesFromLatin1, isQuorateError, type Steps } from '../../base/util/ind
 import { countError } from '../admin-rules/index.ts'
 import { isShortReply, type Reply, RequestReader, writeInSteps, writeReply } from '../codec/index.ts'
 import { stringSizeMax } from '../commands/index.ts'
-import { busyScriptOf } from './busy-script.ts'
-import { endsSubscriptions } from './channel-commands.ts'
-import { Client, type EarlyReplier, type Link, type ServerState } from './client.ts'
-import type { LinkDescription } from './client-status.ts'
-import type { RedisCounts } from './counts.ts'
-import { Executor, type StoreFactory } from './executor.ts'
-import { Login, type RedisAccess } from './login.ts'
-import { argumentBytes, Request } from './request.ts'
-import { Session } from './session.ts'
+import { Login, type RedisAccess } from './access/index.ts'
 import {
+  Client,
+  type EarlyReplier,
+  type Link,
+  type LinkDescription,
+  type ServerState,
+} from './clients/index.ts'
+import { Executor, type StoreFactory } from './executor.ts'
+import { busyScriptOf, endsSubscriptions } from './handlers/index.ts'
+import {
+  argumentBytes,
   type Done,
   errorReplies,
   isError,
   isReady,
+  quickPerClockRead,
+  type RedisCounts,
   type Replies,
+  Request,
   replyBytesMax,
   type Storage,
-} from './store.ts'
-import { quickPerClockRead, type Turns } from './turns.ts'
+  type Turns,
+} from './requests/index.ts'
+import { Session } from './session.ts'
 
 export interface ClientConnectionOptions {
   readonly id: number

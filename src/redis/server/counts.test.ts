@@ -4,7 +4,7 @@ import { network, noPeers, openStore, startMember, time } from '../../../test/su
 import { sha1 } from '../../../test/support/scripts.ts'
 import { createMemoryDisk } from '../../base/platform/index.ts'
 import { finish, type Steps } from '../../base/util/index.ts'
-import { KeyCount } from './counts.ts'
+import { KeyCount } from './requests/counts.ts'
 import { RedisServer } from './server.ts'
 
 test('the key count is current if it is quick, and otherwise continues in later turns', async (t) => {

@@ -3,9 +3,9 @@ import test from 'node:test'
 import { Story } from '../../../test/support/consistent-story.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
 import { ShardCluster } from '../../../test/support/redis-shards.ts'
-import { needsOf } from './needs.ts'
-import { Request } from './request.ts'
-import { withTimeLeft } from './time-left.ts'
+import { needsOf } from './access/needs.ts'
+import { Request } from './requests/request.ts'
+import { withTimeLeft } from './requests/time-left.ts'
 
 const pendingJob = ['XADD jobs 1 f v', 'XGROUP CREATE jobs g 0', 'XREADGROUP GROUP g ann STREAMS jobs >']
 

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/util/index.ts'
-import type { Backend, Peers } from './store.ts'
+import type { Backend, Peers } from './requests/index.ts'
 
 const nothing = (): void => undefined
 

@@ -1,28 +1,40 @@
 import { eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge, type Watch } from '../commands/index.ts'
-import { runBlockingCommand, waitForReplicas } from './blocking-commands.ts'
-import { inAttempts, runsInAttempts } from './busy-script.ts'
-import { publish, pubsubSubcommands } from './channel-commands.ts'
-import type { Call, Client } from './client.ts'
-import { holdsTooMuch } from './errors.ts'
-import { beginning, type Context, ended, rejected, showToMonitors } from './observation.ts'
-import type { Request } from './request.ts'
-import { runScript } from './script-commands.ts'
-import { runSessionCommand } from './session-commands.ts'
+import {
+  beginning,
+  type Call,
+  type Client,
+  type Context,
+  ended,
+  rejected,
+  showToMonitors,
+} from './clients/index.ts'
+import {
+  inAttempts,
+  publish,
+  pubsubSubcommands,
+  runBlockingCommand,
+  runScript,
+  runSessionCommand,
+  runSubcommand,
+  runsInAttempts,
+  waitForReplicas,
+} from './handlers/index.ts'
 import {
   type Batch,
   type Database,
+  holdsTooMuch,
   inList,
   isReady,
   ok,
   type Replies,
+  type Request,
   replyBytesMax,
   type Store,
   type Work,
   watchBroken,
-} from './store.ts'
-import { runSubcommand } from './subcommands.ts'
+} from './requests/index.ts'
 
 /** Builds the chain of stores for one client. */
 export type StoreFactory = (executor: Executor) => Store

@@ -25,56 +25,63 @@
  * 9. A permission is checked when data leaves or changes, also for a blocked client or a subscriber.
  * 10. A push never overtakes the reply to an earlier request, unless that is blocked.
  *
- * Files in reading order: `command-table`, `request`, `store`, `server`, `connection`, `client`, `session`, `executor`, `turns`.
- * Consistent databases: `pipeline`, `stand-in`. The sharded one: `sharding`, `cluster-command`. The web console: `visit`.
- * Sentinel: `sentinel-port`, `empty-backend`.
- * Permissions: `login`, `token-expiry`, `forbidden-listeners`, `needs`.
- * Commands: `session-commands`, `channel-commands` with
- * `channels`, `blocking-commands` with `blocking`, `waiting-clients`, `time-left` and `abandoned-writes`.
- * Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`, `busy-script`.
- * MIGRATE: `migrate-request`, `migration`, `migrate-target`.
- * Pushes: `publisher`, `tracking` with `tracking-commands`.
- * Administration: `admin-commands`, `subcommands`, `everywhere`, `observation`, then `config-command`, `information`,
- * `diagnosis-commands`, `client-command` with `client-status` and `client-line`, `command-command`, `acl-command` with
- * `acl-changes`.
+ * The parts, of which each imports only those before it: `requests/` (a request, and the store that runs it), `access/`,
+ * `clients/` (their state, and what waits or is pushed), `handlers/` (the commands that are not in `redis/commands`).
+ *
+ * Files in reading order: `server`, `connection`, `session` with `client-pause` and `lease-checks`, `executor`. Consistent
+ * databases: `pipeline`, `stand-in`. The web console: `visit`. Sentinel: `sentinel-port`, `empty-backend`.
  */
-export { abandoned, type GuardedClient, hasWrite, mayStartWrite } from './abandoned-writes.ts'
-export { waitMsMax } from './blocking-commands.ts'
 
-export { inAttempts, replyBeforeTurn, runsInAttempts } from './busy-script.ts'
-export { Channels, type Message, type SubscriptionKind, subscriptionKinds } from './channels.ts'
-export type { Client, ConsistentDatabases, Frozen, Sentinel, ServerState } from './client.ts'
-export { KeyCount } from './counts.ts'
+export type { RedisAccess } from './access/index.ts'
+export {
+  abandoned,
+  type Client,
+  type ConsistentDatabases,
+  type Frozen,
+  type GuardedClient,
+  hasWrite,
+  mayStartWrite,
+  noticeKinds,
+  type Presence,
+  type Sentinel,
+  type ServerState,
+  type SharedChannels,
+  type TargetRule,
+} from './clients/index.ts'
 export { emptyBackend } from './empty-backend.ts'
-export { holdsTooMuch } from './errors.ts'
 export { type DryRun, Executor, type StoreFactory } from './executor.ts'
-export type { RedisAccess } from './login.ts'
-export type { TargetRule } from './migrate-target.ts'
+export { inAttempts, replyBeforeTurn, runsInAttempts, waitMsMax, withScriptSource } from './handlers/index.ts'
 export { Pipeline } from './pipeline.ts'
-export { noticeKinds, type SharedChannels } from './publisher.ts'
-export { commonSlot, Request } from './request.ts'
-export { withScriptSource } from './script-commands.ts'
-export { accessAtSentinel } from './sentinel-port.ts'
-export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
-export { crossSlot, type Sharding, spansShards } from './sharding.ts'
-export { type PipelineCall, StandIn } from './stand-in.ts'
 export {
   alone,
   type Backend,
   type Batch,
+  Channels,
   type ConsistentStore,
+  commonSlot,
+  crossSlot,
   type Database,
   type Done,
   executeOn,
+  holdsTooMuch,
   isError,
   isReady,
+  KeyCount,
+  type Message,
   ok,
   type Replies,
+  Request,
   replyBytesMax,
+  type Sharding,
   type Store,
+  type SubscriptionKind,
+  spansShards,
+  subscriptionKinds,
   type Work,
   watchBroken,
-} from './store.ts'
-export { withTimeLeft } from './time-left.ts'
+  withTimeLeft,
+} from './requests/index.ts'
+export { accessAtSentinel } from './sentinel-port.ts'
+export { type ForwardedRequests, RedisServer, type RedisServerOptions } from './server.ts'
+export { type PipelineCall, StandIn } from './stand-in.ts'
 export type { Visit } from './visit.ts'
-export type { Presence } from './waiting-clients.ts'

@@ -3,9 +3,9 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { AccessLease } from '../../cluster/access-lease/index.ts'
-import type { Client } from './client.ts'
 import { isPausedWrite } from './client-pause.ts'
-import type { Request } from './request.ts'
+import type { Client } from './clients/index.ts'
+import type { Request } from './requests/index.ts'
 
 const retryMs = 250
 

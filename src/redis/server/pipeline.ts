@@ -1,11 +1,7 @@
 import { present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
-import type { Client } from './client.ts'
-import { observed } from './observation.ts'
-import { withLoadedScripts } from './replicated-scripts.ts'
-import type { Request } from './request.ts'
-import { runSessionCommand } from './session-commands.ts'
+import { abandoned, type Client, hasWrite, mayStartWrite, observed } from './clients/index.ts'
+import { runSessionCommand, withLoadedScripts } from './handlers/index.ts'
 import {
   type Batch,
   type ConsistentStore,
@@ -14,9 +10,10 @@ import {
   executeOn,
   isReady,
   type Replies,
+  type Request,
   type Store,
   type Work,
-} from './store.ts'
+} from './requests/index.ts'
 
 /** A batch for the leader, or replies that only wait for their place, such as QUEUED. */
 type Item = Batch | readonly Reply[]

@@ -1,11 +1,9 @@
 // The commands at the Sentinel port. Its server has no data, and channels of its own.
 import type { Reply } from '../codec/index.ts'
 import { type SentinelView, sentinelReply } from '../sentinel/index.ts'
-import type { Client, Sentinel } from './client.ts'
-import { noLogin } from './errors.ts'
-import type { RedisAccess } from './login.ts'
-import type { Request } from './request.ts'
-import type { Replies } from './store.ts'
+import type { RedisAccess } from './access/index.ts'
+import type { Client, Sentinel } from './clients/index.ts'
+import { noLogin, type Replies, type Request } from './requests/index.ts'
 
 /** They work as at the other ports. */
 const ordinary: ReadonlySet<string> = new Set([

@@ -15,35 +15,41 @@ import { Administration, type AdministrationOptions } from '../admin-state/index
 import { type Reply, writeReply } from '../codec/index.ts'
 import { isTooMuchWritten } from '../commands/index.ts'
 import { Scripts } from '../scripting/index.ts'
-import { respondToNode } from './admin-commands.ts'
-import { Blocking, type Waits } from './blocking.ts'
-import { endMovedSubscriptions } from './channel-commands.ts'
-import { Channels } from './channels.ts'
-import { Client, type ConsistentDatabases, type ServerState } from './client.ts'
+import { Login, type RedisAccess } from './access/index.ts'
+import {
+  Blocking,
+  Client,
+  type ConsistentDatabases,
+  closeForbiddenListeners,
+  Publisher,
+  type ServerState,
+  type SharedChannels,
+  type TargetRule,
+  Tracking,
+  type Waits,
+} from './clients/index.ts'
 import { ClientConnection } from './connection.ts'
-import { createCounts, KeyCount, type RedisCounts } from './counts.ts'
 import { Executor, type StoreFactory } from './executor.ts'
-import { closeForbiddenListeners } from './forbidden-listeners.ts'
+import { endMovedSubscriptions, respondToNode, restoreScriptOrigin } from './handlers/index.ts'
 import { DelayedWakeUp } from './lease-checks.ts'
-import { Login, type RedisAccess } from './login.ts'
-import type { TargetRule } from './migrate-target.ts'
-import { Publisher, type SharedChannels } from './publisher.ts'
-import { Request } from './request.ts'
-import { restoreScriptOrigin } from './script-commands.ts'
-import { Session } from './session.ts'
 import {
   type Backend,
   type Batch,
+  Channels,
   type ConsistentBackend,
+  createCounts,
   type Database,
   isReady,
+  KeyCount,
+  type RedisCounts,
   type Replies,
+  Request,
   type SideSession,
   type Storage,
+  Turns,
   watchBroken,
-} from './store.ts'
-import { Tracking } from './tracking.ts'
-import { Turns } from './turns.ts'
+} from './requests/index.ts'
+import { Session } from './session.ts'
 import { Visit } from './visit.ts'
 
 export interface RedisServerOptions extends AdministrationOptions {

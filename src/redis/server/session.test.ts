@@ -3,7 +3,7 @@ import test from 'node:test'
 import { time } from '../../../test/support/local-store.ts'
 import { serveRedis } from '../../../test/support/redis-lines.ts'
 import { MemoryLimit } from '../admin-state/memory-limit.ts'
-import type { Client } from './client.ts'
+import type { Client } from './clients/client.ts'
 import { Session } from './session.ts'
 
 const staleWrite = 'watch w\r\nset w changed\r\nmulti\r\nset w stale\r\n'

@@ -1,25 +1,44 @@
 import { assert, finish, type NodeId, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../admin-state/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { abandoned, hasWrite, mayStartWrite } from './abandoned-writes.ts'
-import { endSubscriptions } from './channel-commands.ts'
-import type { Client, EarlyReplier } from './client.ts'
 import { isPausedWrite, waitForPause } from './client-pause.ts'
-import { stopMonitor } from './diagnosis-commands.ts'
+import {
+  abandoned,
+  type Client,
+  type EarlyReplier,
+  hasWrite,
+  mayStartWrite,
+  observed,
+  rejected,
+  type Tracker,
+} from './clients/index.ts'
+import {
+  crossesModes,
+  endSubscriptions,
+  executeWithLibraries,
+  Migration,
+  migrateIsNotAtomic,
+  runSessionCommand,
+  select,
+  stopMonitor,
+  sync,
+} from './handlers/index.ts'
 import { needsLease } from './lease-checks.ts'
-import { migrateIsNotAtomic } from './migrate-request.ts'
-import { Migration } from './migration.ts'
-import { observed, rejected } from './observation.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
-import { executeWithLibraries } from './replicated-scripts.ts'
-import type { Request } from './request.ts'
+import {
+  alwaysWritableSizeRefusal,
+  type Batch,
+  consistentSizeRefusal,
+  isReady,
+  ok,
+  type Replies,
+  type Request,
+  refusalAtNode,
+  type Store,
+  type Work,
+  watchBroken,
+} from './requests/index.ts'
 import { runAtSentinel } from './sentinel-port.ts'
-import { crossesModes, runSessionCommand, select } from './session-commands.ts'
-import { refusalAtNode } from './sharding.ts'
-import { alwaysWritableSizeRefusal, consistentSizeRefusal } from './size-limits.ts'
-import { type Batch, isReady, ok, type Replies, type Store, type Work, watchBroken } from './store.ts'
-import { sync } from './sync-command.ts'
-import type { Tracker } from './tracking.ts'
 
 /** The requests since MULTI. */
 interface Transaction {

@@ -1,14 +1,19 @@
 import { isSteps, type NodeId, present, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../admin-state/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
-import { Client, type Link, type ServerState } from './client.ts'
+import type { Login } from './access/index.ts'
+import { Client, type Link, type Presence, rejected, type ServerState } from './clients/index.ts'
 import { Executor } from './executor.ts'
-import type { Login } from './login.ts'
-import { rejected } from './observation.ts'
-import type { Request } from './request.ts'
-import { type Batch, isReady, ok, type Replies, type Work, watchBroken } from './store.ts'
-import { quickPerClockRead } from './turns.ts'
-import type { Presence } from './waiting-clients.ts'
+import {
+  type Batch,
+  isReady,
+  ok,
+  quickPerClockRead,
+  type Replies,
+  type Request,
+  type Work,
+  watchBroken,
+} from './requests/index.ts'
 
 /** A pipeline, with the state of the connection that its commands depend on. */
 export interface PipelineCall {

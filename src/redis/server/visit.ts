@@ -1,7 +1,6 @@
 import type { Reply } from '../codec/index.ts'
-import { Request } from './request.ts'
+import { type Replies, Request, type Storage } from './requests/index.ts'
 import type { Session } from './session.ts'
-import type { Replies, Storage } from './store.ts'
 
 /**
  * A session without a connection, for the web console. Its requests have the permissions and take the paths of any client's, but

@@ -1,0 +1,26 @@
+// Applies the rule of `WriteGuard` to the writes of a Redis client.
+import type { Reply } from '../../codec/index.ts'
+import type { Batch } from '../requests/index.ts'
+import type { Client } from './client.ts'
+
+export type GuardedClient = Partial<Pick<Client, 'guard'>> & { readonly link: Pick<Client['link'], 'close'> }
+
+/** It stands for the replies of dropped writes. No client reads it, because their connection is closed. */
+export const abandoned: Reply = {
+  error: 'ERR The connection has ended while this request was delayed. Nothing was changed.',
+}
+
+export function hasWrite({ requests }: Batch): boolean {
+  return requests.some(({ command }) => command.access !== 'read' && command.kind !== 'wait')
+}
+
+/** Whether the client's next write may start now. After a promise, ask again. */
+export function mayStartWrite({ guard, link }: GuardedClient, nowMs: number): boolean | Promise<void> {
+  if (guard === undefined) return true
+  const verdict = guard.check(nowMs)
+  if (verdict === 'wait') return guard.inputRead()
+  // Libraries repeat a request on their next connection if it has no reply, but not after an error. ioredis still reads
+  // replies when it has closed its side for a failover.
+  if (verdict !== 'start') link.close()
+  return verdict === 'start'
+}

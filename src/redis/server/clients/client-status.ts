@@ -1,0 +1,40 @@
+import type { Timer } from '../../../base/io/index.ts'
+import type { Monitor } from '../../admin-state/index.ts'
+
+/** What CLIENT shows and changes about a connection, besides its name and its subscriptions. */
+export class ClientStatus {
+  /** When its last requests ran, on the monotonic clock. */
+  activeMs: number
+  /** The name of the last request's subcommand, such as `client|list`. */
+  lastSubcommand: string | undefined
+  /** The number of the next replies that are not sent: Infinity after CLIENT REPLY OFF. */
+  mutedCount = 0
+  isNoEvict = false
+  /** Its reads leave the idle times and frequencies of keys alone. */
+  isNoTouch = false
+  /** Its request waits for the end of CLIENT PAUSE. */
+  isPaused = false
+  monitor: Monitor | undefined
+  /** For the last token with which it has logged in. */
+  tokenWatch: Timer | undefined
+  /** What REPLCONF has said about the next SYNC. */
+  readonly sync = { takesMark: false, isFileOnly: false, hasKeys: true }
+
+  constructor(nowMs: number) {
+    this.activeMs = nowMs
+  }
+}
+
+/** The state of a connection and its session. */
+export interface LinkDescription {
+  /** The address that has accepted it. */
+  readonly local: string
+  /** It waits for a key, for replicas or for the end of a pause. */
+  readonly isBlocked: boolean
+  /** Undefined outside of a transaction. */
+  readonly queued: { readonly count: number; readonly bytes: number } | undefined
+  readonly inputBytes: number
+  readonly requestBytes: number
+  readonly outputBytes: number
+  readonly heldBytes: number
+}

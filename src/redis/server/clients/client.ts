@@ -1,0 +1,266 @@
+import type { NodeBudget } from '../../../base/io/index.ts'
+import type { WriteGuard } from '../../../base/outages/index.ts'
+import type { NodeId } from '../../../base/util/index.ts'
+import type { Administration, MemoryLimit } from '../../admin-state/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { mayGrow, type Watch } from '../../commands/index.ts'
+import type { FrozenDataset } from '../../dataset/index.ts'
+import { systemDatabase } from '../../dataset/index.ts'
+import type { Scripts } from '../../scripting/index.ts'
+import type { SentinelView } from '../../sentinel/index.ts'
+import type { Endpoint } from '../../slots/index.ts'
+import type { Login } from '../access/index.ts'
+import {
+  type Channels,
+  type CommandInfo,
+  type ConsistentBackend,
+  type ConsistentStore,
+  type Database,
+  type Message,
+  type Peers,
+  type RedisCounts,
+  Request,
+  type Sharding,
+  type SideSession,
+  type SlotKeys,
+  type Subscriber,
+  Subscriptions,
+  type Turns,
+} from '../requests/index.ts'
+import type { Blocking } from './blocking.ts'
+import { ClientStatus, type LinkDescription } from './client-status.ts'
+import type { TargetOptions } from './migrate-target.ts'
+import type { Publisher } from './publisher.ts'
+import type { Tracking } from './tracking.ts'
+import type { Presence } from './waiting-clients.ts'
+
+/** The consistent databases and the code of their function libraries, at one moment. */
+export interface Frozen {
+  readonly keys: FrozenDataset
+  readonly libraries: readonly string[]
+}
+
+/** The consistent databases of a node. */
+export interface ConsistentDatabases {
+  /** Only for the server of the sharded database. */
+  readonly sharding?: Sharding
+  isConsistent(databaseNumber: number): boolean
+  storeFor(client: Client): ConsistentStore
+  /** Undefined if no client has used them. The caller closes the keys. It may reject with a QuorateError. */
+  freeze(): Promise<Frozen | undefined>
+  /** Runs requests for this node itself, with all permissions. With `isTransaction`, there is one reply, a list. */
+  run?(
+    databaseNumber: number,
+    requests: readonly (readonly string[])[],
+    isTransaction?: boolean,
+  ): Promise<readonly Reply[]>
+}
+
+/** This node's knowledge of the master. */
+export interface Sentinel {
+  readonly view: SentinelView
+  /** The view of this moment. During an election, it is the one after it. */
+  settled(): SentinelView | Promise<SentinelView>
+}
+
+/** The state that all clients of a node share. Connections have one on database 0, stand-ins one on the consistent databases. */
+export interface ServerState {
+  databaseOf(number: number): Database
+  watch(): Watch
+  readonly peers: Peers
+  /** Undefined unless commands run on the consistent databases here. */
+  readonly announce: ConsistentBackend['announce'] | undefined
+  /** Undefined unless commands run at a leader here. */
+  readonly slotKeys: SlotKeys | undefined
+  /** What waits for the log of the consistent databases. It only rises during a task. */
+  writtenBytes(): number
+  /** Whether this is more than one transaction may write. */
+  isTooMuch(bytes: number): boolean
+  /** Undefined: there is only the always-writable database 0. */
+  readonly consistent: ConsistentDatabases | undefined
+  /** Only for the server of the Sentinel port. */
+  readonly sentinel: Sentinel | undefined
+  /** The master, while this node is to call itself a replica. It accepts writes all the same. */
+  followed(): Endpoint | undefined
+  readonly admin: Administration
+  readonly turns: Turns
+  readonly budget: NodeBudget
+  readonly channels: Channels
+  readonly publisher: Publisher
+  readonly tracking: Tracking
+  readonly scripts: Scripts
+  readonly blocking: Blocking
+  readonly clients: ReadonlySet<Client>
+  readonly counts: RedisCounts
+  readonly startedMs: number
+  /** For MIGRATE. */
+  readonly targets: TargetOptions
+  openSideSession(client: Client): SideSession
+  nowMs(): number
+  /** The first port at which clients connect, or 0. */
+  port(): number
+  /** Ends the wait of the client with this id, by default as its timeout would. Returns false if it is not blocked here. */
+  unblock(id: number, reply: Reply | undefined): boolean
+  /** The memory of the whole process. */
+  memory(): { readonly usedBytes: number; readonly residentBytes: number }
+}
+
+/** What answers requests before their turn. Undefined: the request must wait. */
+export interface EarlyReplier {
+  replyTo(client: Client, request: Request): Reply | undefined
+}
+
+/** The connection of a client, as commands see it. */
+export interface Link {
+  readonly id: number
+  readonly remote: string
+  /** Sends a message that answers no request. Unless it is urgent, it follows the replies that are being computed. */
+  push(reply: Reply, isUrgent?: boolean): void
+  close(): void
+  /** Accounts for the memory of the client now. Returns false if the connection is closed, perhaps for this reason. */
+  measure(): boolean
+  /** Only a connection has it. */
+  describe?(): LinkDescription
+  /** Sends bytes as fast as the client reads them. If they fail, it closes. Only a connection has it. */
+  stream?(chunks: AsyncIterable<string>): Promise<void>
+  /** Replies to the requests that wait for their turn, as far as the script lets it. Only a connection has it. */
+  replyDuring?(script: EarlyReplier): void
+  /** The node of a stand-in's client. */
+  readonly node?: NodeId
+  /** That node is out of reach, so an element that it pops would be lost. */
+  isCutOff?(): boolean
+  /** Asked before a blocked client takes something. */
+  presence?(): Presence
+  /** A blocked client has got an element. It is called in the task that has popped it. */
+  served?(reply: Reply): void
+}
+
+/** The context of one execution of a command. */
+export interface Call {
+  readonly client: Client
+  readonly database: Database
+  /** Nothing blocks in a transaction. */
+  readonly isInTransaction: boolean
+}
+
+const shortages = {
+  memory: { error: "OOM command not allowed when used memory > 'maxmemory'." },
+  inCluster: {
+    error:
+      "OOM command not allowed when used memory > 'maxmemory'. In a cluster, only consistent databases evict: see --redis-mode",
+  },
+  disk: {
+    error: 'MISCONF The disk is nearly full. Commands that add data are refused; reads and deletes work.',
+  },
+}
+
+/** The state of one client that commands read and change. */
+export class Client implements Subscriber {
+  readonly server: ServerState
+  readonly link: Link
+  readonly login: Login
+  /** Undefined unless it is a client of the sharded database. */
+  readonly sharding: Sharding | undefined
+  readonly connectedMs: number
+  readonly subscriptions: Subscriptions
+  readonly status: ClientStatus
+  version: 2 | 3 = 2
+  databaseNumber = 0
+  /** After READONLY, reads of a consistent database may run on this node's replica. */
+  isReadOnly = false
+  /** It tracks keys, and wants no invalidations for its own writes. */
+  isNoLoop = false
+  /** It tracks the keys that its scripts read. */
+  tracksScripts = false
+  /** Its replies are read in this process, so they must not come `encoded`. */
+  isSideSession = false
+  /** In the sharded database it gets no redirects, and its commands without keys cover all slots. */
+  reachesAllSlots = false
+  name = ''
+  library = { name: '', version: '' }
+  lastCommand: CommandInfo | undefined
+  /** The connection closes after the reply. */
+  isEnding = false
+  hasLeft = false
+  /** Only the client of a connection has one. */
+  guard: WriteGuard | undefined
+  /** Made on first use: most stand-ins never block. */
+  #gone: AbortController | undefined
+  #taskWithRoom = -1
+
+  constructor(server: ServerState, link: Link, login: Login) {
+    this.server = server
+    this.link = link
+    this.login = login
+    this.sharding = server.consistent?.sharding
+    this.status = new ClientStatus(server.admin.options.time.monotonicMs())
+    this.connectedMs = server.nowMs()
+    this.subscriptions = new Subscriptions(server.channels, this)
+  }
+
+  /** The selected database is a consistent one. */
+  get isConsistent(): boolean {
+    return this.server.consistent?.isConsistent(this.databaseNumber) === true
+  }
+
+  /** Aborts when the client will read no further reply. */
+  get gone(): AbortSignal {
+    this.#gone ??= new AbortController()
+    if (this.hasLeft) this.#gone.abort()
+    return this.#gone.signal
+  }
+
+  /** Unblocks the client before its connection has closed, so that it pops nothing that another client could get. */
+  leave(): void {
+    this.hasLeft = true
+    this.#gone?.abort()
+  }
+
+  /** The limit of the selected database. The system database has none. */
+  get memoryLimit(): MemoryLimit | undefined {
+    const { limits } = this.server.admin
+    if (!this.isConsistent) return limits.alwaysWritable
+    return this.databaseNumber === systemDatabase ? undefined : limits.consistent
+  }
+
+  /** The limit, if keys must be evicted before this request runs. A script cannot stop for that later. */
+  evictionBefore({ command }: Request): MemoryLimit | undefined {
+    const limit = command.access === 'write' || command.kind === 'script' ? this.memoryLimit : undefined
+    if (limit === undefined || command.access === 'read') return undefined
+    limit.measure(this.server.turns.taskCount)
+    return limit.isDue() ? limit : undefined
+  }
+
+  /** True only if `evictionBefore` and `shortageFor` would find nothing. It is false until the latter has run in this task. */
+  hasRoom(): boolean {
+    return this.server.turns.taskCount === this.#taskWithRoom && this.memoryLimit?.hasRoom() !== false
+  }
+
+  /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
+  shortageFor(args: readonly string[]): { readonly error: string } | undefined {
+    const { budget, turns } = this.server
+    // The budget reads the clock, so the writes of one task share its verdict if that is good.
+    const shortage = turns.taskCount === this.#taskWithRoom ? undefined : budget.shortage('redis')
+    if (shortage === undefined) this.#taskWithRoom = turns.taskCount
+    const limit = this.memoryLimit
+    const resource = shortage?.isRefused === true ? shortage.resource : undefined
+    if ((resource === undefined && limit?.isExceeded() !== true) || !mayGrow(args)) return undefined
+    if (resource === 'disk') return shortages.disk
+    if (limit?.canEvict() === true) return undefined
+    const isPolicyIdle = !this.isConsistent && this.server.admin.settings.current.policy !== 'noeviction'
+    return isPolicyIdle && !this.server.peers.isAlone() ? shortages.inCluster : shortages.memory
+  }
+
+  /** Whether its user may still get the messages of a subscription. */
+  mayHear(command: 'SUBSCRIBE' | 'PSUBSCRIBE', name: string): boolean {
+    return this.login.refusalOf(Request.derived([command, name])) === undefined
+  }
+
+  deliver({ channel, text, isSharded }: Message, pattern: string | undefined): void {
+    const isAllowed = this.mayHear(pattern === undefined ? 'SUBSCRIBE' : 'PSUBSCRIBE', pattern ?? channel)
+    const type = isSharded ? 'smessage' : 'message'
+    const push = pattern === undefined ? [type, channel, text] : ['pmessage', pattern, channel, text]
+    if (isAllowed) this.link.push({ push })
+    else this.link.close()
+  }
+}

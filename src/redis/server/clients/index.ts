@@ -1,0 +1,30 @@
+/**
+ * redis/server/clients: what the server keeps for a client between its requests, and what it pushes to it.
+ *
+ * Files in reading order:
+ * - `client` with `client-status`, `client-line` and `token-expiry`. `observation` records its commands.
+ * - Clients that wait: `blocking`, `waiting-clients`, `abandoned-writes`.
+ * - Pushes: `publisher`, `tracking`. `forbidden-listeners` closes the clients that may no longer get them.
+ * - `migrate-target`: the connection that MIGRATE opens to another server.
+ */
+export { abandoned, type GuardedClient, hasWrite, mayStartWrite } from './abandoned-writes.ts'
+export { Blocking, type Waits } from './blocking.ts'
+export {
+  type Call,
+  Client,
+  type ConsistentDatabases,
+  type EarlyReplier,
+  type Frozen,
+  type Link,
+  type Sentinel,
+  type ServerState,
+} from './client.ts'
+export { describeClient } from './client-line.ts'
+export type { LinkDescription } from './client-status.ts'
+export { closeForbiddenListeners } from './forbidden-listeners.ts'
+export { Target, type TargetRule } from './migrate-target.ts'
+export { beginning, type Context, ended, observed, rejected, showToMonitors } from './observation.ts'
+export { noticeKinds, Publisher, type SharedChannels } from './publisher.ts'
+export { closeListenerAtExpiry } from './token-expiry.ts'
+export { hasAllKeys, type Tracker, Tracking, type TrackingOptions } from './tracking.ts'
+export type { Presence } from './waiting-clients.ts'

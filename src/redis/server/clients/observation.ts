@@ -1,0 +1,154 @@
+// Records the commands that run on this node: for INFO, SLOWLOG, LATENCY, MONITOR and ACL LOG.
+
+import { bytesFromLatin1, isSteps, latin1FromBytes, type Steps } from '../../../base/util/index.ts'
+import { type CommandStatistics, flagsOf, isAdministrative } from '../../admin-rules/index.ts'
+import type { Denial } from '../../admin-state/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { systemDatabase } from '../../dataset/index.ts'
+import { isError, isReady, type Replies, type Request, type Work } from '../requests/index.ts'
+import type { Client } from './client.ts'
+import { describeClient } from './client-line.ts'
+
+export type Context = 'toplevel' | 'multi' | 'lua'
+
+/** Reading the clock costs a tenth of a GET, so only one in so many quick commands, or calls of a script, is timed. */
+const callsPerTiming = 16
+/** A slow log with a lower threshold wants every command. */
+const sampledSlowMsMin = 1
+const untimed = -1
+/** ACL LOG copies so much of a key or a user name. A slice would keep the whole input in memory. */
+const deniedSizeMax = 256
+
+/** Call it right before a command runs, and pass the result to `ended`. */
+export function beginning(client: Client, request: Request, context: Context): number {
+  const { monitors, settings, options } = client.server.admin
+  if (!isRecorded(client, request)) return untimed
+  if (monitors.isOn && isMonitored(request)) showToMonitors(client, request.args, context)
+  const isSampled = (request.isQuick || context === 'lua') && settings.current.slowMs >= sampledSlowMsMin
+  return isSampled && statisticsOf(client, request).calls % callsPerTiming !== 0
+    ? untimed
+    : options.time.monotonicMs()
+}
+
+/** Returns `work`, and records the command when that is done. The time for which it blocks does not count. */
+export function ended(client: Client, request: Request, beganMs: number, work: Work): Work {
+  if (isSteps(work)) return endAfter(client, request, beganMs, work)
+  if (isReady(work)) count(client, request, beganMs, work[0])
+  else countPending(client, request, beganMs, work)
+  return work
+}
+
+function countPending(
+  client: Client,
+  request: Request,
+  beganMs: number,
+  replies: Promise<readonly Reply[]>,
+): void {
+  count(client, request, beganMs, undefined)
+  replies.then(
+    ([reply]) => noteFailure(client, request, reply),
+    () => statisticsOf(client, request).failed++,
+  )
+}
+
+function count(client: Client, request: Request, beganMs: number, reply: Reply | undefined): void {
+  const { admin } = client.server
+  if (!isRecorded(client, request)) return
+  const statistics = statisticsOf(client, request)
+  const isFailed = reply !== undefined && isError(reply)
+  if (isFailed && reply.error.startsWith('ERR wrong number') && request.problem !== undefined) {
+    statistics.rejected++
+    return
+  }
+  if (isFailed) noteFailure(client, request, reply)
+  const { tracksLatency, slowMs, spikeMs } = admin.settings.current
+  const nowMs = beganMs === untimed ? undefined : admin.options.time.monotonicMs()
+  statistics.add(nowMs === undefined ? undefined : nowMs - beganMs, tracksLatency)
+  if (nowMs === undefined) return
+  const durationMs = nowMs - beganMs
+  admin.sample(nowMs)
+  // The commands of a transaction have their own entries.
+  if (durationMs >= slowMs && request.command.name !== 'EXEC')
+    admin.activity.addSlow({
+      args: request.args,
+      durationMs,
+      address: client.link.remote,
+      clientName: client.name,
+    })
+  if (durationMs >= spikeMs)
+    admin.activity.addSpike(
+      flagsOf(request.fullName).includes('fast') ? 'fast-command' : 'command',
+      durationMs,
+    )
+}
+
+/** A monitor does not see its own commands. */
+export function showToMonitors(client: Client, args: readonly string[], context: Context = 'toplevel'): void {
+  const { monitors } = client.server.admin
+  if (monitors.isOn && client.status.monitor === undefined && client.databaseNumber !== systemDatabase)
+    monitors.show(client.databaseNumber, context === 'lua' ? context : client.link.remote, args)
+}
+
+/** Runs and records a command where speed does not matter. */
+export function observed(client: Client, request: Request, run: () => Work): Work {
+  return ended(client, request, beginning(client, request, 'toplevel'), run())
+}
+
+/** Records a request that may not run. */
+export function rejected(client: Client, request: Request, refusal: Reply, context: Context): void {
+  if (request.command.kind !== 'unknown') statisticsOf(client, request).rejected++
+  if (!isError(refusal) || !refusal.error.startsWith('NOPERM')) return
+  const { reason = 'command', object = request.fullName } = client.login.deniedNameIn(request) ?? {}
+  deny(client, { reason, context, object, username: client.login.shownUser })
+}
+
+function* endAfter(client: Client, request: Request, beganMs: number, steps: Steps<Replies>): Steps<Replies> {
+  return ended(client, request, beganMs, yield* steps) as Replies
+}
+
+function noteFailure(client: Client, request: Request, reply: Reply | undefined): void {
+  if (reply === undefined || !isError(reply)) return
+  const { args, command, subcommand } = request
+  statisticsOf(client, request).failed++
+  // An aborted transaction runs nowhere.
+  if (command.name === 'EXEC' && reply.error.startsWith('EXECABORT'))
+    for (const name of ['multi', 'exec']) showToMonitors(client, [name])
+  if (subcommand !== undefined && reply.error.startsWith('NOPERM'))
+    deny(client, {
+      reason: 'command',
+      context: 'toplevel',
+      object: subcommand.name,
+      username: client.login.shownUser,
+    })
+  if (!reply.error.startsWith('WRONGPASS') || command.kind !== 'session') return
+  const at = args.findIndex((arg) => /^auth$/i.test(arg))
+  const username = args.length > at + 2 ? (args[at + 1] ?? '') : 'default'
+  deny(client, { reason: 'auth', context: 'toplevel', object: command.name, username })
+}
+
+function deny(client: Client, denial: Omit<Denial, 'count' | 'lastMs' | 'clientInfo'>): void {
+  const [object = '', username = ''] = [denial.object, denial.username].map((text) =>
+    latin1FromBytes(bytesFromLatin1(text.slice(0, deniedSizeMax))),
+  )
+  client.server.admin.activity.addDenial({
+    ...denial,
+    object,
+    username,
+    clientInfo: describeClient(client).trimEnd(),
+  })
+}
+
+/** As in Redis, administrative commands are left out. A transaction shows MULTI and EXEC where it runs. */
+function isMonitored(request: Request): boolean {
+  const name = request.fullName
+  return request.problem === undefined && !isAdministrative(name) && !/^(multi|exec|discard)$/.test(name)
+}
+
+/** The requests of the nodes themselves, on the system database, are not. */
+function isRecorded({ databaseNumber }: Client, { command }: Request): boolean {
+  return command.kind !== 'unknown' && databaseNumber !== systemDatabase
+}
+
+function statisticsOf({ server }: Client, request: Request): CommandStatistics {
+  return server.admin.activity.statisticsOf(request.fullName)
+}

@@ -1,0 +1,179 @@
+import { finish, type Steps } from '../../../base/util/index.ts'
+import type { Removal } from '../../admin-state/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { changeBytes, databaseCount, tooMuchWritten } from '../../commands/index.ts'
+import { EventClasses, type KeyEvent, runWithEvents } from '../../notifications/index.ts'
+import {
+  type Channels,
+  type ConsistentBackend,
+  type Database,
+  type Message,
+  type Peers,
+  Request,
+} from '../requests/index.ts'
+
+/** The subscriptions of the whole cluster, as the consistent databases know them. */
+export interface SharedChannels {
+  /** This node applies the changes of the consistent databases, or will from their first use. */
+  readonly hasReplica: boolean
+  /** This node knows a leader. */
+  readonly hasLeader: boolean
+  /** On the leader: the subscriptions of the other nodes that are up. */
+  others(): readonly Channels[]
+  /** On a new leader: resolves when the other nodes have told it their subscriptions, or soon. Undefined after that. */
+  whenCounted(): Promise<void> | undefined
+  /** On the leader: false if it is certain that no other node has a subscriber for the message. */
+  mayReach(message: Message): Steps<boolean>
+  /** Resolves when this node has delivered all messages that were published before. With an error if there is no majority. */
+  catchUp(waitMs: number): Promise<Reply | undefined>
+  /** Resolves with true when the leader knows all subscriptions of this node so far. */
+  whenRegistered(waitMs: number): Promise<boolean>
+  /**
+   * A client subscribes to `count` names until `ended` settles. Meanwhile, later requests of this node that can publish wait, but
+   * not for ever. The result tells whether one of them has overtaken the subscription.
+   */
+  subscribing(ended: Promise<unknown>, count: number): () => boolean
+  /** Resolves with true when this node has delivered each message that was counted for a withdrawn subscription. */
+  deliverCounted(): Promise<boolean>
+}
+
+interface PublisherOptions {
+  readonly channels: Channels
+  readonly peers: Peers
+  readonly announce: ConsistentBackend['announce'] | undefined
+  readonly shared: SharedChannels | undefined
+  /** The value of `notify-keyspace-events`. */
+  eventSetting(): string
+  /** Whether this is more than one script may add to the log. */
+  isTooMuch(bytes: number): boolean
+}
+
+/** The notices in the log of the consistent databases. The numbers are stored, so they never change. */
+export const noticeKinds = {
+  /** Channel and text. */
+  message: 1,
+  shardMessage: 2,
+  /** The id of the client with NOLOOP whose effects follow. */
+  writerBegins: 3,
+  /** The keys that have expired or were evicted meanwhile. */
+  writerEnds: 4,
+  /** The id of a client that tracks keys, and those that its script has read. */
+  scriptReads: 5,
+} as const
+
+const removals = {
+  key: [{ class: 'x', name: 'expired' }],
+  fields: [{ class: 'h', name: 'hexpired' }],
+  'last fields': [
+    { class: 'h', name: 'hexpired' },
+    { class: 'g', name: 'del' },
+  ],
+  evicted: [{ class: 'e', name: 'evicted' }],
+} as const
+
+/** Sends what the commands of one mode publish: the messages of clients, and keyspace notifications. */
+export class Publisher {
+  readonly shared: SharedChannels | undefined
+  readonly #options: PublisherOptions
+  #classes = new EventClasses('')
+  /** The messages of a script or a dry run. A subscriber must not hear of a change that is undone. */
+  #withheld: Message[] | undefined
+  #withheldBytes = 0
+
+  constructor(options: PublisherOptions) {
+    this.#options = options
+    this.shared = options.shared
+  }
+
+  get classes(): EventClasses {
+    const setting = this.#options.eventSetting()
+    if (setting !== this.#classes.setting) this.#classes = new EventClasses(setting)
+    return this.#classes
+  }
+
+  /** The subscriptions that replies count: those of all nodes at the leader, and otherwise those of this node. */
+  audience(): readonly Channels[] {
+    const { channels, announce } = this.#options
+    return announce === undefined ? [channels] : [channels, ...(this.shared?.others() ?? [])]
+  }
+
+  /** Returns the number of receivers in the `audience`. Errors: `TooLargeError`, only in a script. */
+  *publish(message: Message): Steps<number> {
+    const { channels, peers, announce } = this.#options
+    if (this.#withheld === undefined && announce === undefined) {
+      peers.broadcast(message)
+      return yield* channels.publish(message)
+    }
+    let count = 0
+    for (const one of this.audience()) count += yield* one.reach(message)
+    if (this.#withheld !== undefined) this.#keep(this.#withheld, message)
+    else if (count > 0 || this.shared === undefined || (yield* this.shared.mayReach(message)))
+      announce?.(noticeKinds[message.isSharded ? 'shardMessage' : 'message'], [message.channel, message.text])
+    return count
+  }
+
+  /** Messages can share one string here, but the log has each of them in full. */
+  #keep(withheld: Message[], message: Message): void {
+    const { announce, isTooMuch } = this.#options
+    this.#withheldBytes += changeBytes + message.channel.length + message.text.length
+    if (announce !== undefined && isTooMuch(this.#withheldBytes)) throw tooMuchWritten()
+    withheld.push(message)
+  }
+
+  /** Returns the messages that `run` has published, instead of sending them. If it throws, they are dropped. */
+  withhold<Result>(run: () => Result): { readonly result: Result; readonly messages: readonly Message[] } {
+    const outer = this.#withheld
+    const messages: Message[] = []
+    this.#withheld = messages
+    try {
+      return { result: run(), messages }
+    } finally {
+      this.#withheld = outer
+      if (outer === undefined) this.#withheldBytes = 0
+    }
+  }
+
+  /** Notifies of a key or fields that were deleted without a command. */
+  removed(database: number, key: string, why: Removal): void {
+    for (const event of removals[why]) finish(this.#raise({ ...event, key }, database))
+  }
+
+  /** The same database, with notifications. The messages of its transactions leave when they commit. */
+  observe(database: Database, number: number): Database {
+    return {
+      start: (request) =>
+        this.classes.setting === ''
+          ? database.start(request)
+          : this.#startObserved(database, number, request),
+      atOnce: (run) => {
+        let messages: readonly Message[] = []
+        // Keys may expire as the transaction begins, and that is not undone.
+        const result = database.atOnce(() => {
+          const withheld = this.withhold(run)
+          messages = withheld.messages
+          return withheld.result
+        })
+        for (const message of messages) finish(this.publish(message))
+        return result
+      },
+    }
+  }
+
+  #startObserved(database: Database, number: number, request: Request): Reply | Steps<Reply> {
+    const { classes } = this
+    const { command, args } = request
+    const isObserved = command.access === 'write' ? classes.concernCommands : classes.has('m')
+    if (!isObserved || request.isProbe || command.data === undefined) return database.start(request)
+    const run = (): Reply | Steps<Reply> => database.start(request)
+    const probe = (read: readonly string[]): Reply | Steps<Reply> => database.start(Request.probe(read))
+    const raise = (event: KeyEvent): Steps<void> => this.#raise(event, number)
+    return runWithEvents({ record: command.data, args, run, probe, raise }, classes)
+  }
+
+  *#raise(event: KeyEvent, database: number): Steps<void> {
+    // The hidden database has the state of the server, and no keys of clients.
+    if (database >= databaseCount) return
+    for (const message of this.classes.messagesOf(event, database)) yield* this.publish(message)
+    yield
+  }
+}

@@ -1,0 +1,294 @@
+import type { NodeBudget } from '../../../base/io/index.ts'
+import { eachInSteps, finish, type Steps, StringSet, stepsOf } from '../../../base/util/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { type Reader, TrackingTable } from '../../notifications/index.ts'
+import { slotOf } from '../../structures/index.ts'
+import type { Login } from '../access/index.ts'
+import {
+  type Batch,
+  type ConsistentBackend,
+  type Database,
+  type Peers,
+  type Replies,
+  Request,
+  type Sharding,
+  type Turns,
+  type Work,
+} from '../requests/index.ts'
+import { noticeKinds, type Publisher } from './publisher.ts'
+
+/** The parts of a client that tracking needs. */
+interface Client {
+  readonly link: { readonly id: number; push(reply: Reply, isUrgent: boolean): void; close(): void }
+  readonly server: {
+    readonly clients: { has(client: Client): boolean }
+    readonly publisher: Publisher
+    readonly peers: Peers
+    readonly announce: ConsistentBackend['announce'] | undefined
+    databaseOf(number: number): Database
+  }
+  readonly login: Login
+  readonly sharding: Sharding | undefined
+  readonly subscriptions: { readonly count: number }
+  readonly version: 2 | 3
+  readonly isConsistent: boolean
+  readonly isEnding: boolean
+  isNoLoop: boolean
+  tracksScripts: boolean
+}
+
+export interface TrackingOptions {
+  /** The id of the client that gets the invalidations, or 0 for the client itself. */
+  readonly redirect: number
+  readonly flags: ReadonlySet<'bcast' | 'optin' | 'optout' | 'noloop'>
+  readonly prefixes: readonly string[]
+}
+
+/** A client with NOLOOP whose changes are being made or applied. */
+interface Writer {
+  readonly id: number
+  readonly isConsistent: boolean
+  /** The keys that expiry or eviction has changed meanwhile. It must hear of them. */
+  readonly removed: string[]
+}
+
+interface TrackingParts {
+  readonly budget: NodeBudget
+  readonly turns: Turns
+  /** The setting `tracking-table-max-keys`. 0: no limit. */
+  keyCountMax(): number
+  /** Called when a client turns tracking on. */
+  begun(): void
+}
+
+const tableBytesMax = 256 * 1024 * 1024
+const invalidationChannel = '__redis__:invalidate'
+
+/** One client that has turned tracking on. */
+export class Tracker implements Reader {
+  readonly options: TrackingOptions
+  /** CLIENT CACHING has made an exception for the next command or transaction. */
+  hasChosen = false
+  /** It has for the present one. */
+  isException = false
+  isRedirectBroken = false
+  readonly client: Client
+  readonly #target: Client | undefined
+
+  constructor(client: Client, target: Client | undefined, options: TrackingOptions) {
+    this.client = client
+    this.#target = target
+    this.options = options
+  }
+
+  /** A command or transaction begins. As in Redis, a choice outlasts CLIENT commands. */
+  next({ command }: Request): void {
+    if (command.name === 'CLIENT') return
+    this.isException = this.hasChosen
+    this.hasChosen = false
+  }
+
+  /** `before` is the tracker that the client had at EXEC. If the transaction has replaced it, its reads were not tracked. */
+  transactionEnded(before: Tracker | undefined): void {
+    this.hasChosen = false
+    if (before !== this) this.invalidate(null)
+  }
+
+  /** `isUrgent`: the message may overtake a reply. */
+  invalidate(keys: readonly string[] | null, isUrgent = false): void {
+    const { link, version, login, server } = this.client
+    const target = this.#target ?? this.client
+    // A broadcast shows the names of keys that the client has not read.
+    if (
+      this.options.flags.has('bcast') &&
+      keys !== null &&
+      login.refusalOf(Request.derived(['EXISTS'].concat(keys)))
+    )
+      link.close()
+    else if (!server.clients.has(target) || (target.isEnding && target !== this.client)) {
+      this.isRedirectBroken = true
+      if (version === 3) link.push({ push: ['tracking-redir-broken', this.options.redirect] }, isUrgent)
+    } else if (target.version === 3) target.link.push({ push: ['invalidate', keys] }, isUrgent)
+    else if (this.#target !== undefined && target.subscriptions.count > 0)
+      target.link.push({ push: ['message', invalidationChannel, keys] }, isUrgent)
+  }
+}
+
+/**
+ * Client-side caching for the clients of this node, in both modes.
+ *
+ * A key is remembered before its read runs, here or at the leader, and each change of this node's replica invalidates it. So no
+ * later change is missed, whoever leads. The connection keeps an invalidation back until the read has its reply.
+ */
+export class Tracking {
+  readonly table: TrackingTable = new TrackingTable()
+  writer: Writer | undefined
+  readonly #parts: TrackingParts
+  readonly #trackers = new Map<number, Tracker>()
+  #isBroadcastDue = false
+  /** No client has read since the last flush. FLUSHALL empties one database after the other. */
+  #isFlushed = false
+
+  constructor(parts: TrackingParts) {
+    this.#parts = parts
+  }
+
+  of(client: Client): Tracker | undefined {
+    return this.#trackers.size === 0 ? undefined : this.#trackers.get(client.link.id)
+  }
+
+  /** Turns tracking on, or changes its options. Returns false if there would be too many prefixes. */
+  begin(client: Client, target: Client | undefined, options: TrackingOptions): boolean {
+    const tracker = new Tracker(client, target, options)
+    if (!this.table.add(client.link.id, tracker, options.prefixes)) return false
+    this.#trackers.set(client.link.id, tracker)
+    client.isNoLoop = options.flags.has('noloop')
+    this.#parts.begun()
+    return true
+  }
+
+  end(client: Client): void {
+    client.isNoLoop = false
+    client.tracksScripts = false
+    if (this.#trackers.delete(client.link.id)) this.table.remove(client.link.id)
+  }
+
+  /** Remembers the keys that a batch reads. Call it before the batch runs. */
+  *remember(tracker: Tracker, { requests }: Batch): Steps<void> {
+    const { client } = tracker
+    const { flags } = tracker.options
+    let { isException } = tracker
+    this.#isFlushed = false
+    if (flags.has('bcast')) return
+    for (const { command, args, keys = [] } of requests) {
+      // Within a transaction, the choice holds for the rest of it.
+      isException ||= command.name === 'CLIENT' && /^caching$/i.test(args[1] ?? '')
+      if (command.access === 'write' || isException !== flags.has('optin')) continue
+      if (command.kind === 'script' && hasAllKeys(client)) client.tracksScripts = true
+      else if (command.kind === 'script')
+        yield* eachInSteps(keys, (key) => this.#rememberIfAllowed(tracker, key))
+      else yield* eachInSteps(keys, (key) => this.#rememberKey(tracker, key))
+    }
+    yield* this.evict()
+  }
+
+  /** A script needs no permission to name a key. */
+  #rememberIfAllowed(tracker: Tracker, key: string): void {
+    if (tracker.client.login.refusalOf(Request.derived(['EXISTS', key])) === undefined)
+      this.#rememberKey(tracker, key)
+  }
+
+  #rememberKey(tracker: Tracker, key: string): void {
+    if (isFollowed(tracker.client, key)) this.table.remember(tracker.client.link.id, key)
+    else tracker.invalidate([key])
+  }
+
+  /**
+   * Runs a script of a client that tracks keys. If it reads any, they are remembered with those that it names. For the client of
+   * another node, a notice does that, in its place among the changes.
+   */
+  runScript<Call extends { readonly client: Client; readonly database: Database }>(
+    call: Call,
+    { keys: named = [] }: Request,
+    run: (call: Call) => Reply,
+  ): Reply {
+    const { link, server } = call.client
+    const read = new StringSet()
+    const start: Database['start'] = (request) => {
+      if (request.command.access === 'read') for (const key of request.keys ?? []) read.add(key)
+      return call.database.start(request)
+    }
+    const reply = run({ ...call, database: { start, atOnce: (steps) => call.database.atOnce(steps) } })
+    if (read.size === 0) return reply
+    for (const key of named) read.add(key)
+    if (!this.scriptHasRead(link.id, read))
+      server.announce?.(noticeKinds.scriptReads, [`${link.id}`, ...read])
+    return reply
+  }
+
+  /** Returns false if no client of this node tracks keys with this id. */
+  scriptHasRead(id: number, keys: Iterable<string>): boolean {
+    const tracker = this.#trackers.get(id)
+    if (tracker === undefined) return false
+    this.#isFlushed = false
+    for (const key of keys) this.#rememberIfAllowed(tracker, key)
+    return true
+  }
+
+  /** Invalidates keys until the table is within its limits. */
+  *evict(): Steps<void> {
+    const { budget, keyCountMax } = this.#parts
+    const [countMax, bytesMax] = [
+      keyCountMax() || Number.POSITIVE_INFINITY,
+      budget.bufferBytesMax(tableBytesMax),
+    ]
+    while (this.table.evictOne(countMax, bytesMax)) yield
+  }
+
+  /** A key of this node's replica has changed. Undefined: any key may have. */
+  changed(key: string | undefined, isConsistent: boolean): void {
+    if (this.#trackers.size === 0) return
+    const { table, writer } = this
+    if (key !== undefined) table.changed(key, writer?.isConsistent === isConsistent ? writer.id : undefined)
+    else if (!this.#isFlushed) table.flush()
+    this.#isFlushed ||= key === undefined
+    if (this.#isBroadcastDue || !(table.isDue || this.#isFlushed)) return
+    this.#isBroadcastDue = true
+    // A command that has paused ends first, so that its keys share a message.
+    void Promise.resolve().then(() => this.#parts.turns.run(() => this.#broadcast()))
+  }
+
+  #broadcast(): void {
+    this.#isBroadcastDue = false
+    this.#isFlushed = false
+    this.table.broadcast()
+  }
+
+  /** Runs a batch of a client with NOLOOP. At the leader, notices around its effects tell the client's node whose they are. */
+  *asWriter({ link, isConsistent, server }: Client, begin: () => Work): Steps<Replies> {
+    const removed: string[] = []
+    server.announce?.(noticeKinds.writerBegins, [`${link.id}`])
+    this.writer = { id: link.id, isConsistent, removed }
+    try {
+      return yield* stepsOf(begin())
+    } finally {
+      this.endWriter(removed, isConsistent)
+      server.announce?.(noticeKinds.writerEnds, removed)
+    }
+  }
+
+  endWriter(removed: readonly string[], isConsistent: boolean): void {
+    this.writer = undefined
+    for (const key of removed) this.changed(key, isConsistent)
+  }
+
+  /** The always-writable database, which flushes key by key. Clients expect one message for all keys. */
+  noticingFlushes(database: Database): Database {
+    return {
+      start: (request) => {
+        if (this.#trackers.size > 0 && request.command.flags.has('flushes')) this.changed(undefined, false)
+        return database.start(request)
+      },
+      atOnce: (run) => database.atOnce(run),
+    }
+  }
+
+  /** This node may miss changes from now on. Its clients must drop their caches, even while their requests wait. */
+  loseTouch(): void {
+    for (const tracker of this.#trackers.values()) tracker.invalidate(null, true)
+  }
+}
+
+/** Whether this node has a replica of all keys in the client's database. */
+export function hasAllKeys({ server, isConsistent }: Client): boolean {
+  return isConsistent ? server.publisher.shared?.hasReplica === true : !server.peers.isSharded()
+}
+
+/** An always-writable cluster deletes a key long after its expiry, so one with a TTL must not be cached. */
+function isFollowed(client: Client, key: string): boolean {
+  const { server, isConsistent } = client
+  if (client.sharding !== undefined) return client.sharding.hasReplicaOf(slotOf(key))
+  if (!hasAllKeys(client)) return false
+  if (isConsistent || server.peers.isAlone()) return true
+  return Number(finish(server.databaseOf(0).start(Request.probe(['PTTL', key])))) < 0
+}

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { serveWithUsers } from '../../../../test/support/redis-users.ts'
+
+const ann = 'ACL SETUSER ann on >pencil ~app/* &app/* %R~config &config +@all'
+
+test('ACL SETUSER creates a user who reaches its patterns and is no administrator', async (t) => {
+  const { access, root, logIn } = await serveWithUsers(t)
+  assert.match(await root.run(ann, 'ACL GETUSER ann'), /^\+OK .* ~app\/\* %R~config .* &app\/\* &config /)
+  assert.deepEqual(access.users.user('ann')?.roles, ['redis-acl/ann'])
+  const client = await logIn('ann pencil')
+  assert.equal(await client.run('SET app/a 1', 'GET config', 'PUBLISH app/a x'), '+OK $-1 :0')
+  for (const line of ['SET config 1', 'GET config2', 'GET app0', 'PUBLISH config x', ann, 'ACL DELUSER ann'])
+    assert.match(await client.run(line), /^-NOPERM/, line)
+  await root.run('ACL SETUSER default on >simple allkeys allchannels allcommands')
+  assert.match(await (await logIn('simple')).run('DBSIZE', 'ACL LIST'), /^:1 -NOPERM/)
+})
+
+test('rules add to a user in their order', async (t) => {
+  const { root, patterns } = await serveWithUsers(t)
+  await root.run(ann)
+  const cases: [rules: string, patterns: string][] = [
+    ['', '~app/* %R~config &app/* &config'],
+    ['%R~app/* %rw~config', '~app/* ~config &app/* &config'],
+    ['resetkeys %R~app/* %R~config', '%R~app/* %R~config &app/* &config'],
+    ['~x &x RESETKEYS resetchannels ~a\\* &a\\*', '~a\\* &a\\*'],
+    ['>other allkeys reset on >pencil +@all', 'resetchannels'],
+  ]
+  for (const [rules, expected] of cases) {
+    assert.equal(await root.run(`ACL SETUSER ann ${rules}`), '+OK', rules)
+    assert.equal(await patterns('ann'), expected, rules)
+  }
+})
+
+test('a request with a rule that cannot be enforced gets the reason and changes nothing', async (t) => {
+  const { access, root } = await serveWithUsers(t)
+  await root.run(ann)
+  const stored = (): unknown => ['user/', 'role/'].map((prefix) => access.catalog.entries(prefix))
+  const before = stored()
+  const cases: [request: string, reason: RegExp][] = [
+    ['"b b" on >pear +@all', /can't contain spaces/],
+    ['"\\x00member" on >pear +@all', /null characters/],
+    ['"\\xff" on >pear +@all', /must be UTF-8/],
+    ['ann <pen', /'<\.\.\.': The password you are trying to remove/],
+    [`ann !${'0'.repeat(64)}`, /'!\.\.\.': The password you are trying to remove/],
+    ['ann #pencil', /'#\.\.\.': A password hash must be 64/],
+    ['ann resetpass >', /not empty/],
+    ['ann ~b -flushal', /'-flushal': Unknown command or category/],
+    ['ann -@writes', /Unknown command or category/],
+    ['ann -client|kil', /Unknown command or category/],
+    ['ann -select|1', /Unknown command or category/],
+    ['ann +acl|setuser', /Only the role root/],
+    ['ann +migrate', /Only the role root/],
+    ['ann (~b +get >pen', /'\(~b \+get >\.\.\.': Unmatched parenthesis/],
+    ['ann "(on +get)"', /Syntax error/],
+    ['ann db=1', /in every database/],
+    ['ann skip-sanitize-payload', /always checked/],
+    ...['off', 'nopass', 'resetpass', '<secret', '-acl', '>second'].map((rule): [string, RegExp] => [
+      `root ${rule}`,
+      /'root' user is always on/,
+    ]),
+    [`ann${' (+get)'.repeat(32)}`, /at most 32 selectors/],
+    [`ann ${Array.from({ length: 17 }, (_, at) => `>${at}`).join(' ')}`, /at most 16 passwords/],
+    ['ann bogus', /'bogus': Syntax error/],
+    [`ann${' on'.repeat(400)}`, /at most 400 arguments/],
+    [`ann ~${'a'.repeat(1_024)}`, /of 1024 bytes/],
+  ]
+  for (const [request, reason] of cases)
+    assert.match(await root.run(`ACL SETUSER ${request}`), reason, request)
+  assert.match(await root.run('ACL DELUSER ann root'), /'root' user cannot be removed/)
+  for (const line of ['ACL SETUSER ann ~b &b', 'ACL DELUSER ann'])
+    assert.match(await root.run('MULTI', line, 'EXEC'), /not allowed inside a transaction -EXECABORT/)
+  assert.deepEqual(stored(), before)
+  access.request({ kind: 'disable' })
+  for (const line of [ann, 'ACL DELUSER ann']) assert.match(await root.run(line), /Access control is off/)
+})
+
+test('the same password keeps the logins of a user, and another one ends them', async (t) => {
+  const { root, logIn } = await serveWithUsers(t)
+  await root.run(ann)
+  const client = await logIn('ann pencil')
+  assert.equal(await root.run(ann, ann.replace(' on ', ' reset on ')), '+OK +OK')
+  assert.equal(await client.run('GET config'), '$-1')
+  assert.equal(await root.run('ACL SETUSER ann resetpass >pen'), '+OK')
+  client.send('GET config\r\n')
+  assert.match(await client.closed(), /^-NOAUTH/)
+  assert.equal(await (await logIn('ann pen')).run('GET config'), '$-1')
+})
+
+test('other roles and other users stay as they are', async (t) => {
+  const { access, root, patterns } = await serveWithUsers(t)
+  assert.match(await root.run('ACL SETUSER root reset on >secret +@all'), /other roles/)
+  await access.addUser('admin', 'old', ['root'])
+  assert.equal(await root.run('ACL SETUSER admin resetpass >new', ann), '+OK +OK')
+  assert.deepEqual(access.users.user('admin')?.roles, ['root'])
+  await access.addUser('bob', 'pear', ['redis-acl/ann'])
+  assert.match(await root.run('ACL SETUSER ann ~b &b'), /Another user has/)
+  assert.equal(await root.run('ACL SETUSER bob ~b &b', 'ACL DELUSER ann'), '+OK :1')
+  assert.equal(await patterns('bob'), '~app/* %R~config ~b &app/* &config &b')
+  assert.equal(await root.run('ACL DELUSER bob bob nobody admin'), ':2')
+  assert.deepEqual([access.users.userNames(), access.users.roleNames()], [['root'], ['redis-acl/ann']])
+  // A new user does not inherit from the role that is left.
+  await root.run('ACL SETUSER ann on >pencil ~c &c +@all')
+  assert.equal(await patterns('ann'), '~c &c')
+})
+
+test('an administrator who loses the role root while the request waits changes nothing', async (t) => {
+  const { access, logIn } = await serveWithUsers(t, (own) =>
+    own.request({ kind: 'revokeRole', user: 'admin', role: 'root' }),
+  )
+  await access.addUser('admin', 'old', ['root'])
+  assert.match(await (await logIn('admin old')).run(ann), /^-NOPERM/)
+  assert.equal(access.users.user('ann'), undefined)
+})
+
+test('MONITOR and the slow log show no password of ACL SETUSER', async (t) => {
+  const { root, logIn } = await serveWithUsers(t)
+  const monitor = await logIn('root secret')
+  monitor.send('MONITOR\r\n')
+  await monitor.read('+OK\r\n')
+  const log = await root.run('CONFIG SET slowlog-log-slower-than 0', ann, 'SLOWLOG GET', 'GET last')
+  assert.match(log, /SETUSER \S+ \(redacted\)/)
+  assert.doesNotMatch(log + (await monitor.read('"last"')), /pencil/)
+})

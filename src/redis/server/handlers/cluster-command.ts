@@ -1,0 +1,103 @@
+import { type Steps, stepsOf } from '../../../base/util/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { listOf, parseIndex } from '../../commands/index.ts'
+import {
+  describeCluster,
+  describeNodes,
+  describeShards,
+  describeSlots,
+  nameOf,
+  type Topology,
+} from '../../slots/index.ts'
+import { slotCount, slotOf } from '../../structures/index.ts'
+import type { Client } from '../clients/index.ts'
+import { executeOn, inList, Request, type Sharding, type SlotKeys, type Work } from '../requests/index.ts'
+import { runSubcommand, type Subcommands } from './subcommands.ts'
+
+const notInteger: Reply = { error: 'ERR value is not an integer or out of range' }
+/** The subcommands by which an operator arranges a Redis Cluster. */
+const arranging =
+  /^(addslots.*|bumpepoch|delslots.*|failover|flushslots|forget|meet|replicate|reset|saveconfig|set-config-epoch|setslot)$/i
+
+const subcommands: Subcommands = {
+  SLOTS: (client) => describe(client, describeSlots),
+  SHARDS: (client) => describe(client, describeShards),
+  INFO: (client) => describe(client, (topology) => ({ verbatim: describeCluster(topology) })),
+  MYID: (client) => describe(client, ({ self }) => nameOf(self)),
+  NODES: (client) =>
+    describe(client, (topology) => ({
+      verbatim: `${topology.primaries.flatMap((primary) => describeNodes(topology, primary)).join('\n')}\n`,
+    })),
+  REPLICAS: (client, [name = '']) => describe(client, (topology) => replicasOf(topology, name)),
+  SLAVES: (client, [name = '']) => describe(client, (topology) => replicasOf(topology, name)),
+  KEYSLOT: (_, [key = '']) => [slotOf(key)],
+  COUNTKEYSINSLOT: (client, args) => {
+    const slot = parseIndex(args[0] ?? '')
+    if (slot === undefined) return [notInteger]
+    if (slot < 0 || slot >= slotCount) return [{ error: 'ERR Invalid slot' }]
+    const request = new Request(['CLUSTER', 'COUNTKEYSINSLOT', ...args])
+    return onSlot(client, { request, slot, needs: ['DBSIZE'], none: 0 }, (keys) => keys.countIn(slot))
+  },
+  GETKEYSINSLOT: (client, args) => {
+    const [slot, countMax] = args.map(parseIndex)
+    if (slot === undefined || countMax === undefined) return [notInteger]
+    if (slot < 0 || slot >= slotCount || countMax < 0)
+      return [{ error: 'ERR Invalid slot or number of keys' }]
+    const request = new Request(['CLUSTER', 'GETKEYSINSLOT', ...args])
+    return onSlot(client, { request, slot, needs: ['KEYS', '*'], none: [] }, function* (keys) {
+      return yield* listOf(yield* keys.keysIn(slot, countMax), String)
+    })
+  },
+}
+
+export function clusterCommand(client: Client, request: Request): Work {
+  if (client.sharding === undefined) return [{ error: 'ERR This instance has cluster support disabled' }]
+  if (arranging.test(request.args[1] ?? ''))
+    return [{ error: 'ERR Quorate places its shards itself. To see where they are, run "quorate members"' }]
+  return runSubcommand(subcommands, client, request)
+}
+
+async function describe(
+  client: Client,
+  replyOf: (topology: Topology) => Reply | Promise<Reply>,
+): Promise<readonly Reply[]> {
+  const topology = await (client.sharding as Sharding).topology()
+  return ['error' in topology ? topology : await replyOf(topology)]
+}
+
+function replicasOf(topology: Topology, name: string): Reply {
+  const { primaries } = topology
+  const primary = primaries.find(({ node }) => nameOf(node.id) === name)
+  if (primary !== undefined) return describeNodes(topology, primary).slice(1)
+  return primaries.some(({ replicas }) => replicas.some(({ id }) => nameOf(id) === name))
+    ? { error: 'ERR The specified node is not a master' }
+    : { error: `ERR Unknown node ${name.slice(0, 128)}` }
+}
+
+interface SlotRead {
+  readonly request: Request
+  readonly slot: number
+  /** A request that reveals as much. */
+  readonly needs: readonly string[]
+  /** As in Redis, the reply of a node that clients do not know as the slot's primary or its replica. */
+  readonly none: Reply
+}
+
+/** Takes the request to the leader of the slot, and answers it there. */
+function onSlot(client: Client, read: SlotRead, answer: (keys: SlotKeys) => Reply | Steps<Reply>): Work {
+  const { request, slot, needs, none } = read
+  const { slotKeys, consistent } = client.server
+  const refusal = client.login.refusalOf(Request.derived(needs))
+  if (refusal !== undefined) return [refusal]
+  if (slotKeys !== undefined) return inList(stepsOf(answer(slotKeys)))
+  return describe(client, async ({ primaries, self }) => {
+    const primary = primaries.find(({ ranges }) =>
+      ranges.some(({ first, end }) => first <= slot && slot < end),
+    )
+    if (primary?.node.id !== self && primary?.replicas.some(({ id }) => id === self) !== true) return none
+    const batch = { requests: [request], isTransaction: false }
+    const [reply = null] =
+      consistent === undefined ? [] : await executeOn(consistent.storeFor(client), [batch], 'structured')
+    return reply
+  })
+}

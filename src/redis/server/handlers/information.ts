@@ -1,0 +1,321 @@
+// INFO and MEMORY. A figure that Quorate does not have is left out.
+
+import { type Steps, stepsOf } from '../../../base/util/index.ts'
+import type { CommandStatistics } from '../../admin-rules/index.ts'
+import { type DatabaseSize, emptyDataBytes, type MeasuredData } from '../../admin-state/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { redisVersion } from '../../commands/index.ts'
+import { type SentinelView, sentinelFields } from '../../sentinel/index.ts'
+import type { Client, ServerState } from '../clients/index.ts'
+import { inList, ok, Request, type Work } from '../requests/index.ts'
+import { withAllStatistics } from './command-statistics.ts'
+import type { Subcommands } from './subcommands.ts'
+
+type Fields = Readonly<Record<string, string | number | undefined>>
+
+/** The average TTL is that of so many keys. */
+const ttlSampleCount = 16
+
+interface Section {
+  readonly name: string
+  /** It must be asked for. */
+  readonly isExtra?: true
+  read(client: Client): Fields | Steps<Fields>
+}
+
+/** In the order of the reply. */
+const sections: readonly Section[] = [
+  { name: 'Server', read: ({ server }) => serverFields(server) },
+  { name: 'Clients', read: ({ server }) => clientFields(server) },
+  { name: 'Memory', read: ({ server }) => memoryFields(server) },
+  { name: 'Persistence', read: ({ server }) => persistenceFields(server) },
+  { name: 'Stats', read: statisticsFields },
+  { name: 'Replication', read: ({ server }) => replicationFields(server) },
+  { name: 'CPU', read: ({ server }) => cpuFields(server) },
+  { name: 'Modules', read: () => ({}) },
+  {
+    name: 'Commandstats',
+    isExtra: true,
+    read: ({ server }) => commandFields(server.admin.activity.commands),
+  },
+  { name: 'Errorstats', read: ({ server }) => errorFields(server) },
+  { name: 'Latencystats', isExtra: true, read: ({ server }) => latencyFields(server) },
+  { name: 'Cluster', read: ({ sharding }) => ({ cluster_enabled: Number(sharding !== undefined) }) },
+  { name: 'Keyspace', read: keyspaceFields },
+]
+
+/** Those besides USAGE, which is a command on a key. */
+export const memorySubcommands: Subcommands = {
+  STATS: (client) => inList(memoryStatistics(client)),
+  DOCTOR: ({ server }) => [{ verbatim: diagnosisOf(server) }],
+  'MALLOC-STATS': () => [{ verbatim: 'Stats not supported for the current allocator' }],
+  PURGE: () => [ok],
+}
+
+/**
+ * INFO. The statistics of commands add up all nodes if they alone are asked for. Exporters ask for all sections, and their
+ * counters must not fall while a node is down.
+ */
+export function information(client: Client, names: readonly string[]): Work {
+  if (names.length !== 1 || !/^commandstats$/i.test(names[0] ?? '')) return describeNode(client, names)
+  return withAllStatistics(client, (commands) => ({
+    verbatim: textOf('Commandstats', commandFields(commands)),
+  }))
+}
+
+/** It omits the figures that another command would refuse to this user. Clients wait until `loading` is 0. */
+function* describeNode(client: Client, names: readonly string[]): Steps<readonly Reply[]> {
+  const wanted = new Set(
+    names.length === 0 ? ['default'] : names.map((name) => name.slice(0, 16).toLowerCase()),
+  )
+  const texts: string[] = []
+  const { sentinel } = client.server
+  for (const { name, isExtra, read } of sentinel ? sectionsOfSentinel(sentinel.view) : sections) {
+    const groups = [name.toLowerCase(), 'all', 'everything', ...(isExtra ? [] : ['default'])]
+    if (!groups.some((group) => wanted.has(group))) continue
+    texts.push(textOf(name, yield* stepsOf(read(client))))
+  }
+  return [{ verbatim: texts.join('\r\n') }]
+}
+
+function textOf(section: string, fields: Fields): string {
+  const known = Object.entries(fields).filter(([, value]) => value !== undefined)
+  return `# ${section}\r\n${known.map(([field, value]) => `${field}:${value}\r\n`).join('')}`
+}
+
+function sectionsOfSentinel(view: SentinelView): readonly Section[] {
+  const common = sections.filter(({ name }) => name === 'Server' || name === 'Clients')
+  return [...common, { name: 'Sentinel', read: () => sentinelFields(view) }]
+}
+
+/** The reply to ROLE. */
+export function roleOf({ sentinel, followed }: ServerState): Reply {
+  if (sentinel !== undefined) return ['sentinel', [sentinel.view.name]]
+  const master = followed()
+  if (master === undefined) return ['master', 0, []]
+  return ['slave', master.host, master.port, master.isUp ? 'connected' : 'connect', 0]
+}
+
+export function modeOf({ consistent, sentinel }: ServerState): string {
+  if (sentinel !== undefined) return 'sentinel'
+  return consistent?.sharding === undefined ? 'standalone' : 'cluster'
+}
+
+function serverFields(server: ServerState): Fields {
+  const { admin, startedMs, nowMs, port } = server
+  const uptimeSeconds = Math.max(0, Math.floor((nowMs() - startedMs) / 1_000))
+  return {
+    redis_version: redisVersion,
+    redis_mode: modeOf(server),
+    arch_bits: 64,
+    process_id: admin.options.process?.().id,
+    run_id: admin.runId,
+    tcp_port: port(),
+    server_time_usec: Math.floor(nowMs() * 1_000),
+    uptime_in_seconds: uptimeSeconds,
+    uptime_in_days: Math.floor(uptimeSeconds / 86_400),
+  }
+}
+
+function clientFields({ admin, counts, clients, tracking }: ServerState): Fields {
+  return {
+    connected_clients: counts.connections,
+    maxclients: admin.settings.text('maxclients'),
+    tracking_clients: tracking.table.readerCount,
+    blocked_clients: [...clients].filter(({ link }) => link.describe?.().isBlocked).length,
+  }
+}
+
+/** `used_memory` is what `maxmemory` limits. Without that setting, the limit is the budget of the node. */
+function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
+  const { usedBytes, peakBytes } = admin.memory()
+  const { maxmemory, policy } = admin.settings.current
+  const process = memory()
+  const budgetBytes = Number.isFinite(budget.memoryBytesMax) ? Math.floor(budget.memoryBytesMax) : 0
+  return {
+    ...withHuman('used_memory', usedBytes),
+    ...withHuman('used_memory_rss', process.residentBytes),
+    ...withHuman('used_memory_peak', peakBytes),
+    used_memory_overhead: emptyDataBytes,
+    used_memory_dataset: usedBytes - emptyDataBytes,
+    ...withHuman('maxmemory', maxmemory || budgetBytes),
+    maxmemory_policy: policy,
+    allocator_allocated: process.usedBytes,
+    mem_fragmentation_ratio:
+      process.usedBytes === 0 ? undefined : (process.residentBytes / process.usedBytes).toFixed(2),
+    mem_clients_normal: counts.heldBytes,
+    // Deleted values are garbage at once.
+    lazyfree_pending_objects: 0,
+    lazyfreed_objects: 0,
+  }
+}
+
+function persistenceFields({ peers }: ServerState): Fields {
+  return {
+    loading: Number(peers.isLoading()),
+    rdb_bgsave_in_progress: 0,
+    aof_enabled: 1,
+    aof_rewrite_in_progress: 0,
+  }
+}
+
+function statisticsFields(client: Client): Fields {
+  const { admin, channels, tracking } = client.server
+  return {
+    total_connections_received: admin.total('connectionsAccepted'),
+    total_commands_processed: admin.total('commands'),
+    instantaneous_ops_per_sec: Math.round(admin.perSecond('commands')),
+    total_net_input_bytes: admin.total('bytesReceived'),
+    total_net_output_bytes: admin.total('bytesSent'),
+    instantaneous_input_kbps: (admin.perSecond('bytesReceived') / 1_024).toFixed(2),
+    instantaneous_output_kbps: (admin.perSecond('bytesSent') / 1_024).toFixed(2),
+    rejected_connections: admin.total('connectionsRefused'),
+    expired_keys: admin.total('expired'),
+    evicted_keys: admin.total('evicted'),
+    evicted_clients: admin.total('connectionsOverfull'),
+    keyspace_hits: admin.total('hits'),
+    keyspace_misses: admin.total('misses'),
+    total_error_replies: admin.total('errors'),
+    tracking_total_keys: tracking.table.keyCount,
+    tracking_total_items: tracking.table.itemCount,
+    tracking_total_prefixes: tracking.table.prefixCount,
+    ...(isAllowed(client, 'PUBSUB', 'NUMPAT') && {
+      pubsub_channels: channels.nameCount('channels'),
+      pubsub_patterns: channels.nameCount('patterns'),
+      pubsubshard_channels: channels.nameCount('shardChannels'),
+    }),
+  }
+}
+
+/** Every node takes writes, so by default clients see a master. The last fields are about the consistent databases. */
+function replicationFields({ admin, followed }: ServerState): Fields {
+  const master = followed()
+  const { role, term, appliedIndex = 0 } = admin.options.groupStatus?.() ?? {}
+  return {
+    role: master === undefined ? 'master' : 'slave',
+    ...(master && {
+      master_host: master.host,
+      master_port: master.port,
+      master_link_status: master.isUp ? 'up' : 'down',
+      slave_read_only: 0,
+    }),
+    connected_slaves: 0,
+    master_repl_offset: appliedIndex,
+    raft_role: role,
+    raft_term: term,
+  }
+}
+
+function cpuFields({ admin }: ServerState): Fields {
+  const { systemMs, userMs } = admin.options.process?.() ?? {}
+  const seconds = (ms: number | undefined): string | undefined =>
+    ms === undefined ? ms : (ms / 1_000).toFixed(6)
+  return { used_cpu_sys: seconds(systemMs), used_cpu_user: seconds(userMs) }
+}
+
+function commandFields(commands: ReadonlyMap<string, CommandStatistics>): Fields {
+  const used = [...commands].filter(([, { calls, rejected }]) => calls + rejected > 0)
+  return Object.fromEntries(
+    used.map(([name, { calls, totalMs, rejected, failed }]) => {
+      const times = `usec=${Math.round(totalMs * 1_000)},usec_per_call=${((totalMs * 1_000) / (calls || 1)).toFixed(2)}`
+      return [`cmdstat_${name}`, `calls=${calls},${times},rejected_calls=${rejected},failed_calls=${failed}`]
+    }),
+  )
+}
+
+function errorFields({ admin }: ServerState): Fields {
+  return Object.fromEntries(
+    [...admin.activity.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
+  )
+}
+
+function latencyFields({ admin }: ServerState): Fields {
+  const { percentiles, tracksLatency } = admin.settings.current
+  const tracked = [...admin.activity.commands].filter(
+    ([, { trackedCount }]) => tracksLatency && trackedCount > 0,
+  )
+  return Object.fromEntries(
+    tracked.map(([name, statistics]) => [
+      `latency_percentiles_usec_${name}`,
+      percentiles.map((percent) => `p${percent}=${statistics.percentile(percent).toFixed(3)}`).join(),
+    ]),
+  )
+}
+
+function* keyspaceFields(client: Client): Steps<Fields> {
+  const fields: Record<string, string> = {}
+  for (const { data, database, keys, expiring } of isAllowed(client, 'DBSIZE')
+    ? yield* sizesOf(client.server)
+    : []) {
+    const ttlMs = expiring === 0 ? 0 : yield* averageTtlMs(data, database, client.server.nowMs())
+    fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${ttlMs}`
+  }
+  return fields
+}
+
+/** While database 0 converts, both modes have a copy. Only the one that clients use counts. */
+function* sizesOf({
+  admin,
+  consistent,
+}: ServerState): Steps<readonly (DatabaseSize & { data: MeasuredData })[]> {
+  const sizes: (DatabaseSize & { data: MeasuredData })[] = []
+  for (const limit of admin.allLimits) {
+    for (const size of yield* limit.data.sizes()) {
+      const isConsistent = consistent?.isConsistent(size.database) === true
+      if (isConsistent === (limit === admin.limits.consistent)) sizes.push({ ...size, data: limit.data })
+    }
+  }
+  return sizes.sort((one, other) => one.database - other.database)
+}
+
+function* averageTtlMs(data: MeasuredData, database: number, nowMs: number): Steps<number> {
+  const sampled = yield* data.sample('expiring', ttlSampleCount, database)
+  const ttls = sampled.map(({ expiresAt }) => expiresAt - nowMs).filter((ttlMs) => ttlMs > 0)
+  return Math.round(ttls.reduce((sum, ttlMs) => sum + ttlMs, 0) / (ttls.length || 1))
+}
+
+function* memoryStatistics(client: Client): Steps<Reply> {
+  const { admin, counts, memory } = client.server
+  const { usedBytes, peakBytes } = admin.memory()
+  const dataBytes = usedBytes - emptyDataBytes
+  const keyCount = (yield* sizesOf(client.server)).reduce((sum, { keys }) => sum + keys, 0)
+  const fields = {
+    'peak.allocated': peakBytes,
+    'total.allocated': usedBytes,
+    'clients.normal': counts.heldBytes,
+    'overhead.total': emptyDataBytes,
+    ...(isAllowed(client, 'DBSIZE') && {
+      'keys.count': keyCount,
+      'keys.bytes-per-key': Math.floor(dataBytes / (keyCount || 1)),
+    }),
+    'dataset.bytes': dataBytes,
+    'dataset.percentage': { double: (100 * dataBytes) / usedBytes },
+    'peak.percentage': { double: (100 * usedBytes) / peakBytes },
+    'allocator.allocated': memory().usedBytes,
+    'allocator.resident': memory().residentBytes,
+  }
+  return { map: Object.entries(fields).flat() }
+}
+
+function diagnosisOf({ admin, budget }: ServerState): string {
+  const problems = [
+    ...(budget.shortage('redis')?.resource === 'memory'
+      ? ['A node is near its memory budget: see /status.']
+      : []),
+    ...(admin.allLimits.some((limit) => limit.isExceeded() && !limit.canEvict())
+      ? ['The data exceeds maxmemory, and no key may be evicted, so writes are refused.']
+      : []),
+  ]
+  return `${problems.join('\n') || 'No memory problem was found.'}\n`
+}
+
+function isAllowed({ login }: Client, ...args: readonly string[]): boolean {
+  return login.refusalOf(Request.derived(args)) === undefined
+}
+
+function withHuman(name: string, bytes: number): Fields {
+  const exponent = Math.min(Math.floor(Math.log2(Math.max(1, bytes)) / 10), 5)
+  const human =
+    exponent === 0 ? `${bytes}B` : `${(bytes / 1_024 ** exponent).toFixed(2)}${'KMGTP'[exponent - 1]}`
+  return { [name]: bytes, [`${name}_human`]: human }
+}

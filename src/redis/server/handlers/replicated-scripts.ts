@@ -1,0 +1,112 @@
+// Connects scripts and functions to the system database, also for clients that use the always-writable database.
+import { finish, type Steps, stepsOf } from '../../../base/util/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { systemDatabase } from '../../dataset/index.ts'
+import { LibraryCopy, type SystemKeys } from '../../scripting/index.ts'
+import type { Client } from '../clients/index.ts'
+import {
+  type Batch,
+  type ConsistentStore,
+  executeOn,
+  isError,
+  type Replies,
+  Request,
+  type Store,
+} from '../requests/index.ts'
+
+export const noLibraries: Reply = {
+  error: 'ERR Functions need the consistent databases, which this server lacks',
+}
+/** So many scripts travel to the leader in one call. */
+const sharedAtOnce = 64
+
+/** Undefined unless the client's commands run at the leader of the consistent databases. */
+export function systemKeysOf({ server }: Client): SystemKeys | undefined {
+  if (server.announce === undefined) return undefined
+  // A probe counts neither as a hit nor as a miss.
+  return (...args) => finish(server.databaseOf(systemDatabase).start(Request.probe(args)))
+}
+
+/** Runs a command that manages scripts or functions. If the system database refuses a write, that error is the reply. */
+export function* withSystemKeys(
+  system: SystemKeys,
+  run: (system: SystemKeys) => Reply | Steps<Reply>,
+): Steps<Reply> {
+  let failure: Reply | undefined
+  const reply = yield* stepsOf(
+    run((...args) => {
+      const result = system(...args)
+      if (isError(result)) failure ??= result
+      return result
+    }),
+  )
+  return failure ?? reply
+}
+
+/** A store that first loads the scripts that clients of this node have loaded in the always-writable database. */
+export function withLoadedScripts({ server: { scripts } }: Client, store: ConsistentStore): ConsistentStore {
+  const share = async (): Promise<Reply | undefined> => {
+    for (let hashes = [...scripts.unshared]; hashes.length > 0; ) {
+      const loads = hashes.slice(0, sharedAtOnce).map((sha) => ({
+        // An evicted script needs no load.
+        requests: [new Request(['SCRIPT', ...loadOf(scripts.sourceOf(sha), sha)])],
+        isTransaction: false,
+      }))
+      const replies = await executeOn(store, loads, 'structured')
+      const failure = replies.find(
+        (reply) => isError(reply) && /^(CLUSTERDOWN|OUTCOMEUNKNOWN)/.test(reply.error),
+      )
+      if (failure !== undefined) return failure
+      for (const sha of hashes.slice(0, replies.length)) scripts.unshared.delete(sha)
+      hashes = hashes.slice(replies.length)
+    }
+    return undefined
+  }
+  const afterSharing = async (batches: readonly Batch[], form?: 'structured'): Promise<readonly Reply[]> => {
+    const failure = await share()
+    return failure === undefined ? executeOn(store, batches, form) : batches.map(() => failure)
+  }
+  return {
+    execute: (batches, done, form) => {
+      if (scripts.unshared.size > 0 && batches.some(usesScriptCache)) done(afterSharing(batches, form))
+      else store.execute(batches, done, form)
+    },
+    unwatch: () => store.unwatch(),
+  }
+}
+
+function loadOf(source: string | undefined, sha: string): readonly string[] {
+  return source === undefined ? ['EXISTS', sha] : ['LOAD', source]
+}
+
+function usesScriptCache({ requests }: Batch): boolean {
+  return requests.some(({ command: { name } }) => name === 'SCRIPT' || name.startsWith('EVALSHA'))
+}
+
+/** Runs a batch of the always-writable database. One that calls a function waits until this node has the current libraries. */
+export function executeWithLibraries(client: Client, store: Store, batch: Batch): Replies {
+  return batch.requests.some(callsFunction)
+    ? executeAfterLibraries(client, store, batch)
+    : store.execute(batch)
+}
+
+function callsFunction({ command }: Request): boolean {
+  return command.kind === 'script' && command.name.startsWith('FCALL')
+}
+
+function executeAfterLibraries(client: Client, store: Store, batch: Batch): Replies {
+  return afterLibraries(client, () => store.execute(batch))
+}
+
+export async function afterLibraries({ server }: Client, run: () => Replies): Promise<readonly Reply[]> {
+  const { consistent, scripts, turns } = server
+  if (consistent?.run === undefined) return [noLibraries]
+  const [version = null] = await consistent.run(systemDatabase, LibraryCopy.requests.slice(0, 1))
+  if (isError(version)) return [version]
+  if (!scripts.libraryCopy.isCurrent(version)) {
+    const [replies = null] = await consistent.run(systemDatabase, LibraryCopy.requests, true)
+    if (!Array.isArray(replies)) return [replies]
+    scripts.libraryCopy.update(replies)
+  }
+  return turns.run(run)
+}

@@ -1,0 +1,46 @@
+// SCRIPT, on the cache of the consistent databases or on that of this node.
+import type { Reply } from '../../codec/index.ts'
+import { listOf } from '../../commands/index.ts'
+import type { SystemKeys } from '../../scripting/index.ts'
+import type { Client } from '../clients/index.ts'
+import { inList, ok, type Work } from '../requests/index.ts'
+import { systemKeysOf, withSystemKeys } from './replicated-scripts.ts'
+import type { Subcommands } from './subcommands.ts'
+
+/** As many as the cache of a node holds. */
+const unsharedCountMax = 10_000
+
+/** No script runs in the turn of another request. `BusyScript` gets a KILL before its turn. */
+export const notBusy: Reply = { error: 'NOTBUSY No scripts in execution right now.' }
+
+export const scriptSubcommands: Subcommands = {
+  LOAD: (client, [source = '']) => onCache(client, (system) => load(client, system, source)),
+  EXISTS: (client, hashes) => listOfExisting(client, hashes),
+  FLUSH: (client, [mode = 'sync', ...rest]) => {
+    if (rest.length > 0 || !/^a?sync$/i.test(mode))
+      return [{ error: 'ERR SCRIPT FLUSH only support SYNC|ASYNC option' }]
+    return onCache(client, (system) => {
+      client.server.scripts.flush(system)
+      return ok
+    })
+  },
+  KILL: () => [notBusy],
+}
+
+function listOfExisting(client: Client, hashes: readonly string[]): Work {
+  const system = systemKeysOf(client)
+  return inList(listOf(hashes, (sha) => Number(client.server.scripts.has(sha, system))))
+}
+
+function onCache(client: Client, run: (system: SystemKeys | undefined) => Reply): Work {
+  const system = systemKeysOf(client)
+  return system === undefined ? [run(undefined)] : inList(withSystemKeys(system, run))
+}
+
+function load({ server: { scripts, peers } }: Client, system: SystemKeys | undefined, source: string): Reply {
+  const sha = scripts.load(source, peers.isAlone(), system)
+  const { unshared } = scripts
+  if (system === undefined && typeof sha === 'string' && unshared.add(sha).size > unsharedCountMax)
+    unshared.delete(unshared.values().next().value ?? '')
+  return sha
+}

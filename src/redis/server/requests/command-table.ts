@@ -1,0 +1,85 @@
+// The records of `redis/commands` in the form that requests use.
+import {
+  type Command,
+  commandFacts,
+  type Facts,
+  type Flag,
+  findCommand,
+  type ServerCommand,
+  type Subcommand,
+  serverCommands,
+  subcommandsOf,
+} from '../../commands/index.ts'
+
+/** Selects the code that executes a command. */
+type Kind = ServerCommand['kind'] | 'data' | 'unknown'
+
+/** Everything that the path of a request needs to know about its command. */
+export interface CommandInfo {
+  /** In upper case. */
+  readonly name: string
+  readonly lowerName: string
+  /** By their names in upper case. */
+  readonly subcommands: ReadonlyMap<string, Subcommand> | undefined
+  /** The number of arguments with the name: exact, or the minimum if it is negative. */
+  readonly arity: number
+  readonly kind: Kind
+  /** `any`: the name does not tell, as for a script. */
+  readonly access: 'read' | 'write' | 'any'
+  readonly flags: ReadonlySet<Flag>
+  /** Frequent, and cheap if it has few arguments. */
+  readonly isQuick: boolean
+  /** The implementation on a keyspace. XREAD has one too, which never blocks. */
+  readonly data: Command | undefined
+  /** The record of a command that has no `data`. */
+  readonly server: ServerCommand | undefined
+  /** Whichever of the two it has. */
+  readonly facts: Facts
+}
+
+const unknown: Facts = { arity: 0, group: 'server' }
+
+/** No command has a longer name. */
+const nameSizeMax = 32
+
+export const commandTable: readonly CommandInfo[] = [...commandFacts.keys()].map(describe)
+
+/** Clients send names in upper or lower case, and neither needs a conversion. */
+const byName: ReadonlyMap<string, CommandInfo> = new Map(
+  commandTable.flatMap((command) =>
+    [command.name, command.name.toLowerCase()].map((name) => [name, command]),
+  ),
+)
+
+/** The command with this name in any letter case, or one of kind `unknown`. */
+export function lookUpCommand(name: string): CommandInfo {
+  const known = byName.get(name)
+  if (known !== undefined) return known
+  const upper = name.length > nameSizeMax ? '' : name.toUpperCase()
+  return byName.get(upper) ?? describe(upper)
+}
+
+function describe(name: string): CommandInfo {
+  const data = findCommand(name)
+  const server = serverCommands.get(name)
+  const facts = data ?? server ?? unknown
+  const flags = new Set(facts.flags)
+  return {
+    name,
+    lowerName: name.toLowerCase(),
+    subcommands: facts.subcommands && subcommandsOf(name, facts.subcommands),
+    arity: facts.arity,
+    kind: server?.kind ?? kindOf(data),
+    access: data?.isWrite ? 'write' : data !== undefined || flags.has('readOnly') ? 'read' : 'any',
+    flags,
+    isQuick: flags.has('quick'),
+    data,
+    server,
+    facts,
+  }
+}
+
+function kindOf(data: Command | undefined): Kind {
+  if (data === undefined) return 'unknown'
+  return data.withTimeout === undefined ? 'data' : 'blocking'
+}

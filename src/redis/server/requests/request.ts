@@ -1,0 +1,151 @@
+import type { Reply } from '../../codec/index.ts'
+import {
+  type BlockingOperation,
+  factOf,
+  type KeyFlags,
+  keysIn,
+  readStreamsRequest,
+  requestKeys,
+  requestProblem,
+  type Subcommand,
+} from '../../commands/index.ts'
+import { slotOf } from '../../crdt/index.ts'
+import { type CommandInfo, lookUpCommand } from './command-table.ts'
+
+/** The memory of a string in an array, besides its characters. */
+export const argumentBytes = 32
+/** No subcommand has so long a name. */
+const subcommandSizeMax = 32
+const quickArgumentCountMax = 8
+
+/** A parsed request. Its keys are extracted on first use, because a node without peers and users never asks for them. */
+export class Request {
+  /** The first one is the name of the command, as the client sent it. */
+  readonly args: readonly string[]
+  readonly command: CommandInfo
+  /** The server itself reads, so a missing key is no miss. */
+  isProbe = false
+  /** Its client has sent CLIENT NO-TOUCH. */
+  isNoTouch = false
+  /** It is a script that has called FLUSHALL in its last run on this node. */
+  hasFlushedAll = false
+  /** See `withTimeLeft`. */
+  waitsSinceMs: number | undefined
+  /** For a request that no client has sent: the one whose command the user must be allowed to run, if there is one. */
+  origin: Request | 'server' | undefined
+  #keys: readonly string[] | undefined | null = null
+  #slot: ReturnType<typeof commonSlot> | undefined
+
+  constructor(args: readonly string[], command: CommandInfo = lookUpCommand(args[0] ?? '')) {
+    this.args = args
+    this.command = command
+  }
+
+  static probe(args: readonly string[]): Request {
+    const request = new Request(args)
+    request.isProbe = true
+    return request
+  }
+
+  static derived(args: readonly string[], origin: Request | 'server' = 'server'): Request {
+    const request = new Request(args)
+    request.origin = origin
+    return request
+  }
+
+  /** As in COMMAND LIST, such as `get` or `client|list`. */
+  get fullName(): string {
+    return this.subcommand?.name ?? this.command.lowerName
+  }
+
+  /** It is so cheap that several such requests share one reading of the clock. */
+  get isQuick(): boolean {
+    return this.command.isQuick && this.args.length <= quickArgumentCountMax
+  }
+
+  get hasRightArity(): boolean {
+    const { arity } = this.command
+    return arity < 0 ? this.args.length >= -arity : this.args.length === arity
+  }
+
+  /** The error for an unknown command or a wrong number of arguments. */
+  get problem(): Reply | undefined {
+    const { kind, arity } = this.command
+    if (kind !== 'unknown' && this.hasRightArity) return undefined
+    return requestProblem(this.args, kind === 'unknown' ? undefined : arity)?.[0]
+  }
+
+  /** Undefined if the command has none of this name. */
+  get subcommand(): Subcommand | undefined {
+    return this.command.subcommands?.get((this.args[1] ?? '').slice(0, subcommandSizeMax).toUpperCase())
+  }
+
+  /** The keys that a data command or script names. Undefined if it names none, or can touch any key. */
+  get keys(): readonly string[] | undefined {
+    if (this.#keys === null) this.#keys = requestKeys(this.args, this.command.facts)
+    return this.#keys
+  }
+
+  get keyFlags(): KeyFlags {
+    const { facts, access } = this.command
+    return factOf(facts.keyFlags, this.args) ?? [access === 'read' ? 'RO access' : 'RW access update']
+  }
+
+  /** The operation of a well-formed blocking pop. */
+  get blockingPop(): BlockingOperation | undefined {
+    const pop = this.command.server?.parsePop?.(this.args.slice(1))
+    return pop === undefined || 'error' in pop ? undefined : pop
+  }
+
+  /** The non-blocking requests that a blocking pop may execute, one for each key. */
+  get pops(): readonly Request[] | undefined {
+    const pop = this.blockingPop
+    return pop?.keys.map((key) => new Request(pop.take(key)))
+  }
+
+  /** The keys that decide where the request runs: its own, or those of its `pops`. */
+  get routingKeys(): readonly string[] {
+    return this.pops?.flatMap(({ keys }) => keys ?? []) ?? this.keys ?? []
+  }
+
+  /** The slot in Redis Cluster, where shard channels count as keys. */
+  get slot(): ReturnType<typeof commonSlot> {
+    if (this.#slot !== undefined) return this.#slot
+    const range = this.command.server?.slotKeys
+    this.#slot = commonSlot(range === undefined ? this.routingKeys : keysIn(range, this.args))
+    return this.#slot
+  }
+
+  /** How long it may block; 0 is for ever. Undefined if it never blocks. */
+  get blockMs(): number | undefined {
+    if (this.command.kind !== 'blocking') return undefined
+    if (this.command.data === undefined) return this.blockingPop?.timeoutMs
+    const read = readStreamsRequest(this.args)
+    return 'error' in read ? undefined : read.blockMs
+  }
+
+  /** It writes or deletes strings only if their keys are missing, exist, or pass a comparison. */
+  get isConditional(): boolean {
+    return factOf(this.command.data?.merge, this.args) === 'decided'
+  }
+
+  /** It names keys by a pattern, as SORT does with BY or GET. */
+  get hasKeyPatterns(): boolean {
+    if (this.keys !== undefined || !this.command.flags.has('keyPatterns')) return false
+    return this.args.some((arg, at) => at > 1 && arg.includes('*'))
+  }
+
+  /** An estimate of its memory. */
+  get heldBytes(): number {
+    let bytes = argumentBytes
+    for (const arg of this.args) bytes += arg.length + argumentBytes
+    return bytes
+  }
+}
+
+/** The slot that all keys share. */
+export function commonSlot(keys: readonly string[]): number | 'none' | 'several' {
+  if (keys[0] === undefined) return 'none'
+  const slot = slotOf(keys[0])
+  return keys.every((key, at) => at === 0 || slotOf(key) === slot) ? slot : 'several'
+}

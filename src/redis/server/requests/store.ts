@@ -1,0 +1,167 @@
+import { isQuorateError, type NodeId, type Steps } from '../../../base/util/index.ts'
+import { ok, type Reply } from '../../codec/index.ts'
+import type { Watch } from '../../commands/index.ts'
+import type { Message } from './channels.ts'
+import type { Request } from './request.ts'
+
+/** The replies to one request. Only subscriptions have more than one. */
+export type Replies = readonly Reply[] | Promise<readonly Reply[]>
+
+/** Replies, or the steps that compute them. */
+export type Work = Replies | Steps<Replies>
+
+/** The unit that a store routes, replicates and executes. */
+export interface Batch {
+  readonly requests: readonly Request[]
+  /** True: MULTI to EXEC, with one array as the reply. False: a single request. */
+  readonly isTransaction: boolean
+}
+
+/**
+ * The data as the session of one client sees it. Stores form a chain that ends in an `Executor`: each one answers a batch
+ * elsewhere, or passes it to the next.
+ */
+export interface Store {
+  /** Call it in a task of `Turns`, and only after the previous batch has settled. It may reject with a QuorateError. */
+  execute(batch: Batch): Replies
+  /** The other node that would run the request, if it can travel there with others. */
+  destinationOf?(request: Request): NodeId | undefined
+  /** Runs requests with this destination in their order. Resolves with the replies to the first ones, perhaps none. */
+  forward?(destination: NodeId, requests: readonly Request[]): Promise<readonly Reply[]>
+  /** Makes the next transaction abort if one of these keys changes before it. */
+  watch(keys: readonly string[]): Work
+  unwatch(): void
+  /** An estimate of the memory of the watched keys. */
+  readonly heldBytes: number
+}
+
+/** A further session of a client, with its login and its database, and with a watch of its own. */
+export interface SideSession {
+  run(request: Request): Replies
+  end(): void
+}
+
+/** A keyspace on which data commands run. */
+export interface Database {
+  /** The reply, or steps if the work is long. They must run inside `atOnce` or `Storage.hold`. */
+  start(request: Request): Reply | Steps<Reply>
+  /** Runs a transaction. If `run` throws, its changes are undone. */
+  atOnce<Result>(run: () => Result): Result
+}
+
+/** The storage engine of this node. Changes are visible at once and become durable later. */
+export interface Storage {
+  /** Opens a transaction that spans several turns of the event loop, and returns the function that commits it. */
+  hold(): () => void
+  watch(): Watch
+  followKeys(changed: (key: string) => void): void
+  /** A hint that these requests come next. */
+  prefetch(requests: readonly (readonly string[])[]): void
+  /** All changes so far are durable. */
+  readonly isDurable: boolean
+  whenDurable(callback: () => void): void
+  /** Backpressure: many changes wait for the disk. */
+  readonly isDiskBehind: boolean
+  /** The disk has been full for a while. New requests see only durable data, so their replies need not wait. */
+  readonly isStalled: boolean
+  followStalls(stalled: () => void): void
+}
+
+/** The other nodes, as far as commands show them. */
+export interface Peers {
+  isAlone(): boolean
+  /** Paxos decides about some keys, even if this node is the last one. A watch can miss their changes. */
+  usesPaxos?(): boolean
+  /** This node holds only some of the slots. */
+  isSharded(): boolean
+  /** This node is new and still copies the data. */
+  isLoading(): boolean
+  /** Sends a message to the subscribers on other nodes. */
+  broadcast(message: Message): void
+  /** The number of other nodes that have all writes so far, when it reaches `count` or after `timeoutMs`. */
+  waitForReplicas(count: number, timeoutMs: number, gone: AbortSignal): number | Promise<number>
+}
+
+/** The always-writable database 0 on this node, shared by all clients. */
+export interface Backend {
+  readonly database: Database
+  readonly storage: Storage
+  readonly peers: Peers
+}
+
+/** The consistent databases, as their leader executes commands on them. A follower gives one for reads. */
+export interface ConsistentBackend {
+  /** 0 to 15, or `systemDatabase`. */
+  databaseOf(number: number): Database
+  watch(): Watch
+  readonly peers: Peers
+  /** Adds a notice to the open log entry, after the effects so far. Every replica gets it when it applies the entry. */
+  announce(kind: number, strings: readonly string[]): void
+}
+
+/** The keys of a shard by their slots, including expired ones that are not deleted yet. */
+export interface SlotKeys {
+  countIn(slot: number): number
+  keysIn(slot: number, countMax: number): Steps<readonly string[]>
+}
+
+/** The consistent databases, as the session of one client sees them. */
+export interface ConsistentStore {
+  /**
+   * Executes a pipeline at the leader. `done` gets the replies of the first batches, at least one. A batch that may block, a
+   * WATCH and a transaction with a watch travel alone. Call it only after the previous pipeline has settled. Replies may
+   * come `encoded`, unless `form` says otherwise.
+   */
+  execute(batches: readonly Batch[], done: Done, form?: 'structured'): void
+  unwatch(): void
+}
+
+/**
+ * Gets the replies to a pipeline, once: during the call, or later and outside of any task. It must not throw. It is a callback
+ * because a promise in each layer would cost more than a GET or SET itself. Rare work passes its promise.
+ */
+export type Done = (replies: Replies) => void
+
+/** The limit for the replies to one request. The longest string fits, with much else. */
+export const replyBytesMax: number = 96 * 1024 * 1024
+
+export { ok }
+/** The reply to EXEC after a watched key has changed. */
+export const watchBroken: Reply = { noList: true }
+
+export function alone(request: Request): Batch {
+  return { requests: [request], isTransaction: false }
+}
+
+/** `ConsistentStore.execute`, for a caller that can afford a promise. Replies that are ready at once need none. */
+export function executeOn(store: ConsistentStore, batches: readonly Batch[], form?: 'structured'): Replies {
+  let found: Replies | undefined
+  let done: Done = (replies) => {
+    found = replies
+  }
+  store.execute(batches, (replies) => done(replies), form)
+  return (
+    found ??
+    new Promise((resolve) => {
+      done = resolve
+    })
+  )
+}
+
+/** The reply to a request that has failed with a QuorateError. Throws any other. */
+export function errorReplies(error: unknown): readonly Reply[] {
+  if (!isQuorateError(error)) throw error
+  return [{ error: `ERR ${error.message}` }]
+}
+
+export function isReady(replies: Replies): replies is readonly Reply[] {
+  return Array.isArray(replies)
+}
+
+export function isError(reply: Reply): reply is { readonly error: string } {
+  return typeof reply === 'object' && reply !== null && reply !== ok && 'error' in reply
+}
+
+export function* inList(steps: Steps<Reply>): Steps<readonly Reply[]> {
+  return [yield* steps]
+}

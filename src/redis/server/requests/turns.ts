@@ -1,0 +1,202 @@
+import { type Share, schedulerOf, type Task, type Time } from '../../../base/io/index.ts'
+import { isSteps, type Steps } from '../../../base/util/index.ts'
+
+/** Reading the clock costs a tenth of a GET, so quick requests share one reading. */
+export const quickPerClockRead = 16
+
+/**
+ * Divides the data, and Redis's share of the event loop, between clients.
+ *
+ * Tasks run in the order of their arrival. Work in steps pauses when the slice is over, and no other task runs until it has
+ * ended: it is as atomic for Redis clients as a command of Redis is.
+ */
+export class Turns {
+  /** The number of tasks that have begun. */
+  taskCount = 0
+  /** When the last of them began, on the monotonic clock. */
+  beganMs = 0
+  /** See `pauseFor`. */
+  pausedFor: object | undefined
+  readonly #time: Time
+  readonly #share: Share
+  readonly #hold: () => () => void
+  /** Tasks of requests that have begun come first, because these requests hold memory. */
+  readonly #begun = new Set<Task>()
+  readonly #waiting = new Set<Task>()
+  /** Continues the paused steps. */
+  #resume: Task | undefined
+  #isInTask = false
+  #isInSteps = false
+  /** A slice was used up, and tasks wait for `#drain`. */
+  #isDraining = false
+  /** When the slice of the running task ends. */
+  #endMs = 0
+
+  /** `hold` opens the transaction in which steps run, and returns the function that commits it. */
+  constructor(time: Time, hold: () => () => void) {
+    this.#time = time
+    this.#share = schedulerOf(time).redis
+    this.#hold = hold
+  }
+
+  /** Runs the task now, or after those that wait. A task that waits already keeps its place. */
+  take(task: Task): void {
+    this.#enter(task, this.#waiting)
+    this.noteRequest()
+  }
+
+  /** Clients are active, so the other protocols get short slices. */
+  noteRequest(): void {
+    this.#share.noteRequest(this.beganMs)
+  }
+
+  isWaiting(task: Task): boolean {
+    return this.#waiting.has(task)
+  }
+
+  /** The running task must end, and take another turn for the rest. */
+  get isOver(): boolean {
+    return this.#isInSteps || this.isSliceOver
+  }
+
+  /** Steps would pause now. */
+  get isSliceOver(): boolean {
+    return this.#time.monotonicMs() >= this.#endMs
+  }
+
+  /** The result of `work`, which may use the data. It is a promise if the work has to wait or pause. */
+  run<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
+    if (this.#isInTask && !this.#isInSteps) {
+      const begun = work()
+      return isSteps(begun) ? this.#runSteps(begun) : begun
+    }
+    if (this.#isInTask || this.#isDraining) {
+      return new Promise((resolve, reject) => {
+        this.#enter(() => settle(() => this.run(work), { resolve, reject }), this.#begun)
+      })
+    }
+    return this.#runFirst(() => this.run(work))
+  }
+
+  /**
+   * Like `run`, for work that runs several commands before its first step. What these pass to `run` waits for its end, as it
+   * does in steps. Otherwise that could pause, and the next command would run in the middle of it.
+   */
+  runIsolated<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
+    return this.run(() => {
+      this.#isInSteps = true
+      try {
+        return work()
+      } finally {
+        this.#isInSteps = false
+      }
+    })
+  }
+
+  /** A step with a reason that waiting clients can see. The reason also ends if the steps are abandoned. */
+  *pauseFor(reason: object): Steps<void> {
+    this.pausedFor = reason
+    yield
+    this.pausedFor = undefined
+  }
+
+  #enter(task: Task, queue: Set<Task>): void {
+    if (this.#isInTask || this.#isDraining) queue.add(task)
+    else this.#runFirst(task)
+  }
+
+  /** The queues are empty. Most tasks run here, and only the one that ends a slice pays for a turn. */
+  #runFirst<Result>(task: () => Result): Result {
+    try {
+      return this.#measure(task)
+    } finally {
+      this.#waitIfNeeded()
+    }
+  }
+
+  #measure<Result>(task: () => Result): Result {
+    const beganMs = this.#time.monotonicMs()
+    this.beganMs = beganMs
+    this.#endMs = beganMs + this.#share.leftMs
+    this.#isInTask = true
+    this.taskCount++
+    try {
+      return task()
+    } finally {
+      this.#isInTask = false
+      this.#share.spendOrRest(this.#time.monotonicMs() - beganMs)
+    }
+  }
+
+  #hasWork(): boolean {
+    return this.#isInSteps || this.#begun.size > 0 || this.#waiting.size > 0
+  }
+
+  #waitIfNeeded(): void {
+    this.#isDraining = this.#share.leftMs <= 0 || this.#hasWork()
+    if (this.#isDraining) this.#share.wait(this.#drain)
+  }
+
+  readonly #drain = (): void => {
+    // Nothing follows in this turn: the caller of the work gets its result first, and the disk its changes.
+    if (this.#resume !== undefined) this.#measure(this.#resume)
+    else while (this.#share.leftMs > 0 && !this.#isInSteps && this.#runNext());
+    this.#waitIfNeeded()
+  }
+
+  /** Returns false if no task waits. */
+  #runNext(): boolean {
+    const queue = this.#begun.size > 0 ? this.#begun : this.#waiting
+    const [task] = queue
+    if (task === undefined) return false
+    queue.delete(task)
+    this.#measure(task)
+    return true
+  }
+
+  #runSteps<Result>(steps: Steps<Result>): Result | Promise<Awaited<Result>> {
+    const release = this.#hold()
+    this.#isInSteps = true
+    const first = this.#advance(steps, release)
+    if (first.done === true) return first.value
+    return new Promise((resolve, reject) => {
+      this.#resume = () => {
+        try {
+          const step = this.#advance(steps, release)
+          if (step.done === true) resolve(step.value as Awaited<Result>)
+        } catch (error) {
+          reject(error)
+        }
+      }
+    })
+  }
+
+  /** Runs steps until they end or the slice does. */
+  #advance<Result>(steps: Steps<Result>, release: () => void): IteratorResult<void, Result> {
+    let isPaused = false
+    try {
+      let step = steps.next()
+      while (step.done !== true && this.#time.monotonicMs() < this.#endMs) step = steps.next()
+      isPaused = step.done !== true
+      return step
+    } finally {
+      if (!isPaused) {
+        this.#isInSteps = false
+        this.#resume = undefined
+        this.pausedFor = undefined
+        release()
+      }
+    }
+  }
+}
+
+function settle<Result>(
+  run: () => Result | Promise<Awaited<Result>>,
+  { resolve, reject }: { resolve(result: Awaited<Result>): void; reject(error: unknown): void },
+): void {
+  try {
+    resolve(run() as Awaited<Result>)
+  } catch (error) {
+    reject(error)
+  }
+}
