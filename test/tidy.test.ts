@@ -156,7 +156,7 @@ test('no any, default export, export *, enum, namespace, silenced check or asser
 test('commands write only through terminal.ts, which keeps the text of users from controlling a terminal', () => {
   const rules = [{ name: 'direct output', pattern: /\b(?:std(?:out|err)\.write|console\.\w+)\(/g }]
   const commands = sourceFiles.filter(
-    (path) => path.startsWith('src/cli/') && path !== 'src/cli/shared/terminal.ts',
+    (path) => path.startsWith('src/cli/') || path.startsWith('src/server/backup/'),
   )
   assert.deepEqual(
     commands.flatMap((path) => violations(path, maskedOf(path), rules)),

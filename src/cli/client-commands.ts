@@ -1,6 +1,8 @@
 /**
  * The commands that are clients of a cluster, and those for backups. `main` loads this file only for them.
  */
+
+import { print, whenPrinted } from '../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../base/util/index.ts'
 import type { KafkaClient } from '../kafka/client/index.ts'
 import { accessHelp } from './access/help.ts'
@@ -32,7 +34,6 @@ import { runHelp } from './run/help.ts'
 import { runProgram } from './run/run.ts'
 import { schemasHelp } from './schemas/help.ts'
 import { ClientArguments, type Flags } from './shared/client-arguments.ts'
-import { print, whenPrinted } from './shared/terminal.ts'
 import * as acl from './topics/acl.ts'
 import { runConsume } from './topics/consume.ts'
 import * as group from './topics/group.ts'

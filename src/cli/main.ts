@@ -1,5 +1,6 @@
 /** Entry point of the executable. Each command has its own file. */
 
+import { print } from '../base/terminal/index.ts'
 import { clientCommands } from '../server/main/index.ts'
 import { trialCommand } from './backup/trial.ts'
 import { runTrialNode } from './backup/trial-node.ts'
@@ -11,7 +12,6 @@ import { childCommand } from './node/process-messages.ts'
 import { runServe } from './node/serve.ts'
 import { runSupervisedProcess } from './node/supervised-process.ts'
 import { endWithError } from './report-error.ts'
-import { print } from './shared/terminal.ts'
 
 async function run(args: readonly string[]): Promise<void> {
   const [first = '', ...rest] = args

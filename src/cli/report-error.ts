@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
+import { printMessage } from '../base/terminal/index.ts'
 import { isQuorateError } from '../base/util/index.ts'
 import { exitCodeOf } from './exit-codes.ts'
-import { printMessage } from './shared/terminal.ts'
 
 /** Prints the error and ends the process with its exit code. */
 export function endWithError(error: unknown): never {

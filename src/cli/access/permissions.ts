@@ -1,6 +1,6 @@
+import { shownText } from '../../base/terminal/index.ts'
 import { emptyBytes, equalBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { bytesJson } from '../shared/record-json.ts'
-import { shownText } from '../shared/shown-text.ts'
 
 /** As in etcd's API: an empty end means only `key`, and a zero byte means no end. */
 export interface KeyRange {

@@ -1,12 +1,12 @@
 /** `quorate backup`: saves, checks and restores everything. docs/operate/recovery.md explains it to operators. */
 import { isStoreUrl, parseStoreUrl } from '../../base/io/index.ts'
+import { print, printMessage } from '../../base/terminal/index.ts'
 import { messageOf, QuorateError, readDurationMs } from '../../base/util/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 import { contentLines, type Manifest } from './manifest.ts'
 import { findCluster } from './member-source.ts'
 import { keyFileOf, withCheckedBackup } from './open-backup.ts'

@@ -1,7 +1,8 @@
 /** The part of a backup with keys, leases and users. It is a snapshot of etcd. */
+
+import { shownText } from '../../base/terminal/index.ts'
 import { type Backup, backupStatus, backupUsers } from '../../etcd/backup/index.ts'
 import type { ClusterSource } from '../../server/wiring/index.ts'
-import { shownText } from '../shared/shown-text.ts'
 import { type BackupFile, withBackup } from './snapshot-file.ts'
 import { saveSnapshot } from './snapshot-save.ts'
 

@@ -1,8 +1,8 @@
 /** Opens the backup that the arguments of a command name. */
 import { isStoreUrl } from '../../base/io/index.ts'
 import { createNodeDisk } from '../../base/platform/index.ts'
+import { printMessage } from '../../base/terminal/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { printMessage } from '../shared/terminal.ts'
 import { type CheckedBackup, checkBackup, fetchBackup } from './checked-backup.ts'
 import { openBackupStore } from './open-store.ts'
 import { gapWarning, parseRestoreTime } from './restore-time.ts'

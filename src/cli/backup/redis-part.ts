@@ -5,10 +5,10 @@
 import { createHash } from 'node:crypto'
 import { statSync } from 'node:fs'
 import type { Disk, DiskFile } from '../../base/io/index.ts'
+import { Progress } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { hasListOrStream } from '../../redis-leaderless/backup/index.ts'
 import type { BackupMessage, BackupSummary, ImageSummary } from '../../server/redis/index.ts'
-import { Progress } from '../shared/progress.ts'
 import { frameOf, headOf, readPieces } from './piece-file.ts'
 
 interface PieceFile {

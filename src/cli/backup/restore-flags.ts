@@ -1,10 +1,11 @@
 /** What the flags of `quorate backup restore` and `quorate snapshot restore` ask for. */
+
+import { print } from '../../base/terminal/index.ts'
 import { formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { ServerConfig } from '../../server/main/index.ts'
 import { readDataNodes } from '../node/data-nodes.ts'
 import type { ClientArguments, Flags } from '../shared/client-arguments.ts'
 import { rootCredentials } from '../shared/passwords.ts'
-import { print } from '../shared/terminal.ts'
 import { setAside } from './old-cluster.ts'
 import { type NewMember, type RestoredMember, reserveDirectory } from './restore-member.ts'
 

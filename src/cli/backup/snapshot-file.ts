@@ -10,10 +10,10 @@ import {
   statSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { Progress } from '../../base/terminal/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { type Backup, changesAfter, openBackup } from '../../etcd/backup/index.ts'
 import type { BoltSource } from '../../etcd/bbolt/index.ts'
-import { Progress } from '../shared/progress.ts'
 
 /** Files of `etcdctl snapshot save` end with a checksum. All of their other parts have a multiple of this size. */
 const blockBytes = 512

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { Progress } from '../../base/terminal/index.ts'
 import { emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { ClusterSource } from '../../server/wiring/index.ts'
-import { Progress } from '../shared/progress.ts'
 
 const checksumBytes = 32
 

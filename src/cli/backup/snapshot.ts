@@ -1,5 +1,6 @@
 /** `quorate snapshot`: saves, checks and restores keys in etcd's format, and topics. See docs/operate/recovery.md. */
 
+import { print } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
 import { type BackupRow, withOpenTopics } from '../../kafka/backup/index.ts'
@@ -8,7 +9,6 @@ import { viewOf } from '../inspect/status.ts'
 import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
-import { print } from '../shared/terminal.ts'
 import { passwordWarning } from './keys-part.ts'
 import { hasManifest } from './manifest.ts'
 import { sourceOf } from './member-source.ts'

@@ -2,6 +2,7 @@
 
 import type { Disk } from '../../base/io/index.ts'
 import { createNodeDisk, lockDirectory } from '../../base/platform/index.ts'
+import { Progress } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   addTopics,
@@ -17,7 +18,6 @@ import {
   type TopicBackupStatus,
   topicBackupStatus,
 } from '../../kafka/backup/index.ts'
-import { Progress } from '../shared/progress.ts'
 
 export interface TopicsPart extends TopicBackupStatus {
   /** The checksum of the list, which contains those of all files. */

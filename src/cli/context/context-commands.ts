@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { readPassword } from '../../base/platform/index.ts'
+import { printMessage } from '../../base/terminal/index.ts'
 import { readEndpoints } from '../../sdk/client/index.ts'
 import { ClientArguments, type Flags, invalid } from '../shared/client-arguments.ts'
 import {
@@ -17,7 +18,6 @@ import {
 } from '../shared/contexts.ts'
 import { printJson, printLine, printTable } from '../shared/output.ts'
 import { addressVariables } from '../shared/target.ts'
-import { printMessage } from '../shared/terminal.ts'
 import { askForPassword } from '../shared/typed-password.ts'
 import { brokersOf, mechanismOf } from '../topics/kafka-client.ts'
 

@@ -1,5 +1,6 @@
 // `quorate import` for an ACL file. It checks the whole file, and then sends one ACL SETUSER for each user.
 import { createReadStream, statSync } from 'node:fs'
+import { print, printMessage, shownText } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type AclFileUser, readAclFile } from '../../redis/acl/index.ts'
 import { bytesOf, errorText } from '../redis/reply-text.ts'
@@ -7,8 +8,6 @@ import type { ClientArguments } from '../shared/client-arguments.ts'
 import { linesOf } from '../shared/input-text.ts'
 import { findRedis } from '../shared/redis-address.ts'
 import type { RedisConnection } from '../shared/redis-connection.ts'
-import { shownText } from '../shared/shown-text.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 import { defaultTarget } from './import-redis.ts'
 
 const fileBytesMax = 16 * 1024 * 1024

@@ -1,6 +1,5 @@
+import { Progress, print } from '../../base/terminal/index.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
-import { Progress } from '../shared/progress.ts'
-import { print } from '../shared/terminal.ts'
 import type { Follower } from './follower.ts'
 import type { Replica } from './replica.ts'
 import type { Spool } from './spool.ts'

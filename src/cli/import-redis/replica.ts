@@ -6,9 +6,9 @@
  */
 import type { FileHandle } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import { type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
-import { printMessage } from '../shared/terminal.ts'
 import { type Spool, writeAt } from './spool.ts'
 
 /** Redis' `repl-timeout`. An idle source pings every 10 s. */

@@ -1,6 +1,7 @@
 /** `quorate import`: copies keys, leases, users and roles, or other data, into a running cluster of Quorate. */
 
 import { existsSync } from 'node:fs'
+import { Progress, print, printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
 import { isAclFile, runAclImport } from '../import-redis/acl-import.ts'
@@ -8,8 +9,6 @@ import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
 import { ClientArguments, connectionFlags, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, findEndpoint } from '../shared/member-flags.ts'
 import { onStop } from '../shared/output.ts'
-import { Progress } from '../shared/progress.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 import { copyAccess } from './access-copy.ts'
 import { BackupSource } from './backup-source.ts'
 import { KeyCopy } from './key-copy.ts'

@@ -1,13 +1,11 @@
 /** `quorate import --schemas`: the move from another schema registry. */
 import { createNodeTime } from '../../base/platform/index.ts'
+import { Progress, print, printMessage, shownText } from '../../base/terminal/index.ts'
 import { QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { type RegistryCall, RegistryRequests } from '../../schemas/client/index.ts'
 import { moveRegistry } from '../../schemas/move/index.ts'
 import { type ClientArguments, invalid } from '../shared/client-arguments.ts'
-import { Progress } from '../shared/progress.ts'
 import { clusterRegistry, sourceRegistry } from '../shared/registry-flags.ts'
-import { shownText } from '../shared/shown-text.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 
 const shownMax = 50
 

@@ -1,8 +1,8 @@
+import { print, printMessage } from '../../base/terminal/index.ts'
 import type { LogEntry, LogResponse } from '../../etcd/codec/index.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { printJson } from '../shared/output.ts'
 import { bytesJson } from '../shared/record-json.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 
 const changesShown = 5
 /** Longer keys and values are cut in the table, but not in JSON. */

@@ -1,3 +1,4 @@
+import { printMessage } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   encodeExpectMemberRequest,
@@ -15,7 +16,6 @@ import {
   memberList,
 } from '../shared/member-flags.ts'
 import { byName, printJson, printLine, printTable } from '../shared/output.ts'
-import { printMessage } from '../shared/terminal.ts'
 import { runCanStop } from './can-stop.ts'
 import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'

@@ -1,9 +1,10 @@
 /** What `quorate members` shows about replicas and their moves. Without placement, all members are alike: nothing. */
+
+import { print } from '../../base/terminal/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
 import type { MoveView, NodeView, PlacementView } from '../../cluster/controller/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import { byName, printTable } from '../shared/output.ts'
-import { print } from '../shared/terminal.ts'
 import { placementView } from './placement-commands.ts'
 
 const mebibyte = 1024 * 1024

@@ -1,11 +1,10 @@
+import { print, shownLines, shownValue } from '../../base/terminal/index.ts'
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { queueNames, timingText } from '../../kafka/jobs/index.ts'
 import type { DeadLetterOptions, Jobs } from '../../sdk/jobs/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import { printJson, printLine, printResult, printTable } from '../shared/output.ts'
-import { shownLines, shownValue } from '../shared/shown-text.ts'
-import { print } from '../shared/terminal.ts'
 import { openKafkaClient } from '../topics/kafka-client.ts'
 
 type Queue = Jobs<Uint8Array>

@@ -1,3 +1,4 @@
+import { print, printBytes, shownValue } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { KeyValue, WatchEvent } from '../../etcd/mvcc/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
@@ -5,8 +6,6 @@ import { readInput } from '../shared/input-text.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printJson } from '../shared/output.ts'
 import { bytesJson } from '../shared/record-json.ts'
-import { shownValue } from '../shared/shown-text.ts'
-import { print, printBytes } from '../shared/terminal.ts'
 
 /** Keys that one call reads. */
 const pageKeys = 1_000

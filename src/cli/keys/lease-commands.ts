@@ -1,5 +1,6 @@
 import { sleep } from '../../base/io/index.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
+import { print } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { decodeLeaseLeasesResponse } from '../../etcd/codec/index.ts'
 import type { CallOptions } from '../../sdk/api/index.ts'
@@ -8,7 +9,6 @@ import { wholeSeconds } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { callMember, findEndpoint } from '../shared/member-flags.ts'
 import { onStop, printJson, printLine, printTable } from '../shared/output.ts'
-import { print } from '../shared/terminal.ts'
 
 const renewalsPerTtl = 3
 

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
+import { print } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { Client, Lock } from '../../sdk/recipes/index.ts'
 import { wholeSeconds } from '../shared/client-arguments.ts'
 import { type KeyArguments, shownText } from '../shared/key-arguments.ts'
 import { onStop, printJson } from '../shared/output.ts'
-import { print } from '../shared/terminal.ts'
 
 /** The exit code of a shell for a command that a signal has ended. */
 const signalExitCode = 128

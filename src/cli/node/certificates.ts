@@ -5,9 +5,9 @@ import { isIP } from 'node:net'
 import { join, resolve, sep } from 'node:path'
 import { domainToASCII } from 'node:url'
 import { createCertificate, type KeyPair } from '../../base/platform/index.ts'
+import { print } from '../../base/terminal/index.ts'
 import { messageOf } from '../../base/util/index.ts'
 import { ClientArguments, invalid } from '../shared/client-arguments.ts'
-import { print } from '../shared/terminal.ts'
 
 const dayMs = 86_400_000
 const authorityDays = 3_650

@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net'
+import { printMessage } from '../../base/terminal/index.ts'
 import { messageOf } from '../../base/util/index.ts'
 import {
   type Server,
@@ -8,7 +9,6 @@ import {
 } from '../../server/main/index.ts'
 import { exitCode, exitCodeOf } from '../exit-codes.ts'
 import { onStopRequest } from '../shared/stop-requests.ts'
-import { printMessage } from '../shared/terminal.ts'
 
 const stopTimeoutMs = 8_000
 /** Shorter, because the parent process is gone. A restarted parent may soon start a new node on the same data and ports. */

@@ -1,5 +1,5 @@
+import { print } from '../../base/terminal/index.ts'
 import { configFromFlags, createEnvironment, parseFlags, readConfigFile } from '../../server/main/index.ts'
-import { print } from '../shared/terminal.ts'
 import { superviseProcesses } from './process-supervisor.ts'
 import { readyStatusOf, runServer } from './run-server.ts'
 import { connectServiceManager } from './service-manager.ts'

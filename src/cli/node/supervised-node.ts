@@ -2,8 +2,8 @@
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, existsSync, openSync, renameSync, statSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
+import { print } from '../../base/terminal/index.ts'
 import { isRestartable } from '../exit-codes.ts'
-import { print } from '../shared/terminal.ts'
 import type { ClusterLog } from './cluster-log.ts'
 import { nodePolicy, type ProcessEnd, RestartedProcess } from './restarted-process.ts'
 

@@ -1,5 +1,6 @@
 /** `quorate redis`: runs commands of Redis. None is repeated after a failure, because its outcome is unknown. */
 import { createInterface } from 'node:readline'
+import { printBytes, printMessage, shownText, whenPrinted } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { splitInline } from '../../redis/codec/index.ts'
 import { exitCode } from '../exit-codes.ts'
@@ -9,8 +10,6 @@ import { linesOf, readInput } from '../shared/input-text.ts'
 import { onStop, printJson } from '../shared/output.ts'
 import { findRedis } from '../shared/redis-address.ts'
 import { type Answer, type Command, type RedisAddress, RedisConnection } from '../shared/redis-connection.ts'
-import { shownText } from '../shared/shown-text.ts'
-import { printBytes, printMessage, whenPrinted } from '../shared/terminal.ts'
 import { bytesOf, errorText, isList, replyJson, replyLines } from './reply-text.ts'
 
 export const redisHelp: string = `Runs commands of Redis.

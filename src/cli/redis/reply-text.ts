@@ -1,7 +1,8 @@
 /** Replies of Redis for people and for programs. Their strings have a character for each byte. */
+
+import { shownText } from '../../base/terminal/index.ts'
 import { utf8Decode } from '../../base/util/index.ts'
 import type { Answer } from '../shared/redis-connection.ts'
-import { shownText } from '../shared/shown-text.ts'
 
 /** One item or field a line, with control characters written out. A list of plain values in a list is one line with tabs. */
 export function replyLines(answer: Answer): readonly string[] {

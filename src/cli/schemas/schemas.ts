@@ -1,4 +1,5 @@
 import { createNodeTime } from '../../base/platform/index.ts'
+import { print, shownLines } from '../../base/terminal/index.ts'
 import { type Difference, indentJson, textDifference } from '../../base/text/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import { RegistryRequests } from '../../schemas/client/index.ts'
@@ -7,8 +8,6 @@ import { invalid } from '../shared/client-arguments.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import { printJson, printLine, printResult, printTable } from '../shared/output.ts'
 import { clusterRegistry } from '../shared/registry-flags.ts'
-import { shownLines } from '../shared/shown-text.ts'
-import { print } from '../shared/terminal.ts'
 
 const signs = { same: ' ', added: '+', removed: '-' } as const
 

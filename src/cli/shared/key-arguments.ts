@@ -4,7 +4,7 @@ import type { Client } from '../../sdk/recipes/index.ts'
 import { ClientArguments, connectionFlags, type Flags } from './client-arguments.ts'
 import { endpointsOf, loginOf } from './member-flags.ts'
 
-export { shownText } from './shown-text.ts'
+export { shownText } from '../../base/terminal/index.ts'
 
 const timeoutMsDefault = 10_000
 

@@ -1,9 +1,9 @@
 import { readPassword } from '../../base/platform/index.ts'
+import { printMessage } from '../../base/terminal/index.ts'
 import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import { decodeMembersResponse, encodeMemberListRequest, type Member } from '../../etcd/codec/index.ts'
 import { type Endpoint, MemberClient, readEndpoints } from '../../sdk/client/index.ts'
 import type { ClientArguments } from './client-arguments.ts'
-import { printMessage } from './terminal.ts'
 
 const defaultEndpoint = '127.0.0.1:2379'
 const timeoutMsDefault = 30_000

@@ -1,9 +1,8 @@
 import { spawn } from 'node:child_process'
 import { fstatSync } from 'node:fs'
+import { print, shownJson, shownText } from '../../base/terminal/index.ts'
 import { exitCode } from '../exit-codes.ts'
-import { shownJson, shownText } from './shown-text.ts'
 import { onStopRequest } from './stop-requests.ts'
-import { print } from './terminal.ts'
 
 type Cell = string | number | undefined
 

@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
+import { printMessage } from '../../base/terminal/index.ts'
 import { QuorateError, utf8Decode } from '../../base/util/index.ts'
 import { linesOf } from './input-text.ts'
-import { printMessage } from './terminal.ts'
 
 /**
  * A password from a terminal, which asks twice and shows nothing, or else the first line of standard input. Errors:

@@ -1,3 +1,4 @@
+import { print } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   type AccessRule,
@@ -9,7 +10,6 @@ import {
 import { aclNumbers } from '../../kafka/codec/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
-import { print } from '../shared/terminal.ts'
 
 /** The only name of the cluster among the resources. */
 const clusterName = 'kafka-cluster'

@@ -1,6 +1,6 @@
+import { printMessage } from '../../base/terminal/index.ts'
 import { Consumer, type KafkaClient, type Start } from '../../kafka/client/index.ts'
 import { onStop } from '../shared/output.ts'
-import { printMessage } from '../shared/terminal.ts'
 import { decompress } from './decompress.ts'
 import type { RecordPrinter } from './record-printer.ts'
 

@@ -1,3 +1,4 @@
+import { print } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
@@ -17,7 +18,6 @@ import {
 } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
-import { print } from '../shared/terminal.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { shareLags, totalLags } from './group-lags.ts'
 import { settingsOf } from './settings.ts'

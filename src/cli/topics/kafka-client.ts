@@ -1,11 +1,11 @@
 import { type Address, silentLogger } from '../../base/io/index.ts'
 import { createNodeNetwork, createNodeTime, readPassword } from '../../base/platform/index.ts'
+import { printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type ClientLogin, KafkaClient, passwordLogin, tokenLogin } from '../../kafka/client/index.ts'
 import { scramLogin } from '../../sdk/messaging/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { servedAddresses } from '../shared/served-addresses.ts'
-import { printMessage } from '../shared/terminal.ts'
 
 export const defaultBrokers = '127.0.0.1:9092'
 const defaultPort = 9092

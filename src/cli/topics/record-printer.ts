@@ -1,10 +1,8 @@
 import type { Time } from '../../base/io/index.ts'
+import { Progress, printBytes, shownJson, shownText, shownValue } from '../../base/terminal/index.ts'
 import type { ReceivedRecord } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { Progress } from '../shared/progress.ts'
 import { recordJson } from '../shared/record-json.ts'
-import { shownJson, shownText, shownValue } from '../shared/shown-text.ts'
-import { printBytes } from '../shared/terminal.ts'
 import { recordDecoder } from './schema-registry.ts'
 
 const lineFeed = Buffer.from('\n')

@@ -1,3 +1,4 @@
+import { print, printMessage } from '../../base/terminal/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   type ClusterTopic,
@@ -12,7 +13,6 @@ import {
 } from '../../kafka/client/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printLine, printTable } from '../shared/output.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { settingsOf } from './settings.ts'
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { sleep } from '../../base/io/index.ts'
+import { print, printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, messageOf, QuorateError } from '../../base/util/index.ts'
 import {
   commitOffsets,
@@ -25,7 +26,6 @@ import {
 } from '../../kafka/webhook-rules/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { printJson, printLine, printTable } from '../shared/output.ts'
-import { print, printMessage } from '../shared/terminal.ts'
 import { checkEmptyList } from './empty-list.ts'
 import { settingsOf } from './settings.ts'
 import { parseStart, partitionsOf } from './start-position.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
-import { createNodeTime } from '../../base/platform/index.ts'
-import { RecordPrinter } from '../topics/record-printer.ts'
-import type { ClientArguments } from './client-arguments.ts'
+import type { ClientArguments } from '../../cli/shared/client-arguments.ts'
+import { RecordPrinter } from '../../cli/topics/record-printer.ts'
+import { createNodeTime } from '../platform/index.ts'
 import { print, printBytes, printMessage } from './terminal.ts'
 
 const text = 'a\u001b]52;c;aGk=\u0007\u009b2J\r\u202e\tb\nc'

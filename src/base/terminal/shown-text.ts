@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/util/index.ts'
+import { utf8Decode } from '../util/index.ts'
 
 /** Escapes control characters and invalid UTF-8, so that data cannot manipulate the terminal. The result is one line. */
 export function shownText(bytes: Uint8Array): string {
