@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 const sources = {
   executable: 'src/cli/main.ts',
   workers: {
-    'backup-worker': 'src/cli/backup/backup-worker.ts',
+    'backup-worker': 'src/server/backup/worker/backup-worker.ts',
     'schema-worker': 'src/server/schema-registry/worker.ts',
   },
   entries: { index: 'src/index.ts', streams: 'src/streams.ts' },

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { ByteWriter, present } from '../../src/base/util/index.ts'
-import { encodeChecked } from '../../src/server/backup-store/checked-json.ts'
-import { decodeIndex } from '../../src/server/backup-store/store-index.ts'
-import { Timeline } from '../../src/server/backup-store/timeline.ts'
-import { type Frame, frameOf, framesIn, writeFrame } from '../../src/server/increments/frames.ts'
+import { type Frame, frameOf, framesIn, writeFrame } from '../../src/server/backup/increments/frames.ts'
+import { encodeChecked } from '../../src/server/backup/store/checked-json.ts'
+import { decodeIndex } from '../../src/server/backup/store/store-index.ts'
+import { Timeline } from '../../src/server/backup/store/timeline.ts'
 import { MemoryStore } from '../support/memory-store.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -13,10 +13,9 @@ import {
   plainRangeRequest,
 } from '../../etcd/codec/index.ts'
 import type { MemberClient } from '../../sdk/client/index.ts'
-import type { ClusterSource } from '../../server/wiring/index.ts'
+import type { ClusterSource, SavedCluster } from '../../server/backup/files/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { callMember, connectMember, endpointsOf } from '../shared/member-flags.ts'
-import type { SavedCluster } from './save.ts'
 
 /** Errors: those of the client. */
 export async function findCluster(args: ClientArguments): Promise<SavedCluster> {

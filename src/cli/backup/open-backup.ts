@@ -2,10 +2,15 @@
 import { isStoreUrl } from '../../base/io/index.ts'
 import { createNodeDisk } from '../../base/platform/index.ts'
 import { printMessage } from '../../base/terminal/index.ts'
+import {
+  type CheckedBackup,
+  checkBackup,
+  fetchBackup,
+  gapWarning,
+  parseRestoreTime,
+} from '../../server/backup/restore/index.ts'
+import { openBackupStore } from '../../server/backup/store/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
-import { type CheckedBackup, checkBackup, fetchBackup } from './checked-backup.ts'
-import { openBackupStore } from './open-store.ts'
-import { gapWarning, parseRestoreTime } from './restore-time.ts'
 import { withScratch } from './scratch.ts'
 
 /** Errors: those of `checkBackup`, `fetchBackup` and `BackupStore`. */

@@ -2,12 +2,12 @@
 
 import { print } from '../../base/terminal/index.ts'
 import { formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { type NewMember, type RestoredMember, reserveDirectory } from '../../server/backup/restore/index.ts'
 import type { ServerConfig } from '../../server/main/index.ts'
 import { readDataNodes } from '../node/data-nodes.ts'
 import type { ClientArguments, Flags } from '../shared/client-arguments.ts'
 import { rootCredentials } from '../shared/passwords.ts'
 import { setAside } from './old-cluster.ts'
-import { type NewMember, type RestoredMember, reserveDirectory } from './restore-member.ts'
 
 const text = { type: 'string' } as const
 /** These have the meaning that they have for a node. */

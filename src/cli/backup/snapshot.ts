@@ -4,19 +4,22 @@ import { print } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
 import { type BackupRow, withOpenTopics } from '../../kafka/backup/index.ts'
+import {
+  checkTopicDirectory,
+  hasManifest,
+  passwordWarning,
+  saveSnapshot,
+  saveTopicDirectory,
+  withBackup,
+} from '../../server/backup/files/index.ts'
+import { restoreMember } from '../../server/backup/restore/index.ts'
 import { configFromFlags, parseFlags } from '../../server/main/index.ts'
 import { viewOf } from '../inspect/status.ts'
 import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
-import { passwordWarning } from './keys-part.ts'
-import { hasManifest } from './manifest.ts'
 import { sourceOf } from './member-source.ts'
 import { memberArguments, restoreByFlags, restoreFlags } from './restore-flags.ts'
-import { restoreMember } from './restore-member.ts'
-import { withBackup } from './snapshot-file.ts'
-import { saveSnapshot } from './snapshot-save.ts'
-import { checkTopicDirectory, saveTopicDirectory } from './topics-part.ts'
 
 const text = { type: 'string' } as const
 const isSet = { type: 'boolean' } as const

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { Progress, print, printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { type BackupFile, withBackup } from '../backup/snapshot-file.ts'
+import { type BackupFile, withBackup } from '../../server/backup/files/index.ts'
 import { isAclFile, runAclImport } from '../import-redis/acl-import.ts'
 import { isRedisImport, runRedisImport } from '../import-redis/import-redis.ts'
 import { ClientArguments, connectionFlags, type Flags, withoutEtcdctl } from '../shared/client-arguments.ts'

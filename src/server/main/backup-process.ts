@@ -1,13 +1,13 @@
 /** Connects the process of a continuous backup to this node. */
 import { join } from 'node:path'
 import { formatId, QuorateError } from '../../base/util/index.ts'
-import type { BackupEvent } from '../backup-store/index.ts'
+import type { RunBackup } from '../backup/schedule/index.ts'
+import type { BackupEvent } from '../backup/store/index.ts'
+import { type NodeCalls, runBackupWorker } from '../backup/worker/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
 import type { BackupConfig } from '../config/index.ts'
-import type { RunBackup, WiredNode } from '../wiring/index.ts'
-import type { NodeCalls } from './backup-messages.ts'
+import type { WiredNode } from '../wiring/index.ts'
 import { ownSource } from './own-source.ts'
-import { runBackupWorker } from './worker-process.ts'
 
 /** In the data directory. */
 export const scratchName = 'backup.tmp'

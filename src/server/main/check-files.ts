@@ -1,5 +1,5 @@
 import { silentLogger } from '../../base/io/index.ts'
-import { readBackupKey } from '../backup-store/index.ts'
+import { readBackupKey } from '../backup/store/index.ts'
 import { readTokenKeys, type ServerConfig } from '../config/index.ts'
 import { createTlsServer } from '../tls/index.ts'
 

@@ -9,7 +9,7 @@
  * - `client-server`: gRPC, the JSON gateway and the web console on one port, with `console-topics`, `http-topics` and
  *   `snapshot-download`.
  * - `schema-registry`: the ways into the schema registry.
- * - `backup-process`, `own-source`: the process of a scheduled backup, and what it reads.
+ * - `backup-process`, `own-source`: what the process of a continuous backup reads from this node.
  * - `process-directories`: the data of role processes.
  * - `own-build`: the version and commit of this program, which `read-build` finds.
  * - `endpoint-client`: HTTP requests of webhooks. `record-*`: the codecs for Kafka records that need Node's zlib.
@@ -42,7 +42,6 @@ export {
 export type { ServerStatus } from '../monitor/index.ts'
 export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
 export { etcdVersion } from '../wiring/index.ts'
-export type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } from './backup-messages.ts'
 export { checkFiles } from './check-files.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { ownBuild } from './own-build.ts'

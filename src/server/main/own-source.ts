@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import { ByteQueue, concatBytes } from '../../base/util/index.ts'
 import { encodeRows } from '../../kafka/backup/index.ts'
-import type { ClusterSource, WiredNode } from '../wiring/index.ts'
+import type { ClusterSource } from '../backup/files/index.ts'
+import type { WiredNode } from '../wiring/index.ts'
 import { downloadOf } from './snapshot-download.ts'
 
 const partBytes = 256 * 1024

@@ -15,11 +15,8 @@
  * - `initial-root`: the first user of a cluster, before any client is served.
  * - `direct-report`, `founder`: guards for a member that is cut off, and for the first member of a cluster that has grown.
  * - `auto-compaction`, `token-key`: background work of the leader.
- * - `backup-schedule`, `backup-record`, `backup-source`: which member saves a backup when, and what it reads.
  */
-export type { BackupLease, RunBackup } from './backup-schedule.ts'
 
-export type { ClusterSource } from './backup-source.ts'
 export type { Condition } from './condition.ts'
 export type {
   CompactionPolicy,

@@ -1,0 +1,42 @@
+/** The part of a backup with keys, leases and users. It is a snapshot of etcd. */
+
+import { shownText } from '../../../base/terminal/index.ts'
+import { type Backup, backupStatus, backupUsers } from '../../../etcd/backup/index.ts'
+import type { ClusterSource } from './cluster-source.ts'
+import { type BackupFile, withBackup } from './snapshot-file.ts'
+import { saveSnapshot } from './snapshot-save.ts'
+
+export interface KeysPart {
+  /** Of the file without the checksum at its end, in hex. */
+  readonly sha256: string
+  readonly bytes: number
+  readonly revision: number
+  readonly keyCount: number
+  readonly userCount: number
+}
+
+const shownUsersMax = 5
+
+/** Reads the whole file. Error: `data-damaged`. */
+export function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
+  const { revision, totalKey, totalSize } = backupStatus(backup)
+  return { sha256, bytes: totalSize, revision, keyCount: totalKey, userCount: backupUsers(backup).length }
+}
+
+/** Errors: those of `saveSnapshot`. */
+export async function saveKeys(source: ClusterSource, path: string): Promise<KeysPart> {
+  await saveSnapshot(source, path, () => Promise.resolve())
+  return await withBackup(path, 'required', describeKeys)
+}
+
+/** Names the users who could not log in to an etcd that is restored from this file. Undefined if there are none. */
+export function passwordWarning(backup: Backup): string | undefined {
+  const locked = backupUsers(backup).filter(({ hasPassword, hash }) => hasPassword && hash === undefined)
+  if (locked.length === 0) return undefined
+  const names = locked.slice(0, shownUsersMax).map(({ name }) => shownText(Buffer.from(name)))
+  const others = locked.length > names.length ? ` and ${locked.length - names.length} more` : ''
+  return (
+    `etcd cannot check the passwords of these users: ${names.join(', ')}${others}. Before a restore into etcd, ` +
+    'set them again with "quorate user passwd NAME", and save again.'
+  )
+}

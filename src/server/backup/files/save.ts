@@ -1,0 +1,149 @@
+/** Saves everything into a directory or an object store. */
+import { createReadStream } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import type { Disk } from '../../../base/io/index.ts'
+import { createNodeDisk, lockDirectory } from '../../../base/platform/index.ts'
+import { QuorateError } from '../../../base/util/index.ts'
+import {
+  openTopicBackup,
+  removeUnused,
+  type TopicBackup,
+  topicBackupStatus,
+  unfinishedBatchesName,
+  withOpenTopics,
+} from '../../../kafka/backup/index.ts'
+import type { BackupStore, SaveRequest } from '../store/index.ts'
+import type { ClusterSource } from './cluster-source.ts'
+import { saveKeys } from './keys-part.ts'
+import {
+  format,
+  hasManifest,
+  type Manifest,
+  partPaths,
+  readManifest,
+  removeOtherSaves,
+  requireOwnDirectory,
+  writeManifest,
+} from './manifest.ts'
+import { saveRedis } from './redis-part.ts'
+import { addTopicsPart, type TopicsPart } from './topics-part.ts'
+
+export interface SavedCluster {
+  readonly source: ClusterSource
+  /** Its id in hex. */
+  readonly cluster: string
+  /** The source has all writes that were acknowledged by then. */
+  readonly beganMs: number
+}
+
+interface Target {
+  readonly disk: Disk
+  readonly directory: string
+  readonly number: number
+  readonly before: Pick<TopicsPart, 'directories'> | undefined
+  /** Always a local file, because the check of the keys jumps around in it. */
+  readonly keysPath: string
+}
+
+/**
+ * The previous backup stays intact until the new one is complete. Errors: `data-wrong-cluster`, `data-locked`, `flag-invalid`,
+ * and those of the source and the disk.
+ */
+export async function saveInDirectory(saved: SavedCluster, directory: string): Promise<Manifest> {
+  const disk = createNodeDisk()
+  await disk.makeDirectory(directory)
+  await requireOwnDirectory(disk, directory)
+  const lock = await lockDirectory(directory)
+  try {
+    const before = hasManifest(directory) ? readManifest(directory) : undefined
+    if (before !== undefined && before.cluster !== saved.cluster) {
+      const text = `${directory} has a backup of the cluster ${before.cluster}, and this one is ${saved.cluster}`
+      throw new QuorateError('data-wrong-cluster', `${text}: use a new directory`)
+    }
+    const number = (before?.number ?? 0) + 1
+    const keysPath = partPaths(directory, number).keys
+    return await replaceBackup(saved, { disk, directory, number, before: before?.parts.topics, keysPath })
+  } finally {
+    await lock.release()
+  }
+}
+
+/** Only the keys pass through the directory `scratch`. Errors: those of `BackupStore.save`, the source and the disk. */
+export async function saveInStore(
+  saved: SavedCluster & SaveRequest,
+  store: BackupStore,
+  scratch: string,
+): Promise<Manifest> {
+  // Otherwise the requests of a continuous backup would grow with the partitions.
+  const isPacked = (name: string): boolean => saved.link !== undefined && name === unfinishedBatchesName
+  const { manifest } = await store.save({ ...saved, isPacked }, async (disk, number, before) => {
+    const [keysPath, paths] = [partPaths(scratch, number).keys, partPaths(disk.path, number)]
+    try {
+      const written = await replaceBackup(saved, { disk, directory: disk.path, number, before, keysPath })
+      await copyFile(keysPath, disk, paths.keys)
+      const topics = await openTopicBackup(disk, paths.topics.directory, paths.topics.list)
+      return {
+        manifest: written,
+        directories: written.parts.topics.directories,
+        wholeBytes: wholeBytesOf(written, topics),
+      }
+    } finally {
+      await rm(keysPath, { force: true })
+    }
+  })
+  return manifest
+}
+
+/** The size of the parts that the next save cannot share. */
+function wholeBytesOf({ parts: { keys, redis, consistent } }: Manifest, topics: TopicBackup): number {
+  const rows = topics.rows.filter((row) => row.kind === 'partition' && row.isCompacted)
+  return keys.bytes + redis.bytes + (consistent?.bytes ?? 0) + topicBackupStatus({ ...topics, rows }).bytes
+}
+
+async function replaceBackup(saved: SavedCluster, target: Target): Promise<Manifest> {
+  const { disk, directory, number } = target
+  const parts = await saveParts(saved, target).catch(async (error: unknown) => {
+    await removeOtherSaves(disk, directory, number - 1)
+    throw error
+  })
+  const savedAt = new Date(saved.beganMs).toISOString()
+  const manifest: Manifest = { format, number, cluster: saved.cluster, savedAt, parts }
+  await disk.syncDirectory(directory)
+  await writeManifest(disk, directory, manifest)
+  await removeOtherSaves(disk, directory, number)
+  const { topics } = partPaths(directory, number)
+  await removeUnused(disk, await openTopicBackup(disk, topics.directory, topics.list))
+  return manifest
+}
+
+/**
+ * The order matters. The keys have what share consumers wrote before their saved acknowledgements. The topics have all records
+ * that were published together with the saved keys. The Redis data has what consumers wrote before the saved offsets.
+ */
+async function saveParts(
+  { source }: SavedCluster,
+  { disk, directory, number, before, keysPath }: Target,
+): Promise<Manifest['parts']> {
+  const paths = partPaths(directory, number)
+  const keysAndTopics = await withOpenTopics(source, async (beginning) => {
+    const keys = await saveKeys(source, keysPath)
+    const earlier = { beginning, revision: keys.revision, before }
+    return { keys, topics: await addTopicsPart(source, { disk, ...paths.topics }, earlier) }
+  })
+  const redis = await saveRedis(source.redis(), disk, paths)
+  return { ...keysAndTopics, ...redis }
+}
+
+async function copyFile(localPath: string, disk: Disk, path: string): Promise<void> {
+  const file = await disk.open(path, { create: true })
+  try {
+    let position = 0
+    for await (const chunk of createReadStream(localPath)) {
+      await file.write(position, [chunk])
+      position += chunk.length
+    }
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+}

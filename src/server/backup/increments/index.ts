@@ -1,0 +1,30 @@
+/**
+ * backup/increments: what a continuous backup saves every few seconds, and its replay onto a base.
+ *
+ * Terms
+ * - base: a whole backup.
+ * - increment: the changes of the cluster since the last increment. It reads the parts in the order of a base, so a restore to
+ *   its end has the guarantees of a base.
+ * - series: data that only grows: the changes of keys, the records of a partition, the effects of a Redis group, CRDT updates.
+ * - row: a small piece of state that is replaced, such as a lease, a user or a committed offset.
+ * - cursor: where each series ends. It names no replica, so any voter can continue from it.
+ *
+ * Invariants
+ * 1. The nodes keep little for the backup. A series that they can no longer continue is restarted with all its data.
+ * 2. Increments may overlap their base: a replay may begin at any cursor from before the base began.
+ * 3. A replay is exact from the first increment on that began after the end of the base, and has all rows.
+ *
+ * Files in reading order: `frames`, `row-set`, `source`, `replay`. Then for each protocol, its `-changes` and its `-replay`.
+ * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
+ */
+export { replayedKeys } from './key-replay.ts'
+export { addRedisBase, replayedRedis } from './redis-replay.ts'
+export { Replay, type Spool } from './replay.ts'
+export {
+  type Cursor,
+  type IncrementEnd,
+  type IncrementPart,
+  type IncrementRequest,
+  IncrementSource,
+} from './source.ts'
+export { replayedTopics } from './topic-replay.ts'

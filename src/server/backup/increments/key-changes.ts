@@ -1,0 +1,60 @@
+import { assert, utf8Encode } from '../../../base/util/index.ts'
+import type { CatalogEntry } from '../../../cluster/catalog/index.ts'
+import { accessEntriesIn } from '../../../etcd/backup/index.ts'
+import { additionName, type ConsistentCore, type LeaseRecord } from '../../../etcd/mvcc/index.ts'
+import { encodeJson, type Frames, frameOf } from './frames.ts'
+import { catalogRows, type RowKind, type RowSet } from './row-set.ts'
+
+export interface KeysHead {
+  readonly revision: number
+  readonly compactRevision: number
+}
+
+/** Snapshots that have only changes. An empty chunk follows each. */
+export const keySeries = 'keys'
+export const keysHeadRow: RowKind<string> = { prefix: 'keys', nameOf: () => '', encode: utf8Encode }
+export const accessRows: RowKind<CatalogEntry> = catalogRows('access/')
+export const leaseRows: RowKind<LeaseRecord> = {
+  prefix: 'lease/',
+  nameOf: ({ id }) => String(id),
+  encode: ({ ttlSeconds, remainingSeconds, deadlineMs }) =>
+    encodeJson({ ttlSeconds, remainingSeconds, deadlineMs }),
+}
+
+/** The changes of the keys up to one moment, with its leases and users. */
+export interface KeyCut {
+  readonly revision: number
+  /** Later transactions deliver their records under larger names. */
+  readonly place: string
+  changes(rows: RowSet): Frames<void>
+  close(): void
+}
+
+/** Since the revision `saved`. The caller must call `close`. */
+export function cutKeys(core: ConsistentCore, saved: number | undefined): KeyCut {
+  assert(!core.isApplying, 'keys are cut between two commands')
+  const leases = core.leaseRecords()
+  const access = accessEntriesIn(core.catalog)
+  const { revision, compactRevision, appliedIndex: index, appliedTerm: term } = core
+  const isContinued = saved !== undefined && compactRevision <= saved && saved < revision
+  const snapshot = saved === revision ? undefined : core.openSnapshot(isContinued ? saved : 0)
+  return {
+    revision,
+    place: additionName('', { index, term }),
+    async *changes(rows) {
+      if (snapshot !== undefined) {
+        if (!isContinued) yield frameOf('restart', keySeries)
+        for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) {
+          yield frameOf('append', keySeries, chunk)
+          yield undefined
+        }
+        snapshot.done()
+        yield frameOf('append', keySeries)
+      }
+      yield* rows.update(keysHeadRow, [JSON.stringify({ revision, compactRevision } satisfies KeysHead)])
+      yield* rows.update(leaseRows, leases)
+      yield* rows.update(accessRows, access)
+    },
+    close: () => snapshot?.done(),
+  }
+}

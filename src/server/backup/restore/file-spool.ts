@@ -1,0 +1,37 @@
+import { appendFileSync, rmSync } from 'node:fs'
+import { QuorateError } from '../../../base/util/index.ts'
+import { frameOf, readPieces } from '../files/index.ts'
+import type { Spool } from '../increments/index.ts'
+
+/** A file of pieces for each name. There can be many, so none stays open. */
+export class FileSpool implements Spool {
+  readonly #directory: string
+  /** The names come from a store, so they are no part of a path. */
+  readonly #files = new Map<string, { readonly path: string; bytes: number }>()
+  #fileCount = 0
+
+  constructor(directory: string) {
+    this.#directory = directory
+  }
+
+  append(name: string, chunk: Uint8Array): void {
+    const file = this.#files.get(name) ?? { path: `${this.#directory}/${++this.#fileCount}`, bytes: 0 }
+    this.#files.set(name, file)
+    const frame = frameOf(chunk)
+    appendFileSync(file.path, frame)
+    file.bytes += frame.length
+  }
+
+  clear(name: string): void {
+    const file = this.#files.get(name)
+    this.#files.delete(name)
+    if (file !== undefined) rmSync(file.path)
+  }
+
+  *read(name: string): Iterable<Uint8Array> {
+    const file = this.#files.get(name)
+    if (file === undefined) return
+    const damaged = new QuorateError('data-damaged', `${file.path} became shorter while it was read`)
+    yield* readPieces(file.path, { bytes: file.bytes, damaged })
+  }
+}

@@ -1,0 +1,39 @@
+import { QuorateError } from '../../../base/util/index.ts'
+
+const timeForm = /^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)?$/
+/** Three periods of a continuous backup with the default flags. */
+const usualGapMsMax = 30_000
+
+/** Reads the value of --at. Without a zone it is local time, and without a day it is today. Error: `flag-invalid`. */
+export function parseRestoreTime(text: string, nowMs: number): number {
+  const [, givenDay, time, zone = ''] = timeForm.exec(text) ?? []
+  const day = givenDay ?? (zone === '' ? localDayOf(nowMs) : '')
+  const atMs = Date.parse(`${day}T${time}${zone}`)
+  // `Date` would turn February 30 into a day of March.
+  if (Number.isNaN(atMs) || !new Date(day).toJSON()?.startsWith(day)) {
+    const forms = '14:05, "2026-12-24 14:05:30" or 2026-12-24T13:05Z'
+    throw new QuorateError('flag-invalid', `--at must be a time such as ${forms}, not "${text}"`)
+  }
+  if (atMs <= nowMs) return atMs
+  throw new QuorateError(
+    'flag-invalid',
+    `--at ${timeText(atMs)} is in the future: check the day and the zone`,
+  )
+}
+
+/** The store cannot tell an idle cluster from an interrupted backup, so the operator must. */
+export function gapWarning(atMs: number, savedAt: string): string | undefined {
+  const gapMs = atMs - Date.parse(savedAt)
+  if (gapMs <= usualGapMsMax) return undefined
+  const state = `the last state before --at is from ${savedAt}, ${Math.round(gapMs / 1_000)} s earlier`
+  return `${state}. Unless the cluster was idle in between, it lacks writes`
+}
+
+/** A text that --at reads as exactly this time. */
+export function timeText(ms: number): string {
+  return new Date(ms).toJSON()
+}
+
+function localDayOf(ms: number): string {
+  return timeText(ms - new Date(ms).getTimezoneOffset() * 60_000).slice(0, 10)
+}

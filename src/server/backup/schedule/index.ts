@@ -1,0 +1,7 @@
+/**
+ * backup/schedule: which member of the core runs the continuous backup, and when. The member holds a lease in the catalog, and
+ * another one takes over when that is no longer renewed.
+ *
+ * Files in reading order: `backup-record` (the entry of the catalog, and its rules), `backup-schedule`.
+ */
+export { type BackupLease, BackupSchedule, type RunBackup } from './backup-schedule.ts'

@@ -1,0 +1,300 @@
+import { randomBytes } from 'node:crypto'
+import { type ObjectStore, removedKeysMax, type Time } from '../../../base/io/index.ts'
+import {
+  isQuorateError,
+  type JsonShape,
+  present,
+  QuorateError,
+  utf8Decode,
+} from '../../../base/util/index.ts'
+import { decodeChecked, encodeChecked } from './checked-json.ts'
+import { encrypted, keyIdOf, type Objects } from './encryption.ts'
+import {
+  decodeIndex,
+  indexFormat,
+  retained,
+  type StoredBackup,
+  type StoreIndex,
+  type TimelineLink,
+} from './store-index.ts'
+import { downloadWhole, StoredDirectory, type StoredFile } from './stored-directory.ts'
+import { Timeline } from './timeline.ts'
+
+export interface SaveRequest {
+  /** Its id in hex. */
+  readonly cluster: string
+  /** Before the first read of the cluster. */
+  readonly beganMs: number
+  /** How far back a restore must be possible. Undefined: no backup expires. */
+  readonly retentionMs: number | undefined
+  /** Of a continuous backup. It is called when all files are written. */
+  readonly link?: (wholeBytes: number) => Promise<TimelineLink>
+  /** By the name of a new file: whether it shares an object with others if it is small. The next backup then lacks it. */
+  readonly isPacked?: (name: string) => boolean
+}
+
+type Directories = Pick<StoreIndex, 'directories'>
+type Filled = Directories & Partial<Pick<TimelineLink, 'wholeBytes'>>
+
+/** Turns the last backup into the next. It must refuse a cluster whose data directories contradict those of `before`. */
+type Fill<Result> = (directory: StoredDirectory, number: number, before: Directories) => Promise<Result>
+
+interface Head {
+  readonly index: StoreIndex
+  readonly version: string
+}
+
+const indexKey = 'index'
+const savesPrefix = 'saves/'
+/** Nothing else is ever removed. */
+const objectForm = /^(saves\/(\d{10})-[\da-f]{16})\/(?:\d+|files|index|probe)$/
+const indexBytesMax = 4 * 1024 * 1024
+/** These fit into the index. */
+const backupsMax = 12_000
+const tableBytesMax = 256 * 1024 * 1024
+const tableShape: JsonShape = [
+  {
+    path: 'string',
+    key: 'string',
+    bytes: 'number',
+    sha256: 'string',
+    'range?': { pack: 'string', start: 'number', end: 'number' },
+  },
+]
+const indexRemedy = 'Each folder in saves/ has a copy of the index: put the newest one in its place'
+
+/** Errors of all methods: those of the store, `data-damaged`, `format-unsupported`; `flag-invalid` for a wrong key. */
+export class BackupStore {
+  readonly url: string
+  readonly timeline: Timeline
+  readonly #store: ObjectStore
+  /** For everything but the index. */
+  readonly #objects: Objects
+  readonly #secret: Uint8Array | undefined
+  readonly #keyId: string | undefined
+  readonly #time: Pick<Time, 'wallMs'>
+
+  constructor(store: ObjectStore, time: Pick<Time, 'wallMs'>, secret?: Uint8Array) {
+    this.url = store.url
+    this.timeline = new Timeline(store, secret)
+    this.#store = store
+    this.#objects = encrypted(store, secret)
+    this.#secret = secret
+    this.#keyId = secret && keyIdOf(secret)
+    this.#time = time
+  }
+
+  /** It has at least one backup, and needs no key. Error: `file-not-found`. */
+  async index(): Promise<StoreIndex> {
+    const head = await this.#readHead()
+    if (head !== undefined && head.index.backups.length > 0) return head.index
+    const cause = head === undefined ? 'check the prefix' : 'its first save has not ended'
+    throw new QuorateError('file-not-found', `${this.url} has no backup: ${cause}`)
+  }
+
+  async open(index: StoreIndex, backup: StoredBackup): Promise<StoredDirectory> {
+    this.#requireKey(index)
+    return new StoredDirectory(this.#store, this.#secret, await this.#readTable(backup))
+  }
+
+  /** Makes this cluster the owner of an unused prefix. Errors: `data-wrong-cluster`, `unimplemented`. */
+  async claim(cluster: string): Promise<StoreIndex> {
+    return (await this.#ownHead(cluster)).index
+  }
+
+  /**
+   * Adds a backup, and lets old ones expire. Call `removeGarbage` afterwards. Errors: `data-wrong-cluster`; `data-locked` if
+   * another save was faster; `unimplemented` for a store without conditional writes; those of `fill`.
+   */
+  async save<Result extends Filled>(request: SaveRequest, fill: Fill<Result>): Promise<Result> {
+    const { beganMs, retentionMs = Number.POSITIVE_INFINITY } = request
+    const { index, version } = await this.#ownHead(request.cluster)
+    if (retained(index.backups, beganMs - retentionMs).length >= backupsMax)
+      throw new QuorateError('flag-invalid', `${this.url} has ${backupsMax} backups: shorten the retention`)
+    const last = index.backups.at(-1)
+    if (last?.timeline !== undefined && request.link === undefined)
+      throw new QuorateError(
+        'flag-invalid',
+        `${this.url} has a continuous backup: save by hand into another prefix`,
+      )
+    const number = (last?.number ?? 0) + 1
+    const folder = newFolder(number)
+    const inherited = last ? await this.#reusableFiles(last) : []
+    const directory = new StoredDirectory(this.#store, this.#secret, inherited, {
+      folder,
+      isPacked: request.isPacked,
+    })
+    let result: Result
+    try {
+      result = await fill(directory, number, index)
+      await directory.packs.finish()
+    } catch (error) {
+      await directory.packs.abort()
+      // Otherwise the next successful save removes them.
+      await this.#removeAll(this.#store.list(`${folder}/`)).catch(() => undefined)
+      throw error
+    }
+    const timeline = await request.link?.(result.wholeBytes ?? 0)
+    const endedMs = this.#time.wallMs()
+    const files = directory.files()
+    await this.#writeTable(folder, files)
+    const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
+    const backups = retained(
+      [...index.backups, { number, folder, beganMs, endedMs, bytes, ...(timeline && { timeline }) }],
+      endedMs - retentionMs,
+    )
+    await this.#commit(folder, { ...index, directories: result.directories, backups }, version)
+    return result
+  }
+
+  /** Removes the objects of expired backups, and of saves that can no longer commit. It may run beside anything. */
+  async removeGarbage(): Promise<void> {
+    const { backups } = await this.index()
+    const oldest = present(backups[0], 'the index has a backup')
+    const newest = present(backups.at(-1), 'the index has a backup')
+    const folders = new Set(backups.map(({ folder }) => folder))
+    // Whatever a later backup uses of the expired ones, the oldest uses too.
+    const inherited = new Set((await this.#readTable(oldest)).map(({ key }) => key))
+    await this.#removeAll(this.#store.list(savesPrefix), (key) => {
+      const [, folder, number] = objectForm.exec(key) ?? []
+      return (
+        folder !== undefined && Number(number) <= newest.number && !folders.has(folder) && !inherited.has(key)
+      )
+    })
+    if (oldest.timeline !== undefined) await this.#removeAll(this.timeline.keysBefore(oldest.timeline.first))
+  }
+
+  async #ownHead(cluster: string): Promise<Head> {
+    const head = (await this.#readHead()) ?? (await this.#createIndex(cluster))
+    if (head.index.cluster !== cluster) {
+      const text = `${this.url} has the backups of the cluster ${head.index.cluster}, and this one is ${cluster}`
+      throw new QuorateError('data-wrong-cluster', `${text}: use a new prefix`)
+    }
+    this.#requireKey(head.index)
+    return head
+  }
+
+  /** Undefined for an unused prefix. */
+  async #readHead(): Promise<Head | undefined> {
+    const path = `${this.url}/${indexKey}`
+    try {
+      const object = await this.#store.get(indexKey, indexBytesMax)
+      if (object !== undefined) return { index: decodeIndex(object.bytes, path), version: object.version }
+      // A new index would turn the backups into garbage.
+      for await (const key of this.#store.list(savesPrefix))
+        if (objectForm.test(key) && key.endsWith('/files'))
+          throw new QuorateError('data-damaged', `${path} is missing`)
+      return undefined
+    } catch (error) {
+      if (!isQuorateError(error, 'data-damaged')) throw error
+      throw new QuorateError(error.code, `${error.message}. ${indexRemedy}`)
+    }
+  }
+
+  /** The result names another cluster if that was faster. */
+  async #createIndex(cluster: string): Promise<Head> {
+    await this.#requireConditions()
+    const index: StoreIndex = {
+      format: indexFormat,
+      cluster,
+      directories: {},
+      keyId: this.#keyId,
+      backups: [],
+    }
+    await this.#store.putIf(indexKey, encodeChecked(index), undefined)
+    const head = await this.#readHead()
+    if (head !== undefined) return head
+    throw new QuorateError('unimplemented', `${this.url} does not return an object that was just written`)
+  }
+
+  /** Some servers accept the conditions and ignore them. */
+  async #requireConditions(): Promise<void> {
+    const key = `${newFolder(1)}/probe`
+    const isWritten = (expected?: string): Promise<boolean> =>
+      this.#store.putIf(key, Uint8Array.of(0), expected)
+    await isWritten()
+    const isIgnored = (await isWritten()) || (await isWritten(`"${'0'.repeat(32)}"`))
+    await this.#store.remove(key)
+    if (isIgnored)
+      throw new QuorateError(
+        'unimplemented',
+        `${this.url} ignores conditional writes (If-Match, If-None-Match), which backups need`,
+      )
+  }
+
+  #requireKey({ keyId }: StoreIndex): void {
+    if (keyId === this.#keyId) return
+    const invalid = (problem: string): QuorateError =>
+      new QuorateError('flag-invalid', `the backups in ${this.url} ${problem}`)
+    if (keyId === undefined) throw invalid('are not encrypted: a key needs a new prefix')
+    throw invalid(
+      this.#keyId === undefined
+        ? 'are encrypted: give their key with --backup-key-file'
+        : 'are encrypted with another key',
+    )
+  }
+
+  /** None if the backup has lost an object, so that the next one is whole again. */
+  async #reusableFiles(backup: StoredBackup): Promise<readonly StoredFile[]> {
+    const table = await this.#readTable(backup).catch((error: unknown) => {
+      if (!isQuorateError(error, 'data-damaged')) throw error
+      return []
+    })
+    // One file of a pack would keep the deleted records of all others beyond the retention.
+    const files = table.filter(({ range }) => range === undefined)
+    const missing = new Set(files.map(({ key }) => key))
+    for await (const key of this.#store.list(savesPrefix)) missing.delete(key)
+    return missing.size === 0 ? files : []
+  }
+
+  async #readTable({ folder }: StoredBackup): Promise<readonly StoredFile[]> {
+    const key = `${folder}/files`
+    const bytes = await downloadWhole(this.#objects, key, tableBytesMax)
+    return decodeChecked(utf8Decode(bytes) ?? '', tableShape, `${this.url}/${key}`)
+  }
+
+  async #writeTable(folder: string, files: readonly StoredFile[]): Promise<void> {
+    const bytes = encodeChecked(files)
+    if (bytes.length > tableBytesMax)
+      throw new QuorateError(
+        'request-too-large',
+        `a backup cannot have ${files.length} files: use a new prefix`,
+      )
+    const upload = this.#objects.upload(`${folder}/files`)
+    try {
+      await upload.write(bytes)
+      await upload.finish()
+    } finally {
+      await upload.abort()
+    }
+  }
+
+  /** After an error the backup may exist, so its objects must stay. */
+  async #commit(folder: string, index: StoreIndex, version: string): Promise<void> {
+    const bytes = encodeChecked(index)
+    await this.#store.putIf(`${folder}/${indexKey}`, bytes, undefined)
+    if (await this.#store.putIf(indexKey, bytes, version)) return
+    const head = await this.#readHead()
+    if (head?.index.backups.some((backup) => backup.folder === folder)) return
+    throw new QuorateError(
+      'data-locked',
+      `another save into ${this.url} has ended first, so this one is discarded`,
+    )
+  }
+
+  async #removeAll(
+    listed: AsyncIterable<string>,
+    isGarbage: (key: string) => boolean = () => true,
+  ): Promise<void> {
+    const keys: string[] = []
+    for await (const key of listed) {
+      if (isGarbage(key)) keys.push(key)
+      if (keys.length === removedKeysMax) await this.#store.remove(...keys.splice(0))
+    }
+    if (keys.length > 0) await this.#store.remove(...keys)
+  }
+}
+
+function newFolder(number: number): string {
+  return `${savesPrefix}${String(number).padStart(10, '0')}-${randomBytes(8).toString('hex')}`
+}

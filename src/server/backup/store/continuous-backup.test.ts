@@ -1,0 +1,279 @@
+// The timeline in virtual time. The cluster is a counter, and each increment has the numbers since the one before.
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import test from 'node:test'
+import { MemoryStore } from '../../../../test/support/memory-store.ts'
+import { WiredCluster } from '../../../../test/support/wired-cluster.ts'
+import { sleep } from '../../../base/io/index.ts'
+import { ByteWriter, messageOf, present, QuorateError } from '../../../base/util/index.ts'
+import { frameOf, writeFrame } from '../increments/frames.ts'
+import { type IncrementPart, type IncrementRequest, Replay } from '../increments/index.ts'
+import { BackupStore } from './backup-store.ts'
+import { backUpContinuously } from './continuous-backup.ts'
+import { type BaseState, isBaseDue, periodMsOf } from './pace.ts'
+import { backupAt } from './store-index.ts'
+import { pieceBytes } from './timeline.ts'
+
+const periodMs = 10_000
+
+function encoded(series: string, bytes: Uint8Array): Uint8Array {
+  const writer = new ByteWriter()
+  writeFrame(writer, frameOf('append', series, bytes))
+  return writer.view()
+}
+
+class Story {
+  readonly world = new WiredCluster(0)
+  readonly time = this.world.createMachine('n1').boot().time
+  readonly objects = new MemoryStore()
+  readonly store: BackupStore
+  readonly problems: string[] = []
+  marks: readonly string[] = []
+  count = 0
+  loggedBytes = 0
+  /** What the next attempts at an increment do after their numbers. */
+  readonly twists: ('large' | 'large and failing')[] = []
+  duringBase: () => Promise<void> = async () => undefined
+  /** The count in each base, by the time when it began. */
+  readonly #bases = new Map<number, number>()
+
+  constructor(secret?: Uint8Array) {
+    this.store = new BackupStore(this.objects, this.time, secret)
+  }
+
+  /** Starts a writer with the marks as they are now. */
+  async start(intervalMs = 3_600_000, retentionMs = intervalMs): Promise<void> {
+    const { store, time, marks } = this
+    void backUpContinuously({
+      store,
+      time,
+      marks,
+      periodMs,
+      intervalMs,
+      retentionMs,
+      cluster: 'a',
+      increment: (request) => this.#increment(request),
+      loggedBytes: async () => this.loggedBytes,
+      announce: async (last = '', next) => {
+        this.marks = [last, next]
+      },
+      saveBase: (request) =>
+        store.save(request, async () => {
+          this.#bases.set(request.beganMs, this.count)
+          await this.duringBase()
+          return { directories: {} }
+        }),
+      report: (event) => event.kind === 'base-failed' && this.problems.push(event.problem),
+    }).catch((error: unknown) => this.problems.push(messageOf(error)))
+    await this.world.scheduler.run(periodMs / 2)
+  }
+
+  /** Counts once in each period. */
+  async countTo(end: number): Promise<void> {
+    while (this.count < end) {
+      this.count++
+      await this.world.scheduler.run(periodMs)
+    }
+  }
+
+  /** Ends the writer by a failure of the store. */
+  async interrupt(): Promise<void> {
+    const { around } = this.objects
+    this.objects.around = () => Promise.reject(new QuorateError('connect-failed', 'away'))
+    await this.countTo(this.count + 1)
+    assert.deepEqual(this.problems.splice(0), ['away'])
+    this.objects.around = around
+  }
+
+  /** The restored count, after a check that no number is missing or there twice. */
+  async restore(atMs = Infinity): Promise<number> {
+    const base = present(backupAt((await this.store.index()).backups, atMs), 'there is a base')
+    const series = new Map<string, Uint8Array[]>()
+    const read = (name: string) => series.get(name) ?? []
+    const replay = new Replay({
+      read,
+      append: (name, chunk) => series.set(name, [...read(name), chunk]),
+      clear: (name) => series.delete(name),
+    })
+    await this.store.timeline.replay(present(base.timeline, 'it has a link'), atMs, replay)
+    let count = this.#bases.get(base.beganMs) ?? 0
+    for (const [number] of read('numbers')) assert.equal(number, ++count)
+    return count
+  }
+
+  async *#increment({ after, hasAllRows }: IncrementRequest): AsyncIterable<IncrementPart> {
+    const { count: revision } = this
+    for (let number = (after?.revision ?? revision) + 1; number <= revision; number++)
+      yield encoded('numbers', Uint8Array.of(number))
+    const twist = this.twists.shift()
+    if (twist !== undefined) yield* [pieceBytes, 1].map((bytes) => encoded('filler', new Uint8Array(bytes)))
+    if (twist === 'large and failing') throw new QuorateError('leader-changed', 'an election')
+    yield {
+      cursor: { term: 1, revision, partitions: {}, redis: {} },
+      hasChanges: hasAllRows || revision !== after?.revision,
+    }
+  }
+}
+
+test('retention keeps every time within it, and removes the pieces before', async () => {
+  const story = new Story(randomBytes(32))
+  await story.start(50_000, 200_000)
+  await story.countTo(60)
+  for (let back = 0; back <= 20; back++)
+    assert.equal(await story.restore(story.time.wallMs() - back * periodMs), 60 - back)
+  assert.ok([...story.objects.objects.keys()].filter((key) => key.startsWith('timeline/')).length < 35)
+  for (const { bytes } of story.objects.objects.values()) assert.ok(!Buffer.from(bytes).includes('numbers'))
+})
+
+test('increments go on while a base is slow, and after it has failed', async () => {
+  const story = new Story()
+  await story.start(50_000)
+  story.duringBase = async () => {
+    await sleep(story.time, 100_000)
+    throw new QuorateError('overloaded', 'too slow')
+  }
+  for (let count = 1; count < 20; count++) {
+    await story.countTo(count)
+    assert.equal(await story.restore(), count)
+  }
+  assert.deepEqual(story.problems, ['too slow'])
+})
+
+test('an increment of several pieces counts once, without the pieces of a failed attempt', async () => {
+  const story = new Story()
+  await story.start()
+  story.twists.push('large and failing', 'large')
+  await story.countTo(1)
+  assert.equal(await story.restore(), 1)
+  assert.ok(story.objects.objects.delete('timeline/000000000004'))
+  assert.equal(await story.restore(), 0)
+  assert.partialDeepStrictEqual(await story.store.timeline.end(undefined), { last: 3, committed: 1 })
+})
+
+test('the next writer continues without a base, but not a cluster that has missed increments', async () => {
+  const story = new Story()
+  await story.start()
+  const { marks } = story
+  await story.interrupt()
+  await story.start()
+  await story.countTo(3)
+  assert.deepEqual([await story.restore(), (await story.store.index()).backups.length], [3, 1])
+  story.marks = marks
+  await story.start()
+  assert.match(story.problems.join(), /a copy of this one: use a new prefix/)
+  await assert.rejects(
+    story.store.save({ cluster: 'a', beganMs: 0, retentionMs: 1 }, () => assert.fail()),
+    /has a continuous backup/,
+  )
+})
+
+test('of two writers, only one gets the next piece, also if requests arrive twice', async () => {
+  const story = new Story()
+  await story.start()
+  await story.start()
+  story.objects.around = async (request) => {
+    request()
+    return request()
+  }
+  await story.countTo(3)
+  assert.deepEqual(story.problems, [
+    'another node has written s3://bucket/prefix/timeline/000000000002 first',
+  ])
+  assert.equal(await story.restore(), 3)
+})
+
+test('a first base that is committed late is continued without a hole', async () => {
+  const story = new Story()
+  const { objects, time } = story
+  const putIf = objects.putIf.bind(objects)
+  objects.putIf = async (key, bytes, expected) => {
+    if (key === 'index' && expected !== undefined) await sleep(time, 4 * periodMs)
+    return await putIf(key, bytes, expected)
+  }
+  await story.start()
+  await story.countTo(2)
+  await story.start()
+  await story.world.scheduler.run(5 * periodMs)
+  assert.equal(await story.restore(), 2)
+})
+
+test('a damaged or missing piece is named with the last time before it, and the next writer saves a base', async () => {
+  const story = new Story()
+  await story.start()
+  await story.countTo(4)
+  const key = 'timeline/000000000003'
+  const bytesOf = (name: string) => present(story.objects.objects.get(name), 'the piece exists').bytes
+  const whole = bytesOf(key)
+  for (const bytes of [
+    whole.with(-1, 9),
+    whole.with(20, 9),
+    whole.subarray(0, 9),
+    bytesOf('timeline/000000000002'),
+    undefined,
+  ]) {
+    if (bytes === undefined) story.objects.objects.delete(key)
+    else story.objects.set(key, bytes)
+    const [, time = ''] =
+      /000003.* whole up to --at (.*)/.exec(await story.restore().then(String, messageOf)) ?? []
+    assert.equal(await story.restore(Date.parse(time)), 1)
+  }
+  await story.interrupt()
+  await story.start()
+  await story.countTo(15)
+  assert.equal(await story.restore(), 15)
+})
+
+test('a base is due after its interval or after many bytes, but not without changes', () => {
+  const [hourMs, gibibyte] = [3_600_000, 1024 ** 3]
+  const newest = {
+    beganMs: 0,
+    timeline: { first: 1, exact: 1, priorBytes: gibibyte, wholeBytes: 5 * gibibyte },
+  }
+  const usual: BaseState = {
+    newest,
+    committed: 2,
+    totalBytes: 0,
+    hasGap: false,
+    restedMs: 60_000,
+    failures: 0,
+    nowMs: hourMs,
+  }
+  const cases: readonly (readonly [Partial<BaseState>, boolean])[] = [
+    [{}, true],
+    [{ nowMs: hourMs - 1 }, false],
+    [{ committed: 1 }, false],
+    [{ restedMs: 59_000 }, false],
+    [{ failures: 1 }, false],
+    [{ failures: 5_000, restedMs: 600_000 }, true],
+    [{ nowMs: -hourMs, restedMs: hourMs }, true],
+    [{ nowMs: 60_000, totalBytes: 6 * gibibyte }, false],
+    [{ nowMs: 60_000, totalBytes: 7 * gibibyte }, true],
+  ]
+  for (const [changes, isDue] of cases)
+    assert.equal(
+      isBaseDue({ ...usual, ...changes }, { intervalMs: hourMs, retentionMs: hourMs }),
+      isDue,
+      JSON.stringify(changes),
+    )
+})
+
+test('increments come more often when each would fill a piece', () => {
+  assert.deepEqual(
+    [0, 2_000, pieceBytes / 4_000, pieceBytes].map((bytesPerMs) => periodMsOf(periodMs, bytesPerMs)),
+    [10_000, 10_000, 3_000, 1_000],
+  )
+})
+
+test('a sudden load does not wait for the end of the period', async () => {
+  const story = new Story()
+  await story.start()
+  const restoreAfter = async (bytes: number): Promise<number> => {
+    story.count++
+    story.loggedBytes += bytes
+    await story.world.scheduler.run(1_500)
+    return await story.restore()
+  }
+  assert.equal(await restoreAfter(pieceBytes / 2), 0)
+  assert.equal(await restoreAfter(pieceBytes / 2), 2)
+  assert.equal(await restoreAfter(pieceBytes / 2), 2)
+})

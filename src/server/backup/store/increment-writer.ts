@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto'
+import { sleep, type Time } from '../../../base/io/index.ts'
+import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
+import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest } from '../increments/index.ts'
+import { type Commit, pieceBytes, type Timeline, type TimelineEnd } from './timeline.ts'
+
+export interface IncrementWriterOptions {
+  /** See `IncrementSource.read`. */
+  increment(request: IncrementRequest): AsyncIterable<IncrementPart>
+  /** Resolves when the cluster knows that the timeline ends with one of these marks. */
+  announce(last: string | undefined, next: string): Promise<void>
+  readonly time: Time
+}
+
+/** Elections, splits and deleted topics fail an attempt. If that goes on, another voter may do better. */
+const attemptsMax = 5
+const retryMs = 500
+
+/** Appends increments to a timeline, one at a time. It must not be used after an error. */
+export class IncrementWriter {
+  readonly #options: IncrementWriterOptions
+  readonly #timeline: Timeline
+  #end: TimelineEnd
+  /** Ahead of the commit after increments without changes. */
+  #cursor: Cursor | undefined
+  /** One piece travels while the next is filled. */
+  #sending: Promise<void> | undefined
+
+  constructor(options: IncrementWriterOptions, timeline: Timeline, end: TimelineEnd) {
+    this.#options = options
+    this.#timeline = timeline
+    this.#end = end
+    this.#cursor = end.commit?.cursor
+  }
+
+  get end(): TimelineEnd {
+    return this.#end
+  }
+
+  /**
+   * Lets an empty timeline begin now, because a base follows. One that has increments is continued, also without a base: that
+   * of a paused writer can still be committed.
+   */
+  async begin(): Promise<void> {
+    if (this.#cursor !== undefined) return
+    await this.#retried(async () => {
+      for await (const part of this.#options.increment({ after: undefined, hasAllRows: false }))
+        if (!(part instanceof Uint8Array)) this.#cursor = part.cursor
+    })
+  }
+
+  /** Writes nothing if nothing has changed. Returns the time up to which the timeline has all acknowledged writes. */
+  async add(hasAllRows: boolean): Promise<number> {
+    const { announce, time } = this.#options
+    const { beganMs, first, frames, bytes, cursor, hasChanges } = await this.#retried(() =>
+      this.#receive(hasAllRows),
+    )
+    this.#cursor = cursor
+    if (!hasChanges) return beganMs
+    const before = this.#end.commit
+    const totalBytes = (before?.totalBytes ?? 0) + bytes
+    const commit: Commit = {
+      mark: randomBytes(8).toString('hex'),
+      beganMs,
+      endedMs: Math.ceil(time.wallMs()),
+      totalBytes,
+      cursor,
+    }
+    await this.#retried(() => announce(before?.mark, commit.mark))
+    await this.#send(first, frames, commit)
+    await this.#sending
+    this.#end = { last: this.#end.last, committed: this.#end.last, commit }
+    return beganMs
+  }
+
+  /** Sends the full pieces, and returns the `frames` for the last one. */
+  async #receive(
+    hasAllRows: boolean,
+  ): Promise<IncrementEnd & { beganMs: number; first: number; frames: Uint8Array[]; bytes: number }> {
+    const beganMs = this.#options.time.wallMs()
+    const first = this.#end.last + 1
+    const frames: Uint8Array[] = []
+    let [bytes, sentBytes] = [0, 0]
+    for await (const part of this.#options.increment({ after: this.#cursor, hasAllRows })) {
+      if (!(part instanceof Uint8Array)) return { ...part, beganMs, first, frames, bytes }
+      if (bytes - sentBytes >= pieceBytes) {
+        await this.#send(first, frames.splice(0), undefined)
+        sentBytes = bytes
+      }
+      frames.push(part)
+      bytes += part.length
+    }
+    throw new QuorateError('stopped', 'an increment has no end')
+  }
+
+  async #send(first: number, frames: readonly Uint8Array[], commit: Commit | undefined): Promise<void> {
+    await this.#sending
+    const number = this.#end.last + 1
+    assert(this.#end.committed < first && first <= number, 'an increment begins after the last commit')
+    this.#end = { ...this.#end, last: number }
+    this.#sending = this.#timeline.write({ number, first, previous: this.#end.committed, commit }, frames)
+    // The next wait reports a failure.
+    this.#sending.catch(() => undefined)
+  }
+
+  /** Repeats what the cluster has failed. The store has its own retries. */
+  async #retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    for (let count = 1; ; count++) {
+      try {
+        return await attempt()
+      } catch (error) {
+        await this.#sending
+        if (!isQuorateError(error) || count === attemptsMax) throw error
+        await sleep(this.#options.time, retryMs)
+      }
+    }
+  }
+}

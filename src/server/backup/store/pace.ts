@@ -1,0 +1,48 @@
+// When a continuous backup saves its next increment, and its next base.
+import { backoffMs } from '../../../base/io/index.ts'
+import type { StoredBackup } from './store-index.ts'
+import { pieceBytes } from './timeline.ts'
+
+export interface BaseState {
+  readonly newest: Pick<Required<StoredBackup>, 'beganMs' | 'timeline'>
+  /** The last piece with a commit, and the bytes of all increments up to it. */
+  readonly committed: number
+  readonly totalBytes: number
+  /** A piece is missing, so later times cannot be restored from `newest`. */
+  readonly hasGap: boolean
+  /** Since the last attempt at a base has ended. */
+  readonly restedMs: number
+  readonly failures: number
+  readonly nowMs: number
+}
+
+export const periodMsMin = 1_000
+/** An increment should begin when so much has changed. It then still fits into one piece. */
+export const incrementBytes: number = 0.75 * pieceBytes
+/** A restore keeps the increments of one base on its disk. */
+const replayBytesMin = 2 * 1024 ** 3
+/** Topics are not compacted during a base, so bases leave a gap. */
+const gapMsMax = 60_000
+const retryMsMax = 600_000
+/** The index has room for them. */
+const retainedBasesMax = 10_000
+
+/** Under a high load, increments of one piece each cost few more requests than long ones, and lose less. */
+export function periodMsOf(usualMs: number, bytesPerMs: number): number {
+  return Math.min(usualMs, Math.max(periodMsMin, incrementBytes / bytesPerMs))
+}
+
+export function isBaseDue(
+  { newest, committed, totalBytes, hasGap, restedMs, failures, nowMs }: BaseState,
+  { intervalMs, retentionMs }: { readonly intervalMs: number; readonly retentionMs: number },
+): boolean {
+  const { exact, priorBytes, wholeBytes } = newest.timeline
+  const gaps = { firstMs: Math.min(intervalMs / 4, gapMsMax), maxMs: retryMsMax }
+  if (restedMs < backoffMs(gaps, failures)) return false
+  if (hasGap) return true
+  if (committed === exact) return false
+  // The clock of the last member may have been ahead.
+  const ageMs = Math.max(nowMs - newest.beganMs, restedMs)
+  const isLong = totalBytes - priorBytes > Math.max(replayBytesMin, wholeBytes)
+  return ageMs >= (isLong ? retentionMs / retainedBasesMax : intervalMs)
+}
