@@ -10,7 +10,7 @@ import { type Applied, createConsistentCore } from '../src/etcd/mvcc/index.ts'
 import { defaultGroupLimits, type Group, openNode } from '../src/replication/groups/index.ts'
 import { openLmdbStore } from '../src/replication/lmdb/index.ts'
 import { createStore } from '../src/replication/tables/index.ts'
-import { TallyMachine } from '../src/testing/simulator/tally-machine.ts'
+import { TallyMachine } from '../src/testing/simulator/cluster/tally-machine.ts'
 
 /** The reply of this node to a message of `groups.ts`. */
 export interface GroupsReport {

@@ -1,6 +1,6 @@
 // Checks one recorded history with the checkers of the simulator.
-import { checkTopicTransactions } from '../../src/testing/simulator/check-topic-transactions.ts'
-import { checkTopics } from '../../src/testing/simulator/check-topics.ts'
+import { checkTopicTransactions } from '../../src/testing/simulator/checkers/check-topic-transactions.ts'
+import { checkTopics } from '../../src/testing/simulator/checkers/check-topics.ts'
 import {
   checkKv,
   checkLeases,

@@ -1,17 +1,17 @@
 // The simulator's Redis clients, in real time and with real sockets, and what they saw.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, present, type SeededRandom } from '../../src/base/util/index.ts'
-import type { Violation } from '../../src/testing/simulator/index.ts'
-import { RedisClient, type RedisRecords } from '../../src/testing/simulator/redis-client.ts'
-import { RedisConnection } from '../../src/testing/simulator/redis-connection.ts'
+import type { SharedCall, SharedHistory } from '../../src/testing/simulator/checkers/redis-history.ts'
+import { RedisClient, type RedisRecords } from '../../src/testing/simulator/clients/redis-client.ts'
+import { RedisConnection } from '../../src/testing/simulator/clients/redis-connection.ts'
 import {
   type Contents,
   convergence,
   dataOf,
   differenceOf,
   readContents,
-} from '../../src/testing/simulator/redis-contents.ts'
-import type { SharedCall, SharedHistory } from '../../src/testing/simulator/redis-history.ts'
+} from '../../src/testing/simulator/clients/redis-contents.ts'
+import type { Violation } from '../../src/testing/simulator/index.ts'
 import { networkTo, realNetwork, realTime } from '../support/real-world.ts'
 import type { RedisPlace } from '../support/redis-client.ts'
 

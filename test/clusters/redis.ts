@@ -2,7 +2,7 @@
 // writes, increments that count twice or not at all, deleted data that returns, wrong expiry, two owners of a lock, and members
 // that differ.
 import { isDeepStrictEqual } from 'node:util'
-import { checkRedis } from '../../src/testing/simulator/check-redis.ts'
+import { checkRedis } from '../../src/testing/simulator/checkers/check-redis.ts'
 import { eventually } from '../processes/harness.ts'
 import { errorOf, withRedis } from '../support/redis-client.ts'
 import type { Node } from './cluster.ts'

@@ -11,13 +11,13 @@ import type {
   SentTransaction,
   StoredRecord,
   TopicHistory,
-} from '../../src/testing/simulator/check-topics.ts'
+} from '../../src/testing/simulator/checkers/check-topics.ts'
+import { type ClientWorld, TopicClient } from '../../src/testing/simulator/clients/topic-client.ts'
+import { seenRecords, TopicConsumer } from '../../src/testing/simulator/clients/topic-consumer.ts'
+import { TopicProducer } from '../../src/testing/simulator/clients/topic-producer.ts'
+import { TransactionalProducer } from '../../src/testing/simulator/clients/transactional-producer.ts'
+import type { ClientTime } from '../../src/testing/simulator/environment/scheduler.ts'
 import type { Violation } from '../../src/testing/simulator/index.ts'
-import type { ClientTime } from '../../src/testing/simulator/scheduler.ts'
-import { type ClientWorld, TopicClient } from '../../src/testing/simulator/topic-client.ts'
-import { seenRecords, TopicConsumer } from '../../src/testing/simulator/topic-consumer.ts'
-import { TopicProducer } from '../../src/testing/simulator/topic-producer.ts'
-import { TransactionalProducer } from '../../src/testing/simulator/transactional-producer.ts'
 import { networkTo, realTime } from '../support/real-world.ts'
 
 const thinkMs = 20

@@ -1,13 +1,13 @@
 // The known anomalies of Kafka: a correct history of a topic with transactions, and one change of it for each anomaly.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { transactionPromises } from '../../src/testing/simulator/check-topic-transactions.ts'
+import { transactionPromises } from '../../src/testing/simulator/checkers/check-topic-transactions.ts'
 import {
   markerValue,
   type Poll,
   type TopicHistory,
   topicPromises,
-} from '../../src/testing/simulator/check-topics.ts'
+} from '../../src/testing/simulator/checkers/check-topics.ts'
 import { judgeTopics } from './judge.ts'
 
 const batches = { plain: ['a', 'b'], committed: ['c'], aborted: ['d'] } as const

@@ -1,7 +1,7 @@
 // Topics under random faults. The checkers report the known anomalies of Kafka: lost writes, aborted reads, duplicates, two
 // values at one offset, skipped records, polls that go back, and transactions of which only a part is there.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { responseTimeoutMs, topicName } from '../../src/testing/simulator/topic-client.ts'
+import { responseTimeoutMs, topicName } from '../../src/testing/simulator/clients/topic-client.ts'
 import { createTopic } from '../clients/kafka/kafkajs.ts'
 import { judgeTopics } from './judge.ts'
 import { type FaultKind, Nemesis } from './nemesis.ts'

@@ -5,7 +5,7 @@ import { bytesFromLatin1, isQuorateError, type NodeId, present } from '../../src
 import { type GroupKind, placementChange } from '../../src/cluster/placement/index.ts'
 import type { WiredNode } from '../../src/server/wiring/index.ts'
 import { watchMessages } from '../../src/testing/playground/message-watcher.ts'
-import { TallyMachine } from '../../src/testing/simulator/tally-machine.ts'
+import { TallyMachine } from '../../src/testing/simulator/cluster/tally-machine.ts'
 import { PlacedCluster } from './placed-cluster.ts'
 import type { StoryNode } from './wired-cluster.ts'
 

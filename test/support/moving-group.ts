@@ -4,7 +4,7 @@ import { bytesFromLatin1, type NodeId, present } from '../../src/base/util/index
 import { type Placement, placementChange } from '../../src/cluster/placement/index.ts'
 import type { Group, GroupLimits } from '../../src/replication/groups/index.ts'
 import type { WiredNode } from '../../src/server/wiring/index.ts'
-import { TallyMachine } from '../../src/testing/simulator/tally-machine.ts'
+import { TallyMachine } from '../../src/testing/simulator/cluster/tally-machine.ts'
 import { type StoryNode, WiredCluster } from './wired-cluster.ts'
 
 export const movingNumber = 900

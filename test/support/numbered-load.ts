@@ -4,8 +4,8 @@ import { type Address, type Network, sleep, type Time } from '../../src/base/io/
 import { isQuorateError, present, utf8Decode, utf8Encode } from '../../src/base/util/index.ts'
 import { createTopic, KafkaClient, Producer, RecordReader } from '../../src/kafka/client/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { RedisConnection } from '../../src/testing/simulator/redis-connection.ts'
-import type { ClientTime } from '../../src/testing/simulator/scheduler.ts'
+import { RedisConnection } from '../../src/testing/simulator/clients/redis-connection.ts'
+import type { ClientTime } from '../../src/testing/simulator/environment/scheduler.ts'
 import { errorOf } from './redis-client.ts'
 
 export interface LoadWorld {

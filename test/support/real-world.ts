@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Address, type Network, silentLogger } from '../../src/base/io/index.ts'
 import { createNodeNetwork } from '../../src/base/platform/index.ts'
-import type { ClientTime } from '../../src/testing/simulator/scheduler.ts'
+import type { ClientTime } from '../../src/testing/simulator/environment/scheduler.ts'
 
 export const realTime: ClientTime = {
   get now() {

@@ -1,6 +1,6 @@
 // A Redis client for tests with real servers. Replies are values, and every call has a deadline.
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { RedisConnection } from '../../src/testing/simulator/redis-connection.ts'
+import { RedisConnection } from '../../src/testing/simulator/clients/redis-connection.ts'
 import { realNetwork, realTime } from './real-world.ts'
 
 const replyMsMax = 30_000

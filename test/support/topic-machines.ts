@@ -19,8 +19,8 @@ import {
 } from '../../src/replication/groups/index.ts'
 import { createMemoryBackend, createStore, type MemoryBackend } from '../../src/replication/tables/index.ts'
 import { recordTransactions } from '../../src/server/wiring/index.ts'
+import { Scheduler } from '../../src/testing/simulator/environment/scheduler.ts'
 import { SimulatedMachine, SimulatedNetwork } from '../../src/testing/simulator/index.ts'
-import { Scheduler } from '../../src/testing/simulator/scheduler.ts'
 
 export const timeoutMs = 5_000
 

@@ -12,7 +12,7 @@ import {
   simulatedBuild,
   WiredNode,
 } from '../../src/server/wiring/index.ts'
-import { plainAuthenticator } from '../../src/testing/simulator/authenticator.ts'
+import { plainAuthenticator } from '../../src/testing/simulator/cluster/authenticator.ts'
 import {
   RedisConnection,
   redisPort,
@@ -21,7 +21,7 @@ import {
   SimulatedNetwork,
   SimulatedProcess,
 } from '../../src/testing/simulator/index.ts'
-import { openStore } from '../../src/testing/simulator/machine-store.ts'
+import { openStore } from '../../src/testing/simulator/quorate/machine-store.ts'
 import { sha1 } from './scripts.ts'
 
 export interface StoryNode {

@@ -11,7 +11,7 @@ import { present } from '../../base/util/index.ts'
 import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
 import { type GrpcError, type GrpcServices, grpcStatus, noMetadata } from '../../net/grpc/index.ts'
 import { etcdServicesOf } from '../../server/wiring/index.ts'
-import { callUnary, InProcessStream } from '../../testing/simulator/in-process-grpc.ts'
+import { callUnary, InProcessStream } from '../../testing/simulator/quorate/in-process-grpc.ts'
 import {
   encodeCampaignRequest,
   encodeLeaderRequest,

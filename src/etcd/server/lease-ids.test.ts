@@ -5,7 +5,7 @@ import { WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
 import { noMetadata } from '../../net/grpc/index.ts'
 import { etcdServicesOf } from '../../server/wiring/index.ts'
-import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
+import { callUnary } from '../../testing/simulator/quorate/in-process-grpc.ts'
 import { encodeLeaseGrantRequest, encodeLeaseIdRequest } from '../codec/index.ts'
 
 test('a leader that applies late does not end a new lease in place of the old one with its id', async () => {

@@ -7,7 +7,7 @@ import {
   recordsOf,
 } from '../../../test/support/broker/compacted-partition.ts'
 import { isQuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
-import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/disk.ts'
+import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { PartitionFiles } from './partition-files.ts'
 import { replicaOf, servePart } from './partition-transfer.ts'
 import type { FindReplicas } from './segment-repair.ts'

@@ -18,7 +18,7 @@ import {
 import { type CaseHandler, runTestdata } from '../../../test/support/testdata.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
-import { createSimulatedDisk } from '../../testing/simulator/disk.ts'
+import { createSimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { readBatchHeader, readMarker, readRecords } from '../codec/index.ts'
 import { PartitionFiles } from './partition-files.ts'
 

@@ -10,7 +10,7 @@ import {
 import { isThorough } from '../../../test/support/slow.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { isQuorateError, SeededRandom, utf8Encode } from '../../base/util/index.ts'
-import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/disk.ts'
+import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { baseOffsetOf, type NewRecord, readBatchHeader } from '../codec/index.ts'
 import { PartitionFiles } from './partition-files.ts'
 

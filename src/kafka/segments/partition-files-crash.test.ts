@@ -4,7 +4,7 @@ import { EventLogLife } from '../../../test/support/broker/event-log-life.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/disk.ts'
+import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { PartitionFiles } from './partition-files.ts'
 
 const seed = Number(process.env.SEED ?? 20261223)

@@ -8,7 +8,7 @@ import {
 } from '../../../test/support/broker/compacted-partition.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
-import { createSimulatedDisk } from '../../testing/simulator/disk.ts'
+import { createSimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { PartitionFiles } from './partition-files.ts'
 import {
   FetchedSegments,

@@ -6,7 +6,7 @@ import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/w
 import { present, QuorateError } from '../../base/util/index.ts'
 import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
 import { StandIn } from '../../redis/server/index.ts'
-import { plainAuthenticator } from '../../testing/simulator/authenticator.ts'
+import { plainAuthenticator } from '../../testing/simulator/cluster/authenticator.ts'
 
 test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
   const story = await Story.begin()

@@ -4,7 +4,7 @@ import { isThorough } from '../../../test/support/slow.ts'
 import { createDisk, open } from '../../../test/support/storage/harness.ts'
 import { LogModel } from '../../../test/support/storage/model.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import type { DiskOperation, SimulatedDisk } from '../../testing/simulator/disk.ts'
+import type { DiskOperation, SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 
 const seed = Number(process.env.SEED ?? 20260801)
 const options = { segmentBytesMax: 2048 }

@@ -16,7 +16,7 @@ import {
   Writer,
 } from '../../../test/support/storage/harness.ts'
 import { crc32c, isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import type { SimulatedDisk } from '../../testing/simulator/disk.ts'
+import type { SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import type { WriteAheadLog } from './log-contract.ts'
 import { openWriteAheadLog } from './write-ahead-log.ts'
 

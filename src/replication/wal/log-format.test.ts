@@ -12,7 +12,7 @@ import {
   readAll,
 } from '../../../test/support/storage/harness.ts'
 import { bytesFromHex, emptyBytes, hexFromBytes, utf8Encode } from '../../base/util/index.ts'
-import type { SimulatedDisk } from '../../testing/simulator/disk.ts'
+import type { SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { type EntryId, encodeConfiguration, entryKind } from '../raft/index.ts'
 
 // Files of format version 1, as described in docs/internals/formats/log.md. Every later build must open

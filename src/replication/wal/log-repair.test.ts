@@ -19,7 +19,7 @@ import {
 import { LogModel } from '../../../test/support/storage/model.ts'
 import type { Disk } from '../../base/io/index.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import type { SimulatedDisk } from '../../testing/simulator/disk.ts'
+import type { SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { isAsComplete } from '../raft/index.ts'
 import type { RecoveredGroup, WriteAheadLog } from './log-contract.ts'
 import { type OtherCopies, openRepairedLog } from './log-repair.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { silentLogger } from '../../base/io/index.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
-import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/disk.ts'
+import { createSimulatedDisk, type SimulatedDisk } from '../../testing/simulator/environment/disk.ts'
 import { openSegmentedLog, type SegmentedLog } from './segmented-log.ts'
 
 const directory = '/segments'

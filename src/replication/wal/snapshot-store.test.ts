@@ -10,7 +10,11 @@ import {
   SeededRandom,
   utf8Encode,
 } from '../../base/util/index.ts'
-import { createSimulatedDisk, diskOperations, type SimulatedDisk } from '../../testing/simulator/disk.ts'
+import {
+  createSimulatedDisk,
+  diskOperations,
+  type SimulatedDisk,
+} from '../../testing/simulator/environment/disk.ts'
 import type { SnapshotMetadata } from '../raft/index.ts'
 import type { SnapshotFile, SnapshotReceiver, SnapshotStore } from './snapshot-contract.ts'
 import { openSnapshotStore } from './snapshot-store.ts'

@@ -6,9 +6,9 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError, SeededRandom } from '../../base/util/index.ts'
 import { isError } from '../../redis/server/index.ts'
 import { slotOf } from '../../redis/structures/index.ts'
-import { checkConsistent } from '../../testing/simulator/check-consistent.ts'
-import { ConsistentClient, readsOf } from '../../testing/simulator/consistent-client.ts'
-import { ConsistentSession } from '../../testing/simulator/consistent-session.ts'
+import { checkConsistent } from '../../testing/simulator/checkers/check-consistent.ts'
+import { ConsistentClient, readsOf } from '../../testing/simulator/clients/consistent-client.ts'
+import { ConsistentSession } from '../../testing/simulator/clients/consistent-session.ts'
 import type { AtomicCall } from '../../testing/simulator/index.ts'
 
 /** The hash tags of the clients. Their slots are in one of the first shards, so each split parts some of them. */

@@ -17,11 +17,11 @@ import {
   writeDeleteTopicsRequest,
 } from '../../kafka/codec/index.ts'
 import { type GrpcServices, noMetadata } from '../../net/grpc/index.ts'
-import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
+import { KafkaConnection } from '../../testing/simulator/clients/kafka-connection.ts'
+import { topicName } from '../../testing/simulator/clients/topic-client.ts'
+import { produce, produceRequest } from '../../testing/simulator/clients/topic-producer.ts'
 import { redisPort, SimulatedProcess } from '../../testing/simulator/index.ts'
-import { KafkaConnection } from '../../testing/simulator/kafka-connection.ts'
-import { topicName } from '../../testing/simulator/topic-client.ts'
-import { produce, produceRequest } from '../../testing/simulator/topic-producer.ts'
+import { callUnary } from '../../testing/simulator/quorate/in-process-grpc.ts'
 import { etcdServicesOf } from './index.ts'
 
 /** Begins a fault, and returns the function that ends it. */

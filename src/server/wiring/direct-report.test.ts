@@ -4,7 +4,7 @@ import test from 'node:test'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present } from '../../base/util/index.ts'
 import { encodeMemberIdRequest } from '../../etcd/codec/index.ts'
-import { callUnary } from '../../testing/simulator/in-process-grpc.ts'
+import { callUnary } from '../../testing/simulator/quorate/in-process-grpc.ts'
 import { etcdServicesOf, type WiredNode } from './index.ts'
 
 const wired = (node: StoryNode): WiredNode => present(node.wired, `${node.name} runs`)

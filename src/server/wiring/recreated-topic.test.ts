@@ -4,10 +4,10 @@ import test from 'node:test'
 import { errorOf, valuesOf, WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { utf8Encode } from '../../base/util/index.ts'
 import { writeBatch } from '../../kafka/codec/index.ts'
+import { KafkaConnection } from '../../testing/simulator/clients/kafka-connection.ts'
+import { topicName } from '../../testing/simulator/clients/topic-client.ts'
+import { produce, produceRequest } from '../../testing/simulator/clients/topic-producer.ts'
 import { SimulatedProcess } from '../../testing/simulator/index.ts'
-import { KafkaConnection } from '../../testing/simulator/kafka-connection.ts'
-import { topicName } from '../../testing/simulator/topic-client.ts'
-import { produce, produceRequest } from '../../testing/simulator/topic-producer.ts'
 
 /** Sends a batch with each of these numbers to a recreated topic. Returns the errors, and the numbers that it has then. */
 async function sendToSuccessor(

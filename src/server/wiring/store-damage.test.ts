@@ -12,7 +12,7 @@ import {
   type WriteCommand,
 } from '../../etcd/mvcc/index.ts'
 import { CheckedBackend, storedValue, type TableName } from '../../replication/tables/index.ts'
-import { storeOf } from '../../testing/simulator/machine-store.ts'
+import { storeOf } from '../../testing/simulator/quorate/machine-store.ts'
 
 const value = Uint8Array.of(1, 2, 3, 4)
 

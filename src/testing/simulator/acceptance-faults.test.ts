@@ -12,10 +12,10 @@ import {
 import { electionMs, Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { latin1FromBytes, present, SeededRandom } from '../../base/util/index.ts'
-import type { CallResult } from './client-paths.ts'
-import type { ClusterNode } from './cluster-node.ts'
-import type { ModelPair } from './kv-model.ts'
-import type { RequestStamp, ServerRequest } from './server-interface.ts'
+import type { ModelPair } from './checkers/kv-model.ts'
+import type { CallResult } from './cluster/client-paths.ts'
+import type { ClusterNode } from './cluster/cluster-node.ts'
+import type { RequestStamp, ServerRequest } from './cluster/server-interface.ts'
 
 /** A split vote may precede the successful one. Each election starts within two election timeouts. */
 const failoverMsMax = 5 * electionMs

@@ -14,10 +14,10 @@ import {
 import { electionMs, Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import type { CallResult } from './client-paths.ts'
-import type { ClusterNode } from './cluster-node.ts'
-import type { ModelPair, ModelRequest } from './kv-model.ts'
-import { type ServerRequest, type ServerWatchMessage, watchAlone } from './server-interface.ts'
+import type { ModelPair, ModelRequest } from './checkers/kv-model.ts'
+import type { CallResult } from './cluster/client-paths.ts'
+import type { ClusterNode } from './cluster/cluster-node.ts'
+import { type ServerRequest, type ServerWatchMessage, watchAlone } from './cluster/server-interface.ts'
 
 test('MQ-1: five nodes serve with two down, reject linearizable calls with three down, and recover with one back', async () => {
   const story = new Story(101, { nodes: 5 })

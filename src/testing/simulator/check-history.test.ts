@@ -4,19 +4,24 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { drawHistory } from '../../../test/support/simulator/draw-history.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import { checkKv } from './check-kv.ts'
-import { checkTransactions } from './check-transactions.ts'
-import { checkWatches, type RecordedWatch, type ToldEvent, type WatchMessage } from './check-watch.ts'
-import type { CallOutcome } from './history.ts'
+import { checkKv } from './checkers/check-kv.ts'
+import { checkTransactions } from './checkers/check-transactions.ts'
+import {
+  checkWatches,
+  type RecordedWatch,
+  type ToldEvent,
+  type WatchMessage,
+} from './checkers/check-watch.ts'
+import type { CallOutcome } from './checkers/history.ts'
 import {
   KvModel,
   type ModelEvent,
   type ModelPair,
   type ModelResult,
   type RevisionRecord,
-} from './kv-model.ts'
-import { drawOptions } from './options.ts'
-import { startQuorate } from './quorate-server.ts'
+} from './checkers/kv-model.ts'
+import { drawOptions } from './cluster/options.ts'
+import { startQuorate } from './quorate/quorate-server.ts'
 import { checkHistory } from './run-result.ts'
 import { simulate } from './simulation.ts'
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { consistentPromises } from './check-consistent.ts'
-import type { AtomicCommand } from './consistent-history.ts'
-import { healedPromises } from './consistent-load.ts'
-import { ConsistentSession } from './consistent-session.ts'
+import { consistentPromises } from './checkers/check-consistent.ts'
+import type { AtomicCommand } from './checkers/consistent-history.ts'
+import { ConsistentSession } from './clients/consistent-session.ts'
 import { drawOptions, simulate, startQuorate } from './index.ts'
+import { healedPromises } from './loads/consistent-load.ts'
 
 const { read } = ConsistentSession.prototype
 type Read = (session: ConsistentSession, command: AtomicCommand) => ReturnType<typeof read>

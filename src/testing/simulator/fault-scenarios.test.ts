@@ -4,8 +4,8 @@ import test from 'node:test'
 import { Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import { Ambush } from './ambush.ts'
-import { startFromCopy } from './old-copy.ts'
+import { Ambush } from './faults/ambush.ts'
+import { startFromCopy } from './faults/old-copy.ts'
 
 test('a lost write is noticed at the next start, and the other nodes have its data', async () => {
   let noticed = 0

@@ -26,38 +26,12 @@
  * 7. Requests to Quorate pass the encoder, the services of module etcd and the decoder, with metadata and errors. Only the
  *    transport is missing (in-process-grpc.ts). If an error says that the write did not happen, the history must not show it.
  *
- * Reading order: simulation.ts (one run), options.ts (what a seed draws), cluster.ts, nemesis.ts, client.ts, then
- * run-result.ts and the checkers that it calls (check-*.ts).
+ * The parts, of which each imports only those before it: `environment/` (time, disks and the network), `checkers/`, `clients/`
+ * (of Kafka and Redis), `cluster/` (the nodes, and what a seed draws for them), `faults/`, `loads/` (what clients and operators
+ * do), `quorate/` (the real node).
  *
- * The simulated environment is in scheduler.ts, disk.ts, network.ts and time.ts. Groups beside group 0
- * have their own load and checker in more-groups.ts. Runs with a topic: topic-load.ts (its clients and the last checks),
- * topic-producer.ts, transactional-producer.ts, topic-consumer.ts, topic-client.ts with kafka-connection.ts (the Kafka protocol
- * on the simulated network), topic-servers.ts (the servers, and what each one stores), check-topics.ts and
- * check-topic-transactions.ts. Transactions on keys and records: linked-writer.ts and check-linked-records.ts. Deleted records:
- * topic-deleter.ts. Members of a consumer group: topic-group-member.ts and check-group-members.ts.
- *
- * Runs with Redis clients: redis-load.ts (the clients, and what all members have in the end), redis-client.ts with
- * redis-connection.ts, redis-servers.ts, and the checkers of check-redis.ts, which read a redis-history.ts. A client that reads
- * its own writes, also with sharding: own-writer.ts.
- *
- * Runs with a consistent database: consistent-load.ts, consistent-client.ts with consistent-session.ts, and check-consistent.ts,
- * which compares a consistent-history.ts with consistent-model.ts. Some runs add the loads of redis-extras.ts: blocking commands
- * (blocked-workers.ts), eviction (cache-user.ts), functions (function-user.ts), or the conversion of a database with its data.
- *
- * Locks and elections: lock-load.ts and check-owners.ts. The bounds of leases and TTLs: expiry-load.ts and check-expiry.ts.
- *
- * Clients that give up while nodes hang: impatient-load.ts with impatient-writers.ts, and check-impatient.ts.
- *
- * Access control: administrator.ts with authenticator.ts, guest-clients.ts (logins in all three protocols), dismissals.ts
- * (permissions that are taken away), and check-access.ts.
- *
- * The cluster layer: data-members.ts (nodes that join and leave), catalog-writers.ts and check-gossip.ts. The real node is
- * started by quorate-server.ts, with quorate-setup.ts and machine-store.ts.
- *
- * Runs with data nodes: placement-operator.ts (moves, drains, and kills during them), placed-servers.ts, check-placement.ts.
- * Changes under load: change-operators.ts with operator-calls.ts and the fault of catalog-delays.ts. It runs topic-operator.ts
- * with changed-topic-client.ts, group-operator.ts, database-operator.ts and user-operator.ts. Checkers: check-topic-changes.ts,
- * check-group-changes.ts, check-database-changes.ts.
+ * Files in reading order: `simulation` is one run, and `run-result` calls the checkers. After a failure, `reduce` makes the run
+ * smaller, and `story` tells it. `marks` has the rare states that runs must reach.
  *
  * Two simulations live elsewhere. test/simulation/sdk runs the SDK's producer, consumer and job worker behind broker-relay.ts,
  * which delays responses and repeats stale ones. server/budget/simulation.test.ts moves the gauges of memory and disk.
@@ -72,70 +46,35 @@
  * without budgets for memory and disk. Of the Kafka clients, only guests log in.
  */
 
-export { type EarlierResponses, type RelayFaults, throughRelay } from './broker-relay.ts'
-export { ChangeOperators } from './change-operators.ts'
-export { checkKv, type KvHistory } from './check-kv.ts'
-export { checkLeases, type LeasePeace, type LeaseRecord, recordLease } from './check-lease.ts'
 export {
-  isLinearizable,
-  partitionCalls,
-  type RegisterInput,
-  type RegisterOutput,
-  registerModel,
-  type SequentialModel,
-  searchLinearization,
-  type TimedCall,
-} from './check-linearizable.ts'
-export type { NumberedRequest } from './check-session.ts'
-export type {
-  BatchOutcome,
-  Committer,
-  Deletion,
-  LinkedRecord,
-  MemberGeneration,
-  OffsetCall,
-  Poll,
-  SeenRecord,
-  SentBatch,
-  SentTransaction,
-  StoredRecord,
-  TopicHistory,
-} from './check-topics.ts'
-export { checkTransactions } from './check-transactions.ts'
-export {
-  checkWatches,
-  type RecordedWatch,
-  type ToldEvent,
-  type WatchMessage,
-  type WatchRequest,
-} from './check-watch.ts'
-export type {
-  AtomicCall,
-  AtomicCommand,
-  AtomicOutcome,
-  AtomicValue,
-  ConsistentHistory,
-} from './consistent-history.ts'
-export {
-  createSimulatedDisk,
-  type DiskCopy,
-  type DiskFailure,
-  type DiskFaults,
-  type DiskLatency,
-  type DiskOperation,
-  type SimulatedDisk,
-  type SimulatedDiskOptions,
-  type StrayKind,
-} from './disk.ts'
-export type { Survival } from './disk-nodes.ts'
-export type { CallOutcome, RecordedCall, Sighting, Violation } from './history.ts'
-export { type Happening, Journal, type Told } from './journal.ts'
-export {
+  type AgreedCall,
+  type AmountCall,
+  type AtomicCall,
+  type AtomicCommand,
+  type AtomicOutcome,
+  type AtomicValue,
+  type BatchOutcome,
+  type CallOutcome,
+  type Committer,
   type CompareTarget,
+  type ConsistentHistory,
+  checkKv,
+  checkLeases,
+  checkTransactions,
+  checkWatches,
+  type Deletion,
+  type FinalData,
+  type ItemCall,
   isInSpan,
+  isLinearizable,
   isReadOnly,
   type KeySpan,
+  type KvHistory,
   KvModel,
+  type LeasePeace,
+  type LeaseRecord,
+  type LinkedRecord,
+  type MemberGeneration,
   type ModelCompare,
   type ModelEvent,
   type ModelPair,
@@ -143,67 +82,105 @@ export {
   type ModelRequest,
   type ModelResult,
   type ModelTransaction,
+  type NumberedRequest,
+  type OffsetCall,
+  type Poll,
+  partitionCalls,
   plainRange,
   type RangeVariant,
+  type RecordedCall,
+  type RecordedWatch,
+  type RegisterInput,
+  type RegisterOutput,
   type RevisionRecord,
+  recordLease,
+  registerModel,
+  type SeenRecord,
+  type SentBatch,
+  type SentTransaction,
+  type SequentialModel,
+  type SessionCall,
+  type SharedCall,
+  type SharedHistory,
+  type Sighting,
   type SimpleRequest,
   type SimpleResult,
-} from './kv-model.ts'
-export { type MachineWorld, SimulatedMachine } from './machine.ts'
-export { type Mark, marksNotReached } from './marks.ts'
-export { SimulatedNetwork } from './network.ts'
-export type { NetworkFaults } from './network-connection.ts'
+  type StoredRecord,
+  searchLinearization,
+  type TextCall,
+  type TimedCall,
+  type ToldEvent,
+  type TopicHistory,
+  type Violation,
+  type WatchMessage,
+  type WatchRequest,
+} from './checkers/index.ts'
 export {
+  type EarlierResponses,
+  RedisConnection,
+  RedisServers,
+  type RelayFaults,
+  redisPort,
+  throughRelay,
+} from './clients/index.ts'
+export {
+  type CallTerms,
   drawOptions,
   drawPlacedOptions,
   type FaultKind,
+  type GossipView,
+  type Happening,
+  type HashAnswer,
+  Journal,
+  type KeepAliveListener,
+  type LeaseAnswer,
+  type ListedMember,
+  type MembersRequest,
+  type NodeStatus,
+  type RedisExtra,
+  type RequestStamp,
+  type ServerAnswer,
+  type ServerKeepAliveStream,
+  type ServerMember,
+  type ServerRequest,
+  type ServerSetup,
+  type ServerTuning,
+  type ServerWatchMessage,
+  type ServerWatchRequest,
+  type ServerWatchStream,
+  type SimulatedServer,
   type SimulationOptions,
+  type StartServer,
+  type Told,
+  type UnaryCall,
+  type WatchListener,
   withImpatientClients,
-} from './options.ts'
-export { SimulatedProcess } from './process.ts'
-export { startQuorate } from './quorate-server.ts'
-export { RedisConnection } from './redis-connection.ts'
-export type { RedisExtra } from './redis-extras.ts'
-export type {
-  AgreedCall,
-  AmountCall,
-  FinalData,
-  ItemCall,
-  SessionCall,
-  SharedCall,
-  SharedHistory,
-  TextCall,
-} from './redis-history.ts'
-export { RedisServers, redisPort } from './redis-servers.ts'
+} from './cluster/index.ts'
+export {
+  createSimulatedDisk,
+  createSimulatedTime,
+  type DiskCopy,
+  type DiskFailure,
+  type DiskFaults,
+  type DiskLatency,
+  type DiskOperation,
+  MachineClock,
+  type MachineWorld,
+  type NetworkFaults,
+  type ScheduledEvent,
+  Scheduler,
+  type SimulatedDisk,
+  type SimulatedDiskOptions,
+  SimulatedMachine,
+  SimulatedNetwork,
+  SimulatedProcess,
+  type StrayKind,
+  type Survival,
+} from './environment/index.ts'
+export { ChangeOperators, LogCollector, RequestDrawer, wholeSpan } from './loads/index.ts'
+export { type Mark, marksNotReached } from './marks.ts'
+export { startQuorate } from './quorate/index.ts'
 export { reduceRun } from './reduce.ts'
-export { RequestDrawer } from './request-drawer.ts'
 export { describeRun, type RunHistory, type SimulationResult } from './run-result.ts'
-export { type ScheduledEvent, Scheduler } from './scheduler.ts'
-export type {
-  CallTerms,
-  GossipView,
-  HashAnswer,
-  KeepAliveListener,
-  LeaseAnswer,
-  ListedMember,
-  MembersRequest,
-  NodeStatus,
-  RequestStamp,
-  ServerAnswer,
-  ServerKeepAliveStream,
-  ServerMember,
-  ServerRequest,
-  ServerSetup,
-  ServerTuning,
-  ServerWatchMessage,
-  ServerWatchRequest,
-  ServerWatchStream,
-  SimulatedServer,
-  StartServer,
-  UnaryCall,
-  WatchListener,
-} from './server-interface.ts'
 export { repeats, simulate, simulateTwice } from './simulation.ts'
 export { tellStory } from './story.ts'
-export { createSimulatedTime, MachineClock } from './time.ts'
-export { LogCollector, wholeSpan } from './watcher.ts'

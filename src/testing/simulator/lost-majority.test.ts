@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { Story } from '../../../test/support/simulator/story.ts'
 import { present } from '../../base/util/index.ts'
-import type { ClusterNode } from './cluster-node.ts'
-import type { ListedMember } from './server-interface.ts'
+import type { ClusterNode } from './cluster/cluster-node.ts'
+import type { ListedMember } from './cluster/server-interface.ts'
 
 type Trio = [ClusterNode, ClusterNode, ClusterNode]
 

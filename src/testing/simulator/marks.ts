@@ -1,5 +1,5 @@
 import { maybePlaces } from '../../base/io/index.ts'
-import { strikes } from './ambush.ts'
+import { strikes } from './faults/index.ts'
 
 /** A rare state that the simulation should reach. A promise that was never at risk proves nothing. */
 export interface Mark {

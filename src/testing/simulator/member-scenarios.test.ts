@@ -4,9 +4,9 @@ import test from 'node:test'
 import { electionMs, Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import type { ClusterNode } from './cluster-node.ts'
-import { Operator } from './operator.ts'
-import type { ListedMember, MembersRequest, ServerMember } from './server-interface.ts'
+import type { ClusterNode } from './cluster/cluster-node.ts'
+import type { ListedMember, MembersRequest, ServerMember } from './cluster/server-interface.ts'
+import { Operator } from './loads/operator.ts'
 
 /** A story with the calls that an administrator makes to change members. */
 class MemberStory extends Story {

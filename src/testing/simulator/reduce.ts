@@ -1,6 +1,5 @@
-import type { SimulationOptions } from './options.ts'
+import type { SimulationOptions, StartServer } from './cluster/index.ts'
 import type { SimulationResult } from './run-result.ts'
-import type { StartServer } from './server-interface.ts'
 import { simulate } from './simulation.ts'
 
 /**

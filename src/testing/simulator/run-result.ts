@@ -1,20 +1,33 @@
 /** What a simulated run leaves behind: its counts and its history, the checks of that history, and its line in a report. */
-import { checkConsistent } from './check-consistent.ts'
-import { checkGroupMembers } from './check-group-members.ts'
-import { checkKv, type KvHistory } from './check-kv.ts'
-import { checkLeases, type LeasePeace, type LeaseRecord } from './check-lease.ts'
-import { checkLinkedRecords } from './check-linked-records.ts'
-import { checkRedis } from './check-redis.ts'
-import { checkSessions, type NumberedRequest } from './check-session.ts'
-import { checkTopicTransactions } from './check-topic-transactions.ts'
-import { checkTopics, describeTopic, type TopicHistory } from './check-topics.ts'
-import { checkTransactions } from './check-transactions.ts'
-import { checkWatches, type RecordedWatch } from './check-watch.ts'
-import { type ConsistentHistory, describeConsistent } from './consistent-history.ts'
-import type { RecordedCall, Sighting, Violation } from './history.ts'
-import { clockRateMax } from './nemesis.ts'
-import type { FaultKind, SimulationOptions } from './options.ts'
-import type { SharedCall, SharedHistory } from './redis-history.ts'
+import {
+  type ConsistentHistory,
+  checkConsistent,
+  checkGroupMembers,
+  checkKv,
+  checkLeases,
+  checkLinkedRecords,
+  checkRedis,
+  checkSessions,
+  checkTopics,
+  checkTopicTransactions,
+  checkTransactions,
+  checkWatches,
+  describeConsistent,
+  describeTopic,
+  type KvHistory,
+  type LeasePeace,
+  type LeaseRecord,
+  type NumberedRequest,
+  type RecordedCall,
+  type RecordedWatch,
+  type SharedCall,
+  type SharedHistory,
+  type Sighting,
+  type TopicHistory,
+  type Violation,
+} from './checkers/index.ts'
+import type { FaultKind, SimulationOptions } from './cluster/index.ts'
+import { clockRateMax } from './faults/index.ts'
 
 export interface SimulationResult {
   readonly seed: number

@@ -5,7 +5,7 @@ import { roomy, runCall } from '../../../test/support/simulator/requests.ts'
 import { electionMs, Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import type { ServerRequest } from './server-interface.ts'
+import type { ServerRequest } from './cluster/server-interface.ts'
 
 test('an isolated leader reports an unknown outcome in time, and no client ever sees its new entries', async () => {
   const story = new Story(1)

@@ -6,33 +6,43 @@
 
 import { SeededRandom } from '../../base/util/index.ts'
 import { warnOfIgnored } from '../../sdk/api/index.ts'
-import { Administrator } from './administrator.ts'
-import { gossipProblem, gossipPromise } from './check-gossip.ts'
-import { checkHashes } from './check-hash.ts'
-import type { LeasePeace } from './check-lease.ts'
-import type { WatchMessage, WatchRequest } from './check-watch.ts'
-import { SimulatedClient } from './client.ts'
-import { type CallResult, ClientPaths, type Recorder } from './client-paths.ts'
-import { SimulatedCluster } from './cluster.ts'
-import { ConsistentLoad } from './consistent-load.ts'
-import { DataMemberOperator } from './data-members.ts'
-import { ExpiryLoad } from './expiry-load.ts'
-import type { RecordedCall, Violation } from './history.ts'
-import { ImpatientLoad } from './impatient-load.ts'
-import type { Journal } from './journal.ts'
-import { LockLoad } from './lock-load.ts'
-import { clockRateMax, Nemesis } from './nemesis.ts'
-import { Operator } from './operator.ts'
-import { drawOptions, optionNames, type SimulationOptions } from './options.ts'
-import { PlacementOperator } from './placement-operator.ts'
-import { RedisLoad } from './redis-load.ts'
+import type { LeasePeace, RecordedCall, Violation, WatchMessage, WatchRequest } from './checkers/index.ts'
+import {
+  type CallResult,
+  ClientPaths,
+  checkHashes,
+  drawOptions,
+  gossipProblem,
+  gossipPromise,
+  type Journal,
+  optionNames,
+  type Recorder,
+  type ServerRequest,
+  SimulatedCluster,
+  type SimulationOptions,
+  type StartServer,
+  type TopicServers,
+} from './cluster/index.ts'
+import { Scheduler } from './environment/index.ts'
+import { clockRateMax, Nemesis } from './faults/index.ts'
+import {
+  Administrator,
+  ConsistentLoad,
+  DataMemberOperator,
+  ExpiryLoad,
+  ImpatientLoad,
+  LockLoad,
+  LogCollector,
+  Operator,
+  PlacementOperator,
+  RedisLoad,
+  SimulatedClient,
+  SimulatedWatcher,
+  TopicLoad,
+  WatchBrowser,
+  wholeSpan,
+} from './loads/index.ts'
 import { checkHistory, type RunHistory, type SimulationResult } from './run-result.ts'
-import { Scheduler } from './scheduler.ts'
-import type { ServerRequest, StartServer } from './server-interface.ts'
-import { TopicLoad } from './topic-load.ts'
-import type { TopicServers } from './topic-servers.ts'
-import { WatchBrowser } from './watch-browser.ts'
-import { LogCollector, SimulatedWatcher, wholeSpan } from './watcher.ts'
 
 /** Clients or operators that only some runs have. They check their own promises. */
 interface Workload {

@@ -4,7 +4,7 @@ import test from 'node:test'
 import { Story } from '../../../test/support/simulator/story.ts'
 import { isLeftOut, isThorough } from '../../../test/support/slow.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import type { ClusterNode } from './cluster-node.ts'
+import type { ClusterNode } from './cluster/cluster-node.ts'
 
 const firstSeed = Number(process.env.SIMULATION_SEED ?? 300)
 

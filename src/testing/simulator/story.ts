@@ -7,9 +7,17 @@
  * "k3" and "lease 4". The story contains everything that is named. Of other calls on the same keys, faults and elections, it
  * contains the last ones before the promise was broken.
  */
-import { describeRequest, type RecordedCall, type Violation } from './history.ts'
-import type { Journal, Told } from './journal.ts'
-import { describeEvent, describeResult, isInSpan, type KeySpan, type ModelRequest } from './kv-model.ts'
+import {
+  describeEvent,
+  describeRequest,
+  describeResult,
+  isInSpan,
+  type KeySpan,
+  type ModelRequest,
+  type RecordedCall,
+  type Violation,
+} from './checkers/index.ts'
+import type { Journal, Told } from './cluster/index.ts'
 import type { SimulationResult } from './run-result.ts'
 
 /** Upper limits for the items of each kind. */

@@ -3,17 +3,21 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { present } from '../../base/util/index.ts'
-import { checkDatabaseChanges, type DatabasePhase, databasePromises } from './check-database-changes.ts'
-import { checkGroupChanges, groupPromises, type ShareBeginning } from './check-group-changes.ts'
+import {
+  checkDatabaseChanges,
+  type DatabasePhase,
+  databasePromises,
+} from './checkers/check-database-changes.ts'
+import { checkGroupChanges, groupPromises, type ShareBeginning } from './checkers/check-group-changes.ts'
 import {
   type AcknowledgedWrite,
   changePromises,
   checkTopicChanges,
   type SeenPartition,
-} from './check-topic-changes.ts'
+} from './checkers/check-topic-changes.ts'
+import { drawPlacedOptions } from './cluster/options.ts'
 import { ChangeOperators } from './index.ts'
-import { drawPlacedOptions } from './options.ts'
-import { startQuorate } from './quorate-server.ts'
+import { startQuorate } from './quorate/quorate-server.ts'
 import { describeRun } from './run-result.ts'
 import { simulateWith } from './simulation.ts'
 

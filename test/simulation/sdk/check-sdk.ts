@@ -1,7 +1,7 @@
 /** The promises of the SDK's topics and job queues to a program (docs/use/topics.md, docs/use/jobs.md). */
 import { utf8Encode } from '../../../src/base/util/index.ts'
 import { partitionOfKey } from '../../../src/kafka/codec/index.ts'
-import type { Violation } from '../../../src/testing/simulator/history.ts'
+import type { Violation } from '../../../src/testing/simulator/checkers/history.ts'
 import type { ConsumedValue, PublishedRecord, SdkHistory } from './sdk-history.ts'
 
 export const sdkPromises = {

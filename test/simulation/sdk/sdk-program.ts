@@ -6,12 +6,12 @@ import {
   type EarlierResponses,
   type RelayFaults,
   throughRelay,
-} from '../../../src/testing/simulator/broker-relay.ts'
-import type { SimulatedCluster } from '../../../src/testing/simulator/cluster.ts'
-import { createSimulatedEntropy } from '../../../src/testing/simulator/entropy.ts'
-import { SimulatedProcess } from '../../../src/testing/simulator/process.ts'
-import { createSimulatedTime, MachineClock } from '../../../src/testing/simulator/time.ts'
-import { kafkaPort } from '../../../src/testing/simulator/topic-client.ts'
+} from '../../../src/testing/simulator/clients/broker-relay.ts'
+import { kafkaPort } from '../../../src/testing/simulator/clients/topic-client.ts'
+import type { SimulatedCluster } from '../../../src/testing/simulator/cluster/cluster.ts'
+import { createSimulatedEntropy } from '../../../src/testing/simulator/environment/entropy.ts'
+import { SimulatedProcess } from '../../../src/testing/simulator/environment/process.ts'
+import { createSimulatedTime, MachineClock } from '../../../src/testing/simulator/environment/time.ts'
 import type { SdkHistory } from './sdk-history.ts'
 
 const wallStartMs = 1_700_000_000_000

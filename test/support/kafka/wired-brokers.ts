@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { present } from '../../../src/base/util/index.ts'
 import * as codec from '../../../src/kafka/codec/index.ts'
+import { type KafkaCall, KafkaConnection } from '../../../src/testing/simulator/clients/kafka-connection.ts'
 import { SimulatedProcess } from '../../../src/testing/simulator/index.ts'
-import { type KafkaCall, KafkaConnection } from '../../../src/testing/simulator/kafka-connection.ts'
 import { type StoryNode, WiredCluster } from '../wired-cluster.ts'
 import { messageFromText } from './message-text.ts'
 

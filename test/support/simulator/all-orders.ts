@@ -2,8 +2,8 @@
  * Checks a small history of the key-value store by trying every order of its calls. This is the literal definition of
  * linearizability, without a cache or other optimisations, so the checkers can be compared with it. Takes factorial time.
  */
-import type { KvHistory } from '../../../src/testing/simulator/check-kv.ts'
-import type { RecordedCall } from '../../../src/testing/simulator/history.ts'
+import type { KvHistory } from '../../../src/testing/simulator/checkers/check-kv.ts'
+import type { RecordedCall } from '../../../src/testing/simulator/checkers/history.ts'
 import {
   describeEvent,
   describePair,
@@ -12,7 +12,7 @@ import {
   type ModelEvent,
   type ModelResult,
   type RevisionRecord,
-} from '../../../src/testing/simulator/kv-model.ts'
+} from '../../../src/testing/simulator/checkers/kv-model.ts'
 
 /**
  * The part of a history that an order must explain. `log`: all responses, the log, the sightings and the serializable reads.

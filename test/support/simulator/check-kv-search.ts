@@ -7,14 +7,18 @@
  * only values, versions, counts and leases matter, and the history is split into parts that share no key.
  */
 import { assert } from '../../../src/base/util/index.ts'
-import { saysItChanged } from '../../../src/testing/simulator/check-kv.ts'
+import { saysItChanged } from '../../../src/testing/simulator/checkers/check-kv.ts'
 import {
   partitionCalls,
   type SequentialModel,
   searchLinearization,
   type TimedCall,
-} from '../../../src/testing/simulator/check-linearizable.ts'
-import { describeCall, type RecordedCall, type Violation } from '../../../src/testing/simulator/history.ts'
+} from '../../../src/testing/simulator/checkers/check-linearizable.ts'
+import {
+  describeCall,
+  type RecordedCall,
+  type Violation,
+} from '../../../src/testing/simulator/checkers/history.ts'
 import {
   describeEvent,
   describePair,
@@ -27,7 +31,7 @@ import {
   type ModelRequest,
   type ModelResult,
   operationsOf,
-} from '../../../src/testing/simulator/kv-model.ts'
+} from '../../../src/testing/simulator/checkers/kv-model.ts'
 
 export interface KvSearchOptions {
   readonly revisions: 'checked' | 'ignored'

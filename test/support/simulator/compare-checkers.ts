@@ -1,6 +1,6 @@
 /** Compares the verdicts of all checkers on random small histories with a search through all orders. */
 import { SeededRandom } from '../../../src/base/util/index.ts'
-import { checkKv } from '../../../src/testing/simulator/check-kv.ts'
+import { checkKv } from '../../../src/testing/simulator/checkers/check-kv.ts'
 import { type Explained, someOrderExplains } from './all-orders.ts'
 import { checkKvBySearch } from './check-kv-search.ts'
 import { type DrawnHistory, drawHistory, mutateHistory } from './draw-history.ts'

@@ -1,14 +1,14 @@
 /** Random histories of the key-value store. They are correct by construction; `mutateHistory` then changes one detail. */
 import { assert, present, type SeededRandom } from '../../../src/base/util/index.ts'
-import type { KvHistory } from '../../../src/testing/simulator/check-kv.ts'
-import type { CallOutcome, RecordedCall, Sighting } from '../../../src/testing/simulator/history.ts'
+import type { KvHistory } from '../../../src/testing/simulator/checkers/check-kv.ts'
+import type { CallOutcome, RecordedCall, Sighting } from '../../../src/testing/simulator/checkers/history.ts'
 import {
   KvModel,
   type ModelPair,
   type ModelRequest,
   type ModelResult,
   type RevisionRecord,
-} from '../../../src/testing/simulator/kv-model.ts'
+} from '../../../src/testing/simulator/checkers/kv-model.ts'
 
 export interface DrawnHistory extends KvHistory {
   readonly calls: RecordedCall[]

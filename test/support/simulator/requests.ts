@@ -1,8 +1,8 @@
 // Requests of directed tests to a simulated cluster, and helpers for their responses.
 import assert from 'node:assert/strict'
-import type { CallResult } from '../../../src/testing/simulator/client-paths.ts'
-import type { ModelPair, ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
-import type { ServerRequest } from '../../../src/testing/simulator/server-interface.ts'
+import type { ModelPair, ModelRequest } from '../../../src/testing/simulator/checkers/kv-model.ts'
+import type { CallResult } from '../../../src/testing/simulator/cluster/client-paths.ts'
+import type { ServerRequest } from '../../../src/testing/simulator/cluster/server-interface.ts'
 import type { Story } from './story.ts'
 
 /** Limits so large that only the actions of a test change the files of the log. */

@@ -3,20 +3,20 @@ import assert from 'node:assert/strict'
 import type { MaybePlace } from '../../../src/base/io/index.ts'
 import { present, SeededRandom } from '../../../src/base/util/index.ts'
 import { CheckedBackend, storedValue } from '../../../src/replication/tables/index.ts'
-import { type CallResult, ClientPaths } from '../../../src/testing/simulator/client-paths.ts'
-import { SimulatedCluster } from '../../../src/testing/simulator/cluster.ts'
-import type { ClusterNode } from '../../../src/testing/simulator/cluster-node.ts'
-import type { ModelRequest } from '../../../src/testing/simulator/kv-model.ts'
-import { storeOf } from '../../../src/testing/simulator/machine-store.ts'
-import { drawOptions } from '../../../src/testing/simulator/options.ts'
-import { startQuorate } from '../../../src/testing/simulator/quorate-server.ts'
-import { Scheduler } from '../../../src/testing/simulator/scheduler.ts'
+import type { ModelRequest } from '../../../src/testing/simulator/checkers/kv-model.ts'
+import { type CallResult, ClientPaths } from '../../../src/testing/simulator/cluster/client-paths.ts'
+import { SimulatedCluster } from '../../../src/testing/simulator/cluster/cluster.ts'
+import type { ClusterNode } from '../../../src/testing/simulator/cluster/cluster-node.ts'
+import { drawOptions } from '../../../src/testing/simulator/cluster/options.ts'
 import type {
   ListedMember,
   RequestStamp,
   ServerRequest,
   ServerTuning,
-} from '../../../src/testing/simulator/server-interface.ts'
+} from '../../../src/testing/simulator/cluster/server-interface.ts'
+import { Scheduler } from '../../../src/testing/simulator/environment/scheduler.ts'
+import { storeOf } from '../../../src/testing/simulator/quorate/machine-store.ts'
+import { startQuorate } from '../../../src/testing/simulator/quorate/quorate-server.ts'
 import { keyValue } from './requests.ts'
 
 export const electionMs = 500

@@ -9,7 +9,7 @@ import {
 } from '../../../src/replication/raft/index.ts'
 import type { WriteAheadLog, WriteAheadLogOptions } from '../../../src/replication/wal/log-contract.ts'
 import { openWriteAheadLog } from '../../../src/replication/wal/write-ahead-log.ts'
-import { createSimulatedDisk, type SimulatedDisk } from '../../../src/testing/simulator/disk.ts'
+import { createSimulatedDisk, type SimulatedDisk } from '../../../src/testing/simulator/environment/disk.ts'
 
 export const directory = '/data/log'
 export const logStart: EntryId = { index: 0, term: 0, chain: 0 }

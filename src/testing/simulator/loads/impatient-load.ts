@@ -1,0 +1,177 @@
+import { SeededRandom } from '../../../base/util/index.ts'
+import { checkWrittenKey, type RecordedCall, type Violation, type WrittenKey } from '../checkers/index.ts'
+import { ClientPaths, type ClusterNode, type Journal, type SimulatedCluster } from '../cluster/index.ts'
+import { SimulatedProcess } from '../environment/index.ts'
+import { type Channel, etcdWriters, redisWriters, type WriterProtocol } from './impatient-writers.ts'
+
+const impatientStream = 0x1397
+const clientHost = 'impatient clients'
+/** The guarantee begins at half a second. */
+const patiencesMs = [700, 1_000, 2_000]
+const writersPerProtocol = 2
+const pipelinedMax = 4
+const thinkMsMax = 80
+const retryMs = 100
+const hangMsMax = 4_000
+/** Long enough for an election, and for an old write to arrive. */
+const recoveryMs = 2_000
+
+/** `cut with clients`: a close reaches the node only when the partition has healed. */
+const hangs = ['pause', 'cut', 'cut with clients'] as const
+type Hang = (typeof hangs)[number]
+
+/**
+ * Clients that time out, close and write something newer at another node, while one node after the other hangs. The load injects
+ * these faults itself, because the guarantee depends on their shape: see docs/guarantees.md.
+ */
+export class ImpatientLoad {
+  readonly #cluster: SimulatedCluster
+  readonly #random: SeededRandom
+  readonly #journal: Journal | undefined
+  readonly #paths: ClientPaths
+  readonly #protocols: readonly WriterProtocol[]
+  readonly #keys: { readonly key: WrittenKey; readonly protocol: WriterProtocol }[] = []
+  readonly #unread: Violation[] = []
+  /** What waits for the node that is cut off from its clients. */
+  #held: { readonly node: ClusterNode; readonly deliveries: (() => void)[] } | undefined
+  #running: Promise<void> = Promise.resolve()
+
+  constructor(cluster: SimulatedCluster, seed: number, calls: RecordedCall[], journal: Journal | undefined) {
+    const random = new SeededRandom(seed ^ impatientStream)
+    const network = cluster.network.attach(clientHost, new SimulatedProcess(cluster.scheduler), true)
+    this.#cluster = cluster
+    this.#random = random
+    this.#journal = journal
+    this.#paths = new ClientPaths(cluster, random.fork(), (node, deliver) => {
+      if (this.#held?.node === node) this.#held.deliveries.push(deliver)
+      else deliver()
+    })
+    this.#protocols = [
+      etcdWriters(cluster, this.#paths, calls),
+      ...(cluster.options.consistentRedis ? [redisWriters(cluster, network, () => random.chance(0.5))] : []),
+    ]
+  }
+
+  get violations(): readonly Violation[] {
+    return [
+      ...this.#keys.flatMap(({ key }) => checkWrittenKey(key)),
+      ...this.#unread,
+      ...this.#paths.violations,
+    ]
+  }
+
+  start(): void {
+    this.#running = this.#run()
+  }
+
+  async finish(deadline: number): Promise<void> {
+    const { scheduler } = this.#cluster
+    await this.#running
+    await scheduler.wait(recoveryMs)
+    for (const { key, protocol } of this.#keys) {
+      while (key.stored === undefined && scheduler.now < deadline) {
+        const channel = await this.#openAtOther(protocol, undefined, Math.max(...patiencesMs))
+        key.stored = await channel?.read(key.name)
+        channel?.close()
+        if (key.stored === undefined) await scheduler.wait(retryMs)
+      }
+      if (key.stored === undefined)
+        this.#unread.push({ promise: 'a healed cluster serves', facts: `${key.name} cannot be read` })
+    }
+  }
+
+  async #run(): Promise<void> {
+    const { scheduler, options } = this.#cluster
+    const random = this.#random
+    for (;;) {
+      await scheduler.wait(recoveryMs)
+      const hang = random.pick(hangs)
+      // A node notices a partition within one and a half election timeouts.
+      const leastMs = hang === 'cut with clients' ? 2 * options.tuning.electionMs : 0
+      const hangMs = Math.max(leastMs, random.between(Math.min(...patiencesMs), hangMsMax))
+      const beginAt = scheduler.now + random.between(100, 400)
+      if (beginAt + hangMs >= options.chaosMs) return
+      const node = this.#pickNode()
+      if (node === undefined) continue
+      const writers = this.#protocols.flatMap((protocol) =>
+        Array.from({ length: writersPerProtocol }, () => this.#write(protocol, node, beginAt + hangMs)),
+      )
+      await scheduler.wait(beginAt - scheduler.now)
+      await this.#hang(hang, node, hangMs)
+      await Promise.all(writers)
+    }
+  }
+
+  #pickNode(): ClusterNode | undefined {
+    const { leader, redisLeader, brokers, topics } = this.#cluster
+    const partitionLeader = brokers.find(({ name }) => topics?.leaderSeenBy(name) === name)
+    const preferred = this.#random.pick([leader, redisLeader, partitionLeader, undefined])
+    return preferred ?? (brokers.length === 0 ? undefined : this.#random.pick(brokers))
+  }
+
+  async #hang(hang: Hang, node: ClusterNode, durationMs: number): Promise<void> {
+    const { scheduler, network, nodes } = this.#cluster
+    const peers = nodes.filter((other) => other !== node).map(({ name }) => name)
+    this.#journal?.fault(scheduler.now, `${hang} ${node.name}`)
+    if (hang === 'pause') node.machine.pause()
+    else network.partition([node.name], hang === 'cut' ? peers : [...peers, clientHost], 'both')
+    const deliveries: (() => void)[] = []
+    if (hang === 'cut with clients') this.#held = { node, deliveries }
+    await scheduler.wait(durationMs)
+    this.#journal?.fault(scheduler.now, `end of ${hang} ${node.name}`)
+    node.machine.resume()
+    network.heal()
+    this.#held = undefined
+    for (const deliver of deliveries) deliver()
+  }
+
+  /** Writes at the node until a write fails or `endAt` has come. After a failure, it writes once more at another node. */
+  async #write(protocol: WriterProtocol, node: ClusterNode, endAt: number): Promise<void> {
+    const { scheduler } = this.#cluster
+    const random = this.#random
+    const patienceMs = random.pick(patiencesMs)
+    // The other clients use no keys before `a`.
+    const name = `${protocol.name.toUpperCase()}:${this.#keys.length + 1}`
+    const key: WrittenKey = { name, kind: protocol.kind, writes: [], stored: undefined }
+    this.#keys.push({ key, protocol })
+    const channel = await protocol.open(node, patienceMs)
+    if (channel === undefined) return
+    const open = new Set<Promise<void>>()
+    let hasFailed = false
+    while (!hasFailed && scheduler.now < endAt) {
+      if (open.size < (channel.connection === undefined ? 1 : pipelinedMax)) {
+        const written = writeNext(channel, key).then((isAcknowledged) => {
+          open.delete(written)
+          hasFailed ||= !isAcknowledged
+        })
+        open.add(written)
+      }
+      await scheduler.wait(thinkMsMax * random.unit())
+    }
+    await Promise.all(open)
+    channel.close()
+    while (hasFailed && scheduler.now < endAt) {
+      const other = await this.#openAtOther(protocol, node, patienceMs)
+      hasFailed = other === undefined || !(await writeNext(other, key))
+      other?.close()
+      if (hasFailed) await scheduler.wait(retryMs)
+      else this.#cluster.mark('impatient client moved on')
+    }
+  }
+
+  async #openAtOther(
+    protocol: WriterProtocol,
+    avoided: ClusterNode | undefined,
+    patienceMs: number,
+  ): Promise<Channel | undefined> {
+    const nodes = this.#cluster.brokers.filter((node) => node !== avoided)
+    return nodes.length === 0 ? undefined : await protocol.open(this.#random.pick(nodes), patienceMs)
+  }
+}
+
+async function writeNext(channel: Channel, { name, writes }: WrittenKey): Promise<boolean> {
+  const write = { number: writes.length + 1, connection: channel.connection, isAcknowledged: false }
+  writes.push(write)
+  write.isAcknowledged = await channel.write(name, write.number)
+  return write.isAcknowledged
+}
