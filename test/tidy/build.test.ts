@@ -35,7 +35,7 @@ test('a lazy.cjs has only loaders, its declarations name the same modules, and e
 
 // `sideEffects` in package.json lets the build leave out a file without a used export.
 test('only a file that starts a program or a thread has an effect when it is loaded', () => {
-  const effect = /^(?:import '|(?!shareClass\()[\w$]+[.([]|(?:await|void|new) |;).*/gm
+  const effect = /^(?:import '|(?!(?:share|export)Class\()[\w$]+[.([]|(?:await|void|new) |;).*/gm
   const effects = [...code]
     .filter(([path]) => !/\/(main|[a-z-]*worker)\.ts$/.test(path))
     .flatMap(([path, text]) => (text.match(effect) ?? []).map((line) => `${path}: ${line}`))
