@@ -18,6 +18,8 @@ export class Outages {
   isAlone = true
   /** When this node last noticed that it was cut off. */
   cutOffAtMs: number = Number.NEGATIVE_INFINITY
+  /** The same, unless it followed a stall, in which peers give up their connections. */
+  #partitionedAtMs = Number.NEGATIVE_INFINITY
   /** Connections and calls whose delayed requests were dropped. */
   abandonedCount = 0
   #tickDueMs = Number.POSITIVE_INFINITY
@@ -40,7 +42,10 @@ export class Outages {
 
   /** `groups`: those whose majority does not respond now. */
   reportCutOff(nowMs: number, groups: readonly number[]): void {
-    if (groups.some((group) => !this.#lostGroups.includes(group))) this.cutOffAtMs = nowMs
+    if (groups.some((group) => !this.#lostGroups.includes(group))) {
+      this.cutOffAtMs = nowMs
+      if (!this.hasJustStalled(nowMs)) this.#partitionedAtMs = nowMs
+    }
     this.#lostGroups = groups
     if (groups.length === 0) return
     // The next retransmission follows at most as long after a partition as that has lasted.
@@ -64,6 +69,11 @@ export class Outages {
   /** Whether input that is read now may have been sent into a partition, if its connection was last heard at `heardMs`. */
   mayBeRetransmitted(heardMs: number, nowMs: number): boolean {
     return heardMs < this.cutOffAtMs && nowMs < this.#retransmittedByMs
+  }
+
+  /** Whether a partition may still hide the close of a connection that was last heard at `heardMs`. */
+  mayHideClose(heardMs: number, nowMs: number): boolean {
+    return heardMs < this.#partitionedAtMs && nowMs < this.#retransmittedByMs
   }
 }
 

@@ -141,6 +141,11 @@ export class WriteGuard {
     return 'start'
   }
 
+  /** For a request that waits on purpose, such as a blocking pop, and so is not delayed by its age. */
+  mayHaveLeftUnseen(nowMs: number): boolean {
+    return this.#outages.mayHideClose(this.#heardMs, nowMs)
+  }
+
   /** Resolves when a `check` that has returned `wait` is worth repeating. */
   async inputRead(): Promise<void> {
     await this.#reading

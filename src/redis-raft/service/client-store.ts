@@ -203,9 +203,17 @@ export class ClientStore implements ConsistentStore {
   /** See `mayStartWrite`. Without a route, a write goes on waiting. A blocking pop asks once, and then has roll calls. */
   #mayStart(call: Call, leadership: Leadership | undefined): boolean | Promise<void> {
     const { forwarder, time } = this.#routes
-    if (this.#client.guard === undefined || !mayWrite(call) || mayBlock(call)) return true
+    if (this.#client.guard === undefined || !mayWrite(call)) return true
     if (leadership === undefined && forwarder.target() === undefined) return true
-    return mayStartWrite(this.#client, time.monotonicMs())
+    if (!mayBlock(call)) return mayStartWrite(this.#client, time.monotonicMs())
+    if (!this.#mayHaveLeftUnseen()) return true
+    // Redis also closes the connections of blocked clients when their master is replaced.
+    this.#client.link.close()
+    return false
+  }
+
+  #mayHaveLeftUnseen(): boolean {
+    return this.#client.guard?.mayHaveLeftUnseen(this.#routes.time.monotonicMs()) === true
   }
 
   #outcomeOf(call: Call, mayBeStale: boolean): Promise<Outcome<readonly Reply[]>> {
@@ -229,7 +237,9 @@ export class ClientStore implements ConsistentStore {
     }
     const target = routes.forwarder.target()
     if (target === undefined) return 'retry'
-    const sent = routes.forwarder.send(call, target, mayBlock(call) ? this.#client.gone : undefined)
+    const sent = mayBlock(call)
+      ? routes.forwarder.send(call, target, this.#client.gone, () => this.#mayHaveLeftUnseen())
+      : routes.forwarder.send(call, target)
     if (!this.#client.server?.tracking.table.readerCount || !mayWrite(call)) return sent
     // The response can overtake the log. A client would then miss its own write in the cache of its library.
     return sent.then(async (outcome) => {

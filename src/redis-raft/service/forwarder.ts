@@ -39,6 +39,7 @@ interface Attempt extends Target, NumberedCall {
   hasRun: boolean
   /** Only for a call that may block. */
   readonly gone: AbortSignal | undefined
+  readonly mayHaveLeft: (() => boolean) | undefined
   readonly resolve: (outcome: Outcome<readonly Reply[]>) => void
   readonly reject: (error: unknown) => void
 }
@@ -86,8 +87,13 @@ export class Forwarder {
     return new Set(this.#attempts.keys())
   }
 
-  /** One attempt. `gone` cancels it if it is blocked. */
-  send(call: Call, target: Target, gone?: AbortSignal): Promise<Outcome<readonly Reply[]>> {
+  /** One attempt. `gone` cancels it if it is blocked, and `mayHaveLeft` keeps it off the roll. */
+  send(
+    call: Call,
+    target: Target,
+    gone?: AbortSignal,
+    mayHaveLeft?: () => boolean,
+  ): Promise<Outcome<readonly Reply[]>> {
     const { promise, resolve, reject } = Promise.withResolvers<Outcome<readonly Reply[]>>()
     const { leader, term } = target
     const attempt = {
@@ -98,6 +104,7 @@ export class Forwarder {
       isTraced: true,
       hasRun: false,
       gone,
+      mayHaveLeft,
       resolve,
       reject,
     }
@@ -114,7 +121,8 @@ export class Forwarder {
     // After a stall, the roll call may be read before the connections that have closed meanwhile.
     await readPendingInput(this.#options.time)
     const attempts = run === this.#options.run ? [...this.#attempts.values()] : []
-    return writeRoll(attempts.filter(({ gone }) => gone?.aborted === false).map(({ sequence }) => sequence))
+    const waiting = attempts.filter(({ gone, mayHaveLeft }) => gone?.aborted === false && !mayHaveLeft?.())
+    return writeRoll(waiting.map(({ sequence }) => sequence))
   }
 
   /** Frees the watches of a client. If the message is lost, they go with the term. */

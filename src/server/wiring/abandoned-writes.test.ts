@@ -86,6 +86,33 @@ test('a SET does not outlast a partition that has hidden the close of its client
   assert.equal(await story.run(other, 'GET order'), 'paid')
 })
 
+test('a worker that was blocked before a partition takes no job while its close may be hidden', async () => {
+  const story = await Story.begin()
+  const { network } = story.cluster
+  // A short partition leaves the pop at the leader. After a long one, its node sends it again.
+  for (const [at, faultMs] of [
+    [1, 1_800],
+    [1, 4_000],
+    [0, 4_000],
+  ] as const) {
+    const [node, other] = [story.roles[at], story.roles[2]]
+    const worker = await story.end(story.cluster.connect(node))
+    worker.call(['BLPOP', 'jobs', '0'], 60_000).catch(ignore)
+    await story.pass(100)
+    cut(story.cluster, node, ['clients'])
+    await story.pass(faultMs)
+    worker.close('the worker ends')
+    network.heal()
+    network.partition([node.name], ['clients'], 'both')
+    await story.pass(500)
+    assert.equal(await story.run(other, 'RPUSH jobs job'), ':1')
+    await story.pass(3_000)
+    assert.equal(await story.run(other, 'LPOP jobs'), 'job', `node ${at}, ${faultMs} ms`)
+    network.heal()
+    await story.pass(8_000)
+  }
+})
+
 test('a write that is dropped gets no reply, so that a library repeats it', async () => {
   const story = await Story.begin()
   const [, { name, machine }] = story.roles
