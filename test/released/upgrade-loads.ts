@@ -216,7 +216,8 @@ export function jobLoad(
   const idOf = (i: number): string | undefined => (hasIds && i % 3 === 0 ? `chore-${i}` : undefined)
   const added: string[] = []
   const load = new Load(t, 'jobs', servers, async (_, i) => {
-    const { id } = await queue().add(i, { id: idOf(i), delayMs: i % 2 === 0 ? 0 : 500 })
+    // A release without ids refuses the field, even if it is undefined.
+    const { id } = await queue().add(i, { ...(hasIds && { id: idOf(i) }), delayMs: i % 2 === 0 ? 0 : 500 })
     added.push(`${id} ${i}`)
   })
   const areFinished = (): true => {
