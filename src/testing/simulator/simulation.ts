@@ -484,6 +484,7 @@ class Run {
       ...this.#cluster.violations,
       ...this.#cluster.groups.violations,
       ...this.#cluster.groups.catalog.violations,
+      ...(this.#cluster.topics?.produceTerms.violations ?? []),
       ...this.#workloads.flatMap((workload) => workload.violations),
       ...this.#recorder.violations,
       ...this.#paths.violations,

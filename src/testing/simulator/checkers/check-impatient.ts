@@ -4,6 +4,7 @@ export const impatientPromises = {
   revived: 'a write whose client has given up does not follow a later, acknowledged one',
   order: "a connection's writes keep their order",
   stays: 'an acknowledged write of an impatient client stays',
+  deposed: 'the next leader never gets a batch that a deposed one has lost',
   fatal: 'an idempotent producer gets no error that its client takes as fatal',
 } as const
 

@@ -38,6 +38,7 @@ export { checkGroupMembers } from './check-group-members.ts'
 export {
   checkProduceOutcomes,
   checkWrittenKey,
+  impatientPromises,
   type ProduceOutcome,
   type WrittenKey,
 } from './check-impatient.ts'

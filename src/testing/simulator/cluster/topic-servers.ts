@@ -3,10 +3,11 @@ import { isQuorateError, present } from '../../../base/util/index.ts'
 import type { BrokerOptions, TopicBroker } from '../../../kafka/broker/index.ts'
 import { lastOffsetOf } from '../../../kafka/codec/index.ts'
 import type { EventLog, EventResult, PartitionName } from '../../../kafka/state/index.ts'
-import type { GroupDefinition, QuorateNode } from '../../../replication/groups/index.ts'
+import type { Group, GroupDefinition, QuorateNode } from '../../../replication/groups/index.ts'
 import type { WiredNode } from '../../../server/wiring/index.ts'
 import type { SeenRecord, StoredRecord } from '../checkers/index.ts'
 import { seenRecords, topicName } from '../clients/index.ts'
+import { ProduceTerms } from './check-produce-terms.ts'
 import type { ServerSetup } from './server-interface.ts'
 
 /** Small enough that a run has many segments. */
@@ -30,6 +31,7 @@ export class TopicServers {
   readonly partitions: number
   /** Without duplicates, as `TopicHistory` has them. */
   readonly stored: StoredRecord[] = []
+  readonly produceTerms: ProduceTerms = new ProduceTerms()
   /** Whether the servers of this run serve topics at all. */
   areUsed = false
   /** Whether a server knows the topic. */
@@ -57,6 +59,7 @@ export class TopicServers {
   /** Resolves when this server knows the topic, or stops. */
   async serve(server: string, { broker, platform }: WiredNode, isStopped: () => boolean): Promise<void> {
     this.#brokers.set(server, broker)
+    this.produceTerms.observeBroker(broker, server)
     while (!isStopped() && broker.topic(topicName) === undefined) {
       await this.#create(broker)
       await sleep(platform.time, retryAfterMs)
@@ -83,8 +86,8 @@ export class TopicServers {
 
   /** The same node, with groups whose records are noted. */
   #observed(node: QuorateNode<unknown>, server: string): QuorateNode<unknown> {
-    const startGroup = (definition: GroupDefinition<EventResult>): ReturnType<typeof node.startGroup> =>
-      node.startGroup({
+    const startGroup = async (definition: GroupDefinition<EventResult>): Promise<Group<EventResult>> => {
+      const group = await node.startGroup({
         ...definition,
         createMachine: () => {
           const log = definition.createMachine()
@@ -92,6 +95,9 @@ export class TopicServers {
           return log
         },
       })
+      this.produceTerms.observeGroup(group)
+      return group
+    }
     return new Proxy(node, {
       get: (target, key) => {
         if (key === 'startGroup') return startGroup

@@ -16,8 +16,14 @@ const hangMsMax = 4_000
 /** Long enough for an election, and for an old write to arrive. */
 const recoveryMs = 2_000
 
-/** `cut with clients`: a close reaches the node only when the partition has healed. */
-const hangs = ['pause', 'cut', 'cut with clients'] as const
+/** Time for a few writes to be lost before a pause, and for the peers' messages to arrive before its end. */
+const cutBeforePauseMs = 200
+
+/**
+ * `cut with clients`: a close reaches the node only when the partition has healed.
+ * `cut and pause`: the node wakes with writes that its peers never got, and finds later ones on the same connections.
+ */
+const hangs = ['pause', 'cut', 'cut with clients', 'cut and pause'] as const
 type Hang = (typeof hangs)[number]
 
 /**
@@ -114,9 +120,13 @@ export class ImpatientLoad {
     const peers = nodes.filter((other) => other !== node).map(({ name }) => name)
     this.#journal?.fault(scheduler.now, `${hang} ${node.name}`)
     if (hang === 'pause') node.machine.pause()
-    else network.partition([node.name], hang === 'cut' ? peers : [...peers, clientHost], 'both')
+    else network.partition([node.name], hang === 'cut with clients' ? [...peers, clientHost] : peers, 'both')
     const deliveries: (() => void)[] = []
     if (hang === 'cut with clients') this.#held = { node, deliveries }
+    if (hang === 'cut and pause') {
+      scheduler.after(cutBeforePauseMs, () => node.machine.pause())
+      scheduler.after(durationMs - cutBeforePauseMs, () => network.heal())
+    }
     await scheduler.wait(durationMs)
     this.#journal?.fault(scheduler.now, `end of ${hang} ${node.name}`)
     node.machine.resume()
