@@ -1,11 +1,12 @@
 // Members that talk with TLS: wrong and renewed certificates, and the change of a running cluster from http to https and back.
 import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'node:test'
 import { type CertificateOptions, createCertificate, type KeyPair } from '../../src/base/platform/index.ts'
 import { messagesOf } from '../support/keys.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, type ProcessCluster, type ProcessNode, planCluster } from './harness.ts'
+import { eventually, type ProcessCluster, type ProcessNode, planCluster, runToEnd } from './harness.ts'
 import { Writers } from './writers.ts'
 
 function create(options: Partial<CertificateOptions>): KeyPair {
@@ -145,4 +146,34 @@ test('a node with a certificate joins as a data member, and nobody has to allow 
   joining.flags = [...flags, ...filesOf(joining, create({ authority }))]
   await joining.startReady()
   assert.equal((await joining.status()).clusterId, (await voter.status()).clusterId)
+})
+
+test('a backup is restored for https URLs without a certificate, and a member that was restored for http says so', async (t) => {
+  if (isLeftOut(t)) return
+  const old = await planCluster(t, 1)
+  await old.start()
+  const run = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await runToEnd(args)
+    assert.equal(code, 0, stderr)
+    return stdout
+  }
+  const backup = join(old.directory, 'backup')
+  const endpointOf = ({ nodes }: ProcessCluster): string[] => ['--endpoints', nodes[0]?.endpoint ?? '']
+  await run('put', 'setting', 'on', ...endpointOf(old))
+  await run('backup', 'save', backup, ...endpointOf(old))
+  const restore = async (size: number, scheme: Scheme): Promise<ProcessCluster> => {
+    const cluster = await planCluster(t, size)
+    for (const node of cluster.nodes) {
+      const own = ['--name', node.name, '--data-dir', node.directory]
+      await run('backup', 'restore', backup, ...own, ...urlFlags(cluster, node, scheme, [scheme]))
+      node.flags = [...urlFlags(cluster, node, 'https', ['https']), ...filesOf(node, create({ authority }))]
+    }
+    await cluster.start()
+    return cluster
+  }
+  const secure = await restore(2, 'https')
+  assert.match(await run('get', 'setting', ...endpointOf(secure)), /on/)
+  for (const node of secure.nodes) assert.equal(countOf(node, /peer-scheme-differs/), 0)
+  for (const node of (await restore(1, 'http')).nodes)
+    assert.equal(countOf(node, /peer-scheme-differs.*this member at http:/), 1)
 })

@@ -5,7 +5,7 @@ import { messageOf, QuorateError, readDurationMs } from '../../base/util/index.t
 import { contentLines, type Manifest, saveInDirectory, saveInStore } from '../../server/backup/files/index.ts'
 import { restoreBackup, timeText } from '../../server/backup/restore/index.ts'
 import { openBackupStore } from '../../server/backup/store/index.ts'
-import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
@@ -135,7 +135,7 @@ async function runRestore(args: ClientArguments, place: string): Promise<void> {
   if (args.has('replace') && !args.has('cluster'))
     throw new QuorateError('flag-invalid', '--replace is a flag of --cluster')
   const members = args.has('cluster') ? nodeArguments(own) : [own]
-  const configs = members.map((flags) => configFromFlags(parseFlags(flags, process.env)))
+  const configs = members.map((flags) => directoryConfigFromFlags(parseFlags(flags, process.env)))
   await withCheckedBackup(args, place, async (backup) => {
     const { manifest } = backup
     if (args.has('cluster')) {

@@ -3,7 +3,7 @@
 import { print } from '../../base/terminal/index.ts'
 import { formatId, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { type NewMember, type RestoredMember, reserveDirectory } from '../../server/backup/restore/index.ts'
-import type { ServerConfig } from '../../server/main/index.ts'
+import type { DirectoryConfig } from '../../server/main/index.ts'
 import { readDataNodes } from '../node/data-nodes.ts'
 import type { ClientArguments, Flags } from '../shared/client-arguments.ts'
 import { rootCredentials } from '../shared/passwords.ts'
@@ -37,7 +37,7 @@ export function memberArguments(args: ClientArguments, further: readonly string[
 /** Calls `restore` for the member of `config`, and prints a line about it. Errors: `flag-invalid`, those of `restore`. */
 export async function restoreByFlags(
   args: ClientArguments,
-  config: ServerConfig,
+  config: DirectoryConfig,
   restore: (member: NewMember) => Promise<RestoredMember>,
 ): Promise<void> {
   const passwordFile = args.text('root-password-file')
@@ -54,7 +54,7 @@ export async function restoreByFlags(
 export async function reserveCluster(
   args: ClientArguments,
   { directory, backup }: { readonly directory: string; readonly backup: string },
-  configs: readonly ServerConfig[],
+  configs: readonly DirectoryConfig[],
 ): Promise<void> {
   const aside = args.has('replace') ? await setAside(directory, backup) : undefined
   if (aside !== undefined) print(`moved the old data to ${aside}\n`)

@@ -13,7 +13,7 @@ import {
   withBackup,
 } from '../../server/backup/files/index.ts'
 import { restoreMember } from '../../server/backup/restore/index.ts'
-import { configFromFlags, parseFlags } from '../../server/main/index.ts'
+import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
 import { viewOf } from '../inspect/status.ts'
 import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/client-arguments.ts'
 import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
@@ -100,7 +100,7 @@ async function runStatus(args: ClientArguments): Promise<void> {
 
 async function runRestore(args: ClientArguments): Promise<void> {
   const path = fileOf(args)
-  const config = configFromFlags(parseFlags(memberArguments(args), process.env))
+  const config = directoryConfigFromFlags(parseFlags(memberArguments(args), process.env))
   const directory = args.text('topics')
   const topics = directory === undefined ? undefined : (await checkTopicDirectory(directory)).backup
   await withBackup(path, args.has('skip-hash-check') ? 'never' : 'required', async (backup, file) => {

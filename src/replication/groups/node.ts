@@ -39,6 +39,7 @@ import {
   OldCopyWatch,
   requireMemberData,
   type StoredReplica,
+  schemeWarning,
   setMark,
   storedGroups,
   writeIdentity,
@@ -271,6 +272,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
     const first = firstMembers(this.#identity)
     const members = newestMembers({ log, snapshots, group: groupZero, first })
     checkDataOwner(this.#options, this.#identity, members)
+    const owner = members.find(({ id }) => id === nodeId)
+    const cause = schemeWarning(this.#options, owner)
+    if (cause !== undefined) logger.log('warn', 'peer-scheme-differs', { cause })
     const isReplicated =
       this.#options.forceNewCluster !== true &&
       members.some(({ id, isLearner }) => id !== nodeId && !isLearner)

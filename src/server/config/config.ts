@@ -73,21 +73,48 @@ export interface ServerConfig extends NodeConfig, BudgetConfig {
 const progressNotifyMsDefault = 600_000
 const progressNotifyMsMin = 100
 
-/** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
-export function configFromFlags(flags: FlagValues): ServerConfig {
-  const values = withTlsDirectory(
+/** What the first files of a data directory depend on. */
+export type DirectoryConfig = Pick<
+  ServerConfig,
+  'name' | 'dataDirectory' | 'initialCluster' | 'initialToken' | 'segmentBytesMax'
+>
+
+/** For a restore, which opens no port and so needs no certificate. Error `flag-invalid`. */
+export function directoryConfigFromFlags(flags: FlagValues): DirectoryConfig {
+  return directoryConfigOf(withDefaults(flags))
+}
+
+function withDefaults(flags: FlagValues): FlagValues {
+  return withTlsDirectory(
     withoutOtherRoles(withJoinDefaults(withSentinelDefault(flags), networkInterfaces())),
   )
-  const description = nodeDescriptionOf(values)
-  const clientAddresses = clientUrls(values, 'listen-client-urls')
-  if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')
+}
+
+function directoryConfigOf(values: FlagValues): DirectoryConfig {
   const members = initialCluster(values)
-  const peerUrls = members.find(({ name }) => name === values.name)?.peerUrls ?? []
-  const peerAddresses = peerListeners(values, peerUrls)
-  const raftTimes = raftTimesOf(values)
   // etcd's tools show a member without a name as one that was never started.
   if (values.name === '') throw invalid(values, 'name', 'a name is needed')
   if (values['data-dir'] === '') throw invalid(values, 'data-dir', 'a path is needed')
+  return {
+    name: values.name,
+    dataDirectory: values['data-dir'],
+    initialCluster: members,
+    initialToken: values['initial-cluster-token'],
+    segmentBytesMax: size(values, 'wal-segment-bytes', 64 * 1024, 1024 * 1024 * 1024),
+  }
+}
+
+/** Checks the flags and fills in defaults. Error `flag-invalid` names the flag and the values that it accepts. */
+export function configFromFlags(flags: FlagValues): ServerConfig {
+  const values = withDefaults(flags)
+  const description = nodeDescriptionOf(values)
+  const clientAddresses = clientUrls(values, 'listen-client-urls')
+  if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')
+  const directory = directoryConfigOf(values)
+  const members = directory.initialCluster
+  const peerUrls = members.find(({ name }) => name === values.name)?.peerUrls ?? []
+  const peerAddresses = peerListeners(values, peerUrls)
+  const raftTimes = raftTimesOf(values)
   const wanted = clientUrls(values, 'advertise-client-urls')
   const advertised = advertisedClientUrls(
     wanted.length > 0 ? wanted : clientAddresses,
@@ -129,8 +156,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
   const processFlags = processFlagsOf(values)
   const requestBytesMax = size(values, 'max-request-bytes', 1, 64 * 1024 * 1024)
   return {
-    name: values.name,
-    dataDirectory: values['data-dir'],
+    ...directory,
     ...description,
     ...(processFlags && { processFlags }),
     clientAddresses,
@@ -138,8 +164,6 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     peerAddresses,
     peerUrls,
     isReachableFromOtherHosts: !peerUrls.map(parseAddress).every(isLoopback),
-    initialCluster: members,
-    initialToken: values['initial-cluster-token'],
     initialState: choice(values, 'initial-cluster-state', ['new', 'existing']),
     forceNewCluster: values['force-new-cluster'] === 'true',
     joinAddresses,
@@ -192,7 +216,6 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     transactionOperationsMax: number(values, 'max-txn-ops', 1, 1_000_000),
     learnersMax: number(values, 'max-learners', 0, 1_000),
     progressNotifyMs: progressNotifyMs(values),
-    segmentBytesMax: size(values, 'wal-segment-bytes', 64 * 1024, 1024 * 1024 * 1024),
     scrub: scrubOf(values),
     notes: [
       ...values.notes,

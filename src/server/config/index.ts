@@ -17,7 +17,12 @@ export {
 } from './advertised-urls.ts'
 export { readTokenKeys } from './authentication.ts'
 export type { BackupConfig } from './backup-config.ts'
-export { configFromFlags, type ServerConfig } from './config.ts'
+export {
+  configFromFlags,
+  type DirectoryConfig,
+  directoryConfigFromFlags,
+  type ServerConfig,
+} from './config.ts'
 export { readConfigFile } from './config-file.ts'
 export { type FlagName, type FlagValues, flagHelp, parseFlags } from './flags.ts'
 export { clientCommands } from './foreign-settings.ts'

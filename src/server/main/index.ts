@@ -20,7 +20,9 @@ export { processMemoryBytes } from '../budget/index.ts'
 export {
   clientCommands,
   configFromFlags,
+  type DirectoryConfig,
   describeListener,
+  directoryConfigFromFlags,
   type FlagName,
   type FlagValues,
   flagHelp,

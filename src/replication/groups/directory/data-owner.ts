@@ -42,6 +42,23 @@ export function checkDataOwner(
   )
 }
 
+/**
+ * A sentence for the operator if the others connect to this member with another scheme than its flags have, as after a restore
+ * with `http` URLs into a cluster with TLS.
+ */
+export function schemeWarning(
+  { peerUrls }: Pick<StartedAs, 'peerUrls'>,
+  owner: MemberRecord | undefined,
+): string | undefined {
+  const isSecure = (url: string): boolean => parseAddress(url).isSecure === true
+  const schemes = new Set(peerUrls.map(isSecure))
+  if (owner === undefined || owner.peerUrls.some((url) => schemes.has(isSecure(url)))) return undefined
+  return (
+    `the data directory has this member at ${owner.peerUrls.join(', ')}, where the others connect, but its flags have ` +
+    `${peerUrls.join(', ')}. Restore with the URLs of the flags, or change them with quorate members update`
+  )
+}
+
 /** The newest member list on the disk: from the log, else from the newest snapshot, else the `first` one. */
 export function newestMembers(found: {
   readonly log: Pick<WriteAheadLog, 'recovered'>

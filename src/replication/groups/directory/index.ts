@@ -4,7 +4,7 @@
  * Files in reading order: `identity`, `data-owner` (refuses the directory of another member), `directory-marks`, `drop-replica`
  * (after a move). After an operator has stepped in: `old-copy`, `force-new-cluster`.
  */
-export { checkDataOwner, newestMembers } from './data-owner.ts'
+export { checkDataOwner, newestMembers, schemeWarning } from './data-owner.ts'
 export { clearMark, hasMark, setMark } from './directory-marks.ts'
 export { dropReplica, type StoredReplica, storedEpoch, storedGroups } from './drop-replica.ts'
 export {
