@@ -12,6 +12,9 @@ interface Quorum {
 /** Why the node must keep running. Empty: it can stop. */
 export function obstaclesToStop({ nodes }: Pick<Checkup, 'nodes'>, name: string): string[] {
   const untold = untoldNames(nodes)
+  // A voter that does not tell its own replicas does not pass on those of the others.
+  if (untold.length > 1 && nodes.every(({ replicas }) => replicas === undefined))
+    return ['the voter that responded is starting or needs an upgrade, and does not tell the replicas']
   if (untold.length > 0)
     return [
       `these nodes are starting or need an upgrade, and do not tell their replicas: ${untold.join(', ')}`,
