@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError } from '../../base/util/index.ts'
 import { obstaclesToStop } from '../../server/checkup/index.ts'
 import { exitCode } from '../exit-codes.ts'
+import { askCluster } from '../inspect/doctor.ts'
 import { invalid } from '../shared/client-arguments.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
 import { printJson, printLine } from '../shared/output.ts'
-import { askCluster } from './doctor.ts'
 
 const pollMs = 1_000
 

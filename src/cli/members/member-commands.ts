@@ -6,6 +6,7 @@ import {
   type Member,
   type MembersViewResponse,
 } from '../../etcd/codec/index.ts'
+import { viewOf } from '../inspect/status.ts'
 import type { Flags } from '../shared/client-arguments.ts'
 import { hexId, type KeyArguments } from '../shared/key-arguments.ts'
 import {
@@ -20,7 +21,6 @@ import { runCanStop } from './can-stop.ts'
 import { buildOf, livenessCells, livenessOf } from './member-liveness.ts'
 import { activePlacement, placementOf, printPlacement } from './member-placement.ts'
 import { drainForRemoval, runDrain } from './placement-commands.ts'
-import { viewOf } from './status.ts'
 import { memberNamed, runAddVoter, runMoveLeader, runPromote, runUpdate } from './voter-commands.ts'
 
 const wordsOfFlags = {
