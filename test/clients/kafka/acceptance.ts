@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Claim } from '../report.ts'
 import { compactionClaims } from './compaction-claims.ts'
-import { javaClaims } from './java-claims.ts'
+import { javaClaims, javaClasspath } from './java-claims.ts'
 import { hasKafkaJavascript } from './kafka-javascript.ts'
 import { kafkaJavascriptClaims } from './kafka-javascript-claims.ts'
 import { kafkajsClaims } from './kafkajs-claims.ts'
@@ -36,7 +36,6 @@ const only =
         name !== 'java' && name !== 'placement' && (name !== 'kafka-javascript' || hasKafkaJavascript),
     )
     .join()
-/** Maven may have to fetch the tools first. */
 const claimDeadlineMs = 120_000
 
 test('KAFKA_BROKERS names the servers', () => {
@@ -46,5 +45,7 @@ test('KAFKA_BROKERS names the servers', () => {
 for (const name of brokers.length === 0 ? [] : only.split(',')) {
   const claims = clients[name]?.(brokers) ?? []
   test(`KAFKA_CLIENTS: ${name} has claims`, () => assert.notEqual(claims.length, 0))
+  if (name === 'java' || name === 'placement')
+    test('Maven has the tools of Kafka', async () => assert.match(await javaClasspath(), /kafka-tools/))
   for (const claim of claims) test(claim.name, { timeout: claimDeadlineMs }, claim.prove)
 }

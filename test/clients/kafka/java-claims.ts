@@ -179,14 +179,19 @@ function acknowledgedOffsets(output: string): number[] {
 
 let classpath: Promise<string> | undefined
 
+/** The first call on a machine downloads the tools, which takes longer than a claim may. */
+export function javaClasspath(): Promise<string> {
+  classpath ??= findClasspath()
+  return classpath
+}
+
 /** Runs one of Kafka's tools. The error of a failure has what it says. */
 export function javaTool(brokers: readonly string[]): RunTool {
   return async (name, args) => {
-    classpath ??= findClasspath()
     const server = ['--bootstrap-server', brokers.join()]
     const child = spawn(
       'java',
-      [...briefJava, '-cp', await classpath, `org.apache.kafka.tools.${name}`, ...server, ...args],
+      [...briefJava, '-cp', await javaClasspath(), `org.apache.kafka.tools.${name}`, ...server, ...args],
       { stdio: ['ignore', 'pipe', 'pipe'], timeout: toolTimeoutMs },
     )
     let output = ''
@@ -206,9 +211,8 @@ export function javaTool(brokers: readonly string[]): RunTool {
 export function javaClaims(brokers: readonly string[]): Claim[] {
   const run = javaTool(brokers)
   const startCount: StartCount = async (args) => {
-    classpath ??= findClasspath()
     const source = fileURLToPath(new URL('CountWithStreams.java', import.meta.url))
-    return spawn('java', [...briefJava, '-cp', await classpath, source, brokers.join(), ...args], {
+    return spawn('java', [...briefJava, '-cp', await javaClasspath(), source, brokers.join(), ...args], {
       stdio: 'ignore',
     })
   }
