@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { eventually } from '../../../test/processes/harness.ts'
 import { connectLines, type LineClient } from '../../../test/support/redis-lines.ts'
 import { startTestCluster } from './cluster.ts'
 import type { TestCluster, TestNode } from './contract.ts'
@@ -12,6 +13,14 @@ async function connect({ redisUrl }: TestNode, database = 1): Promise<LineClient
 
 async function connectAll({ nodes }: TestCluster): Promise<[LineClient, LineClient, LineClient]> {
   return (await Promise.all(nodes.map((node) => connect(node)))) as [LineClient, LineClient, LineClient]
+}
+
+/** An election on a busy machine ends a pause and a blocked call, so the reply may never come. */
+async function awaitReply(client: LineClient, line: string, reply: RegExp): Promise<void> {
+  await eventually(`expected reply to ${line}`, async () => {
+    assert.match(await client.run(line), reply)
+    return true
+  })
 }
 
 test('to a client of a consistent database, the connections and records of all nodes are those of one server', async (t) => {
@@ -34,7 +43,7 @@ test('to a client of a consistent database, the connections and records of all n
   monitor.close()
 
   const popped = admin.run('BLPOP jobs 0')
-  while ((await worker.run(`CLIENT UNBLOCK ${ids[1]?.slice(1)} ERROR`)) !== ':1');
+  await awaitReply(worker, `CLIENT UNBLOCK ${ids[1]?.slice(1)} ERROR`, /^:1$/)
   assert.match(await popped, /^-UNBLOCKED/)
 
   const declaration = "function_name='f', callback=function() return 7 end, flags={'no-writes'}"
@@ -44,7 +53,7 @@ test('to a client of a consistent database, the connections and records of all n
   for (const client of [worker, admin])
     assert.equal(await client.run('FCALL f 0', `EVALSHA ${sha} 0`), ':7 :8')
   const written = worker.run('INCR held')
-  while (!/name=worker [^\n]* flags=b/.test(await admin.run('CLIENT LIST')));
+  await awaitReply(admin, 'CLIENT LIST', /name=worker [^\n]* flags=b/)
   assert.equal(await admin.run('GET held', 'CLIENT UNPAUSE'), '$-1 +OK')
   assert.equal(await written, ':1')
 
