@@ -100,9 +100,9 @@ export class Hosts {
     const place = this.cluster.nodes.indexOf(node)
     await this.#laboratory.drop(...linksAround(place, nodePlaces.toSpliced(place, 1)))
     const fromMs = Date.now()
-    const over = sleep(fault.durationMs)
+    const over = fault.kind === 'freeze' ? hang(node, fault) : sleep(fault.durationMs)
     let delayedFromMs: number | undefined
-    if (fault.kind === 'cut-from-all') {
+    if (fault.kind !== 'cut-from-peers') {
       await sleep(fault.clientsLaterMs)
       delayedFromMs = Date.now()
       await this.#laboratory.drop(...linksAround(place, [clientPlace]))

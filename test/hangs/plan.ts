@@ -1,7 +1,8 @@
 // Draws the faults of a run. They are dealt from a shuffled deck, so a short run strikes every node and role in every way.
 import type { SeededRandom } from '../../src/base/util/index.ts'
 
-export const faultKinds = ['hang', 'cut-from-peers', 'cut-from-all'] as const
+/** `freeze`: the node hangs and its network is silent, as with a paused VM. */
+export const faultKinds = ['hang', 'cut-from-peers', 'cut-from-all', 'freeze'] as const
 export type FaultKind = (typeof faultKinds)[number]
 
 /** A node, or whichever has a role when the fault begins. Every node leads partitions. */
@@ -16,12 +17,14 @@ export interface Target {
 
 export interface Fault extends Target {
   readonly durationMs: number
-  /** With `cut-from-all`, clients reach the node for so long. It then holds requests, and cannot see their clients give up. */
+  /** Clients that are cut off too reach the node for so long. It then holds requests, and cannot see their clients give up. */
   readonly clientsLaterMs: number
 }
 
 const nodes = ['n1', 'n2', 'n3'] as const
 const durationMsMin = 1_000
+/** A node does not notice a much shorter freeze. */
+const freezeMsMin = 2_500
 const durationMsMax = 15_000
 const clientsLaterMsMax = 800
 
@@ -46,7 +49,8 @@ export function drawFaults(random: SeededRandom, deck: readonly Target[], count:
     if (left.length === 0) left.push(...deck)
     for (const target of left.splice(random.between(0, left.length), 1)) {
       // Half of the faults last less than four seconds, where elections and the timeouts of clients race with their end.
-      const durationMs = Math.round(durationMsMin * (durationMsMax / durationMsMin) ** random.unit())
+      const leastMs = target.kind === 'freeze' ? freezeMsMin : durationMsMin
+      const durationMs = Math.round(leastMs * (durationMsMax / leastMs) ** random.unit())
       faults.push({ ...target, durationMs, clientsLaterMs: random.between(0, clientsLaterMsMax) })
     }
   }

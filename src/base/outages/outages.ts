@@ -22,6 +22,8 @@ export class Outages {
   #partitionedAtMs = Number.NEGATIVE_INFINITY
   /** Connections and calls whose delayed requests were dropped. */
   abandonedCount = 0
+  /** Pending while it is unknown whether the last stall was a freeze. */
+  stallJudged: Promise<void> | undefined
   #tickDueMs = Number.POSITIVE_INFINITY
   #resumedMs = Number.NEGATIVE_INFINITY
   /** The longest of the stalls that have followed each other until `#resumedMs`. */
@@ -31,25 +33,38 @@ export class Outages {
   /** Until then, TCP may deliver what clients sent during the last partition. */
   #retransmittedByMs = Number.NEGATIVE_INFINITY
 
-  /** The node's timer has fired, and is due again after `intervalMs`. */
-  ticked(nowMs: number, intervalMs: number): void {
-    if (nowMs - this.#tickDueMs >= stallMsMin) {
+  /** The node's timer has fired, and is due again after `intervalMs`. Returns how late it was. */
+  ticked(nowMs: number, intervalMs: number): number {
+    const lateMs = nowMs - this.#tickDueMs
+    if (lateMs >= stallMsMin) {
       this.#stallMs = this.recentStallMs(nowMs)
       this.#resumedMs = nowMs
     }
     this.#tickDueMs = nowMs + intervalMs
+    return lateMs
   }
 
   /** `groups`: those whose majority does not respond now. */
   reportCutOff(nowMs: number, groups: readonly number[]): void {
     if (groups.some((group) => !this.#lostGroups.includes(group))) {
-      this.cutOffAtMs = nowMs
-      if (!this.hasJustStalled(nowMs)) this.#partitionedAtMs = nowMs
+      this.cutOffAtMs = Math.max(this.cutOffAtMs, nowMs)
+      if (!this.hasJustStalled(nowMs)) this.#partitionedAtMs = this.cutOffAtMs
     }
     this.#lostGroups = groups
-    if (groups.length === 0) return
-    // The next retransmission follows at most as long after a partition as that has lasted.
-    this.#retransmittedByMs = nowMs + Math.min(nowMs - this.cutOffAtMs + noticeMs, retransmissionMsMax)
+    if (groups.length > 0) this.#expectRetransmissions(nowMs, nowMs - this.cutOffAtMs + noticeMs)
+  }
+
+  /** The machine has received nothing during a stall of this length. Its backlog does not show that a client is still there. */
+  reportFreeze(nowMs: number, stallMs: number): void {
+    this.cutOffAtMs = nowMs + backlogMsMax
+    this.#partitionedAtMs = this.cutOffAtMs
+    this.#expectRetransmissions(nowMs, stallMs)
+  }
+
+  /** The next retransmission follows at most as long after a partition as that has lasted. */
+  #expectRetransmissions(nowMs: number, lastedMs: number): void {
+    const byMs = nowMs + Math.min(lastedMs, retransmissionMsMax)
+    this.#retransmittedByMs = Math.max(this.#retransmittedByMs, byMs)
   }
 
   /** After a stall, input may be read before the timer fires. */

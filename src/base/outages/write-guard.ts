@@ -188,6 +188,7 @@ export class WriteGuard {
     do await this.#time.yieldTurn()
     while (isBehind() && this.#time.monotonicMs() < untilMs)
     await readPendingInput(this.#time)
+    await this.#outages.stallJudged
   }
 }
 

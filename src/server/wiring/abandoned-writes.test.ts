@@ -113,6 +113,32 @@ test('a worker that was blocked before a partition takes no job while its close 
   }
 })
 
+test('a frozen machine runs no abandoned SET, and its blocked worker takes no job', async () => {
+  const story = await Story.begin()
+  const { network } = story.cluster
+  for (const at of [0, 1] as const) {
+    const [node, other] = [story.roles[at], story.roles[2]]
+    const writer = await story.end(story.cluster.connect(node))
+    const worker = await story.end(story.cluster.connect(node))
+    worker.call(['BLPOP', 'jobs', '0'], 60_000).catch(ignore)
+    await story.pass(100)
+    const wake = hang(story.cluster, node)
+    writer.call(['SET', 'order', 'pending'], 1_000).catch(ignore)
+    await story.pass(10)
+    cut(story.cluster, node, ['clients'])
+    worker.close('the worker ends')
+    await story.pass(4_000)
+    assert.equal(await story.run(other, 'SET order paid', 'RPUSH jobs job'), '+OK :1')
+    wake()
+    network.heal()
+    network.partition([node.name], ['clients'], 'both')
+    await story.pass(3_000)
+    assert.equal(await story.run(other, 'GET order', 'LPOP jobs'), 'paid job', `node ${at}`)
+    network.heal()
+    await story.pass(8_000)
+  }
+})
+
 test('a write that is dropped gets no reply, so that a library repeats it', async () => {
   const story = await Story.begin()
   const [, { name, machine }] = story.roles

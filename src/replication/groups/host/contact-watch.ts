@@ -1,5 +1,5 @@
 import type { Time } from '../../../base/io/index.ts'
-import { outagesOf } from '../../../base/outages/index.ts'
+import { type Outages, outagesOf, readPendingInput } from '../../../base/outages/index.ts'
 import type { NodeId } from '../../../base/util/index.ts'
 
 /** The voters of one group. Group 0 stands for the core, also on a node that has no vote there. */
@@ -11,23 +11,78 @@ export interface Quorum {
 export interface ContactWatchOptions {
   readonly time: Time
   readonly tickMs: number
+  readonly pingIntervalMs: number
+  /** All nodes run on this machine, so they freeze together. */
+  readonly sharesMachine: boolean
   quorums(): Iterable<Quorum>
   hasPeers(): boolean
   /** It has no connection, or leaves a ping without a pong. Never this node itself. */
   isSilent(peer: NodeId): boolean
 }
 
-/** Returns the function that reports the outages of this node. Call it at each tick. */
-export function watchContact(options: ContactWatchOptions): () => void {
-  const { time, tickMs, quorums, hasPeers, isSilent } = options
-  const outages = outagesOf(time)
-  return () => {
+/** A peer sends at least two pings in this many intervals, also if its timers are late. */
+const freezeIntervalsMin = 4
+const freezeMsMin = 2_000
+/** TCP may retransmit the lost pings of one peer just as the machine wakes, but hardly those of two. */
+const witnessesMax = 2
+
+/**
+ * Reports the outages of this node.
+ *
+ * While only the process stalls, its kernel goes on receiving the closes of clients and the pings of peers. While the machine is
+ * frozen, as a paused VM is, both are lost. So a long stall after which no pings wait to be read counts as a partition.
+ */
+export class ContactWatch {
+  readonly #options: ContactWatchOptions
+  readonly #outages: Outages
+  /** The peers whose pings were read since the last tick, or since the last one before a stall. */
+  readonly #pinged = new Set<NodeId>()
+  /** Those of them that have pinged twice. One ping may have arrived just before a freeze. */
+  readonly #witnesses = new Set<NodeId>()
+  /** The peers that had pinged recently by then, each with the time. */
+  readonly #pingers = new Map<NodeId, number>()
+
+  constructor(options: ContactWatchOptions) {
+    this.#options = options
+    this.#outages = outagesOf(options.time)
+  }
+
+  pinged(peer: NodeId): void {
+    if (this.#pinged.has(peer)) this.#witnesses.add(peer)
+    this.#pinged.add(peer)
+  }
+
+  tick(): void {
+    const { time, tickMs, pingIntervalMs, sharesMachine, quorums, hasPeers, isSilent } = this.#options
+    const outages = this.#outages
     const nowMs = time.monotonicMs()
     const lost: number[] = []
     for (const { group, voters } of quorums())
       if (voters.length > 0 && 2 * voters.filter(isSilent).length >= voters.length) lost.push(group)
     outages.isAlone = !hasPeers()
-    outages.ticked(nowMs, tickMs)
+    const lateMs = outages.ticked(nowMs, tickMs)
     outages.reportCutOff(nowMs, lost)
+    if (outages.stallJudged !== undefined) return
+    const isLong = lateMs >= Math.max(freezeMsMin, freezeIntervalsMin * pingIntervalMs)
+    if (isLong && !sharesMachine && !outages.isAlone) outages.stallJudged = this.#judgeStall(lateMs)
+    else this.#notePings(nowMs)
+  }
+
+  async #judgeStall(stallMs: number): Promise<void> {
+    const { time } = this.#options
+    await readPendingInput(time)
+    const nowMs = time.monotonicMs()
+    const needed = Math.max(1, Math.min(this.#pingers.size, witnessesMax))
+    if (this.#witnesses.size < needed) this.#outages.reportFreeze(nowMs, stallMs)
+    this.#notePings(nowMs)
+    this.#outages.stallJudged = undefined
+  }
+
+  #notePings(nowMs: number): void {
+    for (const peer of this.#pinged) this.#pingers.set(peer, nowMs)
+    for (const [peer, atMs] of this.#pingers)
+      if (nowMs - atMs > 2 * this.#options.pingIntervalMs) this.#pingers.delete(peer)
+    this.#pinged.clear()
+    this.#witnesses.clear()
   }
 }

@@ -6,7 +6,7 @@
  * of moves), `group-logger` (marks the log lines of a group).
  */
 export type { ApplyPauses } from './apply-pauses.ts'
-export { type Quorum, watchContact } from './contact-watch.ts'
+export { ContactWatch, type Quorum } from './contact-watch.ts'
 export { type DiskCondition, GroupHost, type HostedGroup } from './group-host.ts'
 export { groupLogger } from './group-logger.ts'
 export { MoveCopy, type Transfers } from './move-pace.ts'

@@ -42,6 +42,7 @@ export interface PeerListenerOptions {
   refusalOf(hello: Hello): Refusal | undefined
   /** The peer was accepted, and its messages follow. */
   onAccepted(hello: Hello): void
+  onPing?(from: NodeId): void
   /** A connection from an accepted peer ended. */
   onClosed(from: NodeId): void
   /**
@@ -202,6 +203,7 @@ class IncomingPeer {
     const isHeldUp = sentMs !== undefined && this.#transit.wasHeldUp(sentMs)
     if (message.kind === 'logPositions') this.#options.onMessage(from, group, message, isHeldUp)
     if (message.kind === 'ping' || message.kind === 'logPositions') {
+      this.#options.onPing?.(from)
       // A member may be removed after its hello. When it dials again, the response to its hello tells it the reason.
       const refusal = this.#options.refusalOf(this.#hello)
       if (refusal !== undefined) {

@@ -1,4 +1,4 @@
-import { type Address, type Logger, withoutRepeats } from '../../../base/io/index.ts'
+import { type Address, isLoopback, type Logger, withoutRepeats } from '../../../base/io/index.ts'
 import {
   emptyBytes,
   formatId,
@@ -17,7 +17,7 @@ import type {
   OutsideMembers,
 } from '../contract/index.ts'
 import type { Identity, OldCopyWatch } from '../directory/index.ts'
-import { type GroupHost, type Quorum, watchContact } from '../host/index.ts'
+import { ContactWatch, type GroupHost, type Quorum } from '../host/index.ts'
 import {
   decodeMemberList,
   encodeMemberList,
@@ -32,6 +32,7 @@ import {
   type Hello,
   normalizeUrl,
   type PeerMessage,
+  parseAddress,
   type Refusal,
   urlOf,
   type WhoAmI,
@@ -122,6 +123,7 @@ export class Peers {
   #admit: ((request: JoinRequest) => Promise<void>) | undefined
   /** When other members first called this one removed while it had no leader. */
   #refusedSinceMs: number | undefined
+  readonly #contact: ContactWatch
 
   constructor(options: PeersOptions) {
     this.#options = options
@@ -133,13 +135,16 @@ export class Peers {
       send: (to, message) => this.send(to, rpcGroup, message),
       failed: options.failed,
     })
-    options.groups.onTick = watchContact({
+    this.#contact = new ContactWatch({
       time: options.node.time,
       tickMs: options.node.limits.tickMs,
+      pingIntervalMs: this.#pingIntervalMs,
+      sharesMachine: options.node.peerUrls.map(parseAddress).every(isLoopback),
       quorums: () => this.#quorums(),
       hasPeers: () => this.#channels.size > 0,
       isSilent: (id) => this.#channels.get(id)?.isSilent === true,
     })
+    options.groups.onTick = () => this.#contact.tick()
   }
 
   /** Accepts connections from now on. Errors: `address-in-use`, `address-invalid`. */
@@ -162,6 +167,7 @@ export class Peers {
       idleTimeoutMs: 10 * this.#electionMs,
       refusalOf: (hello) => this.#refusalOf(hello),
       onAccepted: (hello) => this.#accepted(hello),
+      onPing: (from) => this.#contact.pinged(from),
       onClosed: (from) => this.#connectionEnded(from),
       identify: (request) => this.#identify(request, source),
       onMessage: (from, group, message, isHeldUp) => {
@@ -315,6 +321,10 @@ export class Peers {
       yield { group: 0, voters: this.outside.members.flatMap(({ id, isInCore }) => (isInCore ? id : [])) }
   }
 
+  get #pingIntervalMs(): number {
+    return this.#electionMs / 2
+  }
+
   get #electionMs(): number {
     const { tickMs, electionTicks } = this.#options.node.limits
     return tickMs * electionTicks
@@ -358,7 +368,7 @@ export class Peers {
       addresses: () => this.#addressesOf(id),
       hello: () => ({ clusterId, from: nodeId, directoryId, peerUrls: this.#ownUrls() }),
       connectTimeoutMs: this.#electionMs,
-      pingIntervalMs: this.#electionMs / 2,
+      pingIntervalMs: this.#pingIntervalMs,
       queueBytesMax,
       unusedMsMax,
       mayRest: () => this.#outsideMember(id)?.isStanding === true,

@@ -18,12 +18,19 @@ const recoveryMs = 2_000
 
 /** Time for a few writes to be lost before a pause, and for the peers' messages to arrive before its end. */
 const cutBeforePauseMs = 200
+/** Time for a few writes to reach the kernel of a machine that freezes. */
+const unreadMs = 50
+/** The shortest freeze that a node notices, with a tick to spare. */
+const freezeMsMin = 2_500
+/** TCP retransmits the closes so long after a freeze. */
+const retransmissionMs = 1_000
 
 /**
  * `cut with clients`: a close reaches the node only when the partition has healed.
  * `cut and pause`: the node wakes with writes that its peers never got, and finds later ones on the same connections.
+ * `freeze`: a pause of the whole machine. The node wakes with writes whose closes have not arrived.
  */
-const hangs = ['pause', 'cut', 'cut with clients', 'cut and pause'] as const
+const hangs = ['pause', 'cut', 'cut with clients', 'cut and pause', 'freeze'] as const
 type Hang = (typeof hangs)[number]
 
 /**
@@ -92,8 +99,7 @@ export class ImpatientLoad {
     for (;;) {
       await scheduler.wait(recoveryMs)
       const hang = random.pick(hangs)
-      // A node notices a partition within one and a half election timeouts.
-      const leastMs = hang === 'cut with clients' ? 2 * options.tuning.electionMs : 0
+      const leastMs = noticedAfterMs(hang, options.tuning.electionMs)
       const hangMs = Math.max(leastMs, random.between(Math.min(...patiencesMs), hangMsMax))
       const beginAt = scheduler.now + random.between(100, 400)
       if (beginAt + hangMs >= options.chaosMs) return
@@ -103,7 +109,9 @@ export class ImpatientLoad {
         Array.from({ length: writersPerProtocol }, () => this.#write(protocol, node, beginAt + hangMs)),
       )
       await scheduler.wait(beginAt - scheduler.now)
-      await this.#hang(hang, node, hangMs)
+      this.#journal?.fault(scheduler.now, `${hang} ${node.name}`)
+      await (hang === 'freeze' ? this.#freeze(node, hangMs) : this.#hang(hang, node, hangMs))
+      this.#journal?.fault(scheduler.now, `end of ${hang} ${node.name}`)
       await Promise.all(writers)
     }
   }
@@ -116,23 +124,43 @@ export class ImpatientLoad {
   }
 
   async #hang(hang: Hang, node: ClusterNode, durationMs: number): Promise<void> {
-    const { scheduler, network, nodes } = this.#cluster
-    const peers = nodes.filter((other) => other !== node).map(({ name }) => name)
-    this.#journal?.fault(scheduler.now, `${hang} ${node.name}`)
+    const { scheduler, network } = this.#cluster
+    const peers = this.#peersOf(node)
     if (hang === 'pause') node.machine.pause()
     else network.partition([node.name], hang === 'cut with clients' ? [...peers, clientHost] : peers, 'both')
-    const deliveries: (() => void)[] = []
-    if (hang === 'cut with clients') this.#held = { node, deliveries }
+    if (hang === 'cut with clients') this.#held = { node, deliveries: [] }
     if (hang === 'cut and pause') {
       scheduler.after(cutBeforePauseMs, () => node.machine.pause())
       scheduler.after(durationMs - cutBeforePauseMs, () => network.heal())
     }
     await scheduler.wait(durationMs)
-    this.#journal?.fault(scheduler.now, `end of ${hang} ${node.name}`)
+    node.machine.resume()
+    this.#heal()
+  }
+
+  async #freeze(node: ClusterNode, durationMs: number): Promise<void> {
+    const { scheduler, network } = this.#cluster
+    node.machine.pause()
+    await scheduler.wait(unreadMs)
+    network.partition([node.name], [...this.#peersOf(node), clientHost], 'both')
+    this.#held = { node, deliveries: [] }
+    await scheduler.wait(durationMs - unreadMs)
     node.machine.resume()
     network.heal()
+    network.partition([node.name], [clientHost], 'both')
+    await scheduler.wait(retransmissionMs)
+    this.#heal()
+  }
+
+  #heal(): void {
+    const deliveries = this.#held?.deliveries ?? []
     this.#held = undefined
+    this.#cluster.network.heal()
     for (const deliver of deliveries) deliver()
+  }
+
+  #peersOf(node: ClusterNode): string[] {
+    return this.#cluster.nodes.filter((other) => other !== node).map(({ name }) => name)
   }
 
   /** Writes at the node until a write fails or `endAt` has come. After a failure, it writes once more at another node. */
@@ -177,6 +205,12 @@ export class ImpatientLoad {
     const nodes = this.#cluster.brokers.filter((node) => node !== avoided)
     return nodes.length === 0 ? undefined : await protocol.open(this.#random.pick(nodes), patienceMs)
   }
+}
+
+/** A node notices a partition within one and a half election timeouts, and a freeze of two. */
+function noticedAfterMs(hang: Hang, electionMs: number): number {
+  if (hang === 'freeze') return Math.max(freezeMsMin, 3 * electionMs)
+  return hang === 'cut with clients' ? 2 * electionMs : 0
 }
 
 async function writeNext(channel: Channel, { name, writes }: WrittenKey): Promise<boolean> {
