@@ -20,8 +20,8 @@ export type System = 'quorate' | 'etcd'
 
 export interface ClusterSettings {
   readonly system: System
-  /** Source directory of Quorate. */
-  readonly tree: string
+  /** The file that starts Quorate. */
+  readonly program: string
   readonly heartbeatMs: number
   readonly electionMs: number
   readonly snapshotCount: number
@@ -31,7 +31,7 @@ export interface ClusterSettings {
   readonly losesPower: boolean
 }
 
-export const defaultSettings: Omit<ClusterSettings, 'system' | 'tree'> = {
+export const defaultSettings: Omit<ClusterSettings, 'system' | 'program'> = {
   heartbeatMs: 100,
   electionMs: 1_000,
   snapshotCount: 10_000,
@@ -284,13 +284,13 @@ export async function startCluster(settings: ClusterSettings, laboratory: Labora
   return cluster
 }
 
-function commandOf({ system, tree }: ClusterSettings): string {
-  return system === 'etcd' ? 'etcd' : `${process.execPath} ${join(tree, 'src/cli/main.ts')}`
+function commandOf({ system, program }: ClusterSettings): string {
+  return system === 'etcd' ? 'etcd' : `${process.execPath} ${program}`
 }
 
 /** Compiles the server once. Killed servers leave no compile cache, and starts without one take three times as long. */
-export function fillCompileCache(tree: string): void {
-  execFileSync(process.execPath, [join(tree, 'src/cli/main.ts'), '--version'], {
+export function fillCompileCache(program: string): void {
+  execFileSync(process.execPath, [program, '--version'], {
     env: { ...process.env, NODE_COMPILE_CACHE: compileCache },
     stdio: 'ignore',
   })

@@ -8,7 +8,7 @@ import { type Result, runSession } from './session.ts'
 export interface EpisodeSetup {
   readonly system: System
   readonly seed: number
-  readonly tree: string
+  readonly program: string
   readonly keepData: boolean
   /** Undefined: the seed draws them. */
   readonly faults: readonly FaultKind[] | undefined
@@ -18,12 +18,12 @@ const clientCount = 6
 const faultsMs = 7_000
 
 export async function runEpisode(setup: EpisodeSetup, laboratory: Laboratory): Promise<Result> {
-  const { system, seed, tree, keepData } = setup
+  const { system, seed, program, keepData } = setup
   const random = new SeededRandom(seed)
   const kinds = setup.faults ?? drawFaults(random, system)
   const settings: ClusterSettings = {
     system,
-    tree,
+    program,
     ...random.pick([
       { heartbeatMs: 100, electionMs: 1_000 },
       { heartbeatMs: 50, electionMs: 500 },

@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Arguments } from '../support/arguments.ts'
 import { missingTools } from '../support/missing.ts'
+import { program as ownProgram } from '../support/program.ts'
 import { countRuns, type Figures } from '../support/totals.ts'
 import { fillCompileCache, type System } from './cluster.ts'
 import { missingForFakeTime } from './fake-time.ts'
@@ -28,7 +29,7 @@ const usage = `npm run suite -- clusters [--system quorate|etcd|both] [--only NA
   --samples 4    number of measurements for figures that are measured repeatedly
   --seed S       seed of the first history; the others follow. Default: from the time
   --faults A,B   use these faults instead of random ones: ${faultKinds.join(', ')}
-  --tree DIR     source directory of Quorate (default: this one); use a broken copy to test the checkers
+  --tree DIR     source directory of Quorate (default: TEST_PROGRAM or this one); a broken copy tests the checkers
   --keep         keep logs and data of a failed history
   --json FILE    write the totals of each system and the figures of each scenario
   --totals       add the totals to reliability-totals.json`
@@ -39,7 +40,8 @@ async function main(): Promise<number> {
   const histories = options.number('histories', options.maybe('only') === undefined ? 4 : 0)
   const jobs = options.number('jobs', jobsDefault)
   const seed = options.number('seed', Date.now() % 1_000_000)
-  const tree = options.text('tree', join(import.meta.dirname, '../..'))
+  const tree = options.maybe('tree')
+  const program = tree === undefined ? ownProgram : join(tree, 'src/cli/main.ts')
   const keepData = options.flag('keep')
   const json = options.maybe('json')
   const counts = options.flag('totals')
@@ -59,8 +61,8 @@ async function main(): Promise<number> {
     console.error(`missing here: ${missing.join(', ')}`)
     return 3
   }
-  fillCompileCache(tree)
-  const setups = systems.map((one) => ({ system: one, tree, keepData, seed, samples, faults }))
+  fillCompileCache(program)
+  const setups = systems.map((one) => ({ system: one, program, keepData, seed, samples, faults }))
   const results: Result[] = []
   const take = (result: Result): void => {
     results.push(result)

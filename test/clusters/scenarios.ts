@@ -41,19 +41,19 @@ export interface ScenarioSetup {
   /** Name of one of `scenarios`. */
   readonly name: string
   readonly system: System
-  readonly tree: string
+  readonly program: string
   readonly seed: number
   readonly samples: number
   readonly keepData: boolean
 }
 
 export async function runScenario(setup: ScenarioSetup, laboratory: Laboratory): Promise<Result> {
-  const { name, system, tree, samples, keepData } = setup
+  const { name, system, program, samples, keepData } = setup
   const scenario = present(
     scenarios.find((one) => one.name === name),
     'the scenario exists',
   )
-  const settings = { ...defaultSettings, ...scenario.settings, system, tree }
+  const settings = { ...defaultSettings, ...scenario.settings, system, program }
   const figures: Record<string, number | string> = {}
   const result = await runSession(
     {

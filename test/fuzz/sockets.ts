@@ -1,7 +1,6 @@
 // Fuzzes the etcd, Redis and peer ports of two real processes. `npm run suite -- fuzz-sockets --help` lists the options.
 import { readdirSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { compareIds, concatBytes, isQuorateError, SeededRandom } from '../../src/base/util/index.ts'
@@ -13,6 +12,7 @@ import { type ProcessNode, planServers } from '../processes/harness.ts'
 import { GrpcClient } from '../support/grpc-client.ts'
 import { bytes } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
+import { program } from '../support/program.ts'
 import { type RedisClient, withRedis } from '../support/redis-client.ts'
 import { countRun } from '../support/totals.ts'
 import { mutateConversation } from './http2-frames.ts'
@@ -39,7 +39,6 @@ const { values } = parseArgs({
   },
 })
 
-const program = join(import.meta.dirname, '../../src/cli/main.ts')
 const token = 'fuzz'
 const probeDeadlineMs = 20_000
 const stateDeadlineMs = 5_000
