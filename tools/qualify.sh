@@ -46,6 +46,7 @@ tls              shared   600  real clients with TLS
 fuzz             apart    700  fuzzing of every decoder, in the process and over sockets
 models           spare    900  small models of raft, and checkers against every order
 simulation       spare   9000  fresh seeds of every simulation, until the stages beside it have ended
+attacks          last     600  good clients are served in time, beside a short run of every attack
 package          last     900  the package installed from a tarball, a git URL and a folder
 browser          last     900  the console and the cluster in slow motion, in Chromium
 grow             alone    900  three nodes grow to six under Kafka and Redis load
@@ -54,7 +55,8 @@ groups           alone    240  sixty-four groups on three nodes
 system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
 '
 
-stage_slow_tests() { npm test -- --slow --jobs 1 --without test/processes/ --without test/released/; }
+stage_slow_tests() { npm test -- --slow --jobs 1 --without test/processes/ --without test/released/ --without test/hostile/; }
+stage_attacks() { npm test -- test/hostile/; }
 stage_slow_processes() { npm test -- --slow --jobs 1 test/processes/ --without processes/upgrade; }
 stage_upgrades() { npm test -- --jobs 1 test/processes/upgrade; }
 stage_released() { TEST_RELEASES=older npm test -- --jobs 1 $(grep -l chosenReleases test/released/*.test.ts); }
