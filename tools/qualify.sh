@@ -13,10 +13,10 @@ stages='
 kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
 schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
-slow-tests       busy    5400  slow tests of the modules and simulations, with more seeds
 released         apart   3600  the data, names, programs and tests of each older release with this build
-slow-processes   apart   3600  slow tests of real processes
-upgrades         apart   3600  rolling upgrades from every release
+upgrades         apart   5400  rolling upgrades from every release
+slow-processes   apart   5400  slow tests of real processes
+slow-servers     apart   3600  slow tests of the servers, the command line and the tools, with real sockets and clocks
 kernel           apart   1200  real kernel: kills, errors, power cuts, flipped bits
 clusters         shared   900  real clusters under every real fault
 hangs            shared  1500  real clients of all protocols while each node and role process hangs or is cut off
@@ -44,7 +44,8 @@ kafka-packages   shared   600  the package index through Kafka clients
 test-runners     shared   600  test clusters in node:test, Vitest and Jest
 tls              shared   600  real clients with TLS
 fuzz             apart    700  fuzzing of every decoder, in the process and over sockets
-models           spare    900  small models of raft, and checkers against every order
+models           shared   900  small models of raft, and checkers against every order
+slow-virtual     spare   9000  slow tests of the modules and simulations in virtual time, with more seeds
 simulation       spare   9000  fresh seeds of every simulation, until the stages beside it have ended
 attacks          last     600  good clients are served in time, beside a short run of every attack
 package          last     900  the package installed from a tarball, a git URL and a folder
@@ -55,7 +56,12 @@ groups           alone    240  sixty-four groups on three nodes
 system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
 '
 
-stage_slow_tests() { npm test -- --slow --jobs 1 --without test/processes/ --without test/released/ --without test/hostile/; }
+stage_slow_virtual() {
+  renice -n 19 $$ >/dev/null
+  npm test -- --slow --time virtual
+}
+
+stage_slow_servers() { npm test -- --slow --time real --jobs 1 --without=test/{processes,released,hostile}/; }
 stage_attacks() { npm test -- test/hostile/; }
 stage_slow_processes() { npm test -- --slow --jobs 1 test/processes/ --without processes/upgrade; }
 stage_upgrades() { npm test -- --jobs 1 test/processes/upgrade; }
@@ -297,12 +303,10 @@ echo "commit $(git describe --always --dirty), seed $seed"
 stage install 400 || conclude
 lane spare &
 spare=$!
+# More lanes gain nothing on two cores: the stages then miss their time limits, and the spare ones fill the gaps anyway.
 lanes=()
-lane busy & lanes+=($!)
 lane ports shared apart & lanes+=($!)
 lane apart shared & lanes+=($!)
-lane --if-idle apart shared & lanes+=($!)
-lane --if-idle apart shared & lanes+=($!)
 wait "${lanes[@]}"
 lane last &
 wait $!

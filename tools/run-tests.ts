@@ -10,7 +10,7 @@ import type { Measurement } from './tests/meter.ts'
 import { isPackageTest } from './tests/package-tests.ts'
 import { readRecord, reportOf, writeRecord } from './tests/times.ts'
 
-const usage = `npm test -- [--rest | --slow | --all] [PART...] [--without PART] [--without-api] [--jobs N] [--record]
+const usage = `npm test -- [--rest | --slow | --all] [PART...] [--without PART] [--without-api] [--time KIND] [--jobs N] [--record]
 Without arguments, runs the quick tests of the files that need at most ${quickCpuMsMax} ms of CPU time.
   PART      all tests of the files whose path contains it, also the slow ones
   --rest    the quick tests of the other files
@@ -18,6 +18,7 @@ Without arguments, runs the quick tests of the files that need at most ${quickCp
   --all     all tests
   --without leaves out the files whose path contains this; can be repeated
   --without-api  leaves out the tests of the public API, which \`npm run test:package\` runs
+  --time    virtual: only the files that never wait; real: only those with real sockets and clocks
   --jobs    processes with real sockets and clocks at a time (default: one more than the cores)
   --record  after a quick run, saves the CPU time of its files in tools/tests/cpu-times.json
 TEST_PROGRAM names a build to test, instead of a new one. The times of each test are saved in .cache/times.`
@@ -29,7 +30,7 @@ const virtualNiceness = 5
 const lowestPriority = 19
 const quickTimeoutMs = 240_000
 /** A test in virtual time may get a small share of a core. */
-const thoroughTimeoutMs = { real: 900_000, virtual: 2_700_000 }
+const thoroughTimeoutMs = { real: 900_000, virtual: 7_200_000 }
 
 const { values: given, positionals: parts } = readArguments()
 const tier = tierOf()
@@ -37,6 +38,7 @@ const isThorough = tier === 'slow' || tier === 'all'
 const cores = availableParallelism()
 const jobs = Number(given.jobs ?? cores + 1)
 if (!(jobs >= 1)) fail('--jobs is at least 1')
+if (![undefined, 'virtual', 'real'].includes(given.time)) fail('--time is virtual or real')
 if (given.record && isThorough) fail('--record needs a quick run')
 
 const record = readRecord()
@@ -46,12 +48,14 @@ const wanted = allPaths
   .filter((path) => !given.without?.some((part) => path.includes(part)))
   .map((path) => ({ path, source: readFileSync(path, 'utf8'), cpuMs: record[path] ?? 0 }))
   .filter(({ path, source }) => !(given['without-api'] && isPackageTest(path, source)))
-const batches = batchesOf(filesOf(tier, wanted), isThorough, cores)
+const batches = batchesOf(filesOf(tier, wanted), isThorough, cores).filter(
+  (batch) => given.time === undefined || given.time === timeOf(batch),
+)
 if (batches.length === 0) fail(`no test file matches: ${parts.join(' ')}`)
 
 const timesPath = join(
   resolve('.cache/times'),
-  `${[tier, ...parts].join('-').replace(/\W+/g, '-').slice(0, 100)}.jsonl`,
+  `${[tier, given.time ?? [], parts].flat().join('-').replace(/\W+/g, '-').slice(0, 100)}.jsonl`,
 )
 mkdirSync('.cache/times', { recursive: true })
 writeFileSync(timesPath, '')
@@ -64,9 +68,7 @@ const env = {
 }
 
 const failed: Batch[] = []
-const { virtual = [], real = [] } = Object.groupBy(batches, ({ isVirtual }) =>
-  isVirtual ? 'virtual' : 'real',
-)
+const { virtual = [], real = [] } = Object.groupBy(batches, timeOf)
 await Promise.all([runAll(virtual, cores), runAll(real, jobs)])
 
 const lines = readFileSync(timesPath, 'utf8').split('\n').slice(0, -1)
@@ -82,7 +84,8 @@ process.exitCode = failed.length === 0 ? 0 : 1
 function readArguments() {
   const flag = { type: 'boolean' } as const
   const flags = { rest: flag, slow: flag, all: flag, record: flag, 'without-api': flag, help: flag }
-  const options = { ...flags, jobs: { type: 'string' }, without: { type: 'string', multiple: true } } as const
+  const text = { type: 'string' } as const
+  const options = { ...flags, jobs: text, time: text, without: { ...text, multiple: true } } as const
   try {
     const parsed = parseArgs({ options, allowPositionals: true })
     if (!parsed.values.help) return parsed
@@ -97,6 +100,10 @@ function tierOf(): Tier {
   if (given.slow) return 'slow'
   if (given.all || parts.length > 0) return 'all'
   return given.rest ? 'rest' : 'quick'
+}
+
+function timeOf({ isVirtual }: Batch): 'virtual' | 'real' {
+  return isVirtual ? 'virtual' : 'real'
 }
 
 function fail(message: string): never {

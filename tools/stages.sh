@@ -23,7 +23,6 @@ trap 'end_lanes; exit 130' INT TERM
 #   ports   needs the ports of the README, which any other node takes if they are free; one lane has all of these
 #   shared  begins when those have ended
 #   apart   runs in a network namespace of its own, so it can download nothing
-#   busy    the same, but it computes and hardly waits
 #   spare   opens no socket, and uses the processor time that the others leave
 #   last    needs a calm machine or builds dist/ again; only a spare stage runs beside it
 #   alone   measures
@@ -81,21 +80,19 @@ run_stage() {
 wanted=()
 stops_at_failure=false
 
-# lane [--if-idle] KIND...: runs those stages of these kinds that no other lane has taken. A stage prints its output when it ends.
-# With --if-idle, a stage begins only while the stages that wait for real clocks leave enough of the processor.
+# lane KIND...: runs those stages of these kinds that no other lane has taken. A stage prints its output when it ends.
 lane() {
-  local kind name launcher gate=true
-  [ "$1" != --if-idle ] || { gate=is_idle; shift; }
+  local kind name launcher
   trap 'end_cluster' EXIT
   trap '[ -z "$running" ] || { kill -TERM "$running"; wait "$running"; }; exit 130' TERM
   for kind in "$@"; do
     launcher=()
-    if [[ $kind = @(apart|busy) ]] && unshare --net true 2>/dev/null; then
+    if [ "$kind" = apart ] && unshare --net true 2>/dev/null; then
       launcher=(unshare --net bash -c 'ip link set lo up && exec "$@"' bash)
     fi
     for name in "${wanted[@]}"; do
       [ "${kinds[$name]}" = "$kind" ] || continue
-      until [ -e "$results/$name" ] || has_stopped || { may_begin "$kind" "${#launcher[@]}" && $gate; }; do sleep 1; done
+      until [ -e "$results/$name" ] || has_stopped || may_begin "$kind" "${#launcher[@]}"; do sleep 1; done
       ! has_stopped && mkdir "$results/$name" 2>/dev/null || continue
       work=$results/$name
       echo "--- $name begins after $((SECONDS / 60)) min"
@@ -110,22 +107,11 @@ has_stopped() { $stops_at_failure && [ -s "$results/failed" ]; }
 # may_begin KIND IS_APART: a machine without network namespaces runs all stages like shared ones.
 may_begin() {
   local name
-  [[ $1 = @(shared|apart|busy) && $2 = 0 ]] || return 0
+  [[ $1 = @(shared|apart) && $2 = 0 ]] || return 0
   for name in "${wanted[@]}"; do
     [ "${kinds[$name]}" != ports ] || grep -qx "$name" "$results"/{passed,failed} || return 1
   done
 }
-
-# Succeeds if processes of normal priority have used less than half of the processor for a while. Lanes ask one at a time, so each
-# sees the stage that the other one has begun.
-is_idle() (
-  flock 9
-  ticks() { awk '/^cpu / { print $2 + $4, $2 + $3 + $4 + $5 + $6 }' /proc/stat; }
-  read -r used all < <(ticks)
-  sleep 15
-  read -r used_now all_now < <(ticks)
-  [ $((2 * (used_now - used))) -lt $((all_now - all)) ]
-) 9>"$results/idle.lock"
 
 end_lanes() {
   kill -TERM $running $(jobs -p) 2>/dev/null
