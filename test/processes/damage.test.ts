@@ -39,10 +39,7 @@ test('a start names the damaged bytes of a file, or rebuilds the file', async (t
   await t.test('the last log record, which the store has already applied', async () => {
     restore()
     // A snapshot that ends with this record would replace it, and the node would rightly start.
-    const { flags } = node
-    node.flags = [...flags, '--snapshot-count', '1000000', '--snapshot-log-bytes', '1000000000']
-    await node.startReady()
-    node.flags = flags
+    await startWithoutSnapshots(node)
     await node.must('put', { key: bytes('last'), value: bytes('acknowledged') })
     await eventually('store that has applied the whole log', async () => {
       const { lastIndex, durableAppliedIndex } = (await node.status()).group
@@ -107,7 +104,8 @@ test('a start names the damaged bytes of a file, or rebuilds the file', async (t
     async () => {
       restore()
       await changeStore(node)
-      await node.startReady()
+      // A snapshot that is due would read the value first.
+      await startWithoutSnapshots(node)
       const { code } = await node.call('range', allKeys)
       assert.equal(code, 14, 'the read is refused as UNAVAILABLE')
       assert.equal((await node.ended()).code, 1)
@@ -256,4 +254,11 @@ function flip(file: string, at: number): void {
   const content = readFileSync(file)
   content[at] = (content[at] ?? 0) ^ 0x40
   writeFileSync(file, content)
+}
+
+async function startWithoutSnapshots(node: ProcessNode): Promise<void> {
+  const { flags } = node
+  node.flags = [...flags, '--snapshot-count', '1000000', '--snapshot-log-bytes', '1000000000']
+  await node.startReady()
+  node.flags = flags
 }
