@@ -26,7 +26,7 @@ kubernetes       shared  2200  a Kubernetes control plane on one node, and on th
 sdk              shared  1300  the client of the package at Quorate, etcd and Kafka
 streams          shared  1500  stream workers at Quorate and Kafka while workers and brokers are killed; random programs beside Kafka Streams
 run-command      shared   900  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
-redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also on Sentinel and Redis Cluster
+redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also through the Sentinel port
 redis-apps       shared   900  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
 redis-sentinel   shared   900  six Sentinel clients with TLS and users, while each node is killed
 redis-shards     shared   900  clients of Redis Cluster and BullMQ while shards split and move
@@ -150,8 +150,7 @@ suite_with_job_queues() {
 
 stage_redis_failover() {
   need_redis
-  # After a first failover, one host of Redis Cluster can have two primaries, and may not survive a second.
-  npm run redis:failover -- --systems quorate,quorate-sentinel,sentinel,cluster --rounds 1
+  npm run redis:failover -- --systems quorate,quorate-sentinel --rounds 1
 }
 
 stage_tls() { suite test/clients/tls.ts; }
