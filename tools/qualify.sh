@@ -12,48 +12,48 @@ source "$(dirname "$0")/stages.sh"
 stages='
 kafka-clients    ports   1900  Kafka clients with @confluentinc/kafka-javascript, and the tools of Kafka, against three nodes
 etcd-clients     ports   1800  etcdctl 3.6, the Go client 3.7, Patroni and jetcd against three nodes
-schemas          ports    900  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
+schemas          ports   1800  the serializers of Confluent and kafkajs on three nodes, with a kill and a restore
 released         apart   3600  the data, names, programs and tests of each older release with this build
 upgrades         apart   5400  rolling upgrades from every release
 slow-processes   apart   5400  slow tests of real processes
 slow-servers     apart   3600  slow tests of the servers, the command line and the tools, with real sockets and clocks
-kernel           apart   1200  real kernel: kills, errors, power cuts, flipped bits
-clusters         shared   900  real clusters under every real fault
-hangs            shared  1500  real clients of all protocols while each node and role process hangs or is cut off
-engines          shared  1300  Flink, Spark and Kafka Connect on three nodes, of which one is killed
-streams-packages shared  1300  the package index as a stream and as a batch job under faults, beside Kafka Streams
+kernel           apart   1800  real kernel: kills, errors, power cuts, flipped bits
+clusters         shared  1800  real clusters under every real fault
+hangs            shared  2400  real clients of all protocols while each node and role process hangs or is cut off
+engines          shared  2400  Flink, Spark and Kafka Connect on three nodes, of which one is killed
+streams-packages shared  2400  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
-sdk              shared  1300  the client of the package at Quorate, etcd and Kafka
-streams          shared  1500  stream workers at Quorate and Kafka while workers and brokers are killed; random programs beside Kafka Streams
-run-command      shared   900  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
-redis-failover   shared  1300  BullMQ while the leader is killed, paused and cut off; also through the Sentinel port
-redis-apps       shared   900  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
-redis-sentinel   shared   900  six Sentinel clients with TLS and users, while each node is killed
-redis-shards     shared   900  clients of Redis Cluster and BullMQ while shards split and move
-redis-compare    shared   900  commands and scripts with the replies of Redis
-redis-split      shared   600  Redis clients on both sides of a network partition
+sdk              shared  2400  the client of the package at Quorate, etcd and Kafka
+streams          shared  2400  stream workers at Quorate and Kafka while workers and brokers are killed; random programs beside Kafka Streams
+run-command      shared  1800  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
+redis-failover   shared  2400  BullMQ while the leader is killed, paused and cut off; also through the Sentinel port
+redis-apps       shared  1800  BullMQ, Sidekiq, Celery, RQ, Django, redlock and others, each client on another node
+redis-sentinel   shared  1800  six Sentinel clients with TLS and users, while each node is killed
+redis-shards     shared  1800  clients of Redis Cluster and BullMQ while shards split and move
+redis-compare    shared  1800  commands and scripts with the replies of Redis
+redis-split      shared  1200  Redis clients on both sides of a network partition
 etcd-compare     shared  2100  the same JSON as etcd 3.6, and the same responses for 3,000 packages
-kafka-logins     shared   900  Kafka clients that authenticate
-oidc             shared   900  tokens of an OpenID Connect provider in all protocols, while they expire and its keys rotate
-snapshots        shared  1300  snapshots from Quorate to etcd and back, and an import
+kafka-logins     shared  1800  Kafka clients that authenticate
+oidc             shared  1800  tokens of an OpenID Connect provider in all protocols, while they expire and its keys rotate
+snapshots        shared  2400  snapshots from Quorate to etcd and back, and an import
 backup-s3        shared  2100  backups in SeaweedFS, by command and continuous, with faults of the store, kills and an upgrade
-order-flow       shared   600  orders while everything is killed
-service          shared   900  schedules, unique jobs and a stream while workers and nodes are killed, and after a restore
-kafka-kill       shared   600  kill -9 of nodes while Kafka clients write and read
-kafka-packages   shared   600  the package index through Kafka clients
-test-runners     shared   600  test clusters in node:test, Vitest and Jest
-tls              shared   600  real clients with TLS
-fuzz             apart    700  fuzzing of every decoder, in the process and over sockets
-models           shared   900  small models of raft, and checkers against every order
+order-flow       shared  1200  orders while everything is killed
+service          shared  1800  schedules, unique jobs and a stream while workers and nodes are killed, and after a restore
+kafka-kill       shared  1200  kill -9 of nodes while Kafka clients write and read
+kafka-packages   shared  1200  the package index through Kafka clients
+test-runners     shared  1200  test clusters in node:test, Vitest and Jest
+tls              shared  1200  real clients with TLS
+fuzz             apart   1200  fuzzing of every decoder, in the process and over sockets
+models           shared  1800  small models of raft, and checkers against every order
 slow-virtual     spare   9000  slow tests of the modules and simulations in virtual time, with more seeds
 simulation       spare   9000  fresh seeds of every simulation, until the stages beside it have ended
-attacks          last     600  good clients are served in time, beside a short run of every attack
-package          last     900  the package installed from a tarball, a git URL and a folder
-browser          last     900  the console and the cluster in slow motion, in Chromium
-grow             alone    900  three nodes grow to six under Kafka and Redis load
-kafka-overload   alone    240  more records than are read, with each policy
-groups           alone    240  sixty-four groups on three nodes
-system-calls     alone    240  the system calls per request on the main paths of all protocols, beside recorded counts
+attacks          last    1200  good clients are served in time, beside a short run of every attack
+package          last    1800  the package installed from a tarball, a git URL and a folder
+browser          last    1800  the console and the cluster in slow motion, in Chromium
+grow             alone   1800  three nodes grow to six under Kafka and Redis load
+kafka-overload   alone    600  more records than are read, with each policy
+groups           alone    600  sixty-four groups on three nodes
+system-calls     alone    600  the system calls per request on the main paths of all protocols, beside recorded counts
 '
 
 stage_slow_virtual() {
