@@ -68,7 +68,10 @@ export class WriteGuard {
 
   /** For a connection that has just been accepted. */
   static ofConnection(time: Time, hasLeft: () => boolean): WriteGuard {
-    return new WriteGuard(time, { hasLeft })
+    const guard = new WriteGuard(time, { hasLeft })
+    // It has no part in the backlog of a freeze, which may still be read.
+    guard.#heardMs = Math.max(guard.#heardMs, guard.#outages.cutOffAtMs)
+    return guard
   }
 
   /** For a call that was read `ageMs` ago. */
@@ -116,7 +119,7 @@ export class WriteGuard {
       if (!isIdle && !outages.isCutOff) return
     }
     if (nowMs < this.#retransmittedByMs || outages.hasJustStalled(nowMs)) this.#input ??= 'unread'
-    this.#heardMs = nowMs
+    this.#heardMs = Math.max(this.#heardMs, nowMs)
   }
 
   /** An attempt has had no effect, and the write will be tried again. */
