@@ -10,7 +10,7 @@ import type { Measurement } from './tests/meter.ts'
 import { isPackageTest } from './tests/package-tests.ts'
 import { readRecord, reportOf, writeRecord } from './tests/times.ts'
 
-const usage = `npm test -- [--rest | --slow | --all] [PART...] [--without PART] [--without-api] [--time KIND] [--jobs N] [--record]
+const usage = `npm test -- [--rest | --slow | --all] [PART...] [OPTION...]
 Without arguments, runs the quick tests of the files that need at most ${quickCpuMsMax} ms of CPU time.
   PART      all tests of the files whose path contains it, also the slow ones
   --rest    the quick tests of the other files
