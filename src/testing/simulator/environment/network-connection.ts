@@ -81,6 +81,8 @@ export class Endpoint {
   #wasFull = false
   /** The bytes that had arrived by then wait at the other host for its paused program. */
   #heldAt = Number.NEGATIVE_INFINITY
+  /** When the link last let bytes through. */
+  #passedAt = Number.NEGATIVE_INFINITY
   #handlers: ConnectionHandlers | undefined
   #isReadingPaused = false
   /** The other side has half-closed the connection. */
@@ -240,6 +242,7 @@ export class Endpoint {
     const now = this.#network.scheduler.now
     const next = this.#outgoing[0]?.arriveAt ?? this.#marker?.arriveAt
     if (next === undefined || next > now || this.#side.link.isBlocked) return
+    this.#passedAt = now
     if (peer.process.isPaused) this.#heldAt = now
     if (peer.#state === 'gone') this.#resetByPeerHost()
     else if (peer.#state === 'closed') this.#drop()
@@ -270,7 +273,7 @@ export class Endpoint {
     }
     const marker = sender.#marker
     const isAtEnd = sender.#outgoing.length === 0 && marker !== undefined
-    if (!isAtEnd || marker.arriveAt > this.#network.scheduler.now) return
+    if (!isAtEnd || marker.arriveAt > sender.#arrivedBy) return
     sender.#marker = undefined
     if (marker.reason === endedByPeer && this.#state === 'open' && this.#handlers.onEnd !== undefined) {
       this.#hasReadEnd = true
@@ -283,10 +286,15 @@ export class Endpoint {
     sender.#finishWhenDone()
   }
 
+  /** A paused peer reads later than the bytes arrive, and the link may have been blocked in between. */
+  get #arrivedBy(): number {
+    return this.#side.link.isBlocked ? this.#passedAt : this.#network.scheduler.now
+  }
+
   #takeArrived(): Uint8Array {
     const { scheduler, random, faults } = this.#network
     const parts: Uint8Array[] = []
-    while (this.#outgoing[0] !== undefined && this.#outgoing[0].arriveAt <= scheduler.now) {
+    while (this.#outgoing[0] !== undefined && this.#outgoing[0].arriveAt <= this.#arrivedBy) {
       const chunk = this.#outgoing[0]
       if (chunk.bytes.length === chunk.length) {
         assert(

@@ -136,6 +136,21 @@ test('a partition delays bytes without notice until it is healed', async () => {
   assert.deepEqual(received(far), [0, 1])
 })
 
+test('a paused process receives only what had arrived before a partition', async () => {
+  const { scheduler, network, processes, connect } = await createPair()
+  const { near, far } = await connect()
+  processes.b.pause()
+  near.connection.write(numbers(0, 2))
+  await scheduler.run(100)
+  network.partition(['a'], ['b'], 'both')
+  near.connection.write(numbers(2, 4))
+  near.connection.end()
+  await scheduler.run(100)
+  processes.b.resume()
+  await scheduler.run(100)
+  assert.deepEqual([received(far), far.closed], [[0, 1], []])
+})
+
 test('a one-way partition blocks only one direction', async () => {
   const { scheduler, network, connect } = await createPair()
   const { near, far } = await connect()

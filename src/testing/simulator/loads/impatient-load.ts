@@ -22,8 +22,8 @@ const cutBeforePauseMs = 200
 const unreadMs = 50
 /** The shortest freeze that a node notices, with a tick to spare. */
 const freezeMsMin = 2_500
-/** TCP retransmits the closes so long after a freeze. */
-const retransmissionMs = 1_000
+/** TCP retransmits so long after a freeze. If the peers did at the very moment of its end, the node could not notice it. */
+const retransmissionMs = { peers: 50, clients: 1_000 }
 
 /**
  * `cut with clients`: a close reaches the node only when the partition has healed.
@@ -146,9 +146,10 @@ export class ImpatientLoad {
     this.#held = { node, deliveries: [] }
     await scheduler.wait(durationMs - unreadMs)
     node.machine.resume()
+    await scheduler.wait(retransmissionMs.peers)
     network.heal()
     network.partition([node.name], [clientHost], 'both')
-    await scheduler.wait(retransmissionMs)
+    await scheduler.wait(retransmissionMs.clients)
     this.#heal()
   }
 
