@@ -16,7 +16,7 @@ const retransmissionMsMax = 120_000
 export class Outages {
   /** This node has no peer, so its clients have nowhere else to write. */
   isAlone = true
-  /** When this node last noticed that it was cut off. */
+  /** When this node last noticed that it was cut off. After a freeze it lies ahead, at the end of the backlog. */
   cutOffAtMs: number = Number.NEGATIVE_INFINITY
   /** The same, unless it followed a stall, in which peers give up their connections. */
   #partitionedAtMs = Number.NEGATIVE_INFINITY
