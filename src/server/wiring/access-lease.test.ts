@@ -263,8 +263,12 @@ test('a node that is cut off does not call the password of a new user wrong, in 
   await story.alice(follower)
   story.cutOff(follower)
   const bob = { name: 'bob', password: 'builder', hashedPassword: '', options: undefined }
-  await story.change(['UserAdd', codec.encodeAuthUserAddRequest(bob)])
+  // The acknowledgement would wait until the node has lost its lease, and so would refuse every login.
+  const added = story.call(story.first, '/etcdserverpb.Auth/UserAdd', codec.encodeAuthUserAddRequest(bob))
+  await cluster.pass(100)
+  assert.deepEqual(await cluster.run(story.first, 'AUTH bob builder'), [ok])
   assert.equal(await scheduler.complete(logIn('builder')), 'CLUSTERDOWN closed')
+  await scheduler.complete(added)
   cluster.network.heal()
   await cluster.pass(5_000)
   assert.equal(await scheduler.complete(logIn('builder')), 'undefined 0')
