@@ -584,6 +584,19 @@ test('a client whose connection ends while it waits for the lease commits no tra
   assert.deepEqual(await story.run('GET app/x'), ['other'])
 })
 
+test('a connection that is reset during a short wait for the lease commits no transaction', async () => {
+  const story = await Story.secured(3)
+  const { cluster, follower } = story
+  const alice = await story.alice(follower)
+  await story.send(alice, 'MULTI', 'SET app/x late')
+  // The lease of an idle node ends. Its renewal is too quick for the write to count as delayed.
+  await cluster.pass(3_500)
+  for (const { name } of cluster.nodes) cluster.network.clog(name, follower.name, 200)
+  alice.call(['EXEC'], 50).catch(() => undefined)
+  await cluster.pass(5_000)
+  assert.deepEqual(await story.run('GET app/x'), ['early'])
+})
+
 test('a member that has missed a grant catches up before it refuses a watch, a renewal, a lock or records', async () => {
   const story = await Story.secured(3)
   const { cluster, first, follower } = story
