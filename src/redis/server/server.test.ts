@@ -162,8 +162,15 @@ test('a client may send a long pipeline before it reads the first reply, as far 
   const count = 600
   const text = `$60000\r\n${'x'.repeat(60_000)}\r\n`
   const pipeline = `${`*2\r\n$4\r\nECHO\r\n${text}`.repeat(count)}QUIT\r\n`
-  const client = await (await serveRedis(t))()
-  await client.sendUnread(pipeline)
+  const openUnlimited = await serveRedis(t)
+  const [client, pinger] = [await openUnlimited(), await openUnlimited()]
+  let isSent = false
+  void client.sendUnread(pipeline).then(() => {
+    isSent = true
+  })
+  // The pings count the turns of the server, so a deadlock fails the test without a time limit.
+  for (let turn = 0; turn < 10_000 && !isSent; turn++) await pinger.run('PING')
+  assert.ok(isSent, 'the server has stopped reading')
   assert.equal((await client.closed()).length, count * text.length + '+OK\r\n'.length)
 
   const open = await serveRedis(t, { heldBytesMax: 12_000_000 })
