@@ -5,6 +5,7 @@ import { SpreadCluster } from '../../../test/support/kafka/spread-cluster.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { sleep } from '../../base/io/index.ts'
 import { emptyBytes, isQuorateError, latin1FromBytes, present } from '../../base/util/index.ts'
+import { groupOf } from '../broker/index.ts'
 import type { KafkaClient } from './client.ts'
 import { committedOffsets } from './groups.ts'
 import { Publisher } from './publisher.ts'
@@ -147,22 +148,33 @@ test('a transaction has all its records and offsets or none while a leader dies 
 test('batches wait for the child of a split, so that the producer sends none of them again', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await SpreadCluster.start()
-  const client = cluster.newClient()
-  const publisher = new Publisher({ time: client.time, client: () => client })
   const { broker } = cluster.wired('d4')
   const checks = t.mock.method(broker, 'splitOf')
   const partition = cluster.farPartition
-  let [count, isOver] = [0, false]
-  const write = async (): Promise<void> => {
-    for (; !isOver; count++) assert.equal(await publish(publisher, partition, 'x'), count)
+  const parent = 2
+  const offsets: number[] = []
+  let isOver = false
+  const write = async (pauseMs: number): Promise<void> => {
+    const client = cluster.newClient()
+    const publisher = new Publisher({ time: client.time, client: () => client })
+    for (; !isOver; await sleep(client.time, pauseMs))
+      offsets.push(Number(await publish(publisher, partition, 'x')))
   }
-  const writing = write()
-  await cluster.split(2, partition)
+  // The producers are out of step, so that a batch arrives while the split is being committed.
+  const writing = Promise.all([0, 1, 2, 3, 5, 7].map(write))
+  await cluster.split(parent, partition)
   isOver = true
   await cluster.complete(writing)
   assert.ok(
-    checks.mock.calls.some(({ result }) => result !== undefined),
-    'a batch has met the split',
+    checks.mock.calls.some(
+      ({ arguments: [[batch]], result }) =>
+        result !== undefined && batch !== undefined && groupOf(batch.topic, partition) === parent,
+    ),
+    'a batch for the parent has met the split',
   )
-  assert.equal(checks.mock.callCount(), count)
+  assert.deepEqual(
+    offsets.toSorted((a, b) => a - b),
+    [...offsets.keys()],
+  )
+  assert.equal(checks.mock.callCount(), offsets.length)
 })
