@@ -8,8 +8,9 @@ import test from 'node:test'
 import { type Mutant, plant, readMutants, readRows } from '../tools/mutants/catalogue.ts'
 import type { Check } from '../tools/mutants/checks.ts'
 import { judge } from '../tools/mutants/judge.ts'
-import { allChecks, likelyChecks, parseRecord } from '../tools/mutants/order.ts'
+import { allChecks, likelyChecks, parseRecord, readRecord } from '../tools/mutants/order.ts'
 import { fullReport } from '../tools/mutants/report.ts'
+import { testFilesOf } from '../tools/mutants/test-files.ts'
 import type { Tree } from '../tools/mutants/tree.ts'
 
 const mutants = readMutants()
@@ -23,6 +24,16 @@ test('each mutant fits its file exactly once and leaves valid syntax', () => {
     assert.notEqual(planted, text, mutant.name)
     stripTypeScriptTypes(planted)
   }
+})
+
+test('each mutant without a recorded test expects a name that stands in a test file', () => {
+  const record = readRecord()
+  const unrecorded = mutants.filter(({ by, name }) => by === 'tests' && record[name]?.tests === undefined)
+  const withoutTest = unrecorded.filter((mutant) => testFilesOf(mutant).expected.length === 0)
+  assert.deepEqual(
+    withoutTest.map(({ name }) => name),
+    [],
+  )
 })
 
 test('a mutant whose search text is missing or ambiguous is rejected', () => {
