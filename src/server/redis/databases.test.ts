@@ -130,6 +130,19 @@ test('eviction leaves the copy of a conversion alone, since it could take half o
   assert.equal(consistent.routes.dataset?.counts(0).keys, 1)
 })
 
+test('the status of a member without a majority has the end of its log, by which an operator chooses a survivor', async () => {
+  const cluster = new WiredCluster(3, ['--redis-mode=consistent'])
+  await cluster.startAll()
+  const survivor = cluster.node(0)
+  await cluster.run(survivor, 'SET a 1')
+  await cluster.scheduler.run(500)
+  const { term, lastIndex } = present(databasesOf(survivor).status().group, 'it has a replica')
+  for (const node of cluster.nodes.slice(1)) cluster.crash(node)
+  await cluster.scheduler.run(3_000)
+  const alone = databasesOf(survivor).status().group
+  assert.deepEqual([alone?.lastTerm, alone?.lastIndex], [term, lastIndex])
+})
+
 test('a backup has the consistent databases at one moment, while transactions go on and a node is down', async () => {
   const cluster = new WiredCluster(3, ['--redis-mode=consistent'])
   await cluster.startAll()

@@ -68,6 +68,8 @@ export interface DatabasesStatus {
   /** This node's replica of the consistent databases. */
   readonly group?: Pick<GroupStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex' | 'appliedIndex'> & {
     readonly leader: NodeId
+    /** Of the last entry. With `lastIndex`, it shows which member has the newest log. */
+    readonly lastTerm: number | undefined
     /** For each database from 0 to 15. */
     readonly keys: readonly number[]
     /** An estimate of their memory. */
@@ -213,10 +215,11 @@ export class Databases {
       shards: statusOfShards(this.sharded, this.#options.clusterServer),
     } as const
     if (group === undefined || dataset === undefined) return status
-    const { role, term, leader, lastIndex, commitIndex, appliedIndex } = group.status()
+    const { role, term, leader, lastTerm, lastIndex, commitIndex, appliedIndex } = group.status()
     const keys = Array.from({ length: databaseCount }, (_, number) => dataset.counts(number).keys)
     const bytes = dataset.usedBytes
-    return { ...status, group: { role, term, leader, lastIndex, commitIndex, appliedIndex, keys, bytes } }
+    const log = { lastTerm, lastIndex, commitIndex, appliedIndex }
+    return { ...status, group: { role, term, leader, ...log, keys, bytes } }
   }
 
   /** For operators, with the next steps. */
