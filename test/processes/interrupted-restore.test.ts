@@ -23,10 +23,13 @@ test('after an interrupted restore of a local cluster, no node starts empty', as
   const write = process.stdout.write.bind(process.stdout)
   // The command prints a line after each node.
   const output = t.mock.method(process.stdout, 'write', (text: string, done?: () => void) => {
-    if (String(text).startsWith('restored revision')) throw new Error('interrupted')
+    if (String(text).startsWith('restored revision')) throw new Error(`interrupted after: ${text}`)
     return write(text, done)
   })
-  await assert.rejects(runBackup(['restore', backup, '--cluster', ...flags]), /interrupted/)
+  await assert.rejects(
+    runBackup(['restore', backup, '--cluster', ...flags]),
+    /interrupted.*\nits voters are n1, n2, n3:/,
+  )
   output.mock.restore()
 
   const unused = ['--listen-kafka-urls', ',,', '--listen-redis-urls', ',,']

@@ -47,7 +47,11 @@ export async function restoreByFlags(
     rootCredentials: passwordFile === undefined ? undefined : (seed) => rootCredentials(passwordFile, seed),
   })
   const member = `member "${config.name}" of the new cluster ${formatId(clusterId)}`
-  print(`restored revision ${revision} into ${config.dataDirectory}, for ${member}\n`)
+  const names = config.initialCluster.map(({ name }) => name)
+  // Different lists make different clusters, and each restore succeeds.
+  const voters =
+    names.length > 1 ? `its voters are ${names.join(', ')}: each must show this cluster id\n` : ''
+  print(`restored revision ${revision} into ${config.dataDirectory}, for ${member}\n${voters}`)
 }
 
 /** After an interruption, two empty members would be a majority. So all directories are reserved before the first is filled. */
