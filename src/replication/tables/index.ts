@@ -43,4 +43,4 @@ export {
 } from './contract.ts'
 export { createMemoryBackend, type MemoryBackend } from './memory-backend.ts'
 export { createStore, OrderedEntries } from './overlay.ts'
-export { rangeInSlices } from './slices.ts'
+export { keyAfter, rangeInSlices } from './slices.ts'

@@ -4,7 +4,8 @@ import { type LiveKeysFile, namesOtherState, readLiveKeys, writeLiveKeys } from 
 import type { NodeOptions, StoredStateMachine } from '../contract/index.ts'
 import { clearMark, hasMark, setMark } from '../directory/index.ts'
 import type { AppliedPosition } from './recovery.ts'
-import { adoptCopy, copyWithChecksums, undoInterruptedUpgrade } from './store-upgrade.ts'
+import { adoptCopy, storePaths, undoInterruptedCopy } from './store-copy.ts'
+import { copyWithChecksums } from './store-upgrade.ts'
 
 /** Interval of the log lines about the progress of a long start. */
 const progressMs = 3_000
@@ -52,11 +53,11 @@ async function open<Result>(
   { isStateLost, isReplicated }: StoreFacts,
 ): Promise<OpenedStore<Result>> {
   const { disk, dataDirectory, logger, openBackend } = options
-  const directory = `${dataDirectory}/store`
+  const { store: directory, former } = storePaths(dataDirectory)
   const wasClosedCleanly = await hasMark(disk, dataDirectory, 'store-closed')
   // The mark is removed before the store is opened. The next clean close sets it again.
   if (wasClosedCleanly) await clearMark(disk, dataDirectory, 'store-closed')
-  const wasUpgrading = await undoInterruptedUpgrade(options)
+  const wasUpgrading = await undoInterruptedCopy(options)
   let rows: StoreBackend | undefined
   let discarded: AppliedPosition | undefined
   let areSnapshotsSuspect = false
@@ -77,6 +78,7 @@ async function open<Result>(
       rows = undefined
       await backend.close()
       await adoptCopy(options)
+      await disk.removeTree(former)
       rows = await openBackend(directory, true)
       backend = new CheckedBackend(rows)
       machine = options.createMachine(backend)
