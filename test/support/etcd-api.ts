@@ -463,7 +463,7 @@ export function openEtcdApi(core: TestCore, options: Partial<EtcdOptions> = {}):
   const maintenance: MaintenanceHooks = {
     sizes: () => ({ total: 4096, inUse: 1024, quota: 0 }),
     alarms: () => alarms,
-    defragment: () => undefined,
+    defragment: async () => undefined,
     async compacted() {
       group.record('compacted')
       while (core.maintain()) await Promise.resolve()

@@ -40,7 +40,7 @@ export function maintenanceService(node: EtcdNode, monitor: LeaderMonitor): [str
   return [
     [`${service}/Status`, unary(node, localRules, () => status(node))],
     [`${service}/Alarm`, unary(node, writeRules, (bytes, call) => alarm(node, bytes, call))],
-    [`${service}/Defragment`, unary(node, readRules, () => defragment(node))],
+    [`${service}/Defragment`, unary(node, readRules, (_, call) => defragment(node, call))],
     [`${service}/Hash`, unary(node, readRules, (_, call) => hash(node, call))],
     [`${service}/HashKV`, unary(node, readRules, (bytes, call) => hashKv(node, bytes, call))],
     [
@@ -129,8 +129,8 @@ function alarmName(raised: Alarm): string {
   return raised.kind === 'noSpace' ? 'NOSPACE' : 'CORRUPT'
 }
 
-function defragment(node: EtcdNode): Uint8Array {
-  node.maintenance.defragment()
+async function defragment(node: EtcdNode, call: GrpcCall): Promise<Uint8Array> {
+  await node.maintenance.defragment(waitOptions(node, call).timeoutMs)
   return encodeHeaderResponse({ header: undefined })
 }
 

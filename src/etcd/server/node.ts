@@ -169,8 +169,8 @@ export interface MaintenanceHooks {
   settleAlarms?(): Promise<void>
   /** On the leader: see `ClusterAlarms.respond`. Default: the RPC is rejected. */
   serveAlarms?(request: Uint8Array): Uint8Array
-  /** Returns free space to the file system in the background. */
-  defragment(): void
+  /** Resolves when the store has returned its free pages to the file system. Waits up to `timeoutMs` for a compaction first. */
+  defragment(timeoutMs: number): Promise<void>
   /** Resolves when this member's store has deleted everything below the current compact revision. */
   compacted(timeoutMs: number): Promise<void>
   /** A complete snapshot of this member's current state. Ends with an error soon after `isWanted` has become false. */

@@ -13,7 +13,7 @@ import type {
   SnapshotSource,
   StateMachine,
 } from './contract/index.ts'
-import type { Transfers } from './host/index.ts'
+import type { MeasuredDisk, Transfers } from './host/index.ts'
 import type { CatalogedGroups, WantedVoters } from './membership/index.ts'
 import type { Peers } from './peers/index.ts'
 import type { NodeDamage } from './recovery/index.ts'
@@ -83,6 +83,13 @@ export interface QuorateNode<Result> {
   advertise(clientUrls: readonly string[]): void
   /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
   shortenLog(): void
+  /**
+   * Returns the free pages of the store to the file system, while the node serves. Errors: `disk-full` if a copy of the store
+   * does not fit, `data-damaged`, `disk-failed`, `stopped`.
+   */
+  defragment(): Promise<void>
+  /** Called every few seconds. The node returns the space that deleted data has left, and sooner if the disk is short. */
+  diskMeasured(disk: MeasuredDisk): void
   /**
    * Resolves when the cluster version is at least `version`. From then on, older builds refuse to start. Errors:
    * `cluster-version-too-low`, which names the members with an older build; those of a change of members.

@@ -9,7 +9,6 @@ import {
   SeededRandom,
 } from '../../base/util/index.ts'
 import type { Configuration, RaftRestore, RaftView } from '../raft/index.ts'
-import type { StoreBackend } from '../tables/index.ts'
 import { openSnapshotStore, type SnapshotStore, type WriteAheadLog } from '../wal/index.ts'
 import {
   type CallOptions,
@@ -44,7 +43,7 @@ import {
   storedGroups,
   writeIdentity,
 } from './directory/index.ts'
-import { GroupHost, groupLogger } from './host/index.ts'
+import { GroupHost, groupLogger, type MeasuredDisk } from './host/index.ts'
 import {
   type CatalogedGroups,
   configurationOf,
@@ -61,6 +60,8 @@ import { Peers } from './peers/index.ts'
 import { publishMember } from './publish-member.ts'
 import {
   DamageWatch,
+  Defragmenter,
+  type DefragmentingBackend,
   establishIdentity,
   hasOtherVoters,
   listenForFormerMembers,
@@ -108,7 +109,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
   #log: WriteAheadLog | undefined
   #oldCopy: OldCopyWatch | undefined
   #damage: DamageWatch | undefined
-  #backend: StoreBackend | undefined
+  #rows: DefragmentingBackend | undefined
+  #defragmenter: Defragmenter | undefined
   /** Undefined until its state is complete. */
   #machine: StoredStateMachine<Result> | undefined
   #group: ReplicatedGroup<Result> | undefined
@@ -240,6 +242,16 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#host.shortenLog()
   }
 
+  defragment(): Promise<void> {
+    return present(this.#defragmenter, 'an open node has a store').run()
+  }
+
+  diskMeasured({ isShort }: MeasuredDisk): void {
+    if (this.#isStopped || this.#stopping !== undefined) return
+    if (isShort) this.shortenLog()
+    this.#defragmenter?.poll(isShort)
+  }
+
   fail(error: unknown): void {
     this.#fail(error)
   }
@@ -279,8 +291,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
       this.#options.forceNewCluster !== true &&
       members.some(({ id, isLearner }) => id !== nodeId && !isLearner)
     const store = await openNodeStore(this.#options, { isStateLost: isMarked, isReplicated })
-    const { backend } = store
-    this.#backend = backend
+    const { backend, rows } = store
+    this.#rows = rows
+    rows.onFailure = (error) => this.#fail(error)
+    this.#defragmenter = new Defragmenter(rows, this.#options)
     if (isReplicated)
       await noteLostTail({ log, snapshots, logger }, (store.machine ?? store.discarded)?.appliedIndex ?? 0)
     const recovered = await recoverGroup({
@@ -579,6 +593,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
   }
 
   async #stop(): Promise<void> {
+    this.#rows?.stop()
     await Promise.all([this.#group, ...this.#others.running].map((group) => group?.stop()))
     this.#isStopped = true
     const machine = this.#hasFailed ? undefined : this.#machine
@@ -594,7 +609,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
         await setMark(this.#options.disk, this.#options.dataDirectory, 'refused-alone')
       state = machine?.storedState
     } finally {
-      await this.#backend?.close()
+      await this.#rows?.close()
     }
     if (machine !== undefined) await recordCleanClose(this.#options, machine, state)
   }
@@ -615,6 +630,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
     if (this.#isStopped) return
     this.#isStopped = true
     this.#hasFailed = true
+    this.#rows?.stop()
     this.#options.logger.log('error', 'node-failed', causeOf(error))
     for (const group of [this.#group, ...this.#others.running]) group?.fail(error)
     this.peers.disconnect()

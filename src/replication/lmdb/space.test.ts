@@ -43,9 +43,13 @@ test('no commit writes more than was reserved for it', async (t) => {
   for (let i = 0; i < (isThorough ? 60 : 20); i++) {
     if (random.chance(0.05)) await store.clear()
     else await store.commit(drawBatch(random))
-    const left = statSync(join(directory, 'data.mdb')).size - store.sizeBytes().total
-    // If lmdb had extended the file itself, the file would end with the last page.
-    assert.ok(left > 0, `commit ${i}`)
+    const fileBytes = (): number => statSync(join(directory, 'data.mdb')).size
+    const reservedBytes = fileBytes()
+    assert.equal(store.sizeBytes().total, reservedBytes)
+    await store.releaseReserve?.()
+    // If lmdb had extended the file itself, the file would have ended with the last page.
+    assert.ok(fileBytes() < reservedBytes, `commit ${i}`)
+    assert.equal(store.sizeBytes().total, fileBytes())
   }
   await store.close()
 })

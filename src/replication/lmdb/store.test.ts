@@ -245,6 +245,8 @@ test('after a failed write of a root every range is an error, even before the co
         return bytes.toString('latin1', place, place + 168)
       }
       const root = syncedRoot()
+      // Without a reserve, the next page is written at the end of the file.
+      await store.releaseReserve()
       const { total } = store.sizeBytes()
       const isPageWritten = () => {
         const bytes = Buffer.alloc(16)

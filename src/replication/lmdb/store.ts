@@ -1,4 +1,4 @@
-import { open as openPath } from 'node:fs/promises'
+import { open as openPath, stat, truncate } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { Database, RangeOptions, RootDatabase } from 'lmdb'
 import { confirmOwnership } from '../../base/platform/index.ts'
@@ -10,6 +10,7 @@ import {
   type Pair,
   rangeInSlices,
   type StoreBackend,
+  type StoreSize,
   type TableName,
   tableNames,
   type VisitPair,
@@ -124,7 +125,8 @@ export async function openLmdbStore(directory: string, options?: LmdbStoreOption
         `the store in ${path} has the unknown format ${found}, this program reads ${formatVersion}`,
       )
     }
-    return new LmdbStore(path, root, { tables, about })
+    const { size } = await stat(join(path, dataFile))
+    return new LmdbStore(path, root, { tables, about }, size)
   } catch (error) {
     if (isQuorateError(error)) throw error
     throw await translate(error, `opening the store in ${directory}`)
@@ -136,11 +138,18 @@ class LmdbStore implements StoreBackend {
   readonly #root: RootDatabase<Uint8Array, Uint8Array>
   readonly #tables: Tables
   readonly #about: Table
+  #fileBytes: number
   #isWriting = false
   /** The first failed write. It is final: after it, the content of the disk is unknown. */
   #failure: QuorateError | undefined
 
-  constructor(path: string, root: RootDatabase<Uint8Array, Uint8Array>, databases: Databases) {
+  constructor(
+    path: string,
+    root: RootDatabase<Uint8Array, Uint8Array>,
+    databases: Databases,
+    fileBytes: number,
+  ) {
+    this.#fileBytes = fileBytes
     this.#path = path
     this.#root = root
     this.#tables = databases.tables
@@ -220,11 +229,18 @@ class LmdbStore implements StoreBackend {
     })
   }
 
-  sizeBytes(): { total: number; used: number } {
+  sizeBytes(): StoreSize {
     const { root, free, pageSize, lastPageNumber } = statisticsOf(this.#root)
     let usedPages = metaPages + pagesOf(root) + pagesOf(free)
     for (const table of tableNames) usedPages += pagesOf(statisticsOf(this.#tables[table]))
-    return { total: (lastPageNumber + 1) * pageSize, used: usedPages * pageSize }
+    return { total: Math.max(this.#fileBytes, (lastPageNumber + 1) * pageSize), used: usedPages * pageSize }
+  }
+
+  async releaseReserve(): Promise<void> {
+    assert(!this.#isWriting, 'a reserve is released between commits')
+    const { lastPageNumber, pageSize } = statisticsOf(this.#root)
+    this.#fileBytes = (lastPageNumber + 1) * pageSize
+    await truncate(join(this.#path, dataFile), this.#fileBytes)
   }
 
   async close(): Promise<void> {
@@ -290,7 +306,9 @@ class LmdbStore implements StoreBackend {
   async #reserveSpace(neededBytes: number): Promise<void> {
     const { lastPageNumber, pageSize } = statisticsOf(this.#root)
     const pages = lastPageNumber + 1
-    await reserveSpace(join(this.#path, dataFile), pages * pageSize, neededBytes + commitOverheadBytes(pages))
+    const bytes = neededBytes + commitOverheadBytes(pages)
+    await reserveSpace(join(this.#path, dataFile), pages * pageSize, bytes)
+    this.#fileBytes = Math.max(this.#fileBytes, pages * pageSize + bytes)
   }
 }
 

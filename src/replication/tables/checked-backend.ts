@@ -18,7 +18,7 @@ import {
   putBytes,
   QuorateError,
 } from '../../base/util/index.ts'
-import type { Batch, KeyRange, Pair, StoreBackend, TableName, VisitPair } from './contract.ts'
+import type { Batch, KeyRange, Pair, StoreBackend, StoreSize, TableName, VisitPair } from './contract.ts'
 import { keyAfter, rangeInSlices } from './slices.ts'
 
 /**
@@ -128,7 +128,7 @@ export class CheckedBackend implements StoreBackend {
     return this.#rows.clear()
   }
 
-  sizeBytes(): { total: number; used: number } {
+  sizeBytes(): StoreSize {
     return this.#rows.sizeBytes()
   }
 

@@ -31,6 +31,9 @@ export type TableChanges = {
 }
 export type Batch = readonly TableChanges[]
 
+/** Size on the disk: `total` includes free pages and reserved space, `used` does not. */
+export type StoreSize = { total: number; used: number }
+
 export interface StoreReader {
   get(table: TableName, key: Uint8Array): Uint8Array | undefined
   /** Like `get`, but returns a borrowed value: the next read of any kind can overwrite it. */
@@ -56,8 +59,9 @@ export interface StoreBackend extends StoreReader {
   commit(batch: Batch): Promise<void>
   /** Empties all tables durably, before a snapshot is installed. */
   clear(): Promise<void>
-  /** Size on the disk: `total` includes free pages, `used` does not. */
-  sizeBytes(): { total: number; used: number }
+  sizeBytes(): StoreSize
+  /** Gives up the disk space that is reserved for the next commits. */
+  releaseReserve?(): Promise<void>
   close(): Promise<void>
 }
 

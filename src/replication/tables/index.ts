@@ -37,6 +37,7 @@ export {
   type Store,
   type StoreBackend,
   type StoreReader,
+  type StoreSize,
   type TableName,
   tableNames,
   type VisitPair,

@@ -20,6 +20,8 @@ export interface MemoryBackendOptions {
   readonly random: SeededRandom
   /** Called at the end of a commit. If it returns an error, the commit fails and has no effect. */
   readonly fault?: () => QuorateError | undefined
+  /** The total size never shrinks while the backend is open, as that of LMDB. Default: false. */
+  readonly keepsFreePages?: boolean
 }
 
 /** A backend in memory for simulation and tests. Its content lives as long as the object. */
@@ -46,10 +48,11 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
 }
 
 function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBackend {
-  const { schedule, random, fault } = options
+  const { schedule, random, fault, keepsFreePages = false } = options
   let state: 'open' | 'closed' | 'crashed' = 'open'
   let inProgress: Work | undefined
   let usedBytes = sizeOf(tables)
+  let peakBytes = usedBytes
   let borrowed: Uint8Array = emptyBytes
 
   /** Overwrites the value that was borrowed last, so that a caller cannot rely on it after the next read. */
@@ -76,6 +79,7 @@ function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBacken
       const error = fault?.()
       if (error !== undefined) throw error
       apply()
+      peakBytes = Math.max(peakBytes, usedBytes)
     })
   }
 
@@ -125,7 +129,7 @@ function openTables(options: MemoryBackendOptions, tables: Tables): MemoryBacken
         usedBytes = 0
       })
     },
-    sizeBytes: () => ({ total: usedBytes, used: usedBytes }),
+    sizeBytes: () => ({ total: keepsFreePages ? peakBytes : usedBytes, used: usedBytes }),
     close() {
       assertOpen()
       assert(inProgress === undefined, 'a store is closed between commits')

@@ -51,7 +51,9 @@ class Member {
     })
     void this.budget.start({
       self: 1n,
-      shortenLog: () => this.shortenings++,
+      diskMeasured: ({ isShort }) => {
+        if (isShort) this.shortenings++
+      },
       voters: () => [1n, 2n, 3n],
       ledGroups: () => this.ledGroups,
       gossip: {

@@ -1,6 +1,7 @@
 import type { Logger, NodeBudget, Shortage, Time, Timer, Writer } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
 import {
   bufferBytesMax,
   type DiskSpace,
@@ -34,8 +35,8 @@ export interface BudgetCluster {
   voters(): readonly NodeId[]
   /** Under placement: the groups that this member leads. Then their voters count, and not those of group 0. */
   ledGroups?(): readonly { readonly role: Writer; readonly voters: readonly NodeId[] }[] | undefined
-  /** Frees what it can of the write-ahead log. */
-  shortenLog(): void
+  /** Returns the space of deleted data and of the log to the file system. */
+  diskMeasured: QuorateNode<unknown>['diskMeasured']
 }
 
 export interface BudgetStatus {
@@ -54,8 +55,8 @@ const checkMs = { min: 25, max: 500 }
 const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000, doubtMsMax: 1_500 }
 /** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
 const calmMs = 10_000
-/** While producers are refused for the disk, the log is shortened at this interval. */
-const shortenMs = 2_000
+/** The node hears of its disk at this interval. */
+const reportMs = 2_000
 const mebibyte = 1024 * 1024
 const gossipKey = 'refuses'
 const noShortages: Shortages = { redis: undefined, kafka: undefined }
@@ -80,7 +81,7 @@ export class MeasuredBudget implements NodeBudget {
   #hasHadRoom = false
   /** Until then, the running collection may show that the excess was garbage. */
   #doubtEndMs = 0
-  #nextShorteningMs = 0
+  #report = { atMs: Number.NEGATIVE_INFINITY, isShort: false }
   #timer: Timer | undefined
   #isStopped = false
 
@@ -162,7 +163,7 @@ export class MeasuredBudget implements NodeBudget {
     if (this.#isStopped) return
     this.#disk = disk
     this.#ofDisk = disk === undefined ? noShortages : diskShortages(disk)
-    this.#shortenLog()
+    this.#reportDisk()
     this.#ofPeers = this.#readPeers()
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
@@ -173,11 +174,12 @@ export class MeasuredBudget implements NodeBudget {
   }
 
   /** Only writes lead to snapshots, so without this the log alone could keep producers refused for ever. */
-  #shortenLog(): void {
+  #reportDisk(): void {
     const nowMs = this.#options.time.monotonicMs()
-    if (this.#ofDisk.kafka?.isRefused !== true || nowMs < this.#nextShorteningMs) return
-    this.#nextShorteningMs = nowMs + shortenMs
-    this.#cluster?.shortenLog()
+    const isShort = this.#ofDisk.kafka?.isRefused === true
+    if (nowMs - this.#report.atMs < reportMs && isShort === this.#report.isShort) return
+    this.#report = { atMs: nowMs, isShort }
+    this.#cluster?.diskMeasured({ isShort })
   }
 
   #readPeers(): Shortages {

@@ -231,6 +231,6 @@ export function budgetClusterOf(wired: WiredNode): Parameters<MeasuredBudget['st
             group.isSettledLeader ? [{ role, voters: group.replicas.voters }] : [],
           )
         : undefined,
-    shortenLog: () => node.shortenLog(),
+    diskMeasured: (disk) => node.diskMeasured(disk),
   }
 }

@@ -85,13 +85,12 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
       alarms: () => health.alarms.list(),
       settleAlarms: () => health.settleAlarms(),
       serveAlarms: (request) => health.alarms.respond(request),
-      // Nothing to do: the store reuses its free pages. Returning them to the file system is not worth a pause.
-      defragment: () => undefined,
-      compacted: (timeoutMs) => {
-        // Read the revision now, so that this call does not wait for later compactions.
-        const revision = core.compactRevision
-        return node.group.waitApplied(() => core.compactionFinishedRevision >= revision, { timeoutMs })
+      defragment: async (timeoutMs) => {
+        // Without this, the copy would have the rows that a compaction is about to delete.
+        await compactionStored(wired, timeoutMs).catch(() => undefined)
+        await node.defragment()
       },
+      compacted: (timeoutMs) => compacted(wired, timeoutMs),
     },
     options: {
       ...defaultEtcdOptions,
@@ -128,4 +127,20 @@ function refusal(): GrpcError {
   const text =
     'this member serves only Redis clients: connect to one that "quorate members" shows with a vote'
   return toGrpcError(new QuorateError('learner-unsupported', text), 'write')
+}
+
+function compacted({ node, core }: WiredNode, timeoutMs: number): Promise<void> {
+  // Read the revision now, so that this call does not wait for later compactions.
+  const revision = core.compactRevision
+  return node.group.waitApplied(() => core.compactionFinishedRevision >= revision, { timeoutMs })
+}
+
+/** Resolves when the deletions of the last compaction have reached the store. */
+async function compactionStored(wired: WiredNode, timeoutMs: number): Promise<void> {
+  const { node, core } = wired
+  await compacted(wired, timeoutMs)
+  const { appliedIndex } = core
+  const isStored = (): boolean =>
+    core.pending.operations === 0 || node.marks.durableAppliedIndex > appliedIndex
+  await node.group.waitApplied(isStored, { timeoutMs })
 }

@@ -31,6 +31,11 @@ export interface HostedGroup {
   stop(): Promise<void>
 }
 
+export interface MeasuredDisk {
+  /** Producers are refused for lack of space. */
+  readonly isShort: boolean
+}
+
 /** Less growth of the log is not worth further snapshots. */
 const shortenedBytesMin = 1024 * 1024
 

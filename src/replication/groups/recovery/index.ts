@@ -5,10 +5,13 @@
  * Files in reading order:
  * - `establish-identity` finds out which member this is. `lone-start` guards a member that would create a cluster alone.
  * - `open-log`, `open-store` with `store-upgrade`, then `recovery`, which makes the state and the log of a group fit together.
+ * - The size of the store: `defragmentation-rules`, `defragmenter`, `defragmenting-backend`, `store-copy`.
  * - Damage: `damage-watch` (until it is repaired), `store-part` (found by a read or the scrub).
  * - Without a running node: `restore-directory` creates a directory from a backup, and `stopped-log` only reads one.
  */
 export { DamageWatch, type NodeDamage } from './damage-watch.ts'
+export { Defragmenter } from './defragmenter.ts'
+export type { DefragmentingBackend } from './defragmenting-backend.ts'
 export { establishIdentity } from './establish-identity.ts'
 export { listenForFormerMembers, noteGrowth } from './lone-start.ts'
 export { hasOtherVoters, noteLostTail, openNodeLog } from './open-log.ts'

@@ -3,6 +3,7 @@ import { CheckedBackend, lacksChecksums, type StoreBackend } from '../../tables/
 import { type LiveKeysFile, namesOtherState, readLiveKeys, writeLiveKeys } from '../../wal/index.ts'
 import type { NodeOptions, StoredStateMachine } from '../contract/index.ts'
 import { clearMark, hasMark, setMark } from '../directory/index.ts'
+import { DefragmentingBackend } from './defragmenting-backend.ts'
 import type { AppliedPosition } from './recovery.ts'
 import { adoptCopy, storePaths, undoInterruptedCopy } from './store-copy.ts'
 import { copyWithChecksums } from './store-upgrade.ts'
@@ -17,6 +18,8 @@ const saveMsMax = 5_000
 export interface OpenedStore<Result> {
   /** It has no checksums only if it is that of an older release, and the disk had no space to add them. */
   readonly backend: StoreBackend
+  /** The stored rows below `backend`. */
+  readonly rows: DefragmentingBackend
   /** The state in the store. If it is lost, only its applied index is loaded. Undefined if the store has no usable state. */
   readonly machine: StoredStateMachine<Result> | undefined
   /** The last applied entry of a damaged store that was deleted. */
@@ -58,17 +61,19 @@ async function open<Result>(
   // The mark is removed before the store is opened. The next clean close sets it again.
   if (wasClosedCleanly) await clearMark(disk, dataDirectory, 'store-closed')
   const wasUpgrading = await undoInterruptedCopy(options)
-  let rows: StoreBackend | undefined
+  const openRows = async (isClean: boolean): Promise<DefragmentingBackend> =>
+    new DefragmentingBackend(await openBackend(directory, isClean), options)
+  let rows: DefragmentingBackend | undefined
   let discarded: AppliedPosition | undefined
   let areSnapshotsSuspect = false
   try {
-    rows = await openBackend(directory, wasClosedCleanly)
+    rows = await openRows(wasClosedCleanly)
     const isOld = lacksChecksums(rows)
-    let backend = isOld ? rows : new CheckedBackend(rows)
+    let backend: StoreBackend = isOld ? rows : new CheckedBackend(rows)
     let machine = createMachine(options, backend)
     if (machine === undefined || isStateLost) {
       // The caller empties the store.
-      return { backend: new CheckedBackend(rows), machine, discarded, isStateLost }
+      return { backend: new CheckedBackend(rows), rows, machine, discarded, isStateLost }
     }
     // The older release may have copied damage into its snapshots. But a crash can damage the stores of all members at once.
     areSnapshotsSuspect = isOld && (wasClosedCleanly || wasUpgrading)
@@ -79,13 +84,13 @@ async function open<Result>(
       await backend.close()
       await adoptCopy(options)
       await disk.removeTree(former)
-      rows = await openBackend(directory, true)
+      rows = await openRows(true)
       backend = new CheckedBackend(rows)
       machine = options.createMachine(backend)
       logger.log('info', 'store-upgraded', { bytes: backend.sizeBytes().used })
     }
     await load(options, machine, wasClosedCleanly)
-    return { backend, machine, discarded: undefined, isStateLost }
+    return { backend, rows, machine, discarded: undefined, isStateLost }
   } catch (error) {
     await rows?.close()
     if (!isQuorateError(error, 'data-damaged', 'format-unsupported')) throw error
@@ -93,8 +98,9 @@ async function open<Result>(
     const needsPeer = areSnapshotsSuspect && isReplicated
     if (needsPeer) await setMark(disk, dataDirectory, 'state-lost')
     await disk.removeTree(directory)
-    const backend = new CheckedBackend(await openBackend(directory, false))
-    return { backend, machine: undefined, discarded, isStateLost: isStateLost || needsPeer }
+    rows = await openRows(false)
+    const backend = new CheckedBackend(rows)
+    return { backend, rows, machine: undefined, discarded, isStateLost: isStateLost || needsPeer }
   }
 }
 

@@ -1,0 +1,55 @@
+import type { Logger, Time } from '../../../base/io/index.ts'
+import { isQuorateError, messageOf } from '../../../base/util/index.ts'
+import { DefragmentationSchedule } from './defragmentation-rules.ts'
+import type { DefragmentingBackend } from './defragmenting-backend.ts'
+
+type Store = Pick<DefragmentingBackend, 'defragment' | 'sizeBytes'>
+
+/** A cause that lasts is logged at this interval. */
+const warningMs = 60_000
+
+/** Defragments the store on request and by its schedule, and logs why that fails. */
+export class Defragmenter {
+  readonly #store: Store
+  readonly #time: Pick<Time, 'monotonicMs'>
+  readonly #logger: Logger
+  readonly #schedule = new DefragmentationSchedule()
+  #runCount = 0
+  #nextWarningMs = Number.NEGATIVE_INFINITY
+
+  constructor(
+    store: Store,
+    { time, logger }: { readonly time: Pick<Time, 'monotonicMs'>; readonly logger: Logger },
+  ) {
+    this.#store = store
+    this.#time = time
+    this.#logger = logger
+  }
+
+  /** Errors: those of `DefragmentingBackend.defragment`. */
+  async run(): Promise<void> {
+    this.#runCount++
+    try {
+      await this.#store.defragment()
+    } catch (error) {
+      if (!isQuorateError(error, 'stopped')) this.#warn(error)
+      throw error
+    } finally {
+      this.#runCount--
+    }
+  }
+
+  /** Called every few seconds. */
+  poll(isDiskShort: boolean): void {
+    if (this.#runCount > 0) return
+    const isDue = this.#schedule.isDue(this.#store.sizeBytes(), isDiskShort, this.#time.monotonicMs())
+    if (isDue) this.run().catch(() => undefined)
+  }
+
+  #warn(error: unknown): void {
+    const nowMs = this.#time.monotonicMs()
+    if (nowMs < this.#nextWarningMs) return
+    this.#nextWarningMs = nowMs + warningMs
+    this.#logger.log('warn', 'defragmentation-failed', { cause: messageOf(error) })
+  }
+}
