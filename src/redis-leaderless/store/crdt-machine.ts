@@ -80,6 +80,10 @@ export class CrdtMachine implements StateMachine<void> {
     this.#run = run
   }
 
+  get usedBytes(): number {
+    return this.#data.usedBytes
+  }
+
   clusterVersionFor(): number {
     return 1
   }

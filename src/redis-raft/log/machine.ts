@@ -276,6 +276,10 @@ export class RedisMachine implements StateMachine<void> {
     return false
   }
 
+  get usedBytes(): number {
+    return this.#dataset.usedBytes
+  }
+
   openSnapshot(): SnapshotSource {
     const { appliedIndex, appliedTerm, sequence, timeMs, digest, slots } = this
     const rollBackCount = this.#rollBackCount

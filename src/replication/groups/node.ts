@@ -246,10 +246,11 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return present(this.#defragmenter, 'an open node has a store').run()
   }
 
-  diskMeasured({ isShort }: MeasuredDisk): void {
+  diskMeasured(disk: MeasuredDisk): void {
     if (this.#isStopped || this.#stopping !== undefined) return
-    if (isShort) this.shortenLog()
-    this.#defragmenter?.poll(isShort)
+    this.#host.disk.measured = disk
+    if (disk.isShort) this.shortenLog()
+    this.#defragmenter?.poll(disk.isShort)
   }
 
   fail(error: unknown): void {

@@ -65,6 +65,8 @@ export interface DiskSpace {
   readonly freeBytes: number
   /** The part of that which producers may not use. */
   readonly reserveBytes: number
+  /** The free space of the file system. More than `freeBytes` if `--disk-budget` is the limit. */
+  readonly volumeFreeBytes: number
 }
 
 export function diskShortages({ freeBytes, reserveBytes }: DiskSpace): Shortages {

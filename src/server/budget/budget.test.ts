@@ -26,6 +26,8 @@ class Member {
   heapShare = 0
   collection: Promise<void> | undefined
   freeGibibytes = 100
+  /** Default: no `--disk-budget`. */
+  volumeGibibytes: number | undefined
   peers: Pick<KnownMember, 'id' | 'status' | 'entries'>[] = []
 
   ledGroups: { role: 'kafka' | 'redis'; voters: bigint[] }[] | undefined
@@ -34,7 +36,11 @@ class Member {
     this.budget = new MeasuredBudget({
       time: this.time,
       logger: { log: (_, event, fields) => this.log.push(`${event}: ${fields?.effect}`) },
-      disk: async () => ({ freeBytes: this.freeGibibytes * gibibyte, reserveBytes: gibibyte }),
+      disk: async () => ({
+        freeBytes: this.freeGibibytes * gibibyte,
+        reserveBytes: gibibyte,
+        volumeFreeBytes: (this.volumeGibibytes ?? this.freeGibibytes) * gibibyte,
+      }),
       memory: {
         bytesMax,
         measure: () => ({
@@ -208,9 +214,9 @@ test('the free space is that of the file system, or the rest of the disk budget'
     const space = await createDiskGauge(config, { disk, time: new ManualTime() })()
     return Object.values(space ?? {}).map((bytes) => bytes / mebibyte)
   }
-  assert.deepEqual(await measure(700, Number.POSITIVE_INFINITY), [700, 110])
-  assert.deepEqual(await measure(1e6, 160), [60, 30])
-  assert.deepEqual(await measure(1e6, 80), [0, 20])
+  assert.deepEqual(await measure(700, Number.POSITIVE_INFINITY), [700, 110, 700])
+  assert.deepEqual(await measure(1e6, 160), [60, 30, 1e6])
+  assert.deepEqual(await measure(1e6, 80), [0, 20, 1e6])
 })
 
 test('a budget is a size with a unit, and that of memory can be a part of the machine', () => {
@@ -238,7 +244,7 @@ test('while producers are refused for the disk, the log is shortened now and the
 test('only a very small disk gets smaller log segments', () => {
   const fitting = (capacityBytes: number, segmentBytes = 64 * mebibyte): number => {
     const reserveBytes = diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes: 0 })
-    return fittingSegmentBytes(segmentBytes, { freeBytes: capacityBytes, reserveBytes }) / mebibyte
+    return fittingSegmentBytes(segmentBytes, { reserveBytes }) / mebibyte
   }
   assert.deepEqual(
     [fitting(200 * mebibyte), fitting(gibibyte), fitting(100 * gibibyte, gibibyte)],

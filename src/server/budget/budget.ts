@@ -179,7 +179,8 @@ export class MeasuredBudget implements NodeBudget {
     const isShort = this.#ofDisk.kafka?.isRefused === true
     if (nowMs - this.#report.atMs < reportMs && isShort === this.#report.isShort) return
     this.#report = { atMs: nowMs, isShort }
-    this.#cluster?.diskMeasured({ isShort })
+    const freeBytes = this.#disk?.volumeFreeBytes ?? Number.POSITIVE_INFINITY
+    this.#cluster?.diskMeasured({ isShort, freeBytes })
   }
 
   #readPeers(): Shortages {
@@ -234,7 +235,11 @@ export class MeasuredBudget implements NodeBudget {
  * The size of log segments on this disk. The log always has up to two, and on a very small disk they alone would leave less than
  * the reserve. Four of each log fit into the reserve of any other disk.
  */
-export function fittingSegmentBytes(wantedBytes: number, disk: DiskSpace | undefined, logCount = 1): number {
+export function fittingSegmentBytes(
+  wantedBytes: number,
+  disk: Pick<DiskSpace, 'reserveBytes'> | undefined,
+  logCount = 1,
+): number {
   const reserveBytes = (disk?.reserveBytes ?? Number.POSITIVE_INFINITY) / logCount
   if (reserveBytes >= diskReserveBytesMax) return wantedBytes
   return Math.min(wantedBytes, Math.max(Math.floor(reserveBytes / 4 / mebibyte), 1) * mebibyte)

@@ -44,7 +44,7 @@ export function createDiskGauge(
     const capacityBytes = Math.min(volumeBytes + usedBytes, diskBudgetBytes)
     const reserveBytes = diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes })
     if (isNew) staleBelowBytes = volumeBytes - Math.max(segmentBytes, freeBytes - reserveBytes) / 2
-    return { freeBytes, reserveBytes }
+    return { freeBytes, reserveBytes, volumeFreeBytes: volumeBytes }
   }
 }
 

@@ -70,7 +70,10 @@ class Run {
       const budget = new MeasuredBudget({
         time,
         logger: silentLogger,
-        disk: async () => ({ freeBytes: gauge().freeReserves * gibibyte, reserveBytes: gibibyte }),
+        disk: async () => {
+          const freeBytes = gauge().freeReserves * gibibyte
+          return { freeBytes, reserveBytes: gibibyte, volumeFreeBytes: freeBytes }
+        },
         memory: {
           bytesMax: gibibyte,
           measure: () => ({

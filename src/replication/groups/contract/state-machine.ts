@@ -46,6 +46,8 @@ export interface StateMachine<Result, Changes = unknown> {
   takeSplit?(): Split | undefined
   /** Moves the applied index past an entry without a command, such as a configuration change. */
   applyNothing(entry: { index: number; term: number }): void
+  /** The size of a state that is in memory. Only its changes matter: snapshots are replaced when it has shrunk. */
+  readonly usedBytes?: number
   /** Applied operations and bytes that are not yet durable in the backend. */
   readonly pending: { operations: number; bytes: number }
   /**
@@ -116,6 +118,8 @@ export interface StateBackend<Changes = unknown> {
   commit(batch: Changes): Promise<void>
   /** Called before a snapshot replaces the state. */
   clear(): Promise<void>
+  /** Takes the place of `StateMachine.usedBytes`. */
+  sizeBytes?(): { readonly used: number }
 }
 
 /**

@@ -34,6 +34,8 @@ export interface HostedGroup {
 export interface MeasuredDisk {
   /** Producers are refused for lack of space. */
   readonly isShort: boolean
+  /** Of the file system, whatever the budget of the node. */
+  readonly freeBytes: number
 }
 
 /** Less growth of the log is not worth further snapshots. */
@@ -186,6 +188,8 @@ export class GroupHost {
  * Until it reports the end, none of them leads. While the disk is full, none accepts commands.
  */
 export class DiskCondition {
+  /** Undefined if nobody measures it. */
+  measured: MeasuredDisk | undefined
   readonly #logger: Logger
   /** The groups that currently report each problem. */
   readonly #full = new Set<number>()

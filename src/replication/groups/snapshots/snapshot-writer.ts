@@ -2,12 +2,19 @@ import { type Logger, type Maybe, sleep, type Time } from '../../../base/io/inde
 import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import type { RaftNode, RaftRestore, SnapshotMetadata } from '../../raft/index.ts'
 import type { SnapshotFile, SnapshotStore, WriteAheadLog } from '../../wal/index.ts'
-import { type GroupLimits, type SnapshotSource, type StateMachine, stoppedError } from '../contract/index.ts'
+import {
+  type GroupLimits,
+  type SnapshotSource,
+  type StateBackend,
+  type StateMachine,
+  stoppedError,
+} from '../contract/index.ts'
 import type { GroupHost } from '../host/index.ts'
 import type { Applier, StateCondition, StorageQueue, StoreFlusher } from '../log/index.ts'
 import type { AppliedMembers } from '../membership/index.ts'
 import type { Seeding } from './seeding.ts'
 import type { Seeds } from './seeds.ts'
+import { isOutdated, type KeptSnapshot, nextSnapshotBytes } from './snapshot-space.ts'
 
 export interface SnapshotWriterOptions<Result> {
   readonly group: number
@@ -20,7 +27,9 @@ export interface SnapshotWriterOptions<Result> {
   readonly machine: StateMachine<Result>
   readonly restore: Pick<RaftRestore, 'base'>
   readonly raft: Pick<RaftNode, 'applyLag' | 'isSettledLeader' | 'lastIndex' | 'proposeNoop' | 'released'>
-  readonly host: Pick<GroupHost, 'appliedBytes'> & Partial<Pick<GroupHost, 'shortenings' | 'snapshotCost'>>
+  readonly host: Pick<GroupHost, 'appliedBytes'> &
+    Partial<Pick<GroupHost, 'disk' | 'shortenings' | 'snapshotCost'>>
+  readonly backend?: Pick<StateBackend, 'sizeBytes'> | undefined
   readonly members: Pick<AppliedMembers, 'index' | 'configuration'>
   readonly applier: Pick<Applier<Result>, 'pausedCommand' | 'appliedEnd' | 'appliedBytes'>
   readonly flusher: Pick<StoreFlusher<Result>, 'durableIndex' | 'flush' | 'reach'>
@@ -44,6 +53,8 @@ export interface SnapshotWriterOptions<Result> {
 export const snapshotsKept = 2
 const logPollMs = 5
 const firstElectionMs = 200
+/** The size of a store is not cheap enough for each turn. */
+const measureMs = 1_000
 /** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
 const syncsShare = 1 / 16
 /** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
@@ -66,6 +77,8 @@ const catchUpLogsMax = 4
  * 5. A snapshot with changes after its index is saved when the log has them.
  * 6. A snapshot after a split entry is saved when the child has its own. One that was open at that entry is dropped, because it
  *    may lack the child's part. The next one follows at once: the files that earlier ones refer to have left the group.
+ * 7. Snapshots follow the live data: when much of it was deleted, they are replaced, however little the log has grown.
+ * 8. A snapshot that the disk has no room for is not begun, because it would take the space of the log. The older one goes first.
  */
 export class SnapshotWriter<Result> {
   /** End of the last snapshot. For a new child, the base of its log. */
@@ -83,11 +96,18 @@ export class SnapshotWriter<Result> {
   #bytesAtLast: number
   /** `host.appliedBytes` when the last snapshot began. */
   #bytesOfAllAtLast = 0
-  /** `host.shortenings` when it was last looked at. */
+  /** `host.shortenings` when a request was last accepted. */
   #shortenings = 0
   /** Snapshots that are still needed to release all of the log before the last request. */
   #snapshotsOwed = 0
   #firstPollMs: number | undefined
+  /** The size of the state as of the last second. Undefined if the state does not tell. */
+  #stateBytes: number | undefined
+  #nextMeasureMs = Number.NEGATIVE_INFINITY
+  /** The size of the state when each snapshot began. */
+  readonly #stateBytesOf = new WeakMap<SnapshotFile, number>()
+  /** `lastIndex` when the disk last had no room for a snapshot. */
+  #crampedIndex: number | undefined
 
   constructor(options: SnapshotWriterOptions<Result>) {
     this.#options = options
@@ -112,7 +132,9 @@ export class SnapshotWriter<Result> {
     const { limits, snapshots, raft } = this.#options
     const entries = this.#options.applier.appliedEnd.index - this.lastIndex
     const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
-    const isPinning = !this.#isWriting && (this.#isPinning() || this.#owesSnapshot())
+    this.#measure()
+    const isPinning =
+      !this.#isWriting && (this.#isPinning() || this.#owesSnapshot() || this.#keepsDeletedData())
     if (isPinning) this.#options.flusher.flush()
     // One new entry is enough: none is added while another one is in flight.
     const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
@@ -128,7 +150,58 @@ export class SnapshotWriter<Result> {
     const newestIndex = snapshots.list()[0]?.mark.end.index ?? 0
     if (this.#options.needsLog(newestIndex) && !this.#givesUpLearners(newestIndex)) return
     const logsMax = raft.applyLag > applyLagMax ? catchUpLogsMax : 1
-    if (isChosen || isPinning || this.#logBytesSinceLast > logsMax * this.#logBytesMax) this.start()
+    if (!isChosen && !isPinning && this.#logBytesSinceLast <= logsMax * this.#logBytesMax) return
+    const { freeBytes = Number.POSITIVE_INFINITY } = this.#options.host.disk?.measured ?? {}
+    if (this.#nextBytes <= freeBytes) this.start()
+    else this.#makeRoom(freeBytes)
+  }
+
+  #measure(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    if (nowMs < this.#nextMeasureMs) return
+    this.#nextMeasureMs = nowMs + measureMs
+    this.#stateBytes = this.#stateBytesNow()
+  }
+
+  #stateBytesNow(): number | undefined {
+    const { machine, backend } = this.#options
+    const stored = backend?.sizeBytes?.()
+    return stored === undefined ? machine.usedBytes : stored.used + machine.pending.bytes
+  }
+
+  #kept(file: SnapshotFile): KeptSnapshot {
+    return { fileBytes: file.sizeBytes, stateBytes: this.#stateBytesOf.get(file) ?? file.sizeBytes }
+  }
+
+  get #nextBytes(): number {
+    const [newest] = this.#options.snapshots.list()
+    if (this.#stateBytes === undefined) return newest?.sizeBytes ?? 0
+    return nextSnapshotBytes(newest && this.#kept(newest), this.#stateBytes, this.#logBytesSinceLast)
+  }
+
+  #keepsDeletedData(): boolean {
+    const { snapshots, host, limits } = this.#options
+    if (this.#stateBytes === undefined) return false
+    const now = {
+      stateBytes: this.#stateBytes,
+      isDiskShort: host.disk?.measured?.isShort === true,
+      gainBytesMin: limits.snapshotLogBytesMin,
+    }
+    return snapshots.list().some((file, slot) => slot < snapshotsKept && isOutdated(this.#kept(file), now))
+  }
+
+  /** Gives up the older snapshot and the log before the newest one, once. */
+  #makeRoom(freeBytes: number): void {
+    const { snapshots, flusher, logger } = this.#options
+    if (this.#crampedIndex === this.lastIndex) return
+    const [newest] = snapshots.list()
+    if (newest !== undefined && flusher.durableIndex < newest.mark.end.index) {
+      flusher.flush()
+      return
+    }
+    this.#crampedIndex = this.lastIndex
+    logger.log('warn', 'snapshot-postponed', { neededBytes: Math.round(this.#nextBytes), freeBytes })
+    if (newest !== undefined) this.#run(this.#keepOnly(newest))
   }
 
   /** What a snapshot costs, in bytes written. */
@@ -203,14 +276,13 @@ export class SnapshotWriter<Result> {
     return Math.max(this.#logBytesMax, this.#options.host.snapshotCost ?? 0)
   }
 
-  /** Whether the node is short of disk space, and a snapshot takes less of it than the log. */
+  /** Whether the node has asked for the log. The request waits until snapshots take less space than the log. */
   #owesSnapshot(): boolean {
-    const { host, snapshots, log } = this.#options
+    const { host, log } = this.#options
     const { shortenings = 0 } = host
-    if (shortenings > this.#shortenings) {
+    if (shortenings > this.#shortenings && snapshotsKept * this.#nextBytes < log.gauges.bytes) {
       this.#shortenings = shortenings
-      const isSmall = snapshotsKept * (snapshots.list()[0]?.sizeBytes ?? 0) < log.gauges.bytes
-      this.#snapshotsOwed = isSmall ? snapshotsKept : 0
+      this.#snapshotsOwed = snapshotsKept
     }
     return this.#snapshotsOwed > 0
   }
@@ -304,10 +376,13 @@ export class SnapshotWriter<Result> {
     const startMs = time.monotonicMs()
     const lossCount = this.#options.condition.lossCount
     this.#startCounting()
+    const stateBytes = this.#stateBytesNow()
+    this.#stateBytes = stateBytes
     try {
       if (files !== undefined) await flusher.reach(mark.end.index)
       const approve = (): Promise<void> => this.#approve(source)
       const file = await snapshots.save(mark, () => source.next(), approve)
+      if (stateBytes !== undefined) this.#stateBytesOf.set(file, stateBytes)
       this.lastIndex = Math.max(this.lastIndex, mark.end.index)
       if (lossCount !== this.#options.condition.lossCount) {
         snapshots.forget(file)

@@ -1,0 +1,36 @@
+// What snapshots cost on disk, judged by the size of the state. That size has the unit of the state machine, such as bytes of
+// memory, so it is compared only with its own earlier values.
+
+export interface KeptSnapshot {
+  readonly fileBytes: number
+  /** The size of the state when the snapshot began. For one of an earlier run or of another node, the size of its file. */
+  readonly stateBytes: number
+}
+
+const mebibyte = 1024 * 1024
+/** The part of the state that must be gone. */
+const shrunkShare = { ample: 0.5, short: 0.25 } as const
+
+/** Whether so much data was deleted since a snapshot began that replacing it returns at least `gainBytesMin`. */
+export function isOutdated(
+  snapshot: KeptSnapshot,
+  now: { readonly stateBytes: number; readonly isDiskShort: boolean; readonly gainBytesMin: number },
+): boolean {
+  if (now.stateBytes >= snapshot.stateBytes) return false
+  const share = 1 - now.stateBytes / snapshot.stateBytes
+  const gainBytes = share * snapshot.fileBytes
+  if (now.isDiskShort) return share >= shrunkShare.short && gainBytes >= Math.min(now.gainBytesMin, mebibyte)
+  return share >= shrunkShare.ample && gainBytes >= now.gainBytesMin
+}
+
+/** About the size of a snapshot that begins now. `logBytes` is the growth of the log since the newest one. */
+export function nextSnapshotBytes(
+  newest: KeptSnapshot | undefined,
+  stateBytes: number,
+  logBytes: number,
+): number {
+  // The overhead of a small state says nothing about a large one.
+  const isTypical = newest !== undefined && newest.stateBytes >= mebibyte
+  const scale = isTypical ? Math.min(newest.fileBytes / newest.stateBytes, 1) : 1
+  return Math.min(scale * stateBytes, (newest?.fileBytes ?? 0) + logBytes)
+}
