@@ -1,6 +1,6 @@
 // Fills the disk of a running node. The node keeps running, loses no acknowledged write, and recovers when there is space.
 import assert from 'node:assert/strict'
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
 import type { Answer } from '../support/grpc-client.ts'
@@ -55,18 +55,17 @@ test('a node detects a full disk that affects only its store, rejects writes, an
   const node = cluster.node(0)
   symlinkSync(disk, node.directory)
   await cluster.start()
-  const put = (i: number): Promise<Answer> =>
-    node.call('put', { key: bytes(`key/${i}`), value: new Uint8Array(50_000) })
+  const put = (i: number, size = 50_000): Promise<Answer> =>
+    node.call('put', { key: bytes(`key/${i}`), value: new Uint8Array(size) })
   assert.equal((await put(0)).code, 0)
+  // A fully compacted store gets one write however short the disk is. It is more than the store has reserved.
+  await node.must('compact', { revision: 2 })
   const ballast = join(node.directory, 'ballast')
   fill(ballast)
-  let written = 1
-  await eventually('rejected write', async () => {
-    const { code } = await put(written)
-    if (code === 0) written++
-    return code === resourceExhausted ? true : undefined
-  })
+  assert.equal((await put(1, 400_000)).code, 0)
+  const written = 2
   await node.program.printed('"event":"disk-full"')
+  assert.equal((await put(written)).code, resourceExhausted)
   assert.match((await node.http('/health')).text, /ALARM NOSPACE/)
   assert.equal((await node.call('range', { key: bytes(`key/${written - 1}`), serializable: true })).code, 0)
   assert.ok(!node.program.stderr.includes('Write error'), 'the storage library never failed on the full disk')
@@ -110,6 +109,43 @@ test('a node survives a disk that fills up and empties repeatedly, and loses no 
   await node.ready()
   const { count } = await node.must('range', { ...prefixRange('key/'), count_only: true })
   assert.equal(Number(count), writeCount)
+})
+
+test('when the history of keys has filled the disk, a compaction alone brings the node back', async (t) => {
+  if (isLeftOut(t)) return
+  const disk = mountSmallDisk(t, 4 * mountBytes)
+  if (disk === undefined) return
+  // Snapshots take their part of the disk, too.
+  const cluster = await planCluster(t, 1, ['--snapshot-count=20', '--snapshot-log-bytes=4000000'])
+  const node = cluster.node(0)
+  symlinkSync(disk, node.directory)
+  await cluster.start()
+  const put = async (): Promise<number> =>
+    (await node.call('put', { key: bytes('state'), value: new Uint8Array(100_000) })).code
+  const freeBytes = (): number => statfsSync(disk).bavail * statfsSync(disk).bsize
+  let revision = 1
+  // A snapshot can take the space for a moment, so the refusal must last.
+  for (let refusals = 0; refusals < 20; ) {
+    const code = await put()
+    assert.ok(code === 0 || code === resourceExhausted, `code ${code}`)
+    if (code === 0) revision++
+    else await node.program.printed('etcd writes are refused')
+    refusals = code === 0 ? 0 : refusals + 1
+  }
+  assert.ok(freeBytes() < mountBytes, `${freeBytes()} bytes are free`)
+
+  await eventually('compaction', async () =>
+    (await node.call('compact', { revision })).code === 0 ? true : undefined,
+  )
+  await node.program.printed('"event":"store-defragmented"')
+  await eventually('free space', async () => (freeBytes() > 2.5 * mountBytes ? true : undefined))
+  await eventually('health', async () => ((await node.http('/health')).code === 200 ? true : undefined))
+  for (let i = 0; i < 3; i++) assert.equal(await put(), 0)
+  await node.end('SIGKILL')
+  node.start()
+  await node.ready()
+  const { count } = await node.must('range', { key: bytes('state'), revision: revision + 3 })
+  assert.equal(Number(count), 1)
 })
 
 /** Writes to a file until the disk is full. */

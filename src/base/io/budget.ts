@@ -1,4 +1,4 @@
-/** A protocol that asks before it adds data. etcd writes do not ask: the budget reserves room for them. */
+/** A protocol that asks before it adds data. etcd writes do not ask: the budget reserves room for them, and tells their quota. */
 export type Writer = 'redis' | 'kafka'
 
 /** Why a write must wait or fail. */

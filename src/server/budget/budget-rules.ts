@@ -1,7 +1,7 @@
 /**
  * When a node is short of memory or disk space, and for whom. Each protocol meets the limit of the resource that it consumes
  * before the others do, so it fails for its own users: Redis data fills the memory, and topics fill the disk. The remainder
- * then belongs to etcd clients, heartbeats and deletes, which never ask.
+ * then belongs to etcd clients and heartbeats. The very last of the disk is for deletions and compactions, which never ask.
  */
 import type { Shortage, Writer } from '../../base/io/index.ts'
 
@@ -79,6 +79,26 @@ export function diskShortages({ freeBytes, reserveBytes }: DiskSpace): Shortages
 }
 
 /**
+ * The free space of the file system below which keys may not grow. It holds a segment of the log, and what the store needs to
+ * commit deletions. `--disk-budget` does not count here, because locks and leases are worth more than a budget.
+ */
+export function deletionReserveBytes(reserveBytes: number): number {
+  return Math.floor(Math.min(0.375 * reserveBytes, 192 * mebibyte))
+}
+
+/**
+ * Whether keys may not grow, because a majority would need a voter that has only its deletion reserve left. `live` has this
+ * member too. A minority without space falls behind instead, while locks and leases go on.
+ */
+export function areKeysRefused(
+  live: readonly { readonly lacksSpace: boolean }[],
+  voterCount: number,
+): boolean {
+  const withSpace = live.filter(({ lacksSpace }) => !lacksSpace).length
+  return withSpace < live.length && 2 * withSpace <= voterCount
+}
+
+/**
  * The log grows by whole segments, and only a new snapshot lets it shrink. So the reserve has room for both, but it never takes
  * more than half of the capacity, which is what the node has plus what it may still write.
  */
@@ -125,11 +145,18 @@ export function strictest(...all: readonly Shortages[]): Shortages {
   return { redis: of('redis'), kafka: of('kafka') }
 }
 
+const keysRefusal = 'etcd:disk'
+
 /** The refusals as the value of a gossip entry, such as `redis:memory,kafka:disk`. */
-export function encodeRefusals(shortages: Shortages): string {
-  return Object.entries(shortages)
-    .flatMap(([writer, shortage]) => (shortage?.isRefused ? [`${writer}:${shortage.resource}`] : []))
-    .join()
+export function encodeRefusals(shortages: Shortages, lacksSpaceForKeys = false): string {
+  const refusals = Object.entries(shortages).flatMap(([writer, shortage]) =>
+    shortage?.isRefused ? [`${writer}:${shortage.resource}`] : [],
+  )
+  return [...refusals, ...(lacksSpaceForKeys ? [keysRefusal] : [])].join()
+}
+
+export function announcesNoSpaceForKeys(text: string): boolean {
+  return text.split(',').includes(keysRefusal)
 }
 
 /** Ignores what it does not know, because a later version may announce more. */

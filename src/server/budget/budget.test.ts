@@ -21,6 +21,7 @@ class Member {
   readonly told: string[] = []
   readonly budget: MeasuredBudget
   shortenings = 0
+  areKeysRefused = false
   memoryShare = 0
   garbageShare = 0
   heapShare = 0
@@ -59,6 +60,9 @@ class Member {
       self: 1n,
       diskMeasured: ({ isShort }) => {
         if (isShort) this.shortenings++
+      },
+      refuseKeys: (isRefused) => {
+        this.areKeysRefused = isRefused
       },
       voters: () => [1n, 2n, 3n],
       ledGroups: () => this.ledGroups,
@@ -239,6 +243,35 @@ test('while producers are refused for the disk, the log is shortened now and the
   assert.equal(member.shortenings, 1)
   await member.time.advance(2_000)
   assert.equal(member.shortenings, 2)
+})
+
+test('keys are refused when a majority would need a voter that has only its deletion reserve left', async () => {
+  const areRefused = async (change: Partial<Member>): Promise<boolean> => {
+    const member = new Member()
+    await member.after({})
+    await member.after(change)
+    return member.areKeysRefused
+  }
+  const [ample, full] = ['', 'redis:disk,kafka:disk,etcd:disk']
+  const withPeers = (...refusals: string[]) => ({
+    peers: refusals.map((text, i) => peer(BigInt(i + 2), text)),
+  })
+  assert.equal(await areRefused({ freeGibibytes: 0.18, ...withPeers(ample, ample) }), false)
+  assert.equal(await areRefused({ freeGibibytes: 0.18, ...withPeers(ample, full) }), true)
+  assert.equal(await areRefused({ freeGibibytes: 0.19, ...withPeers(ample, full) }), false)
+  assert.equal(await areRefused(withPeers(full, full)), true)
+  assert.equal(await areRefused(withPeers(full)), true, 'the third voter is down')
+  assert.equal(await areRefused(withPeers(ample, full, full)), false, 'one of them is no voter')
+  assert.equal(await areRefused(withPeers()), false, 'a lost majority is no shortage')
+  assert.equal(await areRefused({ freeGibibytes: 0, volumeGibibytes: 1, ...withPeers(full, ample) }), false)
+})
+
+test('a member announces and logs that it has no space for keys', async () => {
+  const member = new Member()
+  await member.after({})
+  await member.after({ freeGibibytes: 0.1 })
+  assert.deepEqual(member.told, ['redis:disk,kafka:disk,etcd:disk'])
+  assert.ok(member.log.includes('disk-short: etcd writes are refused'))
 })
 
 test('only a very small disk gets smaller log segments', () => {

@@ -3,9 +3,12 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import {
+  announcesNoSpaceForKeys,
+  areKeysRefused,
   bufferBytesMax,
   type DiskSpace,
   decodeRefusals,
+  deletionReserveBytes,
   diskLevels,
   diskReserveBytesMax,
   diskShortages,
@@ -37,6 +40,14 @@ export interface BudgetCluster {
   ledGroups?(): readonly { readonly role: Writer; readonly voters: readonly NodeId[] }[] | undefined
   /** Returns the space of deleted data and of the log to the file system. */
   diskMeasured: QuorateNode<unknown>['diskMeasured']
+  /** Says whether writes that add keys are refused. Undefined on a data member, which has no keys. */
+  readonly refuseKeys?: ((isRefused: boolean) => void) | undefined
+}
+
+interface LivePeer {
+  readonly id: NodeId
+  /** What it has announced. */
+  readonly refusals: string
 }
 
 export interface BudgetStatus {
@@ -55,7 +66,7 @@ const checkMs = { min: 25, max: 500 }
 const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000, doubtMsMax: 1_500 }
 /** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
 const calmMs = 10_000
-/** The node hears of its disk at this interval. */
+/** The node hears of its disk at this interval, and when a shortage begins or ends. */
 const reportMs = 2_000
 const mebibyte = 1024 * 1024
 const gossipKey = 'refuses'
@@ -73,6 +84,8 @@ export class MeasuredBudget implements NodeBudget {
   #ofDisk = noShortages
   #ofPeers = noShortages
   #shortages = noShortages
+  #lacksSpaceForKeys = false
+  #areKeysRefused = false
   #announced = ''
   /** When each shortage that the log has reported was last seen. */
   readonly #logged = new Map<string, number>()
@@ -164,11 +177,13 @@ export class MeasuredBudget implements NodeBudget {
     this.#disk = disk
     this.#ofDisk = disk === undefined ? noShortages : diskShortages(disk)
     this.#reportDisk()
-    this.#ofPeers = this.#readPeers()
+    const peers = this.#livePeers()
+    this.#ofPeers = this.#shortagesOf(peers)
+    this.#limitKeys(peers)
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
     const own = strictest(this.#ofMemory, this.#ofDisk)
-    this.#announce(encodeRefusals(own))
+    this.#announce(encodeRefusals(own, this.#lacksSpaceForKeys))
     this.#log(own)
     this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check())
   }
@@ -183,13 +198,32 @@ export class MeasuredBudget implements NodeBudget {
     this.#cluster?.diskMeasured({ isShort, freeBytes })
   }
 
-  #readPeers(): Shortages {
-    if (this.#cluster === undefined) return noShortages
+  #livePeers(): LivePeer[] {
+    if (this.#cluster === undefined) return []
     const { gossip, self } = this.#cluster
-    const peers = gossip
+    return gossip
       .report()
       .members.filter(({ id, status }) => id !== self && (status === 'alive' || status === 'suspected'))
-      .map(({ id, entries }) => ({ id, shortages: decodeRefusals(entries.get(gossipKey) ?? '') }))
+      .map(({ id, entries }) => ({ id, refusals: entries.get(gossipKey) ?? '' }))
+  }
+
+  #limitKeys(peers: readonly LivePeer[]): void {
+    const [cluster, disk] = [this.#cluster, this.#disk]
+    if (cluster?.refuseKeys === undefined) return
+    this.#lacksSpaceForKeys =
+      disk !== undefined && disk.volumeFreeBytes < deletionReserveBytes(disk.reserveBytes)
+    const voters = cluster.voters()
+    const live = [
+      { id: cluster.self, lacksSpace: this.#lacksSpaceForKeys },
+      ...peers.map(({ id, refusals }) => ({ id, lacksSpace: announcesNoSpaceForKeys(refusals) })),
+    ].filter(({ id }) => voters.includes(id))
+    this.#areKeysRefused = areKeysRefused(live, voters.length)
+    cluster.refuseKeys(this.#areKeysRefused)
+  }
+
+  #shortagesOf(live: readonly LivePeer[]): Shortages {
+    if (this.#cluster === undefined) return noShortages
+    const peers = live.map(({ id, refusals }) => ({ id, shortages: decodeRefusals(refusals) }))
     const among = (voters: readonly NodeId[]): Shortages =>
       peerShortages(
         peers.map(({ id, shortages }) => ({ isVoter: voters.includes(id), shortages })),
@@ -208,11 +242,15 @@ export class MeasuredBudget implements NodeBudget {
     this.#announced = refusals
   }
 
-  #log(own: Shortages): void {
+  #log(ofWriters: Shortages): void {
     const { logger, time } = this.#options
     const nowMs = time.monotonicMs()
-    for (const writer of ['redis', 'kafka'] as const) {
-      const shortage = this.#shortages[writer]
+    const ofKeys = (isRefused: boolean): Shortage | undefined =>
+      isRefused ? { resource: 'disk', isRefused } : undefined
+    const shortages = { ...this.#shortages, etcd: ofKeys(this.#areKeysRefused) }
+    const own = { ...ofWriters, etcd: ofKeys(this.#lacksSpaceForKeys) }
+    for (const writer of ['redis', 'kafka', 'etcd'] as const) {
+      const shortage = shortages[writer]
       if (shortage === undefined) continue
       const effect = `${writer} writes are ${shortage.isRefused ? 'refused' : 'throttled'}`
       if (!this.#logged.has(effect)) {

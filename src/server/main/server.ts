@@ -232,5 +232,6 @@ export function budgetClusterOf(wired: WiredNode): Parameters<MeasuredBudget['st
           )
         : undefined,
     diskMeasured: (disk) => node.diskMeasured(disk),
+    refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
   }
 }

@@ -60,7 +60,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     time: platform.time,
     entropy: platform.entropy,
     access,
-    ...(quota.bytes > 0 && { quota }),
+    quota,
     proposalFailed: () => void wired.failedProposals++,
     transact,
     topicBackups: {

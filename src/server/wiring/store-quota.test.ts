@@ -53,3 +53,17 @@ test('a full store accepts one write after it was compacted to its newest revisi
   store.compactRevision = 10
   quota.reserve(1)
 })
+
+test('on a short disk, only deletions are accepted, and the one write that a compaction needs', () => {
+  const store = { revision: 9, compactRevision: 5, usedBytes: () => 0 }
+  const quota = new StoreQuota(0, store)
+  quota.setDiskShort(true)
+  assert.equal(quota.isExceeded, true)
+  quota.reserve(0)
+  assert.throws(() => quota.reserve(1), { code: 'disk-full', message: /only for deletions/ })
+  store.compactRevision = 9
+  quota.reserve(1)
+  assert.throws(() => quota.reserve(1), { code: 'disk-full' })
+  quota.setDiskShort(false)
+  quota.reserve(1)
+})

@@ -26,6 +26,8 @@ export function quotaOf({ core, backend }: GroupZero, bytes: number): StoreQuota
  * adds data fails until there is space for the first one again. A compaction frees space, and no alarm has to be disarmed. Only
  * used pages count, because the store fills its free pages before it grows.
  *
+ * The same writes fail while the disks have only the reserve for deletions left, with or without a quota.
+ *
  * One exception avoids a deadlock. Data that the newest change replaced can be removed only by a compaction at a later revision.
  * So when everything up to the newest revision is compacted, one write is accepted although the store is full.
  */
@@ -39,6 +41,7 @@ export class StoreQuota {
   #rejectedBytes = 0
   /** The revision at which the last exception was granted. */
   #exceptionRevision = 0
+  #isDiskShort = false
 
   constructor(bytes: number, store: MeasuredStore) {
     this.bytes = bytes
@@ -47,19 +50,25 @@ export class StoreQuota {
   }
 
   get isExceeded(): boolean {
-    return this.#rejectedBytes > 0
+    return this.#rejectedBytes > 0 || this.#isDiskShort
+  }
+
+  setDiskShort(isShort: boolean): void {
+    this.#isDiskShort = isShort
   }
 
   /** Reserves space for a write that adds up to `bytes`. Error: `disk-full`. */
   reserve(bytes: number): void {
-    if (this.bytes === 0 || bytes === 0) return
+    if (bytes === 0) return
     // Measuring costs more than a write, so do it only when the estimate exceeds the quota.
-    if (!this.#hasSpace(bytes)) {
+    if (this.bytes > 0 && !this.#hasSpace(bytes)) {
       this.#rejectedBytes = Math.max(this.#rejectedBytes, bytes)
       this.measure()
     }
     if (this.isExceeded && !this.#grantException()) {
-      const text = `the store has ${this.#usedBytes} bytes of ${this.bytes}; compact it, or raise --quota-backend-bytes`
+      const text = this.#isDiskShort
+        ? 'the disk has space only for deletions; delete data and compact the keys, or enlarge the disk'
+        : `the store has ${this.#usedBytes} bytes of ${this.bytes}; compact it, or raise --quota-backend-bytes`
       throw new QuorateError('disk-full', text)
     }
     this.#usedBytes += bytes
