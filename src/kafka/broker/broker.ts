@@ -168,6 +168,7 @@ export class TopicBroker implements Broker {
       configured: (names) => this.#table.showSettings(names),
       started: () => this.#waiters.poll(),
       servingLeader: (group, planned) => this.#view.servingLeader(group, planned),
+      isBroker: (id) => this.#view.brokerOf(id) !== undefined,
     })
     const inSync = replicasInSync(options.node.group.nodeId, this.#partitionGroups, options.directory)
     this.replicaReads = new LocalReads(inSync, this.traffic)

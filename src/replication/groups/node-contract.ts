@@ -13,7 +13,7 @@ import type {
   SnapshotSource,
   StateMachine,
 } from './contract/index.ts'
-import type { MeasuredDisk, Transfers } from './host/index.ts'
+import type { MeasuredDisk, ShortNodes, Transfers } from './host/index.ts'
 import type { CatalogedGroups, WantedVoters } from './membership/index.ts'
 import type { Peers } from './peers/index.ts'
 import type { NodeDamage } from './recovery/index.ts'
@@ -90,6 +90,8 @@ export interface QuorateNode<Result> {
   defragment(): Promise<void>
   /** Called every few seconds. The node returns the space that deleted data has left, and sooner if the disk is short. */
   diskMeasured(disk: MeasuredDisk): void
+  /** The groups that this node leads move from these nodes to others, and not back, until the next call. */
+  avoidAsLeaders(nodes: ShortNodes): void
   /**
    * Resolves when the cluster version is at least `version`. From then on, older builds refuse to start. Errors:
    * `cluster-version-too-low`, which names the members with an older build; those of a change of members.
@@ -125,6 +127,8 @@ export interface GroupDefinition<Result, Changes = never> {
    * there when that voter is ready. Without it, the elected leader stays.
    */
   preferredLeader?(): NodeId | undefined
+  /** Whether clients could use that voter as the leader, in place of one that is short of space. Default: yes. */
+  readonly canServe?: (id: NodeId) => boolean
   /** Undefined if snapshots contain the whole state. */
   readonly files?: GroupFiles<Changes>
   /** Differences from the limits of the node. */

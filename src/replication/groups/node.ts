@@ -43,7 +43,7 @@ import {
   storedGroups,
   writeIdentity,
 } from './directory/index.ts'
-import { GroupHost, groupLogger, type MeasuredDisk } from './host/index.ts'
+import { GroupHost, groupLogger, type MeasuredDisk, type ShortNodes } from './host/index.ts'
 import {
   type CatalogedGroups,
   configurationOf,
@@ -253,6 +253,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#defragmenter?.poll(disk.isShort)
   }
 
+  avoidAsLeaders(nodes: ShortNodes): void {
+    this.#host.shortNodes = nodes
+  }
+
   fail(error: unknown): void {
     this.#fail(error)
   }
@@ -459,6 +463,7 @@ class RunningNode<Result> implements QuorateNode<Result> {
       participants: () => (isLocal || this.#identity.isDataMember === true ? undefined : first.participants),
       placement: () => definition.placement?.(),
       preferredLeader: () => definition.preferredLeader?.(),
+      canServe: definition.canServe,
       seeds: this.seeds,
       isFavoured,
       childrenChanged: definition.childrenChanged,

@@ -64,6 +64,7 @@ class Member {
       refuseKeys: (isRefused) => {
         this.areKeysRefused = isRefused
       },
+      avoidAsLeaders: () => undefined,
       voters: () => [1n, 2n, 3n],
       ledGroups: () => this.ledGroups,
       gossip: {

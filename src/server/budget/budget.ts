@@ -23,6 +23,7 @@ import {
 } from './budget-rules.ts'
 import type { DiskGauge } from './disk-gauge.ts'
 import type { MemoryGauge, MemoryUse } from './memory-gauge.ts'
+import { ShortNodes } from './short-nodes.ts'
 
 export interface MeasuredBudgetOptions {
   readonly memory: MemoryGauge
@@ -40,6 +41,7 @@ export interface BudgetCluster {
   ledGroups?(): readonly { readonly role: Writer; readonly voters: readonly NodeId[] }[] | undefined
   /** Returns the space of deleted data and of the log to the file system. */
   diskMeasured: QuorateNode<unknown>['diskMeasured']
+  avoidAsLeaders: QuorateNode<unknown>['avoidAsLeaders']
   /** Says whether writes that add keys are refused. Undefined on a data member, which has no keys. */
   readonly refuseKeys?: ((isRefused: boolean) => void) | undefined
 }
@@ -86,6 +88,7 @@ export class MeasuredBudget implements NodeBudget {
   #shortages = noShortages
   #lacksSpaceForKeys = false
   #areKeysRefused = false
+  readonly #shortNodes = new ShortNodes()
   #announced = ''
   /** When each shortage that the log has reported was last seen. */
   readonly #logged = new Map<string, number>()
@@ -185,6 +188,7 @@ export class MeasuredBudget implements NodeBudget {
     const own = strictest(this.#ofMemory, this.#ofDisk)
     this.#announce(encodeRefusals(own, this.#lacksSpaceForKeys))
     this.#log(own)
+    this.#steerLeaders(own, peers)
     this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check())
   }
 
@@ -235,6 +239,15 @@ export class MeasuredBudget implements NodeBudget {
       among([]),
       ...led.map(({ role, voters }) => ({ ...noShortages, [role]: among(voters)[role] })),
     )
+  }
+
+  #steerLeaders(own: Shortages, peers: readonly LivePeer[]): void {
+    if (this.#cluster === undefined) return
+    const nodes = [
+      { id: this.#cluster.self, shortages: own },
+      ...peers.map(({ id, refusals }) => ({ id, shortages: decodeRefusals(refusals) })),
+    ]
+    this.#cluster.avoidAsLeaders(this.#shortNodes.update(nodes, this.#options.time.monotonicMs()))
   }
 
   #announce(refusals: string): void {

@@ -130,6 +130,16 @@ class Run {
     await this.cluster.pass(settleMs)
   }
 
+  set(node: StoryNode, gauge: Gauge): void {
+    this.#gauges.set(node, gauge)
+  }
+
+  /** The nodes that lead the partition and the consistent Redis databases. */
+  async leaders(): Promise<{ kafka: StoryNode; redis: StoryNode }> {
+    const redis = this.running.find(({ wired }) => wired?.redis?.consistent.group?.isSettledLeader)
+    return { kafka: this.cluster.nodeOf(await this.#leader()), redis: present(redis, 'Redis has a leader') }
+  }
+
   /** The gauges change within the next milliseconds, which is during the next writes. */
   async shake(): Promise<void> {
     const random = this.#random
@@ -142,9 +152,17 @@ class Run {
 
   /** One write of each kind, at any node. Returns the refusals of both Redis modes and of Kafka. */
   async write(): Promise<readonly string[]> {
-    const outcomes = [await this.#writeAllKinds(0), await this.#writeAllKinds(1), await this.#produce()]
+    const outcomes = [await this.#writeAllKinds(0), await this.#writeAllKinds(1), await this.produce()]
     await this.#put(`key${++this.#count}`, 0n)
     return outcomes
+  }
+
+  async produce(): Promise<string> {
+    const value = `r${++this.#count}`
+    const error = (await this.cluster.produceAt(await this.#leader(), 'events', 0, `[k=${value}]`)) ?? ''
+    assert.match(error, /^(none|notEnoughReplicas|kafkaStorageError)$/)
+    if (error === 'none') this.#records.push(value)
+    return error
   }
 
   /** Queues a transaction while there is room, and executes it after `gauge` has come. Returns the refusal. */
@@ -196,14 +214,6 @@ class Run {
     assert.ok(refusal !== undefined || !text.includes('"error"'), text)
     this.#redis.push({ database, key, isRefused: refusal !== undefined })
     return refusal ?? 'none'
-  }
-
-  async #produce(): Promise<string> {
-    const value = `r${++this.#count}`
-    const error = (await this.cluster.produceAt(await this.#leader(), 'events', 0, `[k=${value}]`)) ?? ''
-    assert.match(error, /^(none|notEnoughReplicas|kafkaStorageError)$/)
-    if (error === 'none') this.#records.push(value)
-    return error
   }
 
   async #leader(): Promise<number> {
@@ -261,3 +271,41 @@ for (const seed of [1, 2, 3, 4]) {
     stopRenewing()
   })
 }
+
+test('a node that is short hands over within five seconds, and leads again when it has had room for a while', async () => {
+  const run = new Run(1)
+  await run.start(false)
+  const stopRenewing = run.keepLeaseAlive()
+  const { cluster } = run
+  const { kafka: preferred } = await run.leaders()
+  run.set(preferred, noMemory)
+  await cluster.pass(5_000)
+  assert.equal(await run.produce(), 'none')
+  const { kafka: successor } = await run.leaders()
+  for (const gauge of [ample, noDisk, ample]) {
+    run.set(preferred, gauge)
+    await cluster.pass(10_000)
+    assert.equal((await run.leaders()).kafka.name, successor.name)
+  }
+  await cluster.pass(30_000)
+  assert.equal((await run.leaders()).kafka.name, preferred.name)
+
+  const { redis } = await run.leaders()
+  run.set(redis, noDisk)
+  await cluster.pass(5_000)
+  for (const node of cluster.nodes.filter((other) => other !== redis))
+    assert.deepEqual((await cluster.run(node, 'SELECT 1', 'SET a 1'))[1], { status: 'OK' })
+  await run.check()
+  stopRenewing()
+})
+
+test('leaders stay while all nodes are short alike', async () => {
+  const run = new Run(1)
+  await run.start(false)
+  await run.setAll(noDisk)
+  await run.cluster.pass(10_000)
+  const elections: string[] = []
+  run.cluster.logged = ({ name }, event) => void (event === 'role' && elections.push(name))
+  for (const gauge of [ample, noDisk, ample, noDisk]) await run.setAll(gauge)
+  assert.deepEqual(elections, [])
+})

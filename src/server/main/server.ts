@@ -232,6 +232,7 @@ export function budgetClusterOf(wired: WiredNode): Parameters<MeasuredBudget['st
           )
         : undefined,
     diskMeasured: (disk) => node.diskMeasured(disk),
+    avoidAsLeaders: (nodes) => node.avoidAsLeaders(nodes),
     refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
   }
 }

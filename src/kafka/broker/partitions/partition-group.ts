@@ -12,6 +12,7 @@ import {
   commandBytesLimit,
   entryHeadBytes,
   type Group,
+  type GroupDefinition,
   type QuorateNode,
 } from '../../../replication/groups/index.ts'
 import { type BatchHeader, readBatchHeader } from '../../codec/index.ts'
@@ -117,7 +118,10 @@ export class PartitionGroup {
   }
 
   /** Errors: those of `startGroup`. */
-  static async start(shape: ReplicaShape, options: PartitionGroupOptions): Promise<PartitionGroup> {
+  static async start(
+    shape: ReplicaShape & Pick<GroupDefinition<unknown>, 'canServe'>,
+    options: PartitionGroupOptions,
+  ): Promise<PartitionGroup> {
     const { node, disk, logger, directory, threads, recentBytesMax, spareSlabs, appended, configured } =
       options
     const replicas: FindReplicas = (...segment) =>

@@ -19,6 +19,7 @@ export interface PartitionGroupsOptions
   started(): void
   /** The voter that should lead instead of the planned one, or that one. */
   servingLeader(group: number, planned: NodeId | undefined): NodeId | undefined
+  isBroker(id: NodeId): boolean
 }
 
 /** The partition groups of this node. The replica host says which ones it runs. */
@@ -73,14 +74,19 @@ export class PartitionGroups implements GroupKind {
   }
 
   async start(shape: ReplicaShape): Promise<LocalReplica> {
-    const { directory, started, servingLeader } = this.#options
+    const { directory, started, servingLeader, isBroker } = this.#options
     const { group: number } = shape
     const failed = (error: unknown): void => {
       this.#running.delete(number)
       shape.failed(error)
     }
     const group = await PartitionGroup.start(
-      { ...shape, failed, preferredLeader: () => servingLeader(number, shape.preferredLeader()) },
+      {
+        ...shape,
+        failed,
+        canServe: isBroker,
+        preferredLeader: () => servingLeader(number, shape.preferredLeader()),
+      },
       {
         ...this.#options,
         recentBytesMax: this.#recentShare(),

@@ -1,4 +1,11 @@
-import { type Logger, type Maybe, type Time, type Timer, wholeSliceMs } from '../../../base/io/index.ts'
+import {
+  type Logger,
+  type Maybe,
+  type Protocol,
+  type Time,
+  type Timer,
+  wholeSliceMs,
+} from '../../../base/io/index.ts'
 import type { NodeId } from '../../../base/util/index.ts'
 import type { RaftView } from '../../raft/index.ts'
 import { memoryShareOf } from '../contract/index.ts'
@@ -38,6 +45,9 @@ export interface MeasuredDisk {
   readonly freeBytes: number
 }
 
+/** The nodes that refuse the writes of each protocol for lack of memory or disk space. */
+export type ShortNodes = Readonly<Partial<Record<Protocol, ReadonlySet<NodeId>>>>
+
 /** Less growth of the log is not worth further snapshots. */
 const shortenedBytesMin = 1024 * 1024
 
@@ -58,6 +68,7 @@ export class GroupHost {
   isOldCopy = false
   /** `memoryShareOf` the groups beside group 0. */
   memoryShare = 1
+  shortNodes: ShortNodes = {}
   /** How often the groups were asked to release their log. */
   shortenings = 0
   /** Called before the groups get their ticks. */

@@ -7,6 +7,12 @@
  */
 export type { ApplyPauses } from './apply-pauses.ts'
 export { ContactWatch, type Quorum } from './contact-watch.ts'
-export { type DiskCondition, GroupHost, type HostedGroup, type MeasuredDisk } from './group-host.ts'
+export {
+  type DiskCondition,
+  GroupHost,
+  type HostedGroup,
+  type MeasuredDisk,
+  type ShortNodes,
+} from './group-host.ts'
 export { groupLogger } from './group-logger.ts'
 export { MoveCopy, type Transfers } from './move-pace.ts'

@@ -40,6 +40,7 @@ export interface GroupBasics {
     | 'appliedBytes'
     | 'snapshotCost'
     | 'isOldCopy'
+    | 'shortNodes'
   >
   readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
   /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */
@@ -74,6 +75,8 @@ export interface GroupDependencies<Result> extends GroupBasics {
   readonly placement: () => WantedVoters | undefined
   /** The voter that should lead this group. Undefined: no preference. */
   readonly preferredLeader: () => NodeId | undefined
+  /** See `GroupDefinition`. */
+  readonly canServe?: ((id: NodeId) => boolean) | undefined
   /** Undefined in group 0, which never splits. */
   readonly seeds?: Seeds
   /** This node has just seeded the group, as the leader of its parent. */

@@ -119,7 +119,11 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       isSettledLeader: () => this.isSettledLeader,
       propose: (command) => proposals.proposeOwn(command),
     })
-    this.#leadership = new LeadershipTransfer({ ...context, waiters: this.#appliedWaiters })
+    this.#leadership = new LeadershipTransfer({
+      ...context,
+      waiters: this.#appliedWaiters,
+      isShort: (id) => context.host.shortNodes[context.machine.protocol ?? 'etcd']?.has(id) === true,
+    })
     const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }
     this.votes = new ReplicaChanges({ ...context, ...parts, group: this, rpc })
     this.#turn = new GroupTurn(context, {

@@ -5,11 +5,16 @@ import type { AppliedWaiters } from '../calls/index.ts'
 import { type CallOptions, type GroupLimits, notLeaderError } from '../contract/index.ts'
 
 export interface LeadershipTransferOptions {
+  readonly group: number
   readonly raft: RaftNode
   readonly time: Time
   readonly logger: Logger
   readonly limits: GroupLimits
   readonly waiters: AppliedWaiters
+  /** Whether that node refuses the writes of the group for lack of memory or disk space. */
+  isShort(id: NodeId): boolean
+  /** Whether clients could use that node as the leader. Default: yes. */
+  readonly canServe?: ((id: NodeId) => boolean) | undefined
   /** Runs `action` in the next turn of the group. */
   event(action: () => void): void
 }
@@ -23,6 +28,9 @@ const leavingTimeouts = 2
 /**
  * Moves the leadership to another node: on request, before this node stops, and to the preferred leader of a group, so that the
  * leaders of many groups are spread over the nodes.
+ *
+ * A node that is short of memory or disk space would refuse writes that the others have room for. So it gives the leadership to
+ * one of them, and does not get it back from there. While all are short, the preferred leader stays.
  */
 export class LeadershipTransfer {
   readonly #options: LeadershipTransferOptions
@@ -71,11 +79,19 @@ export class LeadershipTransfer {
    * with each attempt, so a node that cannot keep the leadership, for example because its disk is full, gets it ever more rarely.
    */
   tickTowards(preferred: NodeId | undefined): void {
-    const { raft, limits } = this.#options
+    const { raft, limits, isShort } = this.#options
     this.#ticks++
     if (preferred !== this.#preferred) this.#pause = pauseMin
     this.#preferred = preferred
+    const successor = isShort(raft.id) ? this.#successorWithRoom(preferred) : undefined
+    if (successor !== undefined) {
+      if (this.#ticks < pauseMin * limits.electionTicks) return
+      this.#ticks = 0
+      raft.transferLeadership(successor)
+      return
+    }
     if (preferred === undefined || preferred === raft.id) return
+    if (isShort(preferred) && !isShort(raft.id)) return
     if (this.#ticks < this.#pause * limits.electionTicks || !this.#isReady(preferred)) return
     this.#ticks = 0
     this.#pause = Math.min(2 * this.#pause, pauseMax)
@@ -92,6 +108,15 @@ export class LeadershipTransfer {
     // This node is the preferred leader until the groups are spread anew.
     if (preferred !== raft.id && this.#isReady(preferred)) raft.transferLeadership(preferred)
     return true
+  }
+
+  /** The number of the group chooses among equals, so that they share the groups of this node. */
+  #successorWithRoom(preferred: NodeId | undefined): NodeId | undefined {
+    const { raft, group, isShort, canServe } = this.#options
+    const fit = raft.configuration.voters.filter(
+      (id) => !isShort(id) && canServe?.(id) !== false && this.#isReady(id),
+    )
+    return fit.find((id) => id === preferred) ?? fit[group % fit.length]
   }
 
   /** Under load, a few entries are always in flight. They reach the node before it is asked to take over. */
