@@ -9,7 +9,8 @@
  * 2. A risk that is normal on a developer's machine is only a note while all nodes listen on loopback addresses.
  * 3. Only advertised addresses are tried, and the loopback address of another machine never: it would lead to this one.
  *
- * Files in reading order: `contract`, `findings`, `node-rules`, `cluster-rules`, `stop-rules`, `address-rules`.
+ * Files in reading order: `contract`, `findings`, `node-rules` with `key-history`, `cluster-rules`, `stop-rules`,
+ * `address-rules`.
  */
 export { type AddressCheck, planAddresses, unreachableFinding } from './address-rules.ts'
 export type {
@@ -22,5 +23,6 @@ export type {
   NodeFacts,
 } from './contract.ts'
 export { findingsOf } from './findings.ts'
+export { isKeyHistoryLarge, keyHistoryRemedy } from './key-history.ts'
 export { isBackupOverdue } from './node-rules.ts'
 export { obstaclesToStop } from './stop-rules.ts'

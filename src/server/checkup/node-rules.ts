@@ -1,6 +1,7 @@
 // The rules that look at one node.
 import type { CheckedNode, Checkup, Finding, NodeFacts } from './contract.ts'
 import { isLoopback, isOnLoopback } from './hosts.ts'
+import { isKeyHistoryLarge, keyHistoryRemedy } from './key-history.ts'
 
 type Own = Omit<Finding, 'nodes'>
 
@@ -23,6 +24,7 @@ export function nodeFindings({ name, facts }: CheckedNode, checkup: Checkup): Fi
     ...aboutHealth(facts),
     ...aboutFileSystem(facts, checkup),
     ...aboutSpace(facts),
+    ...aboutKeyHistory(facts),
     ...aboutSyncs(facts),
     ...aboutBackups(facts),
     ...aboutRedis(facts, checkup),
@@ -172,6 +174,17 @@ function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Ow
       problem: `The schema registry uses ${sizeText(schemas.usedBytes)} of its ${sizeText(schemas.quotaBytes)}.`,
       remedy: 'Delete unused subjects permanently.',
     }
+}
+
+function* aboutKeyHistory({ keyHistory, store: { usedBytes }, budget }: NodeFacts): Iterable<Own> {
+  const freeBytes = budget?.freeBytes ?? Number.POSITIVE_INFINITY
+  if (keyHistory === undefined || !isKeyHistoryLarge(keyHistory, { usedBytes, freeBytes })) return
+  yield {
+    level: 'warning',
+    check: 'key-history',
+    problem: `The keys use ${sizeText(usedBytes)}, mostly for their history.`,
+    remedy: keyHistoryRemedy,
+  }
 }
 
 function* aboutSyncs({ syncCounts }: NodeFacts): Iterable<Own> {

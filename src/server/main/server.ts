@@ -19,6 +19,7 @@ import {
   Instruments,
   listenHttp,
   ServerMonitor,
+  watchKeyHistory,
 } from '../monitor/index.ts'
 import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
@@ -157,6 +158,7 @@ async function open(
   const { node, core, catalog, broker, transact } = wired
   await budget.start(budgetClusterOf(wired))
   const monitor = parts.add(new ServerMonitor({ wired, instruments, budget }))
+  parts.add(watchKeyHistory(monitor, environment))
   await ports.release('listen-metrics-urls')
   await listen(config.metricsAddresses, createHttpHandler(monitor, true))
   const status = createHttpHandler(monitor, false)

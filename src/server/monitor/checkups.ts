@@ -39,7 +39,7 @@ export function serveCheckups(
     const listening = config.redisCluster?.addresses[0]?.port ?? 0
     const redisCluster = { protocol: 'Redis Cluster', host, port: port || listening, isSecure } as const
     const response: Response = {
-      facts: await nodeFactsOf(config, wired, monitor.status()),
+      facts: await nodeFactsOf(config, wired, monitor.status(), monitor.keyCount()),
       ...(listening > 0 && { redisCluster }),
     }
     return utf8Encode(JSON.stringify(response))

@@ -18,8 +18,10 @@ export async function nodeFactsOf(
   config: ServerConfig,
   wired: WiredNode,
   status: ServerStatus,
+  keyCount: number | undefined,
 ): Promise<NodeFacts> {
   const { group, store, budget, log, redis, redisDatabases: databases } = status
+  const { revision, compactRevision } = status.core
   // A node in memory has no such directory.
   const volume = await statfs(config.dataDirectory).catch(() => undefined)
   const certificates = (await wired.platform.certificateEnds?.()) ?? []
@@ -40,6 +42,7 @@ export async function nodeFactsOf(
     }),
     ...(budget.disk && { budget: budget.disk }),
     store: { usedBytes: store.used, quotaBytes: store.quota },
+    ...(keyCount !== undefined && { keyHistory: { keyCount, revision, compactRevision } }),
     schemas: { usedBytes: usageOf(wired.catalog).bytes, quotaBytes: storedBytesMax },
     ...(wired.backupSchedule && { backup: wired.backupSchedule.status() }),
     syncCounts: log.writeTimes.counts,
