@@ -5,7 +5,8 @@ import { QuorateError } from '../util/index.ts'
  * show every write that has resolved. A write that rejects may still take effect.
  *
  * Errors of all methods, after their retries: `connect-failed`, `auth-failed`, `permission-denied`; `address-invalid` without the
- * bucket; `invalid-argument` for any other refusal. No message contains a credential.
+ * bucket; `unimplemented` if the store lacks a feature; `invalid-argument` for any other refusal. No message contains a
+ * credential.
  */
 export interface ObjectStore {
   /** Without a slash at the end. */
@@ -17,7 +18,7 @@ export interface ObjectStore {
    * that a retry has met the result of its own first attempt.
    */
   putIf(key: string, bytes: Uint8Array, expected: string | undefined): Promise<boolean>
-  /** Writes an object of unknown size, with bounded memory. */
+  /** Writes an object of unknown size, with bounded memory. The key must be new, so that its object proves success. */
   upload(key: string): ObjectUpload
   /** Reads an object that never changes, or a part of it, with bounded memory. Error: `file-not-found`. */
   download(key: string, range?: ByteRange): AsyncGenerator<Uint8Array, void, void>

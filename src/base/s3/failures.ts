@@ -7,6 +7,8 @@ interface Failure {
 }
 
 const textLengthMax = 300
+/** A timeout, a conflict with another operation on the object, and a limit on the rate. */
+const transientStatuses: ReadonlySet<number> = new Set([408, 409, 429])
 
 /** By the name of the error. The texts of servers and credential helpers can repeat a credential, so these replace them. */
 const knownFailures: ReadonlyMap<string, Failure> = new Map<string, Failure>([
@@ -54,7 +56,7 @@ export function failureOf(error: unknown): Failure {
   const message = messageOf(error).replace(/\n.*/s, '').slice(0, textLengthMax)
   if (status === undefined) return { code: 'connect-failed', text: `the store is unreachable: ${message}` }
   // A response can break off, or report an error, after its status 200.
-  const isTransient = status < 300 || status === 408 || status === 429 || (status >= 500 && status !== 501)
+  const isTransient = status < 300 || transientStatuses.has(status) || (status >= 500 && status !== 501)
   return {
     code: isTransient ? 'connect-failed' : 'invalid-argument',
     text: `the store answered with status ${status} (${name}: ${message})`,

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { Backoff, type BackoffPolicy, type StoreLocation, type Time } from '../io/index.ts'
 import { QuorateError } from '../util/index.ts'
-import { failureOf } from './failures.ts'
+import { failureOf, nameOf, statusOf } from './failures.ts'
 import type { Sdk } from './lazy.cjs'
 import type { S3Client } from './sdk.ts'
 
@@ -11,6 +11,11 @@ interface Request {
   readonly key: string
   /** How much it transfers at most. Default: little. */
   readonly bytes?: number
+}
+
+interface ObjectHead {
+  readonly ETag?: string | undefined
+  readonly ContentLength?: number | undefined
 }
 
 type Attempt<Result> = (options: { readonly abortSignal: AbortSignal }) => Promise<Result>
@@ -40,6 +45,29 @@ export class Requests {
 
   objectOf(key: string): { readonly Bucket: string; readonly Key: string } {
     return { Bucket: this.location.bucket, Key: this.location.prefix + key }
+  }
+
+  /** Undefined if the object is missing. */
+  head(key: string): Promise<ObjectHead | undefined> {
+    return this.run({ verb: 'read', key }, async (options) => {
+      try {
+        return await this.client.send(new this.sdk.HeadObjectCommand(this.objectOf(key)), options)
+      } catch (error) {
+        if (statusOf(error) !== 404) throw error
+        return undefined
+      }
+    })
+  }
+
+  remove(key: string): Promise<void> {
+    return this.run({ verb: 'remove', key }, async (options) => {
+      try {
+        await this.client.send(new this.sdk.DeleteObjectCommand(this.objectOf(key)), options)
+      } catch (error) {
+        // Unlike S3, some stores report a missing object. The first attempt may have removed it.
+        if (nameOf(error) !== 'NoSuchKey') throw error
+      }
+    })
   }
 
   /** Errors: those of `ObjectStore`. */

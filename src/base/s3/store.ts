@@ -8,9 +8,11 @@ import {
   wholeRange,
 } from '../io/index.ts'
 import { concatBytes, emptyBytes, isQuorateError, QuorateError } from '../util/index.ts'
-import { nameOf, statusOf } from './failures.ts'
+import { putIf } from './conditional-put.ts'
+import { statusOf } from './failures.ts'
 import { loadSdk, type Sdk } from './lazy.cjs'
-import { bodyOf, Requests } from './requests.ts'
+import { checkReplies, requireSuccess } from './replies.ts'
+import { Requests } from './requests.ts'
 import type { S3Client } from './sdk.ts'
 import { S3Upload } from './upload.ts'
 
@@ -34,8 +36,9 @@ async function createClient(sdk: Sdk): Promise<S3Client> {
   // The warning is about later versions of the client, which users cannot install.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   const { config } = new sdk.S3Client({})
-  return new sdk.S3Client({
-    region: await config.region().catch(() => defaultRegion),
+  const client = new sdk.S3Client({
+    // AWS's command line reads this variable, but its client for JavaScript does not.
+    region: await config.region().catch(() => process.env.AWS_DEFAULT_REGION || defaultRegion),
     followRegionRedirects: true,
     // Other servers rarely have a DNS name for each bucket.
     forcePathStyle: (await config.serviceConfiguredEndpoint?.()) !== undefined,
@@ -43,6 +46,8 @@ async function createClient(sdk: Sdk): Promise<S3Client> {
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
   })
+  checkReplies(client)
+  return client
 }
 
 class S3Store implements ObjectStore {
@@ -66,18 +71,7 @@ class S3Store implements ObjectStore {
   }
 
   putIf(key: string, bytes: Uint8Array, expected: string | undefined): Promise<boolean> {
-    const { client, sdk } = this.#requests
-    const condition = expected === undefined ? { IfNoneMatch: '*' } : { IfMatch: expected }
-    const input = { ...this.#requests.objectOf(key), ...bodyOf(bytes), ...condition }
-    return this.#requests.run({ verb: 'write', key, bytes: bytes.length }, async (options) => {
-      try {
-        await client.send(new sdk.PutObjectCommand(input), options)
-        return true
-      } catch (error) {
-        if (statusOf(error) !== 412 && nameOf(error) !== 'NoSuchKey') throw error
-        return false
-      }
-    })
+    return putIf(this.#requests, key, bytes, expected)
   }
 
   upload(key: string): ObjectUpload {
@@ -112,12 +106,14 @@ class S3Store implements ObjectStore {
       )
       for (const { Key: key = '' } of page.Contents ?? []) yield key.slice(location.prefix.length)
       token = page.IsTruncated ? page.NextContinuationToken : undefined
+      if (page.IsTruncated && !token)
+        throw new QuorateError('unimplemented', `${this.url} cannot continue a list: it lacks ListObjectsV2`)
     } while (token !== undefined)
   }
 
   async remove(...keys: readonly string[]): Promise<void> {
     if (keys.length > 1 && (await this.#removeAtOnce(keys))) return
-    for (const key of keys) await this.#removeOne(key)
+    for (const key of keys) await this.#requests.remove(key)
   }
 
   /** False if an object is left, or the server refuses the request. Some know only another checksum for it. */
@@ -137,13 +133,6 @@ class S3Store implements ObjectStore {
     }
   }
 
-  async #removeOne(key: string): Promise<void> {
-    const { client, sdk } = this.#requests
-    await this.#requests.run({ verb: 'remove', key }, (options) =>
-      client.send(new sdk.DeleteObjectCommand(this.#requests.objectOf(key)), options),
-    )
-  }
-
   #read(key: string, position: number, bytesMax: number): Promise<ObjectRange> {
     const { client, sdk } = this.#requests
     const input = { ...this.#requests.objectOf(key), Range: `bytes=${position}-${position + bytesMax - 1}` }
@@ -151,6 +140,9 @@ class S3Store implements ObjectStore {
       try {
         const response = await client.send(new sdk.GetObjectCommand(input), options)
         const bytes = await readBody(response.Body as AsyncIterable<Uint8Array>, bytesMax)
+        // An object can have any content, but it comes with an ETag or a range.
+        if ((response.ETag ?? response.ContentRange) === undefined)
+          requireSuccess(bytes, { needsDocument: false })
         const totalBytes = Number(response.ContentRange?.split('/')[1] ?? bytes.length)
         return { bytes, version: response.ETag ?? '', totalBytes }
       } catch (error) {

@@ -1,5 +1,6 @@
 import type { ObjectUpload } from '../io/index.ts'
 import { ByteQueue, QuorateError } from '../util/index.ts'
+import { nameOf } from './failures.ts'
 import { bodyOf, type Requests } from './requests.ts'
 
 /** S3 takes 10,000 parts of at least 5 MiB. */
@@ -12,6 +13,7 @@ export class S3Upload implements ObjectUpload {
   readonly #key: string
   readonly #waiting = new ByteQueue()
   readonly #parts: { PartNumber: number; ETag: string | undefined }[] = []
+  #bytes = 0
   #sending: Promise<void> | undefined
   #uploadId: string | undefined
 
@@ -22,6 +24,7 @@ export class S3Upload implements ObjectUpload {
 
   async write(bytes: Uint8Array): Promise<void> {
     this.#waiting.push(bytes)
+    this.#bytes += bytes.length
     while (this.#waiting.length > partBytes) {
       await this.#sending
       this.#sending = this.#sendPart(this.#waiting.take(partBytes))
@@ -42,11 +45,14 @@ export class S3Upload implements ObjectUpload {
     }
     await this.#sending
     await this.#sendPart(rest)
-    const input = { ...this.#upload(), MultipartUpload: { Parts: this.#parts } }
-    // The store may copy the parts before it responds.
-    await this.#requests.run({ verb: 'write', key: this.#key, bytes: 4 * partBytes }, (options) =>
-      client.send(new sdk.CompleteMultipartUploadCommand(input), options),
-    )
+    // A repeated completion finds no upload if only the reply to the first was lost. An upload that was aborted leaves no object.
+    if (!(await this.#complete()) && (await this.#requests.head(this.#key))?.ContentLength !== this.#bytes) {
+      const url = `${this.#requests.location.url}/${this.#key}`
+      throw new QuorateError(
+        'invalid-argument',
+        `cannot write ${url}: the store has dropped the upload (NoSuchUpload)`,
+      )
+    }
     this.#uploadId = undefined
   }
 
@@ -59,6 +65,22 @@ export class S3Upload implements ObjectUpload {
         client.send(new sdk.AbortMultipartUploadCommand(this.#upload()), options),
       )
       .catch(() => undefined)
+  }
+
+  /** False if the store does not know the upload. */
+  #complete(): Promise<boolean> {
+    const { client, sdk } = this.#requests
+    const input = { ...this.#upload(), MultipartUpload: { Parts: this.#parts } }
+    // The store may copy the parts before it responds.
+    return this.#requests.run({ verb: 'write', key: this.#key, bytes: 4 * partBytes }, async (options) => {
+      try {
+        await client.send(new sdk.CompleteMultipartUploadCommand(input), options)
+        return true
+      } catch (error) {
+        if (nameOf(error) !== 'NoSuchUpload') throw error
+        return false
+      }
+    })
   }
 
   async #sendPart(bytes: Uint8Array): Promise<void> {
