@@ -34,7 +34,7 @@ const { resolve } = createRequire(import.meta.url)
 const { build, transform } = await import('esbuild').catch(endWithoutTools)
 
 const lazyModules = Object.fromEntries(Object.keys(imports).map((name) => [name.slice(1), resolve(name)]))
-const { embedded, lmdb, s3, 'aws-jwt-verify': jwtVerify, croner, re2js, ...ownModules } = lazyModules
+const { embedded, lmdb, s3, croner, re2js, ...ownModules } = lazyModules
 const lazyFiles = {
   ...Object.fromEntries(Object.keys(lazyModules).map((name) => [`#${name}`, `./${name}.cjs`])),
   '#lmdb': './lmdb/index.cjs',
@@ -141,7 +141,7 @@ async function buildLibrary() {
 }
 
 function buildPackages() {
-  return build({ ...forSources, entryPoints: { 'aws-jwt-verify': jwtVerify, croner, re2js } })
+  return build({ ...forSources, entryPoints: { croner, re2js } })
 }
 
 /** The ES modules of the client let esbuild drop the unused commands. */

@@ -42,12 +42,19 @@ export function usersOfClaims(claims: Readonly<Record<string, unknown>>, names: 
   return names.flatMap((name) => {
     // Many providers let their users enter any address.
     if (name === 'email' && claims.email_verified !== true) return []
-    const value = claims[name] ?? name.split('.').reduce<unknown>(fieldOf, claims)
+    const value = claims[name] ?? claimAt(claims, name.split('.'))
     const texts = [value].flat().filter((each) => typeof each === 'string' && each !== '')
     return texts.sort().map((text) => `${name}=${text}`)
   })
 }
 
-function fieldOf(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
+/** A dot separates two names, or belongs to one such as `kubernetes.io`. Shorter names are tried first. */
+function claimAt(value: unknown, words: readonly string[]): unknown {
+  if (words.length === 0) return value
+  if (typeof value !== 'object' || value === null) return undefined
+  for (let count = 1; count <= words.length; count++) {
+    const found = claimAt(Reflect.get(value, words.slice(0, count).join('.')), words.slice(count))
+    if (found !== undefined) return found
+  }
+  return undefined
 }

@@ -7,9 +7,17 @@ export interface ProviderKeysOptions {
   readonly logger: Logger
 }
 
-/** A JSON Web Key Set (RFC 7517). The object stays the same while its content does. */
+/** A JSON Web Key (RFC 7517), as the provider has sent it. */
+export interface PublishedKey {
+  readonly kid: string
+  readonly kty?: string
+  readonly alg?: string
+  readonly use?: string
+}
+
+/** The object stays the same while its content does. */
 export interface KeySet {
-  readonly keys: readonly { readonly kid: string }[]
+  readonly keys: readonly PublishedKey[]
 }
 
 /** A key that the provider has withdrawn is accepted for at most this time, if the provider responds. */

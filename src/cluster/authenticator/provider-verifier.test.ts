@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
-import { createHmac, generateKeyPairSync, sign } from 'node:crypto'
+import { constants, createHmac, generateKeyPairSync, type KeyPairKeyObjectResult, sign } from 'node:crypto'
 import test from 'node:test'
+import { JwtVerifier } from 'aws-jwt-verify'
 import { messageOf } from '../../base/util/index.ts'
+import type { PublishedKey } from './provider-keys.ts'
 import { ProviderVerifier } from './provider-verifier.ts'
 
 const issuer = 'https://login.invalid'
@@ -22,10 +24,10 @@ function tokenOf(
   return `${signed}.${signer(Buffer.from(signed)).toString('base64url')}`
 }
 
-function start() {
+function start(published: readonly PublishedKey[] = [ownKey]) {
   const names = new Set(['root', 'sub=ann', 'email=bob@shop', 'realm.roles=dev', 'realm.roles=ops'])
   const users = { version: 1, user: (name: string) => (names.has(name) ? {} : undefined) }
-  const keys = { current: { keys: [ownKey] }, problem: undefined, refresh: async () => undefined }
+  const keys = { current: { keys: published }, problem: undefined, refresh: async () => undefined }
   const time = { wallMs: () => nowSeconds * 1_000 }
   const verifier = new ProviderVerifier({
     issuer,
@@ -57,19 +59,23 @@ const cases: readonly (readonly [claim: string, token: string, result: RegExp])[
   ['a cause stays one line', tokenOf({ sub: 'a\r\n+OK' }), /sub=a\?\?\+OK$/],
   ['a token needs a claim', tokenOf({ sub: undefined }), /none of the claims sub, email/],
   ['one of its audiences suffices', tokenOf({ aud: ['mail', 'quorate'] }), /^sub=ann$/],
-  ['a token for another service is refused', tokenOf({ aud: 'mail' }), /Audience not allowed: mail/],
-  ['a token for no service is refused', tokenOf({ aud: undefined }), /Missing Audience/],
+  ['a token for another service is refused', tokenOf({ aud: 'mail' }), /its audience is mail, not quorate/],
+  ['a token for no service is refused', tokenOf({ aud: undefined }), /its audience is missing/],
   ['a foreign token is refused', tokenOf({ iss: `${issuer}/other` }), /its issuer is not/],
   ['an expired token is refused', tokenOf({ exp: nowSeconds }), /expired/],
   ['an endless token is refused', tokenOf({ exp: undefined }), /no expiry/],
   ["the provider's clock may be ahead", tokenOf({ nbf: nowSeconds + 30 }), /^sub=ann$/],
-  ['a token for later is refused', tokenOf({ nbf: nowSeconds + 500 }), /can't be used before/],
+  ['a token for later is refused', tokenOf({ nbf: nowSeconds + 500 }), /not valid yet/],
+  ['a start that is no number is refused', tokenOf({ nbf: 'now' }), /not valid yet/],
+  ['scopes may be a list', tokenOf({ scope: ['read', 'write'] }), /^sub=ann$/],
+  ['a signature may have padding', `${tokenOf()}==`, /^sub=ann$/],
+  ['nothing may follow the signature', `${tokenOf()}.more`, /three parts/],
   ['an unsigned token is refused', tokenOf({}, { alg: 'none' }, () => Buffer.alloc(0)), /not signed/],
-  ['a wrong signature is refused', tokenOf({}, {}, byStranger), /Invalid signature/],
+  ['a wrong signature is refused', tokenOf({}, {}, byStranger), /signature is wrong/],
   [
     'a public key is no shared secret',
     tokenOf({}, { alg: 'HS256' }, withPublicSecret),
-    /algorithm not allowed/,
+    /algorithm HS256 is not supported/,
   ],
   ['an unknown key is refused', tokenOf({}, { kid: 'second' }), /key is unknown/],
   ['a critical extension is refused', tokenOf({}, { crit: ['x'] }), /crit/],
@@ -92,6 +98,62 @@ for (const [claim, token, result] of cases)
     assert.ok(verifier.owns(token))
     assert.match(await verifier.logIn(token).catch(messageOf), result)
   })
+
+const rsa = generateKeyPairSync('rsa', { modulusLength: 2_048 })
+const curve = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve })
+const pss = (saltLength: number) => ({ padding: constants.RSA_PKCS1_PSS_PADDING, saltLength })
+const ecdsa = { dsaEncoding: 'ieee-p1363' }
+
+/** A token with this algorithm in its header, and the key as a provider publishes it. */
+function signedWith(alg: string, pair: KeyPairKeyObjectResult, options: object = {}) {
+  const hash = alg.startsWith('Ed') ? null : `sha${alg.slice(2)}`
+  const token = tokenOf({}, { alg }, (signed) => sign(hash, signed, { key: pair.privateKey, ...options }))
+  return { alg, token, key: { ...pair.publicKey.export({ format: 'jwk' }), kid: 'first' } }
+}
+
+const resultOf = (token: string, ...keys: PublishedKey[]) =>
+  start(keys).verifier.logIn(token).catch(messageOf)
+
+test('each usual algorithm logs in, and its signature covers the claims', async () => {
+  const knownToLibrary = [
+    ...['RS256', 'RS384', 'RS512'].map((alg) => signedWith(alg, rsa)),
+    signedWith('RS256', generateKeyPairSync('rsa', { modulusLength: 1_024 })),
+    signedWith('ES256', curve('P-256'), ecdsa),
+    signedWith('ES384', curve('P-384'), ecdsa),
+    signedWith('ES512', curve('P-521'), ecdsa),
+    signedWith('EdDSA', own),
+    signedWith('EdDSA', generateKeyPairSync('ed448')),
+  ]
+  for (const { token, key } of knownToLibrary) {
+    const library = JwtVerifier.create({ issuer, audience: 'quorate' })
+    library.cacheJwks(JSON.parse(JSON.stringify({ keys: [key] })))
+    assert.equal(library.verifySync(token).sub, 'ann')
+  }
+  const others = [
+    signedWith('PS256', rsa, pss(32)),
+    signedWith('PS384', rsa, pss(48)),
+    signedWith('PS512', rsa, pss(64)),
+    signedWith('Ed25519', own),
+  ]
+  const otherClaims = tokenOf({ more: 1 }).split('.')[1] ?? ''
+  for (const { alg, token, key } of [...knownToLibrary, ...others]) {
+    assert.equal(await resultOf(token, key), 'sub=ann', alg)
+    assert.match(
+      await resultOf(token.split('.').with(1, otherClaims).join('.'), key),
+      /signature is wrong/,
+      alg,
+    )
+  }
+})
+
+test('a key signs only with its type, its algorithm and its use', async () => {
+  const { token, key } = signedWith('PS256', rsa, pss(32))
+  const unfit = [ownKey, { ...key, alg: 'RS256' }, { ...key, use: 'enc' }]
+  for (const each of unfit) assert.match(await resultOf(token, each), /its key is not for PS256/)
+  assert.equal(await resultOf(token, ...unfit, { ...key, alg: 'PS256', use: 'sig' }), 'sub=ann')
+  assert.match(await resultOf(signedWith('ES256', rsa).token, key), /its key is not for ES256/)
+  assert.match(await resultOf(token, { kid: 'first', kty: 'RSA' }), /its key is unusable/)
+})
 
 test("the cluster's own tokens are not the provider's", () => {
   const inEtcdFormat = tokenOf({ iss: undefined, username: 'root', revision: 1 })

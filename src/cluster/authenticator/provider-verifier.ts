@@ -1,8 +1,8 @@
 import type { Time } from '../../base/io/index.ts'
-import { messageOf, QuorateError } from '../../base/util/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import { type ProviderTokens, usersOfClaims } from '../auth/index.ts'
-import { loadJwtVerify } from './lazy.cjs'
-import type { KeySet, ProviderKeys } from './provider-keys.ts'
+import type { KeySet, ProviderKeys, PublishedKey } from './provider-keys.ts'
+import { signatureProblem } from './provider-signature.ts'
 import { decodePart } from './web-tokens.ts'
 
 export interface ProviderSettings {
@@ -60,7 +60,7 @@ export class ProviderVerifier implements ProviderTokens {
   }
 
   async logIn(token: string): Promise<string> {
-    if (this.#keyOf(token) === undefined) await this.#options.keys.refresh()
+    if (this.#keysOf(token).length === 0) await this.#options.keys.refresh()
     return this.userOf(token)
   }
 
@@ -82,7 +82,7 @@ export class ProviderVerifier implements ProviderTokens {
   #verify(token: string): Verified {
     const { keys, users, userClaims } = this.#options
     const claims = this.#claimsOf(token)
-    if (typeof claims.exp !== 'number') throw refused('it has no expiry')
+    if (typeof claims.exp !== 'number' || !Number.isFinite(claims.exp)) throw refused('it has no expiry')
     if (isLogoutToken(token, claims)) throw refused('it is a logout token')
     // Its holder must prove that it has a key or certificate, and no protocol here checks that proof.
     if (claims.cnf !== undefined && claims.cnf !== null) throw refused('it is bound to a key (claim cnf)')
@@ -94,9 +94,9 @@ export class ProviderVerifier implements ProviderTokens {
   }
 
   #claimsOf(token: string): Readonly<Record<string, unknown>> {
-    const { issuer, audiences, keys } = this.#options
-    const key = this.#keyOf(token)
-    if (key === undefined) {
+    const { audiences, keys, time } = this.#options
+    const named = this.#keysOf(token)
+    if (named.length === 0) {
       void keys.refresh()
       throw refused(
         keys.problem === undefined
@@ -104,21 +104,20 @@ export class ProviderVerifier implements ProviderTokens {
           : 'this node cannot fetch the keys of the provider; see its log',
       )
     }
-    try {
-      const verifier = loadJwtVerify().JwtVerifier.create({
-        issuer,
-        audience: [...audiences],
-        graceSeconds: clockSkewSeconds,
-      })
-      verifier.cacheJwks({ keys: [key as typeof key & { kty: string }] })
-      return verifier.verifySync(token)
-    } catch (error) {
-      throw refused(messageOf(error))
-    }
+    const problem = signatureProblem(token, named)
+    if (problem !== undefined) throw refused(problem)
+    const claims = decodePart(token.split('.')[1] ?? '') ?? {}
+    const given = [claims.aud].flat().filter((audience) => typeof audience === 'string')
+    if (!given.some((audience) => audiences.includes(audience)))
+      throw refused(`its audience is ${given.join(', ') || 'missing'}, not ${audiences.join(' or ')}`)
+    const { nbf = 0 } = claims
+    if (typeof nbf !== 'number' || nbf - clockSkewSeconds > time.wallMs() / 1_000)
+      throw refused('it is not valid yet (claim nbf)')
+    return claims
   }
 
-  /** Undefined if a fetch may bring it. It refuses a token that no key could help. */
-  #keyOf(token: string): KeySet['keys'][number] | undefined {
+  /** Those with its key id. None if a fetch may bring them. It refuses a token that no key could help. */
+  #keysOf(token: string): PublishedKey[] {
     const { issuer, keys } = this.#options
     if (token.length > tokenLengthMax) throw refused(`it has more than ${tokenLengthMax} characters`)
     const [header = '', payload = '', signature = ''] = token.split('.', 3)
@@ -127,7 +126,7 @@ export class ProviderVerifier implements ProviderTokens {
     if (decodePart(payload)?.iss !== issuer) throw refused(`its issuer is not ${issuer}`)
     if (typeof kid !== 'string') throw refused('it names no key')
     if (crit !== undefined) throw refused('it has the header crit')
-    return keys.current.keys.find((key) => key.kid === kid)
+    return keys.current.keys.filter((key) => key.kid === kid)
   }
 
   #remember(token: string, verified: Verified): void {

@@ -1,5 +1,4 @@
-// JSON Web Tokens on node:crypto. The library `jose` does not fit: it verifies only asynchronously, while every permission check
-// is synchronous, and it refuses RSA keys below 2,048 bits, which released builds accept.
+// JSON Web Tokens on node:crypto. docs/internals/design/dependencies.md says why no library fits.
 import { constants, createHmac, type KeyObject, sign, verify } from 'node:crypto'
 import { isEqual } from './scram.ts'
 
@@ -90,7 +89,7 @@ function signatureOf(method: WebTokenMethod, key: KeyObject, signed: Buffer): Pr
   })
 }
 
-function isSigned(method: WebTokenMethod, key: KeyObject, signed: Buffer, signature: Buffer): boolean {
+export function isSigned(method: WebTokenMethod, key: KeyObject, signed: Buffer, signature: Buffer): boolean {
   if (method.keyType === 'secret') return isEqual(hmac(method, key, signed), signature)
   return verify(method.hash, signed, { key, ...method.options }, signature)
 }

@@ -1,1 +1,0 @@
-export function loadJwtVerify(): typeof import('#aws-jwt-verify')
