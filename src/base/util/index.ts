@@ -53,4 +53,5 @@ export {
 } from './steps.ts'
 export { StringMap, StringSet } from './string-map.ts'
 export { messageOf, stackOf, systemCodeOf } from './thrown.ts'
+export { readTime, readZonedTime } from './times.ts'
 export { readDurationMs, readSize } from './units.ts'

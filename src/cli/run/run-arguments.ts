@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/util/index.ts'
+import { QuorateError, readZonedTime } from '../../base/util/index.ts'
 import type { BatchInput, OffsetRange } from '../../streams/batch/index.ts'
 import type { WorkerOptions } from '../../streams/start/index.ts'
 import { ClientArguments, namedValues } from '../shared/client-arguments.ts'
@@ -69,10 +69,7 @@ export class RunArguments extends ClientArguments {
 function timeOf(given: string, nowMs: number): number {
   const daysAgo = ['today', 'yesterday'].indexOf(given.toLowerCase())
   if (daysAgo >= 0) return (Math.floor(nowMs / dayMs) - daysAgo) * dayMs
-  const [, day] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d[:.\d]*(?:Z|[+-]\d\d:?\d\d))?$/i.exec(given) ?? []
-  // `Date` would turn February 30 into a day of March.
-  const isDay = day !== undefined && new Date(day).toJSON()?.startsWith(day)
-  return isDay ? Date.parse(given) : Number.NaN
+  return Date.parse(readZonedTime(given))
 }
 
 function rangeOf(given: string): OffsetRange {

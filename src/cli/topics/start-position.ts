@@ -1,4 +1,4 @@
-import { QuorateError, readDurationMs } from '../../base/util/index.ts'
+import { QuorateError, readDurationMs, readTime, readZonedTime } from '../../base/util/index.ts'
 import { type KafkaClient, offsetAt, type Start, type TopicPartition } from '../../kafka/client/index.ts'
 
 /** Reads "start", "end", an offset, a date such as 2026-12-24T08:00Z, or a time ago such as 10m. Error: `flag-invalid`. */
@@ -6,10 +6,17 @@ export function parseStart(text: string, nowMs: number): Start {
   if (text === 'start' || text === 'end') return { timestamp: offsetAt[text] }
   if (/^\d+$/.test(text)) return { offset: Number(text) }
   const agoMs = readDurationMs(text)
-  const timestamp = agoMs === undefined ? Date.parse(text) : Math.floor(nowMs - Math.abs(agoMs))
+  const timestamp = agoMs === undefined ? timeMsOf(text) : Math.floor(nowMs - Math.abs(agoMs))
   if (timestamp >= 0) return { timestamp }
   const forms = 'start, end, an offset, a date such as 2026-12-24T08:00Z, or a time ago such as 10m'
   throw new QuorateError('flag-invalid', `"${text}" is none of these: ${forms}`)
+}
+
+/** `Date` knows further forms, such as "March 1, 2026", but would turn February 30 into a day of March. */
+function timeMsOf(text: string): number {
+  const [day] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
+  if (day !== undefined && readZonedTime(day) === '') return Number.NaN
+  return Date.parse(readTime(text)?.iso ?? text)
 }
 
 /** All partitions of a topic, or only one. Error: `topic-not-found`. */

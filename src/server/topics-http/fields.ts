@@ -1,7 +1,6 @@
-import { utf8Encode } from '../../base/util/index.ts'
+import { readZonedTime, utf8Encode } from '../../base/util/index.ts'
 import { bytesFromBase64, JsonError, type JsonValue, readJson } from '../../etcd/gateway/index.ts'
 
-const datePattern = /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d))?$/i
 const shownCharactersMax = 60
 
 /** An object in a request. Every method throws a JsonError that names the field. */
@@ -102,9 +101,7 @@ export class Fields {
   time(name: string): number | undefined {
     const text = this.#get(name)?.text
     if (text === undefined || /^\d+$/.test(text)) return this.whole(name)
-    const day = datePattern.exec(text)?.[1]
-    // `Date` takes February 30 for a day in March.
-    const timeMs = day !== undefined && new Date(day).toJSON()?.startsWith(day) ? Date.parse(text) : -1
+    const timeMs = Date.parse(readZonedTime(text))
     if (timeMs >= 0) return timeMs
     throw this.error(name, 'must be milliseconds since 1970, or a date such as 2026-12-24T08:00Z')
   }

@@ -59,6 +59,9 @@ test('a mistake in a request is refused with its place', () => {
   assert.deepEqual(readRequestOf('{"topic":"t","timestamp":"1970-01-01T01:01+01:00"}').start, {
     timestamp: 60_000,
   })
+  assert.deepEqual(readRequestOf('{"topic":"t","timestamp":"1970-01-01 01:01:00.000123+01"}').start, {
+    timestamp: 60_000,
+  })
 })
 
 test('next fits only the topic and the partition that it comes from', () => {

@@ -239,11 +239,18 @@ test('event times may be numbers, dates and texts with a zone', async () => {
   const shop = program('shop', deadLetters)
   shop.stream<string>('in', { time: (given) => (given === 'date' ? new Date(7) : given) }).to('out')
   const driver = testDriver(shop)
-  const good = [1.5, 'date', '1970-01-02', '1970-01-01T01:00:02+01:00', '1970-01-01T00:00:00.003Z']
+  const good = [
+    1.5,
+    'date',
+    '1970-01-02',
+    '1970-01-01T01:00:02+01:00',
+    '1970-01-01T00:00:00.003Z',
+    '1970-01-01 01:00:04+01',
+  ]
   for (const time of [...good, '1970-01-01T00:00:00', '12', -1, null, 1e18]) await driver.publish('in', time)
   assert.deepEqual(
     (await driver.read('out')).map(({ timeMs }) => timeMs),
-    [1, 7, 86_400_000, 2_000, 3],
+    [1, 7, 86_400_000, 2_000, 3, 4_000],
   )
   assert.equal((await reasonsOf(driver)).filter((reason) => /^a time must be/.test(String(reason))).length, 5)
 })

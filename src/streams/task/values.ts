@@ -1,4 +1,10 @@
-import { bytesFromLatin1, latin1FromBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import {
+  bytesFromLatin1,
+  latin1FromBytes,
+  QuorateError,
+  readZonedTime,
+  utf8Encode,
+} from '../../base/util/index.ts'
 
 /** With its key, a value fits into the largest record that Kafka takes by default. */
 const valueBytesMax = 900_000
@@ -108,6 +114,8 @@ export function timeOf(given: unknown): number {
     /^\d{4}-\d\d-\d\d$|:\d\d(\.\d+)? ?(Z|GMT|UTC|[+-]\d\d:?\d\d)$/i.test(given)
   )
     timeMs = Date.parse(given)
+  // The rarer forms take longer to read.
+  if (Number.isNaN(timeMs) && typeof given === 'string') timeMs = Date.parse(readZonedTime(given))
   if (timeMs >= 0 && timeMs <= timeMsMax) return Math.floor(timeMs)
   const rule = 'milliseconds since 1970 up to the year 9999, a Date, or an ISO text with a zone'
   throw invalid(`a time must be ${rule}, not ${typeof given === 'string' ? 'another text' : kindOf(given)}`)

@@ -1,18 +1,17 @@
-import { QuorateError } from '../../../base/util/index.ts'
+import { QuorateError, readTime } from '../../../base/util/index.ts'
 
-const timeForm = /^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)?$/
+const clockForm = /^\d\d:[\d:.,]+$/
 /** Three periods of a continuous backup with the default flags. */
 const usualGapMsMax = 30_000
 
 /** Reads the value of --at. Without a zone it is local time, and without a day it is today. Error: `flag-invalid`. */
 export function parseRestoreTime(text: string, nowMs: number): number {
-  const [, givenDay, time, zone = ''] = timeForm.exec(text) ?? []
-  const day = givenDay ?? (zone === '' ? localDayOf(nowMs) : '')
-  const atMs = Date.parse(`${day}T${time}${zone}`)
-  // `Date` would turn February 30 into a day of March.
-  if (Number.isNaN(atMs) || !new Date(day).toJSON()?.startsWith(day)) {
+  const time = readTime(clockForm.test(text) ? `${localDayOf(nowMs)} ${text}` : text)
+  const atMs = Date.parse(time?.iso ?? '')
+  if (Number.isNaN(atMs)) {
     const forms = '14:05, "2026-12-24 14:05:30" or 2026-12-24T13:05Z'
-    throw new QuorateError('flag-invalid', `--at must be a time such as ${forms}, not "${text}"`)
+    const advice = /\d [A-Z]{2,5}\b/.test(text) ? '. Give its zone as an offset such as -06:00' : ''
+    throw new QuorateError('flag-invalid', `--at must be a time such as ${forms}, not "${text}"${advice}`)
   }
   if (atMs <= nowMs) return atMs
   throw new QuorateError(
