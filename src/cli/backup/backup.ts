@@ -3,7 +3,7 @@ import { isStoreUrl, parseStoreUrl } from '../../base/io/index.ts'
 import { print, printMessage } from '../../base/terminal/index.ts'
 import { messageOf, QuorateError, readDurationMs } from '../../base/util/index.ts'
 import { contentLines, type Manifest, saveInDirectory, saveInStore } from '../../server/backup/files/index.ts'
-import { restoreBackup, timeText } from '../../server/backup/restore/index.ts'
+import { ageWarning, type CheckedBackup, restoreBackup, timeText } from '../../server/backup/restore/index.ts'
 import { openBackupStore } from '../../server/backup/store/index.ts'
 import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
@@ -11,7 +11,7 @@ import { nodeArguments } from '../node/cluster.ts'
 import { ClientArguments, connectionFlags, type Flags } from '../shared/client-arguments.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { findCluster } from './member-source.ts'
-import { keyFileOf, withCheckedBackup } from './open-backup.ts'
+import { keyFileOf, warn, withCheckedBackup } from './open-backup.ts'
 import { memberArguments, reserveCluster, restoreByFlags, restoreFlags } from './restore-flags.ts'
 import { withScratch } from './scratch.ts'
 import { verifyBackup } from './verify.ts'
@@ -110,7 +110,9 @@ async function runList(args: ClientArguments, url: string): Promise<void> {
 }
 
 function runStatus(args: ClientArguments, place: string): Promise<void> {
-  return withCheckedBackup(args, place, ({ manifest, span }) => {
+  return withCheckedBackup(args, place, (backup) => {
+    requireWhole(backup)
+    const { manifest, span } = backup
     const title = `${place} is a whole backup of cluster ${manifest.cluster} from ${manifest.savedAt}`
     const times = span ? [`A restore can go to any time from ${span.from} to ${span.to}`] : []
     if (args.isJson) printJson({ ...manifest, span })
@@ -122,12 +124,18 @@ function runVerify(args: ClientArguments, place: string): Promise<void> {
   return withCheckedBackup(args, place, async (backup) => {
     const { manifest } = backup
     const { redisKeyCount } = await verifyBackup(args, backup)
+    requireWhole(backup)
     printLines([
       `verified the backup of cluster ${manifest.cluster} from ${manifest.savedAt}`,
       ...contentLines(manifest),
       `A restored node has all keys and partitions. Redis keys that it has now: ${redisKeyCount}`,
     ])
   })
+}
+
+/** A check must fail for any damage, also if a restore gets around it. */
+function requireWhole({ detour }: CheckedBackup): void {
+  if (detour !== undefined) throw new QuorateError('data-damaged', `${detour}, so a restore still works`)
 }
 
 async function runRestore(args: ClientArguments, place: string): Promise<void> {
@@ -138,6 +146,7 @@ async function runRestore(args: ClientArguments, place: string): Promise<void> {
   const configs = members.map((flags) => directoryConfigFromFlags(parseFlags(flags, process.env)))
   await withCheckedBackup(args, place, async (backup) => {
     const { manifest } = backup
+    warn(backup.detour, backup.span && ageWarning(manifest.savedAt, Date.now()))
     if (args.has('cluster')) {
       const directory = parseFlags(own, process.env)['data-dir']
       await reserveCluster(args, { directory, backup: backup.directory }, configs)

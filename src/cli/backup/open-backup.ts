@@ -26,9 +26,13 @@ export async function withCheckedBackup(
   await withScratch(args, async (scratch) => {
     const backup = await fetchBackup(store, atMs, scratch)
     const warning = atMs === undefined ? undefined : gapWarning(atMs, backup.manifest.savedAt)
-    if (warning !== undefined) printMessage(`quorate: ${warning}\n`)
+    warn(backup.clockWarning, warning)
     await use(backup)
   })
+}
+
+export function warn(...warnings: readonly (string | undefined)[]): void {
+  for (const warning of warnings) if (warning !== undefined) printMessage(`quorate: ${warning}\n`)
 }
 
 /** The flag has the variable that it has for a node. */

@@ -1,6 +1,6 @@
 /** What the supervisor of `--processes` and its children tell each other, over Node's IPC channel. */
 import type { NodeId } from '../../base/util/index.ts'
-import type { FlagValues, NodeProcesses } from '../../server/main/index.ts'
+import type { FlagValues, NodeProcesses, StopStep } from '../../server/main/index.ts'
 
 /** The command of a child. Its name follows, so that `ps` shows it. */
 export const childCommand = 'supervised-process'
@@ -13,7 +13,13 @@ export interface StartMessage extends Omit<NodeProcesses, 'config'> {
   readonly flags: FlagValues
 }
 
-export type ToChild = StartMessage | { readonly kind: 'memory'; readonly otherBytes: number }
+/** The child sends it back when it has ended the step. */
+interface StepMessage {
+  readonly kind: 'prepare-stop'
+  readonly step: StopStep
+}
+
+export type ToChild = StartMessage | StepMessage | { readonly kind: 'memory'; readonly otherBytes: number }
 
 /** What the main process knows of its member. It tells nothing while the cluster does not list the member. */
 export interface MemberMessage {
@@ -28,3 +34,4 @@ export type FromChild =
   | { readonly kind: 'serving'; readonly status: string; readonly hasLeader: boolean }
   | { readonly kind: 'memory'; readonly bytes: number }
   | MemberMessage
+  | StepMessage

@@ -19,6 +19,7 @@ import {
   processListenersOf,
   type ServerConfig,
   type ServerEnvironment,
+  stopSteps,
   storedIdOf,
   storedProcesses,
 } from '../../server/main/index.ts'
@@ -51,6 +52,8 @@ interface Child {
   /** Those since its last report. Undefined until this run serves, because a start can block for long. */
   silentTicks: number | undefined
   memoryBytes: number
+  /** Set when it is asked for a step of the stop. */
+  stepEnded?: () => void
 }
 
 /** A child without a report for a minute is stuck. Ticks are counted, so that a pause of the whole machine kills nobody. */
@@ -59,6 +62,8 @@ const silentTicksMax = 60_000 / reportMs
 const overheadBytes = 64 * 1024 * 1024
 /** Role processes stop first, so that they do not lose the core meanwhile. The main process waits this long for them. */
 const headStartMsMax = 2_000
+/** Before that, a continuous backup needs their data. */
+const stepsMsMax = 5_000
 
 /** Resolves with the status line when the node serves. Errors, before anything is changed: `flag-invalid`, `address-in-use`. */
 export async function superviseProcesses(options: SupervisorOptions): Promise<string> {
@@ -124,6 +129,8 @@ class Supervisor {
     } else if (message.kind === 'memory') {
       child.memoryBytes = message.bytes
       child.silentTicks &&= 0
+    } else if (message.kind === 'prepare-stop') {
+      child.stepEnded?.()
     } else {
       child.hasServed = true
       child.silentTicks = 0
@@ -173,6 +180,7 @@ class Supervisor {
     const { name, hasServed } = child
     child.silentTicks = undefined
     child.memoryBytes = 0
+    child.stepEnded?.()
     // Somebody has stopped this one child, or the main process is about to confirm its removal.
     const isExpected = code === exitCode.ok || (code === exitCode.removed && name !== mainProcessName)
     const isFatal =
@@ -207,9 +215,26 @@ class Supervisor {
     this.#options.stopping()
     const stop = (children: readonly Child[]): Promise<unknown> =>
       Promise.all(children.map((child) => child.process.stop()))
+    const { backup, joinAddresses } = this.#options.config
+    if (code === exitCode.ok && backup !== undefined && joinAddresses.length === 0)
+      await Promise.race([this.#prepareStop(), sleep(stepsMsMax)])
     const all = [...this.#children.values()]
     await Promise.race([stop(all.filter(({ name }) => name !== mainProcessName)), sleep(headStartMsMax)])
     await Promise.all([stop(all), this.#changes])
     process.exit(code)
+  }
+
+  async #prepareStop(): Promise<void> {
+    for (const step of stopSteps) {
+      const serving = [...this.#children.values()].filter(({ silentTicks }) => silentTicks !== undefined)
+      const steps = serving.map(
+        (child) =>
+          new Promise<void>((resolve) => {
+            child.stepEnded = resolve
+            child.process.send({ kind: 'prepare-stop', step })
+          }),
+      )
+      await Promise.all(steps)
+    }
   }
 }

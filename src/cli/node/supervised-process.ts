@@ -39,6 +39,12 @@ export async function runSupervisedProcess(name: string): Promise<void> {
   setInterval(() => tell({ kind: 'memory', bytes: processMemoryBytes() }), reportMs)
   const sharedMemory = { processCount: 1 + start.plan.processes.length, otherBytes: () => otherBytes }
   const server = await runServer(config, { ...createEnvironment(config, name), sharedMemory })
+  process.on('message', (message: ToChild) => {
+    if (message.kind !== 'prepare-stop') return
+    const answer = (): void => tell(message)
+    // After an error, the stop must follow all the same.
+    server.prepareStop(message.step).then(answer, answer)
+  })
   tell({ kind: 'serving', status: readyStatusOf(server), hasLeader: server.status().group.leader !== noNode })
   if (config.roleProcess === undefined) reportMember(server, config)
 }

@@ -29,16 +29,24 @@ export function backUpInProcess(backup: BackupConfig, wired: WiredNode, budget: 
         await lease.announce(...marks)
         yield true
       },
+      async *lost(problem) {
+        await lease.lost(problem)
+        yield true
+      },
+      async *awaitDemand(...wait) {
+        yield await lease.awaitDemand(...wait)
+      },
       async *loggedBytes() {
         yield wired.node.log.gauges.bytesWritten
       },
     }
     const report = (event: BackupEvent): void => {
-      if (event.kind === 'saved') lease.saved(event.savedMs, event.problem)
+      if (event.kind === 'saved') lease.saved(event)
       else if ('problem' in event) logger.log('warn', `backup-${event.kind}`, { cause: event.problem })
       else logger.log('info', `backup-${event.kind}`, { url: backup.url })
     }
-    const order = { ...backup, marks: lease.marks, scratch, cluster: formatId(wired.node.group.clusterId) }
+    const { marks, hasBackup } = lease
+    const order = { ...backup, marks, hasBackup, scratch, cluster: formatId(wired.node.group.clusterId) }
     const problem = await runBackupWorker(order, { calls, time, report }, signal)
     increments.close()
     await disk.removeTree(scratch)

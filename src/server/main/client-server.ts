@@ -180,7 +180,7 @@ export async function listenForClients(
       continue
     }
     const listener = await server.listen(address, address.isSecure || isShared ? tls : undefined, isShared)
-    parts.add({ stop: () => listener.close() })
+    parts.addFront({ stop: () => listener.close() })
     addresses.push(wantsFreePort(address) ? { ...address, port: listener.address.port } : address)
   }
   return addresses

@@ -43,7 +43,7 @@ export {
 } from '../config/index.ts'
 export type { ServerStatus } from '../monitor/index.ts'
 export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
-export { etcdVersion } from '../wiring/index.ts'
+export { etcdVersion, type StopStep, stopSteps } from '../wiring/index.ts'
 export { checkFiles } from './check-files.ts'
 export { createEnvironment, type ServerEnvironment } from './environment.ts'
 export { ownBuild } from './own-build.ts'

@@ -23,7 +23,7 @@ import {
 } from '../monitor/index.ts'
 import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
-import { isFounder, type LocalRoute, Parts, WiredNode } from '../wiring/index.ts'
+import { isFounder, type LocalRoute, Parts, type StopStep, WiredNode } from '../wiring/index.ts'
 import { backUpInProcess, scratchName } from './backup-process.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
@@ -65,6 +65,8 @@ export interface Server {
   runRedis(args: readonly string[], signal: AbortSignal): Promise<LocalReply>
   /** For a Kafka client in this process. It also works without an address for such clients. */
   openKafkaRoute(): Promise<LocalRoute>
+  /** For a node with several processes. `stop` runs the steps that are left. */
+  prepareStop(step: StopStep): Promise<void>
   stop(): Promise<void>
 }
 
@@ -150,7 +152,8 @@ async function open(
   await removeOldDownloads(disk, config.dataDirectory)
   await disk.removeTree(`${config.dataDirectory}/${scratchName}`)
   const listen = async (addresses: readonly Address[], handler: HttpHandler): Promise<void> => {
-    for (const address of addresses) parts.add(await listenHttp(handler, address, address.isSecure && tls))
+    for (const address of addresses)
+      parts.addFront(await listenHttp(handler, address, address.isSecure && tls))
   }
 
   const wired = await WiredNode.open(config, platform, parts)
@@ -167,12 +170,12 @@ async function open(
   await listen(config.httpAddresses, (request, response) => http(request, response))
 
   await wired.ready()
-  const schemaRegistry = parts.add(new SchemaRegistry(config, { wired, monitor, budget }))
+  const schemaRegistry = parts.addFront(new SchemaRegistry(config, { wired, monitor, budget }))
   const others = schemaRegistry.before(status)
   const clients = createClientServer(config, environment, { wired, monitor }, others)
   await ports.release('listen-client-urls')
   const clientAddresses = await listenForClients(clients.grpc, config.clientAddresses, tls, parts)
-  parts.add({ stop: () => clients.gateway?.close() })
+  parts.addFront({ stop: () => clients.gateway?.close() })
   const api = createClientHandler(config.browserRules, clients.gateway, others)
   http = clients.withConsole(api, { isReadOnly: false })
   const notFound: HttpHandler = (_, response) => response.writeHead(404).end()
@@ -188,7 +191,7 @@ async function open(
   const { kafka, redis } = await wired.serve()
   const networks = { plain: environment.network, secure: platform.redis.secureNetwork }
   clients.showTopics(topicsForConsole(wired, kafka.own, networks, schemaRegistry))
-  clients.addRoutes(parts.add(topicsOverHttp(wired, kafka, networks, budget)).routes)
+  clients.addRoutes(parts.addFront(topicsOverHttp(wired, kafka, networks, budget)).routes)
   const urls = withChosenPorts(config.advertisedClientUrls, clientAddresses)
   if (urls !== config.advertisedClientUrls) wired.cluster.advertise(urls)
   if (backup !== undefined) wired.scheduleBackups(backup.url, backUpInProcess(backup, wired, budget))
@@ -209,7 +212,8 @@ async function open(
     transact,
     runRedis: (args, signal) => redis.local.run(args, signal),
     openKafkaRoute: kafka.openLocalRoute,
-    stop: () => parts.stop(),
+    prepareStop: (step) => wired.prepareStop(step),
+    stop: () => wired.stop(),
   }
 }
 

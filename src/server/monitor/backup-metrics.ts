@@ -12,7 +12,7 @@ export function backupFamilies({ backupSchedule }: WiredNode): readonly Family[]
     ),
     gauge(
       'quorate_backup_failures',
-      'Failed attempts in that span, and at least 1 if the last base has failed.',
+      'Failed attempts in that span. At least 1 after a failed base or a recent loss.',
       failures,
     ),
   ]

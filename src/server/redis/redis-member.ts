@@ -26,6 +26,8 @@ export interface ServedRedis {
   readonly databases: Databases
   /** For the program that embeds this node. Its first request opens the data. */
   readonly local: Pick<LocalClient, 'run'>
+  /** The data stays open for other nodes and for backups. */
+  stopClients(): Promise<unknown>
   stop(): Promise<void>
 }
 
@@ -130,8 +132,13 @@ export async function serveRedis(
   const local = new LocalClient(openLoaded)
   let addresses: readonly Address[] = []
   let clusterAddresses: readonly Address[] = []
+  let clientsStopped: Promise<unknown> | undefined
+  const stopClients = (): Promise<unknown> => {
+    clientsStopped ??= Promise.all([server.stop(), clusterServer.stop(), sentinel.stop()])
+    return clientsStopped
+  }
   const stop = async (): Promise<void> => {
-    const stopped = Promise.all([server.stop(), clusterServer.stop(), sentinel.stop()])
+    const stopped = stopClients()
     unfinished.stop()
     databases.stop()
     await stopped
@@ -172,6 +179,7 @@ export async function serveRedis(
     servers,
     databases,
     local,
+    stopClients,
     stop,
   }
 }

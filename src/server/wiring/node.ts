@@ -60,6 +60,13 @@ const notReadyCodes = [
 ] as const
 const verifiersTimeoutMs = 5_000
 
+/**
+ * What a node with a continuous backup does before it stops. The first increment is saved while clients are served, so they wait
+ * only for a small one, and not for a store that is away.
+ */
+export const stopSteps = ['save', 'stop-clients', 'save-last'] as const
+export type StopStep = (typeof stopSteps)[number]
+
 /** The listeners and clients of a node, besides those of the etcd API. */
 interface ServedProtocols {
   readonly kafka: ServedKafka
@@ -102,6 +109,7 @@ export class WiredNode implements GroupZero {
   /** Commands of etcd clients that were not confirmed, since the start. */
   failedProposals = 0
   readonly parts: Parts
+  readonly #stopSteps = new Map<StopStep, Promise<void> | undefined>()
 
   /** Recovers the node, which then takes part in its Raft groups. Errors: those of `openNode` and `recoverCatalog`. */
   static async open(config: NodeConfig, platform: NodePlatform, parts: Parts): Promise<WiredNode> {
@@ -247,7 +255,7 @@ export class WiredNode implements GroupZero {
     const { config, platform, node, catalog, cluster, access, broker, health } = this
     const { parts } = this
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
-    const kafka = parts.add(await serveKafka(config, platform, { ...topics, cluster }))
+    const kafka = parts.addFront(await serveKafka(config, platform, { ...topics, cluster }))
     const targetRule = migrateTargets(config.webhookNetworks, platform.webhooks?.openEndpoints)
     const environment = { ...platform.redis, targetRule }
     const redis = parts.add(
@@ -268,7 +276,7 @@ export class WiredNode implements GroupZero {
     )
     health.redis = { databases: redis.databases, hasClients: redis.clients !== undefined }
     const webhooks = kafka.own && serveWebhooks(config, platform, { ...topics, own: kafka.own })
-    if (webhooks !== undefined) parts.add(webhooks)
+    if (webhooks !== undefined) parts.addFront(webhooks)
     this.served = { kafka, webhooks, redis }
     health.serve()
     const [listening] = redis.addresses
@@ -280,7 +288,7 @@ export class WiredNode implements GroupZero {
     this.controller.start()
     watchFounder(this)
     // The health also stops first, to notify the clients that watch it while they are connected.
-    parts.add(health)
+    parts.addFront({ stop: () => health.stop() })
     return this.served
   }
 
@@ -293,6 +301,26 @@ export class WiredNode implements GroupZero {
     this.backupSchedule = this.parts.add(
       new BackupSchedule({ ...platform, url, backUp, catalog, group, isFit }),
     )
+  }
+
+  /** Each step runs once. All processes of a node must end one before any begins the next. */
+  async prepareStop(step: StopStep): Promise<void> {
+    if (!this.#stopSteps.has(step))
+      this.#stopSteps.set(
+        step,
+        step === 'stop-clients' ? this.#stopClients() : this.backupSchedule?.catchUp(),
+      )
+    await this.#stopSteps.get(step)
+  }
+
+  async #stopClients(): Promise<void> {
+    await Promise.all([this.parts.stopFront(), this.served?.redis.stopClients()])
+  }
+
+  /** A clean stop. After a failure, only the parts are stopped. */
+  async stop(): Promise<void> {
+    if (this.backupSchedule !== undefined) for (const step of stopSteps) await this.prepareStop(step)
+    await this.parts.stop()
   }
 
   /**

@@ -104,7 +104,12 @@ test('the loss of all nodes just before an upload costs at most 15 s of writes, 
     'only one node saves',
   )
   const requests: number[] = []
-  seaweed.faultOf = () => (requests.push(performance.now()) > 6 ? 'silent' : undefined)
+  let readCount = 0
+  seaweed.faultOf = ({ method }) => {
+    if (method === 'GET') readCount++
+    else requests.push(performance.now())
+    return requests.length > 6 ? 'silent' : undefined
+  }
   const steps = new Steps()
   await steps.run(node, ports, () => requests.length > 6)
   await Promise.all(cluster.nodes.map((each) => each.end('SIGKILL')))
@@ -114,9 +119,11 @@ test('the loss of all nodes just before an upload costs at most 15 s of writes, 
   const lostMs = (steps.times.at(-1) ?? 0) - present(steps.times[count], 'the last increment is lost')
   const monthly = (monthMs * (requests.length - 1)) / (Math.max(...requests) - Math.min(...requests))
   t.diagnostic(
-    `${count} of ${steps.times.length} steps, ${Math.round(lostMs)} ms lost, ${Math.round(monthly)} requests a month`,
+    `${count} of ${steps.times.length} steps, ${Math.round(lostMs)} ms lost, ${Math.round(monthly)} writes a month`,
   )
   assert.ok(lostMs <= 15_000 && monthly <= 300_000)
+  // One for each increment, and up to four for each of two checks.
+  assert.ok(readCount <= requests.length + 2 * 4, `${readCount} reads`)
 })
 
 test('a new prefix and a base of 200 small partitions take at most 30 requests', async (t) => {
@@ -267,7 +274,7 @@ test('a restored queue runs exactly the jobs whose ids it knows', async (t) => {
   await add(queueAt(cluster.node(0)))
   await untilSaved(cluster.node(0))
   let requestCount = 0
-  seaweed.faultOf = () => (++requestCount > 2 ? 'silent' : undefined)
+  seaweed.faultOf = ({ method }) => (method === 'PUT' && ++requestCount > 2 ? 'silent' : undefined)
   const producers = Array.from({ length: 4 }, async (_, at) => {
     // Producers of one client would share their transactions, and leave pauses between them.
     const own = queueAt(cluster.node(at % 3))

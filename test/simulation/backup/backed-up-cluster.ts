@@ -105,7 +105,7 @@ export class BackedUpCluster extends ServingCluster {
         if (event.kind !== 'saved') return
         this.saver = wired.config.name
         this.savedMs = event.savedMs
-        lease.saved(event.savedMs, event.problem)
+        lease.saved(event)
       },
     }).finally(() => increments.close())
     const aborted = new Promise<never>((_, reject) =>

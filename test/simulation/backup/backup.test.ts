@@ -204,7 +204,7 @@ for (const seed of seeds) {
   })
 }
 
-test('topics are compacted behind the backup, and an idle cluster sends no request', async (t) => {
+test('topics are compacted behind the backup, and an idle cluster only reads back', async (t) => {
   if (isLeftOut(t)) return
   const run = await Run.start(1)
   await run.until(() => (run.events.get('partition-compacted') ?? 0) >= 24, 'all replicas compact')
@@ -215,8 +215,10 @@ test('topics are compacted behind the backup, and an idle cluster sends no reque
     requestCount++
     return request()
   }
+  const stored = new Map(run.cluster.objects.objects)
   await run.pass(70_000)
-  assert.equal(requestCount, 0)
+  assert.deepEqual(run.cluster.objects.objects, stored)
+  assert.ok(requestCount <= 3 * Math.ceil(70_000 / (6 * periodMs)), `${requestCount} requests`)
   assert.ok((run.cluster.wired('n1').backupSchedule?.status().ageMs ?? Infinity) < 2 * periodMs)
   await run.checkRestore(undefined)
 })

@@ -1,5 +1,5 @@
 /** Opens a backup in a directory or an object store, and verifies all its files. */
-import { writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import type { Disk } from '../../../base/io/index.ts'
 import { createNodeDisk } from '../../../base/platform/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
@@ -12,9 +12,17 @@ import {
   type SavedTopics,
   withBackup,
 } from '../files/index.ts'
-import { type BackupStore, backupAt, type StoredDirectory } from '../store/index.ts'
+import {
+  type BackupStore,
+  planRestore,
+  type RestorePlan,
+  readPlanned,
+  type StateSource,
+  type StoredDirectory,
+} from '../store/index.ts'
 import { replayOnto } from './replayed-backup.ts'
 import { timeText } from './restore-time.ts'
+import { clockWarning } from './warnings.ts'
 
 export interface CheckedBackup {
   readonly manifest: Manifest
@@ -23,6 +31,9 @@ export interface CheckedBackup {
   readonly topics: SavedTopics
   /** Only for the newest state of a continuous backup: the times that --at takes. */
   readonly span?: { readonly from: string; readonly to: string }
+  /** Set if an older base has replaced a damaged one. */
+  readonly detour?: string | undefined
+  readonly clockWarning?: string | undefined
 }
 
 export function foreignPartError(path: string): QuorateError {
@@ -35,29 +46,34 @@ export async function fetchBackup(
   atMs: number | undefined,
   scratch: string,
 ): Promise<CheckedBackup> {
-  const index = await store.index()
-  const limitMs = atMs ?? Number.POSITIVE_INFINITY
-  const backup = backupAt(index.backups, limitMs)
-  if (backup === undefined) {
-    const oldest = timeText(index.backups[0]?.endedMs ?? 0)
-    throw new QuorateError(
-      'flag-invalid',
-      `--at ${timeText(limitMs)} is too early: the oldest backup in ${store.url} ended at ${oldest}`,
-    )
-  }
-  const stored = await store.open(index, backup)
+  const plan = await planRestore(store, atMs)
+  const { result, detour } = await readPlanned(store, plan, async (source) => {
+    const directory = `${scratch}/${source.backup.number}`
+    await mkdir(directory, { mode: 0o700 })
+    return await fetchState(plan, source, directory).catch(async (error: unknown) => {
+      await rm(directory, { recursive: true, force: true })
+      throw error
+    })
+  })
+  return { ...result, detour, clockWarning: clockWarning(plan) }
+}
+
+async function fetchState(
+  { index, atMs, backup }: RestorePlan,
+  { stored, addIncrements }: StateSource,
+  directory: string,
+): Promise<CheckedBackup> {
   // Their readers are synchronous. The topics, in a folder of their own, are streamed.
   for (const { path } of stored.files().filter((file) => /^\w[\w.]*$/.test(file.path)))
-    await writeFile(`${scratch}/${path}`, stored.read(`${stored.path}/${path}`), { mode: 0o600 })
-  const disk = mounted(stored, scratch)
-  const { timeline } = backup
-  if (timeline === undefined) return await checkBackup(scratch, disk)
+    await writeFile(`${directory}/${path}`, stored.read(`${stored.path}/${path}`), { mode: 0o600 })
+  const disk = mounted(stored, directory)
+  if (addIncrements === undefined) return await checkBackup(directory, disk)
   let { endedMs } = backup
-  await replayOnto(disk, scratch, async (replay) => {
-    const { commit, isNewest } = await store.timeline.replay(timeline, limitMs, replay)
+  await replayOnto(disk, directory, async (replay) => {
+    const { commit, isNewest } = await addIncrements(replay)
     endedMs = Math.max(endedMs, commit.endedMs)
     if (atMs === undefined || !isNewest || atMs <= endedMs) return commit.beganMs
-    const text = `--at ${timeText(atMs)} is too late: the backup in ${store.url} ends at ${timeText(endedMs)}`
+    const text = `--at ${timeText(atMs)} is too late: the backup in ${stored.path} ends at ${timeText(endedMs)}`
     throw new QuorateError(
       'flag-invalid',
       `${text}, and the cluster was idle or not saved since. Leave out --at for that state`,
@@ -65,7 +81,7 @@ export async function fetchBackup(
   })
   const firstBase = index.backups.find((each) => each.timeline !== undefined) ?? backup
   const span = { from: timeText(firstBase.endedMs), to: timeText(endedMs) }
-  return { ...(await checkBackup(scratch, disk)), ...(atMs === undefined && { span }) }
+  return { ...(await checkBackup(directory, disk)), ...(atMs === undefined && { span }) }
 }
 
 /** The local disk, on which the files of the topics in `stored` seem to be in `directory`. */

@@ -5,17 +5,32 @@ import { type JsonShape, parseShaped, utf8Decode, utf8Encode } from '../../../ba
 export interface BackupRecord {
   /** When the first attempt began. */
   readonly sinceMs: number
-  /** The store has all writes that were acknowledged by then. */
-  readonly savedMs?: number
+  /** The store has all writes that were acknowledged by then. Undefined before the first base, and after a loss. */
+  readonly savedMs?: number | undefined
   /** The attempt that holds the lease. Each write of the entry renews it. */
   readonly run?: { readonly id: string; readonly member: string } | undefined
   /** The last increment has one of these marks, unless another cluster has saved there. The first is known to be stored. */
   readonly timelineMarks?: readonly string[]
+  /** Those from before a loss. Their timeline can return, as when a volume is mounted late. */
+  readonly formerMarks?: readonly string[]
+  /** The last time that the store lacked a part of the backup. */
+  readonly loss?: { readonly atMs: number; readonly problem: string }
+  /** A member that stops counts up `demand`. The store has all writes that were acknowledged before `metDemand` was made. */
+  readonly demand?: number
+  readonly metDemand?: number
   /** Since `savedMs`. */
   readonly failures: number
   /** Where these attempts ran, the latest last. */
   readonly failedMembers: readonly string[]
   readonly problem?: string | undefined
+}
+
+/** The store has all writes that were acknowledged by `savedMs`, or before `demand` was made. */
+export interface Progress {
+  readonly savedMs: number
+  readonly demand: number
+  /** Why the last base has failed. */
+  readonly problem: string | undefined
 }
 
 export type Run = NonNullable<BackupRecord['run']>
@@ -24,6 +39,9 @@ export type Run = NonNullable<BackupRecord['run']>
 export const leaseMs = 30_000
 const retries: BackoffPolicy = { firstMs: 2_000, maxMs: 60_000 }
 const pendingMarksMax = 16
+const formerMarksMax = 64
+/** A repair takes seconds, but earlier times stay lost. So a loss is shown for longer than the alert waits. */
+const lossShownMs = 3_600_000
 const turnMs = 2_000
 const failedMembersMax = 9
 const problemLengthMax = 1_000
@@ -51,7 +69,7 @@ export function delayMsOf(record: BackupRecord | undefined, member: string, isLe
 }
 
 export function begun(record: BackupRecord | undefined, run: Run, nowMs: number): BackupRecord {
-  const known = record ?? { sinceMs: nowMs, failures: 0, failedMembers: [] }
+  const known = record ?? newRecord(nowMs)
   const before = known.run
     ? failed(known, known.run, `the member ${known.run.member} was lost during its save`)
     : known
@@ -65,9 +83,45 @@ export function announced(record: BackupRecord, last: string | undefined, next: 
   return { ...record, timelineMarks: [last ?? '', ...kept, next] }
 }
 
-/** `problem` is that of the last base. */
-export function succeeded(record: BackupRecord, savedMs: number, problem: string | undefined): BackupRecord {
-  return { ...record, savedMs, failures: 0, failedMembers: [], problem: problem?.slice(0, problemLengthMax) }
+/** A timeline that ends with one of these may be continued. */
+export function knownMarks({ timelineMarks = [], formerMarks = [] }: BackupRecord): readonly string[] {
+  return [...formerMarks, ...timelineMarks]
+}
+
+export function lost(record: BackupRecord, cause: string, nowMs: number): BackupRecord {
+  const problem = cause.slice(0, problemLengthMax)
+  const formerMarks = [...new Set(knownMarks(record))].slice(-formerMarksMax)
+  return { ...record, savedMs: undefined, formerMarks, problem, loss: { atMs: nowMs, problem } }
+}
+
+/** What the operator must know, if anything. */
+export function shownProblem({ problem, loss }: Partial<BackupRecord>, nowMs: number): string | undefined {
+  if (problem !== undefined || loss === undefined || Math.abs(nowMs - loss.atMs) >= lossShownMs)
+    return problem
+  return `${loss.problem}. The newest state is saved again, but earlier times may be lost`
+}
+
+export function demanded(
+  record: BackupRecord | undefined,
+  nowMs: number,
+): BackupRecord & { readonly demand: number } {
+  return { ...(record ?? newRecord(nowMs)), demand: (record?.demand ?? 0) + 1 }
+}
+
+/** The store has all writes from before this demand, unless it has lost them since. */
+export function hasMet({ savedMs, metDemand = 0 }: Partial<BackupRecord>, demand: number): boolean {
+  return savedMs !== undefined && metDemand >= demand
+}
+
+export function succeeded(record: BackupRecord, { savedMs, demand, problem }: Progress): BackupRecord {
+  return {
+    ...record,
+    savedMs,
+    metDemand: Math.max(record.metDemand ?? 0, demand),
+    failures: 0,
+    failedMembers: [],
+    problem: problem?.slice(0, problemLengthMax),
+  }
 }
 
 export function failed(record: BackupRecord, { member }: Run, problem: string): BackupRecord {
@@ -79,4 +133,8 @@ export function failed(record: BackupRecord, { member }: Run, problem: string): 
     failedMembers: [...others, member].slice(-failedMembersMax),
     problem: problem.slice(0, problemLengthMax),
   }
+}
+
+function newRecord(nowMs: number): BackupRecord {
+  return { sinceMs: nowMs, failures: 0, failedMembers: [] }
 }

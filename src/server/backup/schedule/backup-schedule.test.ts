@@ -2,7 +2,16 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { configOf, type StoryNode, WiredCluster } from '../../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../../base/util/index.ts'
-import { announced, begun, failed, isDue } from './backup-record.ts'
+import {
+  announced,
+  begun,
+  failed,
+  isDue,
+  lost,
+  type Progress,
+  shownProblem,
+  succeeded,
+} from './backup-record.ts'
 import type { BackupLease } from './backup-schedule.ts'
 
 interface Attempt extends BackupLease {
@@ -45,6 +54,10 @@ async function start(): Promise<{
 
 function isLeader({ wired }: StoryNode): boolean {
   return wired?.node.group.isSettledLeader === true
+}
+
+function progressOf({ node }: Attempt, demand = 0): Progress {
+  return { savedMs: node.wired?.platform.time.wallMs() ?? 0, demand, problem: undefined }
 }
 
 test('a follower backs up, and outlasts the leader', async () => {
@@ -95,11 +108,75 @@ test('each member gets its turn after failures, and all know the cause', async (
   const last = await next()
   for (const status of statuses())
     assert.partialDeepStrictEqual(status, { hasBackup: false, failures: 3, problem: 'no bucket' })
-  last.saved(last.node.wired?.platform.time.wallMs() ?? 0, undefined)
+  last.saved(progressOf(last))
   await cluster.until(
     () => statuses().every(({ hasBackup, failures, ageMs }) => hasBackup && failures === 0 && ageMs < 2_000),
     'all know the backup',
   )
+})
+
+test('a loss takes back what was saved, also a report that is still on its way', async () => {
+  const { cluster, next } = await start()
+  const first = await next()
+  const { backupSchedule, catalog } = present(first.node.wired, 'it runs')
+  const update = catalog.update.bind(catalog)
+  catalog.update = (...args) => cluster.scheduler.wait(1_000).then(() => update(...args))
+  first.saved(progressOf(first))
+  catalog.update = update
+  await cluster.scheduler.complete(first.lost('emptied'))
+  await cluster.scheduler.run(2_000)
+  assert.partialDeepStrictEqual(backupSchedule?.status(), {
+    hasBackup: false,
+    failures: 1,
+    problem: 'emptied',
+  })
+})
+
+test('a member that stops waits for one increment with its clients, and for one without them', async () => {
+  const { cluster, next } = await start()
+  const saver = await next()
+  const wired = present(cluster.nodes.find((node) => node !== saver.node)?.wired, 'another member runs')
+  const events: string[] = []
+  wired.parts.addFront({ stop: () => void events.push('clients') })
+  const stopping = wired.stop().then(() => events.push('stopped'))
+  for (const known of [0, 1]) {
+    const demand = await cluster.scheduler.complete(saver.awaitDemand(known, 60_000))
+    saver.saved(progressOf(saver, known))
+    await cluster.scheduler.run(500)
+    events.push(`saved ${demand}`)
+    saver.saved(progressOf(saver, demand))
+  }
+  await cluster.scheduler.complete(stopping)
+  assert.deepEqual(events, ['saved 1', 'clients', 'saved 2', 'stopped'])
+})
+
+test('a member that stops saves out of turn, and says within four seconds what a silent store lacks', async () => {
+  const { cluster, next } = await start()
+  const first = await next()
+  first.saved(progressOf(first))
+  await cluster.scheduler.run(500)
+  first.end('no bucket')
+  await cluster.scheduler.run(500)
+  const said: unknown[] = []
+  cluster.logged = (_, event, fields) =>
+    event === 'backup-behind-at-stop' && said.push(fields?.unsaved, fields?.cause)
+  const startMs = cluster.scheduler.now
+  const stopping = first.node.wired?.stop()
+  assert.equal((await next()).node, first.node)
+  assert.ok(cluster.scheduler.now - startMs < 500)
+  await cluster.scheduler.complete(Promise.resolve(stopping))
+  assert.match(said.join(), /^the writes of the last [56] s,no bucket$/)
+  assert.ok(cluster.scheduler.now - startMs < 5_000)
+})
+
+test('a repaired loss is shown for an hour', () => {
+  const repaired = succeeded(lost(begun(undefined, { id: 'a', member: 'm' }, 0), 'emptied', 0), {
+    savedMs: 1,
+    demand: 0,
+    problem: undefined,
+  })
+  assert.match(shownProblem(repaired, 3_599_000) ?? '', /^emptied.* earlier times may be lost/)
+  assert.equal(shownProblem(repaired, 3_600_000), undefined)
 })
 
 test('retries slow down to a limit, and a member that has restarted does not wait for its own lease', () => {

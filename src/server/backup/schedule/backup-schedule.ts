@@ -1,4 +1,4 @@
-import { type Entropy, type Logger, randomU64, type Time, type Timer } from '../../../base/io/index.ts'
+import { type Entropy, type Logger, randomU64, sleep, type Time, type Timer } from '../../../base/io/index.ts'
 import { formatId, isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import type { Catalog } from '../../../cluster/catalog/index.ts'
 import {
@@ -7,11 +7,17 @@ import {
   begun,
   decodeRecord,
   delayMsOf,
+  demanded,
   encodeRecord,
   failed,
+  hasMet,
   isDue,
+  knownMarks,
   leaseMs,
+  lost,
+  type Progress,
   type Run,
+  shownProblem,
   succeeded,
 } from './backup-record.ts'
 
@@ -19,10 +25,15 @@ import {
 export interface BackupLease {
   /** One of them ends the timeline. */
   readonly marks: readonly string[]
+  /** As far as the cluster knows. */
+  readonly hasBackup: boolean
   /** Adds the mark of the increment after `last`. Error: `no-leader`. */
   announce(last: string | undefined, next: string): Promise<void>
-  /** The store has all writes that were acknowledged by `savedMs`. `problem`: why the last base has failed. */
-  saved(savedMs: number, problem: string | undefined): void
+  /** Returns the number of the last demand for an increment, after `waitMs` or as soon as that is above `known`. */
+  awaitDemand(known: number, waitMs: number): Promise<number>
+  saved(progress: Progress): void
+  /** The newest state cannot be restored, until the next `saved`. Error: `no-leader`. */
+  lost(problem: string): Promise<void>
 }
 
 /** Backs up until it fails. It must reject soon after the signal, and only with a `QuorateError`. */
@@ -32,7 +43,7 @@ export interface BackupStatus {
   /** The writes of this last span may be missing in the store. Without a backup, the time since the first attempt. */
   readonly ageMs: number
   readonly hasBackup: boolean
-  /** The attempts that have failed in that span. A failed base counts until the next one succeeds. */
+  /** The attempts that have failed in that span. A failed base counts until the next one succeeds, and a loss for an hour. */
   readonly failures: number
   /** The cause of the last one. */
   readonly problem?: string | undefined
@@ -54,6 +65,10 @@ const tickMs = 1_000
 const commitMsMax = 5_000
 /** A member that stops lets the next one begin at once, if it has a majority. */
 const releaseMsMax = 500
+/** For all calls of `catchUp` together. A node has eight seconds to stop. */
+const catchUpMsMax = 4_000
+/** The last member of a cluster waits this long in vain. */
+const demandMsMax = 1_500
 const renewalMs = 5_000
 /** A member that cannot renew its lease ends its save well before another one takes over. */
 const heldMsMax = leaseMs - 10_000
@@ -67,22 +82,26 @@ export class BackupSchedule {
   readonly #name: string
   readonly #startedMs: number
   #seen: { readonly version: number; readonly sinceMs: number; dueSinceMs?: number } | undefined
-  #timer: Timer | undefined
   #saving:
     | { readonly run: Run; readonly aborter: AbortController; readonly done: Promise<unknown> }
     | undefined
-  #isStopped = false
+  readonly #stopper = new AbortController()
+  #catchUpLeftMs = catchUpMsMax
+  /** While the member waits for the backup, it may begin one attempt out of turn. */
+  #urgency: 'none' | 'may-begin' | 'has-begun' | 'has-failed' = 'none'
 
   constructor(options: ScheduleOptions) {
     this.#options = options
     this.#name = `backup/${options.url}`
     this.#startedMs = options.time.wallMs()
-    this.#tickLater()
+    void this.#tickUntilStopped()
   }
 
   status(): BackupStatus {
     const { time } = this.#options
-    const { savedMs, sinceMs = this.#startedMs, failures = 0, problem } = this.#read().record ?? {}
+    const { record } = this.#read()
+    const { savedMs, sinceMs = this.#startedMs, failures = 0 } = record ?? {}
+    const problem = shownProblem(record ?? {}, time.wallMs())
     const ageMs = Math.max(0, time.wallMs() - (savedMs ?? sinceMs))
     return {
       ageMs,
@@ -92,12 +111,28 @@ export class BackupSchedule {
     }
   }
 
+  /**
+   * For a member that stops: resolves when the store has all writes that were acknowledged before the call, whichever member
+   * saves them. If it gives up, it logs which writes may be missing, and later calls do nothing.
+   */
+  async catchUp(): Promise<void> {
+    const { time, logger, url } = this.#options
+    if (this.#catchUpLeftMs <= 0 || this.#isStopped) return
+    const deadlineMs = time.monotonicMs() + this.#catchUpLeftMs
+    const cause = await this.#demandIncrement(deadlineMs)
+    this.#urgency = 'none'
+    this.#catchUpLeftMs = cause === undefined ? Math.max(1, deadlineMs - time.monotonicMs()) : 0
+    if (cause === undefined) return
+    const { hasBackup, ageMs } = this.status()
+    const unsaved = hasBackup ? `the writes of the last ${Math.ceil(ageMs / 1_000)} s` : 'all writes'
+    logger.log('warn', 'backup-behind-at-stop', { url, unsaved, cause })
+  }
+
   async stop(): Promise<void> {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#stopper.abort()
     if (this.#saving === undefined) return
     const { run, aborter, done } = this.#saving
-    aborter.abort(new QuorateError('stopped', 'the member stops'))
+    aborter.abort(stoppedError())
     await done
     await this.#change(
       (record) => (record?.run?.id === run.id ? { ...record, run: undefined } : undefined),
@@ -105,9 +140,61 @@ export class BackupSchedule {
     )
   }
 
-  #tickLater(): void {
-    if (this.#isStopped) return
-    this.#timer = this.#options.time.startTimer(tickMs, () => void this.#tick().then(() => this.#tickLater()))
+  get #isStopped(): boolean {
+    return this.#stopper.signal.aborted
+  }
+
+  /** Returns why it was not saved. */
+  async #demandIncrement(deadlineMs: number): Promise<string | undefined> {
+    const { time } = this.#options
+    const leftMs = (): number => Math.max(0, deadlineMs - time.monotonicMs())
+    let own = 0
+    this.#urgency = 'may-begin'
+    const isDemanded = await this.#change((record) => {
+      const next = demanded(record, time.wallMs())
+      own = next.demand
+      return next
+    }, demandMsMax)
+    if (!isDemanded) return 'the cluster has no majority'
+    // Members that stop together need each other's votes, so each also waits for the later demands.
+    await this.#until(
+      (record) => hasMet(record, record.demand ?? own) || (this.#urgency === 'has-failed' && !record.run),
+      leftMs(),
+    )
+    const record: Partial<BackupRecord> = this.#read().record ?? {}
+    if (hasMet(record, own)) return undefined
+    return record.problem ?? `no increment was saved within ${catchUpMsMax / 1_000} s`
+  }
+
+  /** Resolves when the record fulfils the condition, after `waitMs`, or at the stop. */
+  async #until(holds: (record: Partial<BackupRecord>) => boolean, waitMs: number): Promise<void> {
+    const { catalog, time } = this.#options
+    const waker = new AbortController()
+    const look = (): void => {
+      if (holds(this.#read().record ?? {})) waker.abort()
+    }
+    const stopListening = catalog.onChange((names) => {
+      if (names === undefined || names.has(this.#name)) look()
+    })
+    look()
+    await sleep(time, waitMs, waker.signal, this.#stopper.signal)
+    stopListening()
+  }
+
+  async #tickUntilStopped(): Promise<void> {
+    for (;;) {
+      await this.#until((record) => this.#isUrgent(record), tickMs)
+      if (this.#isStopped) return
+      await this.#tick()
+    }
+  }
+
+  /** Nobody saves what this member waits for. */
+  #isUrgent({ run }: Partial<BackupRecord>): boolean {
+    const { group, isFit } = this.#options
+    return (
+      this.#urgency === 'may-begin' && (run === undefined || run.member === formatId(group.nodeId)) && isFit()
+    )
   }
 
   async #tick(): Promise<void> {
@@ -116,37 +203,69 @@ export class BackupSchedule {
     const [nowMs, monotonicMs] = [time.wallMs(), time.monotonicMs()]
     if (this.#seen?.version !== version) this.#seen = { version, sinceMs: monotonicMs }
     const member = formatId(group.nodeId)
-    if (!isDue(record, member, monotonicMs - this.#seen.sinceMs)) return
-    this.#seen.dueSinceMs ??= monotonicMs
-    if (monotonicMs - this.#seen.dueSinceMs < delayMsOf(record, member, group.isSettledLeader) || !isFit())
-      return
+    if (this.#isUrgent(record ?? {})) this.#urgency = 'has-begun'
+    else {
+      if (!isDue(record, member, monotonicMs - this.#seen.sinceMs)) return
+      this.#seen.dueSinceMs ??= monotonicMs
+      if (monotonicMs - this.#seen.dueSinceMs < delayMsOf(record, member, group.isSettledLeader) || !isFit())
+        return
+    }
     const run = { id: formatId(randomU64(entropy)), member }
-    const claimed = begun(record, run, nowMs)
-    const isClaimed = await this.#change((_, current) => (current === version ? claimed : undefined))
-    if (!isClaimed || this.#isStopped) return
-    await this.#run(run, claimed.timelineMarks ?? [], monotonicMs)
+    let claimed: BackupRecord | undefined
+    // A demand changes the entry, too.
+    const isClaimed = await this.#change((current, currentVersion) => {
+      const isFree = currentVersion === version || (this.#urgency !== 'none' && current?.run === undefined)
+      claimed = isFree && !this.#isStopped ? begun(current, run, nowMs) : undefined
+      return claimed
+    })
+    if (!isClaimed || claimed === undefined || this.#isStopped) return
+    await this.#run(run, claimed, monotonicMs)
   }
 
-  async #run(run: Run, marks: readonly string[], claimedMs: number): Promise<void> {
+  async #run(run: Run, claimed: BackupRecord, claimedMs: number): Promise<void> {
     const { backUp, logger, url } = this.#options
     const aborter = new AbortController()
     this.#holdLease(run, claimedMs, aborter)
     logger.log('info', 'backup-started', { url })
-    const lease: BackupLease = {
-      marks,
-      announce: async (last, next) => {
-        if (!(await this.#changeOwn(run, (record) => announced(record, last, next)))) throw lostLeaseError()
-      },
-      saved: (savedMs, cause) => void this.#changeOwn(run, (record) => succeeded(record, savedMs, cause)),
-    }
-    const done = backUp(lease, aborter.signal).catch(problemOf)
+    const done = backUp(this.#leaseOf(run, claimed), aborter.signal).catch(problemOf)
     this.#saving = { run, aborter, done }
     const problem = await done
     aborter.abort()
     if (this.#isStopped) return
     this.#saving = undefined
+    if (this.#urgency !== 'none') this.#urgency = 'has-failed'
     logger.log('warn', 'backup-failed', { url, cause: problem })
     await this.#change((record) => (record?.run?.id === run.id ? failed(record, run, problem) : undefined))
+  }
+
+  #leaseOf(run: Run, claimed: BackupRecord): BackupLease {
+    const { time, logger, url } = this.#options
+    const commit = async (next: (record: BackupRecord) => BackupRecord): Promise<void> => {
+      if (!(await this.#changeOwn(run, next))) throw lostLeaseError()
+    }
+    let lossCount = 0
+    return {
+      marks: knownMarks(claimed),
+      hasBackup: claimed.savedMs !== undefined,
+      announce: (last, next) => commit((record) => announced(record, last, next)),
+      awaitDemand: async (known, waitMs) => {
+        await this.#until(({ demand = 0 }) => demand > known, waitMs)
+        if (this.#isStopped) throw stoppedError()
+        return this.#read().record?.demand ?? 0
+      },
+      saved: (progress) => {
+        // The commit of a later loss can overtake this one.
+        const countBefore = lossCount
+        void this.#changeOwn(run, (record) =>
+          lossCount === countBefore ? succeeded(record, progress) : record,
+        )
+      },
+      lost: (cause) => {
+        lossCount++
+        logger.log('error', 'backup-lost', { url, cause })
+        return commit((record) => lost(record, cause, time.wallMs()))
+      },
+    }
   }
 
   /** Renews the lease until `aborter` fires, and fires it when the lease is at risk. */
@@ -206,6 +325,10 @@ export class BackupSchedule {
     const entry = this.#options.catalog.get(this.#name)
     return { record: entry && decodeRecord(entry.value), version: entry?.version ?? 0 }
   }
+}
+
+function stoppedError(): QuorateError {
+  return new QuorateError('stopped', 'the member stops')
 }
 
 function lostLeaseError(): QuorateError {

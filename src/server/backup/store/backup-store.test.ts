@@ -104,9 +104,29 @@ test('retention keeps the backup for every time within it, and always the newest
     [undefined, 10, 10, 20, 30],
   )
   assert.deepEqual(
-    [0, 19, 20, 29, 30, 99].map((ms) => retained(backups, ms).length),
-    [3, 3, 2, 2, 1, 1],
+    [30, 11, 10, 1, 0].map((ms) => retained(backups, ms, false).length),
+    [3, 3, 2, 2, 1],
   )
+})
+
+test('a wrong clock lets no base expire early, and keeps none for ever', () => {
+  const cases = [
+    ['a right clock, with one base to spare', '0 10 20 30 40 50', '20 30 40 50'],
+    ['ahead', '0 10 20 30 900', '10 20 30 900'],
+    ['ahead for two bases', '0 10 20 900 910', '10 20 900 910'],
+    ['ahead twice', '0 10 900 20 910', '0 10 900 20 910'],
+    ['ahead long ago', '0 900 10 20 30 40', '10 20 30 40'],
+    ['behind', '900 910 920 0', '900 910 920 0'],
+    ['right again after that', '900 910 920 0 930', '900 910 920 0 930'],
+  ] as const
+  const keptOf = (given: string, isContinuous: boolean): string => {
+    const backups = given.split(' ').map((word) => ({ endedMs: Number(word) }))
+    return retained(backups, 20, isContinuous)
+      .map(({ endedMs }) => endedMs)
+      .join(' ')
+  }
+  for (const [name, given, kept] of cases) assert.equal(keptOf(given, true), kept, name)
+  assert.equal(keptOf('0 5 10 15 900', false), '0 5 10 15 900')
 })
 
 test('every listed backup is whole while saves of two clusters race, stall, repeat requests and fail', async () => {

@@ -45,7 +45,7 @@ interface Head {
 }
 
 const indexKey = 'index'
-const savesPrefix = 'saves/'
+export const savesPrefix = 'saves/'
 /** Nothing else is ever removed. */
 const objectForm = /^(saves\/(\d{10})-[\da-f]{16})\/(?:\d+|files|index|probe)$/
 const indexBytesMax = 4 * 1024 * 1024
@@ -97,6 +97,27 @@ export class BackupStore {
     return new StoredDirectory(this.#store, this.#secret, await this.#readTable(backup))
   }
 
+  /** The objects that a restore of this backup reads, sorted. */
+  async keysOf(backup: StoredBackup): Promise<readonly string[]> {
+    const keys = (await this.#readTable(backup)).map(({ key, range }) => range?.pack ?? key)
+    return [...new Set([...keys, tableKeyOf(backup)])].sort()
+  }
+
+  /** It reads one byte. */
+  async has(key: string): Promise<boolean> {
+    try {
+      for await (const _ of this.#store.download(key, { start: 0, end: 1 })) break
+      return true
+    } catch (error) {
+      if (!isQuorateError(error, 'file-not-found')) throw error
+      return false
+    }
+  }
+
+  list(prefix: string, after: string): AsyncIterable<string> {
+    return this.#store.list(prefix, after)
+  }
+
   /** Makes this cluster the owner of an unused prefix. Errors: `data-wrong-cluster`, `unimplemented`. */
   async claim(cluster: string): Promise<StoreIndex> {
     return (await this.#ownHead(cluster)).index
@@ -109,10 +130,11 @@ export class BackupStore {
   async save<Result extends Filled>(request: SaveRequest, fill: Fill<Result>): Promise<Result> {
     const { beganMs, retentionMs = Number.POSITIVE_INFINITY } = request
     const { index, version } = await this.#ownHead(request.cluster)
-    if (retained(index.backups, beganMs - retentionMs).length >= backupsMax)
+    const isContinuous = request.link !== undefined
+    if (retained([...index.backups, { endedMs: beganMs }], retentionMs, isContinuous).length > backupsMax)
       throw new QuorateError('flag-invalid', `${this.url} has ${backupsMax} backups: shorten the retention`)
     const last = index.backups.at(-1)
-    if (last?.timeline !== undefined && request.link === undefined)
+    if (last?.timeline !== undefined && !isContinuous)
       throw new QuorateError(
         'flag-invalid',
         `${this.url} has a continuous backup: save by hand into another prefix`,
@@ -141,7 +163,8 @@ export class BackupStore {
     const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
     const backups = retained(
       [...index.backups, { number, folder, beganMs, endedMs, bytes, ...(timeline && { timeline }) }],
-      endedMs - retentionMs,
+      retentionMs,
+      isContinuous,
     )
     await this.#commit(folder, { ...index, directories: result.directories, backups }, version)
     return result
@@ -247,8 +270,8 @@ export class BackupStore {
     return missing.size === 0 ? files : []
   }
 
-  async #readTable({ folder }: StoredBackup): Promise<readonly StoredFile[]> {
-    const key = `${folder}/files`
+  async #readTable(backup: StoredBackup): Promise<readonly StoredFile[]> {
+    const key = tableKeyOf(backup)
     const bytes = await downloadWhole(this.#objects, key, tableBytesMax)
     return decodeChecked(utf8Decode(bytes) ?? '', tableShape, `${this.url}/${key}`)
   }
@@ -260,7 +283,7 @@ export class BackupStore {
         'request-too-large',
         `a backup cannot have ${files.length} files: use a new prefix`,
       )
-    const upload = this.#objects.upload(`${folder}/files`)
+    const upload = this.#objects.upload(tableKeyOf({ folder }))
     try {
       await upload.write(bytes)
       await upload.finish()
@@ -293,6 +316,10 @@ export class BackupStore {
     }
     if (keys.length > 0) await this.#store.remove(...keys)
   }
+}
+
+export function tableKeyOf({ folder }: Pick<StoredBackup, 'folder'>): string {
+  return `${folder}/files`
 }
 
 function newFolder(number: number): string {

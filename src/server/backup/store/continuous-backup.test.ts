@@ -1,18 +1,31 @@
 // The timeline in virtual time. The cluster is a counter, and each increment has the numbers since the one before.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
 import test from 'node:test'
 import { MemoryStore } from '../../../../test/support/memory-store.ts'
 import { WiredCluster } from '../../../../test/support/wired-cluster.ts'
 import { sleep } from '../../../base/io/index.ts'
 import { ByteWriter, messageOf, present, QuorateError } from '../../../base/util/index.ts'
+import { writeDurably } from '../../../kafka/backup/index.ts'
 import { frameOf, writeFrame } from '../increments/frames.ts'
 import { type IncrementPart, type IncrementRequest, Replay } from '../increments/index.ts'
+import {
+  announced,
+  type BackupRecord,
+  demanded,
+  hasMet,
+  knownMarks,
+  lost,
+  succeeded,
+} from '../schedule/backup-record.ts'
 import { BackupStore } from './backup-store.ts'
 import { backUpContinuously } from './continuous-backup.ts'
 import { type BaseState, isBaseDue, periodMsOf } from './pace.ts'
-import { backupAt } from './store-index.ts'
-import { pieceBytes } from './timeline.ts'
+import { ReadBack } from './read-back.ts'
+import { planRestore, readPlanned, type StateSource } from './restore-plan.ts'
+import { isBase } from './store-index.ts'
+import { pieceBytes, pieceKeys } from './timeline.ts'
 
 const periodMs = 10_000
 
@@ -24,11 +37,15 @@ function encoded(series: string, bytes: Uint8Array): Uint8Array {
 
 class Story {
   readonly world = new WiredCluster(0)
-  readonly time = this.world.createMachine('n1').boot().time
+  readonly machine = this.world.createMachine('n1')
+  readonly time = this.machine.boot().time
   readonly objects = new MemoryStore()
   readonly store: BackupStore
   readonly problems: string[] = []
-  marks: readonly string[] = []
+  /** Those that restores have tried. */
+  readonly readBases: number[] = []
+  /** What the cluster knows. */
+  record: BackupRecord = { sinceMs: 0, failures: 0, failedMembers: [] }
   count = 0
   loggedBytes = 0
   /** What the next attempts at an increment do after their numbers. */
@@ -43,27 +60,39 @@ class Story {
 
   /** Starts a writer with the marks as they are now. */
   async start(intervalMs = 3_600_000, retentionMs = intervalMs): Promise<void> {
-    const { store, time, marks } = this
+    const { store, time, record } = this
     void backUpContinuously({
       store,
       time,
-      marks,
+      marks: knownMarks(record),
+      hasBackup: record.savedMs !== undefined,
       periodMs,
       intervalMs,
       retentionMs,
       cluster: 'a',
       increment: (request) => this.#increment(request),
       loggedBytes: async () => this.loggedBytes,
-      announce: async (last = '', next) => {
-        this.marks = [last, next]
+      announce: async (last, next) => {
+        this.record = announced(this.record, last, next)
+      },
+      awaitDemand: async (known, waitMs) => {
+        if ((this.record.demand ?? 0) <= known) await sleep(time, waitMs)
+        return this.record.demand ?? 0
+      },
+      lost: async (problem) => {
+        this.record = lost(this.record, problem, time.wallMs())
       },
       saveBase: (request) =>
-        store.save(request, async () => {
+        store.save(request, async (disk, number) => {
           this.#bases.set(request.beganMs, this.count)
+          await writeDurably(disk, disk.path, `data${number}`, [Uint8Array.of(1)])
           await this.duringBase()
           return { directories: {} }
         }),
-      report: (event) => event.kind === 'base-failed' && this.problems.push(event.problem),
+      report: (event) => {
+        if (event.kind === 'base-failed') this.problems.push(event.problem)
+        if (event.kind === 'saved') this.record = succeeded(this.record, event)
+      },
     }).catch((error: unknown) => this.problems.push(messageOf(error)))
     await this.world.scheduler.run(periodMs / 2)
   }
@@ -85,9 +114,37 @@ class Story {
     this.objects.around = around
   }
 
+  /** Puts other objects in place of all, and returns the old ones. */
+  mount(volume: MemoryStore['objects'] = new Map()): MemoryStore['objects'] {
+    const { objects } = this.objects
+    const before = new Map(objects)
+    objects.clear()
+    for (const [key, object] of volume) objects.set(key, object)
+    return before
+  }
+
+  /** Removes the first object with such a key, and returns that. */
+  lose(form: RegExp): string {
+    const key = present(
+      [...this.objects.objects.keys()].find((each) => form.test(each)),
+      'the object exists',
+    )
+    this.objects.objects.delete(key)
+    return key
+  }
+
   /** The restored count, after a check that no number is missing or there twice. */
-  async restore(atMs = Infinity): Promise<number> {
-    const base = present(backupAt((await this.store.index()).backups, atMs), 'there is a base')
+  async restore(atMs?: number): Promise<number> {
+    const { result, detour } = await readPlanned(this.store, await planRestore(this.store, atMs), (source) =>
+      this.#countIn(source),
+    )
+    if (detour !== undefined) this.problems.push(detour)
+    return result
+  }
+
+  async #countIn({ backup, stored, addIncrements }: StateSource): Promise<number> {
+    this.readBases.push(backup.number)
+    for (const { path } of stored.files()) await buffer(stored.read(`${stored.path}/${path}`))
     const series = new Map<string, Uint8Array[]>()
     const read = (name: string) => series.get(name) ?? []
     const replay = new Replay({
@@ -95,8 +152,8 @@ class Story {
       append: (name, chunk) => series.set(name, [...read(name), chunk]),
       clear: (name) => series.delete(name),
     })
-    await this.store.timeline.replay(present(base.timeline, 'it has a link'), atMs, replay)
-    let count = this.#bases.get(base.beganMs) ?? 0
+    await addIncrements?.(replay)
+    let count = this.#bases.get(backup.beganMs) ?? 0
     for (const [number] of read('numbers')) assert.equal(number, ++count)
     return count
   }
@@ -153,12 +210,12 @@ test('an increment of several pieces counts once, without the pieces of a failed
 test('the next writer continues without a base, but not a cluster that has missed increments', async () => {
   const story = new Story()
   await story.start()
-  const { marks } = story
+  const { record } = story
   await story.interrupt()
   await story.start()
   await story.countTo(3)
   assert.deepEqual([await story.restore(), (await story.store.index()).backups.length], [3, 1])
-  story.marks = marks
+  story.record = record
   await story.start()
   assert.match(story.problems.join(), /a copy of this one: use a new prefix/)
   await assert.rejects(
@@ -223,6 +280,157 @@ test('a damaged or missing piece is named with the last time before it, and the 
   assert.equal(await story.restore(), 15)
 })
 
+test('an emptied store is noticed within a minute, also while nothing changes, and gets a new base', async () => {
+  for (const isIdle of [true, false]) {
+    const story = new Story()
+    await story.start()
+    await story.countTo(2)
+    story.mount()
+    await (isIdle ? story.world.scheduler.run(60_000) : story.countTo(3))
+    assert.match(story.problems.join(), /no longer has the last backup/)
+    assert.deepEqual([story.record.savedMs, story.objects.objects.size], [undefined, 0])
+    await story.start()
+    await story.countTo(5)
+    assert.equal(await story.restore(), 5)
+    assert.notEqual(story.record.savedMs, undefined)
+  }
+})
+
+test('a volume that is mounted late gets no piece of the other timeline, and its own is continued', async () => {
+  const story = new Story()
+  await story.start()
+  await story.countTo(2)
+  await story.interrupt()
+  const volume = story.mount()
+  await story.start()
+  assert.match(story.record.loss?.problem ?? '', /no longer has the last backup/)
+  // Both timelines then have three pieces.
+  await story.countTo(5)
+  story.mount(volume)
+  await story.countTo(6)
+  assert.deepEqual([story.record.savedMs, story.objects.objects], [undefined, volume])
+  await story.start()
+  assert.equal(await story.restore(), 6)
+})
+
+test('nothing counts as saved from the loss of an object until a new base is stored', async () => {
+  for (const form of [/\/files$/, /^saves.*\/1$/, /timeline\/0+2$/, /timeline\/0+4$/]) {
+    const story = new Story()
+    await story.start()
+    await story.countTo(3)
+    const key = story.lose(form)
+    story.duringBase = () => sleep(story.time, 100_000)
+    for (const waitMs of [60_000, 60_000]) {
+      await story.world.scheduler.run(waitMs)
+      assert.deepEqual([story.record.savedMs, story.record.problem?.includes(key)], [undefined, true])
+    }
+    await story.countTo(12)
+    assert.deepEqual([await story.restore(), story.record.problem, story.problems], [12, undefined, []])
+  }
+})
+
+test('reading back takes one request for an increment, and three in a minute', async () => {
+  const story = new Story()
+  await story.start()
+  await story.world.scheduler.run(60_000)
+  let requestCount = 0
+  story.objects.around = async (request) => {
+    requestCount++
+    return request()
+  }
+  await story.world.scheduler.run(60_000)
+  assert.equal(requestCount, 3)
+  await story.countTo(6)
+  assert.equal(requestCount, 3 + 6 * 2 + 3)
+})
+
+test('a check lists a limited number of objects, and the next one goes on', async () => {
+  const story = new Story()
+  await story.start()
+  const keys = pieceKeys(2, 7_000)
+  for (const key of keys) story.objects.set(key, Uint8Array.of(1))
+  const base = present((await story.store.index()).backups.find(isBase), 'there is a base')
+  const [readBack, fresh] = [new ReadBack(story.store, base), new ReadBack(story.store, base)]
+  assert.equal(await readBack.check(7_000), undefined)
+  story.objects.objects.delete('timeline/000000006001')
+  const found = []
+  for (const each of [readBack, readBack, readBack, fresh])
+    found.push((await each.check(7_000)) !== undefined)
+  assert.deepEqual(found, [false, false, true, true])
+})
+
+test('a demand is met at once, and only by an increment that begins after it', async () => {
+  const story = new Story()
+  await story.start()
+  story.objects.around = (request) => sleep(story.time, 1_000).then(request)
+  for (const count of [1, 2]) {
+    story.count = count
+    story.record = demanded(story.record, 0)
+    await story.world.scheduler.run(1_500)
+  }
+  const isMet = await story.world.scheduler.runUntil(
+    () => hasMet(story.record, 2),
+    story.world.scheduler.now + 2_500,
+  )
+  story.objects.around = async (request) => request()
+  assert.deepEqual([isMet, await story.restore()], [true, 2])
+})
+
+test('a damaged base is replaced by the newest one that lacks its damaged object, and that is said', async () => {
+  const cases = [
+    [/0004-\w+\/files/, [3]],
+    [/0004-\w+\/1/, [4, 3]],
+    // The later bases share it.
+    [/0002-\w+\/1/, [4, 1]],
+  ] as const
+  for (const [form, readBases] of cases) {
+    const story = new Story()
+    await story.start(50_000, 3_600_000)
+    await story.countTo(18)
+    const key = story.lose(form)
+    assert.deepEqual([await story.restore(), story.readBases], [18, readBases])
+    assert.match(
+      story.problems.join(),
+      new RegExp(`base 4 cannot be used: .*${key} is missing. The older base`),
+    )
+    assert.equal(await story.restore(story.time.wallMs() - periodMs), 17)
+  }
+})
+
+test('an older base gives no older state if an increment is missing too', async () => {
+  const story = new Story()
+  await story.start(50_000, 3_600_000)
+  await story.countTo(18)
+  story.lose(/0004-\w+\/files/)
+  story.lose(/timeline\/0+14$/)
+  await assert.rejects(story.restore(), /files is missing. An older base does not help: .*0014 is missing/)
+  assert.deepEqual(story.readBases, [3])
+})
+
+test('every time is restored exactly although the clock was wrong for some increments and a base', async () => {
+  const monthMs = 30 * 86_400_000
+  for (const [stepMs, firstWrong] of [
+    [monthMs, 8],
+    [-monthMs, 8],
+    [25_000, 8],
+    [-25_000, 8],
+    [monthMs, 0],
+  ] as const) {
+    const story = new Story(stepMs > 0 ? randomBytes(32) : undefined)
+    const { clock } = story.machine
+    const zeroMs = clock.wallMs + periodMs / 2
+    if (firstWrong > 0) await story.start(50_000, 3_600_000)
+    await story.countTo(firstWrong)
+    clock.jumpWall(stepMs)
+    if (firstWrong === 0) await story.start(50_000, 3_600_000)
+    await story.countTo(firstWrong + 8)
+    clock.jumpWall(-stepMs)
+    await story.countTo(24)
+    for (let count = 0; count <= 24; count++)
+      assert.equal(await story.restore(zeroMs + count * periodMs), count, `a step of ${stepMs} ms`)
+  }
+})
+
 test('a base is due after its interval or after many bytes, but not without changes', () => {
   const [hourMs, gibibyte] = [3_600_000, 1024 ** 3]
   const newest = {
@@ -233,7 +441,7 @@ test('a base is due after its interval or after many bytes, but not without chan
     newest,
     committed: 2,
     totalBytes: 0,
-    hasGap: false,
+    hasLoss: false,
     restedMs: 60_000,
     failures: 0,
     nowMs: hourMs,
@@ -242,6 +450,7 @@ test('a base is due after its interval or after many bytes, but not without chan
     [{}, true],
     [{ nowMs: hourMs - 1 }, false],
     [{ committed: 1 }, false],
+    [{ committed: 1, nowMs: 0, hasLoss: true }, true],
     [{ restedMs: 59_000 }, false],
     [{ failures: 1 }, false],
     [{ failures: 5_000, restedMs: 600_000 }, true],

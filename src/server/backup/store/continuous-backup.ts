@@ -1,13 +1,22 @@
-import { sleep } from '../../../base/io/index.ts'
-import { messageOf, QuorateError } from '../../../base/util/index.ts'
+import { messageOf, present, QuorateError } from '../../../base/util/index.ts'
 import type { BackupStore, SaveRequest } from './backup-store.ts'
 import { IncrementWriter, type IncrementWriterOptions } from './increment-writer.ts'
-import { type BaseState, incrementBytes, isBaseDue, periodMsMin, periodMsOf } from './pace.ts'
-import type { TimelineLink } from './store-index.ts'
+import { type BaseState, checkMsOf, incrementBytes, isBaseDue, periodMsMin, periodMsOf } from './pace.ts'
+import { type Loss, ReadBack, replacedProblem } from './read-back.ts'
+import { type Base, isBase, type TimelineLink } from './store-index.ts'
+import type { TimelineEnd } from './timeline.ts'
 
 export type BackupEvent =
-  /** The store has all writes that were acknowledged by `savedMs`. `problem`: why the last base has failed. */
-  | { readonly kind: 'saved'; readonly savedMs: number; readonly problem: string | undefined }
+  /**
+   * The store has all writes that were acknowledged by `savedMs`, or before `demand` was made. `problem`: why the last base has
+   * failed.
+   */
+  | {
+      readonly kind: 'saved'
+      readonly savedMs: number
+      readonly demand: number
+      readonly problem: string | undefined
+    }
   | { readonly kind: 'base-started' | 'base-saved' }
   | { readonly kind: 'base-failed' | 'not-cleaned'; readonly problem: string }
 
@@ -16,66 +25,102 @@ export interface ContinuousBackupOptions extends IncrementWriterOptions {
   readonly cluster: string
   /** Those that this cluster has announced. */
   readonly marks: readonly string[]
+  /** The cluster takes the store for one with a base. */
+  readonly hasBackup: boolean
   readonly periodMs: number
   readonly intervalMs: number
   readonly retentionMs: number
   /** The bytes that this node has written to its log so far. */
   loggedBytes(): Promise<number>
+  /** Members that stop demand an increment. Returns the number of the last demand, early if that is above `known`. */
+  awaitDemand(known: number, waitMs: number): Promise<number>
   /** Calls `store.save`. */
   saveBase(request: SaveRequest): Promise<unknown>
+  /** Resolves when the cluster knows that the newest state cannot be restored. */
+  lost(problem: string): Promise<void>
   report(event: BackupEvent): void
 }
 
 /**
- * Saves increments, and bases beside them, until an increment or the first base fails. Errors: `data-wrong-cluster`, and those of
- * the store and the cluster.
+ * Saves increments, and bases beside them, until an increment or the first base fails, or the store is replaced. Errors:
+ * `data-wrong-cluster`, `data-damaged`, and those of the store and the cluster.
  */
 export async function backUpContinuously(options: ContinuousBackupOptions): Promise<never> {
-  const { store, cluster, marks } = options
-  const { beganMs = 0, timeline } = (await store.claim(cluster)).backups.at(-1) ?? {}
-  const { hasGap, ...end } = await store.timeline.end(timeline)
+  const { store, cluster, marks, hasBackup, lost } = options
+  const base = (await store.claim(cluster)).backups.findLast(isBase)
+  if (base === undefined && hasBackup) await lost(replacedProblem(store.url))
+  const end = await store.timeline.end(base?.timeline)
   if (end.commit !== undefined && !marks.includes(end.commit.mark)) {
     const owner = 'another cluster with the same id, such as a predecessor or a copy of this one'
-    throw new QuorateError('data-wrong-cluster', `${store.url} has the backups of ${owner}: use a new prefix`)
+    const text = `${store.url} has lost its newest increments, or has the backups of ${owner}`
+    throw new QuorateError('data-wrong-cluster', `${text}: use a new prefix`)
   }
-  const writer = new IncrementWriter(options, store.timeline, end)
-  return await new ContinuousBackup(options, writer, hasGap).run(timeline && { beganMs, timeline })
+  return await new ContinuousBackup(options, end).run(base)
 }
-
-type Base = BaseState['newest']
 
 class ContinuousBackup {
   readonly #options: ContinuousBackupOptions
   readonly #writer: IncrementWriter
-  #hasGap: boolean
-  /** Undefined while a base is being saved. */
-  #resting: { readonly newest: Base; readonly sinceMs: number } | undefined
+  /** Undefined until there is a base. */
+  #readBack: ReadBack | undefined
+  #nextCheckMs = 0
+  /** As of the last check. */
+  #hasLoss = false
+  /** Since when no base is being saved. */
+  #restingSinceMs: number | undefined
+  #demand = 0
   #failures = 0
   #problem: string | undefined
   /** A base has ended, and waits for the next increment. */
   #awaited: (() => void) | undefined
 
-  constructor(options: ContinuousBackupOptions, writer: IncrementWriter, hasGap: boolean) {
+  constructor(options: ContinuousBackupOptions, end: TimelineEnd) {
     this.#options = options
-    this.#writer = writer
-    this.#hasGap = hasGap
+    this.#writer = new IncrementWriter(options, options.store.timeline, end, async () => {
+      const loss = await this.#readBack?.probe()
+      if (loss !== undefined) await this.#reportLoss(loss)
+    })
   }
 
-  async run(newest: Base | undefined): Promise<never> {
-    const { time, report, periodMs, loggedBytes } = this.#options
-    this.#rest(newest ?? (await this.#saveFirstBase()))
+  async run(base: Base | undefined): Promise<never> {
+    const { store, time, report, periodMs, loggedBytes } = this.#options
+    const readBack = new ReadBack(store, base ?? (await this.#saveFirstBase()))
+    this.#readBack = readBack
+    this.#rest()
+    // A first base has found the store in order just now.
+    if (base === undefined) this.#nextCheckMs += checkMsOf(periodMs)
+    await this.#checkIfDue(readBack)
+    this.#demand = await this.#options.awaitDemand(0, 0)
     for (let lastMs = time.monotonicMs() - periodMs; ; ) {
       const [startMs, bytesBefore, awaited] = [time.monotonicMs(), this.#totalBytes, this.#awaited]
       this.#awaited = undefined
       const loggedBefore = await loggedBytes()
       const savedMs = await this.#writer.add(awaited !== undefined)
       awaited?.()
-      report({ kind: 'saved', savedMs, problem: this.#problem })
-      this.#startBaseIfDue()
+      await this.#checkIfDue(readBack)
+      if (!this.#hasLoss) report({ kind: 'saved', savedMs, demand: this.#demand, problem: this.#problem })
+      this.#startBaseIfDue(readBack.base)
       const nextMs = startMs + periodMsOf(periodMs, (this.#totalBytes - bytesBefore) / (startMs - lastMs))
       lastMs = startMs
       await this.#waitForNext(nextMs, loggedBefore)
     }
+  }
+
+  /** Between two increments, so that all pieces are stored. */
+  async #checkIfDue(readBack: ReadBack): Promise<void> {
+    const { time, periodMs } = this.#options
+    if (time.monotonicMs() < this.#nextCheckMs) return
+    this.#nextCheckMs = time.monotonicMs() + checkMsOf(periodMs)
+    const loss = await readBack.check(this.#writer.end.last)
+    this.#hasLoss = loss !== undefined
+    if (loss !== undefined) await this.#reportLoss(loss)
+  }
+
+  /** In a replaced store, the next attempt finds out which timeline is there. */
+  async #reportLoss({ problem, isReplaced }: Loss): Promise<void> {
+    const repair = this.#problem === undefined ? '' : `. The last base has failed: ${this.#problem}`
+    await this.#options.lost(problem + repair)
+    if (isReplaced) throw new QuorateError('data-damaged', problem)
   }
 
   /** The period knows the load of the last increment. The log shows a sudden one, as far as this node replicates it. */
@@ -83,81 +128,85 @@ class ContinuousBackup {
     const { time, loggedBytes } = this.#options
     const leftMs = (): number => Math.max(0, nextMs - time.monotonicMs())
     while (leftMs() > periodMsMin) {
-      await sleep(time, periodMsMin)
+      if (await this.#isDemandedWithin(periodMsMin)) return
       if ((await loggedBytes()) - loggedBefore >= incrementBytes) return
     }
-    await sleep(time, leftMs())
+    await this.#isDemandedWithin(leftMs())
+  }
+
+  async #isDemandedWithin(waitMs: number): Promise<boolean> {
+    const known = this.#demand
+    this.#demand = await this.#options.awaitDemand(known, waitMs)
+    return this.#demand > known
   }
 
   get #totalBytes(): number {
     return this.#writer.end.commit?.totalBytes ?? 0
   }
 
-  #rest(newest: Base): void {
-    this.#resting = { newest, sinceMs: this.#options.time.monotonicMs() }
+  /** The next check finds the new base. One that has failed may be in the index, too. */
+  #rest(): void {
+    this.#restingSinceMs = this.#options.time.monotonicMs()
+    this.#nextCheckMs = this.#restingSinceMs
   }
 
   /** Nothing could be restored from increments before it. */
   async #saveFirstBase(): Promise<Base> {
     await this.#writer.begin()
-    return await this.#saveBase(() => this.#writer.add(true))
+    await this.#saveBase(() => this.#writer.add(true))
+    const { backups } = await this.#options.store.index()
+    return present(backups.findLast(isBase), 'the base is in the index')
   }
 
   /** Between two increments, so that the cursor of the timeline is older than the base. */
-  #startBaseIfDue(): void {
-    if (this.#resting === undefined) return
+  #startBaseIfDue(newest: Base): void {
+    if (this.#restingSinceMs === undefined) return
     const { time } = this.#options
-    const { newest, sinceMs } = this.#resting
     const state: BaseState = {
       newest,
       committed: this.#writer.end.committed,
       totalBytes: this.#totalBytes,
-      hasGap: this.#hasGap,
-      restedMs: time.monotonicMs() - sinceMs,
+      hasLoss: this.#hasLoss,
+      restedMs: time.monotonicMs() - this.#restingSinceMs,
       failures: this.#failures,
       nowMs: time.wallMs(),
     }
     if (!isBaseDue(state, this.#options)) return
-    this.#resting = undefined
-    void this.#saveBeside().then((saved) => this.#rest(saved ?? newest))
+    this.#restingSinceMs = undefined
+    void this.#saveBeside().then(() => this.#rest())
   }
 
-  /** Undefined after a failure. The increments go on, and continue the last base. */
-  async #saveBeside(): Promise<Base | undefined> {
+  /** After a failure, the increments go on, and continue the last base. */
+  async #saveBeside(): Promise<void> {
     const nextIncrement = (): Promise<void> =>
       new Promise((resolve) => {
         this.#awaited = resolve
       })
     try {
-      return await this.#saveBase(nextIncrement)
+      await this.#saveBase(nextIncrement)
     } catch (error) {
       this.#failures++
       this.#problem = messageOf(error)
       this.#options.report({ kind: 'base-failed', problem: this.#problem })
-      return undefined
     }
   }
 
   /** `nextIncrement` resolves when the timeline has one that began after the call, with all rows. */
-  async #saveBase(nextIncrement: () => Promise<unknown>): Promise<Base> {
+  async #saveBase(nextIncrement: () => Promise<unknown>): Promise<void> {
     const { store, cluster, retentionMs, time, saveBase, report } = this.#options
     const start = { first: this.#writer.end.last + 1, priorBytes: this.#totalBytes }
     const beganMs = time.wallMs()
-    const linked = Promise.withResolvers<TimelineLink>()
     const link = async (wholeBytes: number): Promise<TimelineLink> => {
       await nextIncrement()
-      linked.resolve({ ...start, exact: this.#writer.end.committed, wholeBytes })
-      return await linked.promise
+      return { ...start, exact: this.#writer.end.committed, wholeBytes }
     }
     report({ kind: 'base-started' })
     await saveBase({ cluster, beganMs, retentionMs, link })
-    this.#hasGap = false
     this.#failures = 0
     this.#problem = undefined
     await store
       .removeGarbage()
       .catch((error: unknown) => report({ kind: 'not-cleaned', problem: messageOf(error) }))
     report({ kind: 'base-saved' })
-    return { beganMs, timeline: await linked.promise }
   }
 }

@@ -20,15 +20,25 @@ const retryMs = 500
 export class IncrementWriter {
   readonly #options: IncrementWriterOptions
   readonly #timeline: Timeline
+  /** Rejects if the store is not the one that has the timeline. */
+  readonly #requireStore: () => Promise<void>
   #end: TimelineEnd
   /** Ahead of the commit after increments without changes. */
   #cursor: Cursor | undefined
+  /** The wall clock less the monotonic one, at the last commit of this writer. */
+  #clockOffsetMs: number | undefined
   /** One piece travels while the next is filled. */
   #sending: Promise<void> | undefined
 
-  constructor(options: IncrementWriterOptions, timeline: Timeline, end: TimelineEnd) {
+  constructor(
+    options: IncrementWriterOptions,
+    timeline: Timeline,
+    end: TimelineEnd,
+    requireStore: () => Promise<void>,
+  ) {
     this.#options = options
     this.#timeline = timeline
+    this.#requireStore = requireStore
     this.#end = end
     this.#cursor = end.commit?.cursor
   }
@@ -52,17 +62,24 @@ export class IncrementWriter {
   /** Writes nothing if nothing has changed. Returns the time up to which the timeline has all acknowledged writes. */
   async add(hasAllRows: boolean): Promise<number> {
     const { announce, time } = this.#options
-    const { beganMs, first, frames, bytes, cursor, hasChanges } = await this.#retried(() =>
+    const { startMs, first, frames, bytes, cursor, hasChanges } = await this.#retried(() =>
       this.#receive(hasAllRows),
     )
     this.#cursor = cursor
+    // Both times come from one reading, because the clock may have stepped meanwhile.
+    const [wallMs, monotonicMs] = [time.wallMs(), time.monotonicMs()]
+    const offsetMs = wallMs - monotonicMs
+    const beganMs = Math.floor(startMs + offsetMs)
     if (!hasChanges) return beganMs
+    const stepMs = this.#clockOffsetMs === undefined ? undefined : Math.round(offsetMs - this.#clockOffsetMs)
+    this.#clockOffsetMs = offsetMs
     const before = this.#end.commit
     const totalBytes = (before?.totalBytes ?? 0) + bytes
     const commit: Commit = {
       mark: randomBytes(8).toString('hex'),
       beganMs,
-      endedMs: Math.ceil(time.wallMs()),
+      endedMs: Math.ceil(wallMs),
+      stepMs,
       totalBytes,
       cursor,
     }
@@ -73,16 +90,16 @@ export class IncrementWriter {
     return beganMs
   }
 
-  /** Sends the full pieces, and returns the `frames` for the last one. */
+  /** Sends the full pieces, and returns the `frames` for the last one. `startMs` is on the monotonic clock. */
   async #receive(
     hasAllRows: boolean,
-  ): Promise<IncrementEnd & { beganMs: number; first: number; frames: Uint8Array[]; bytes: number }> {
-    const beganMs = this.#options.time.wallMs()
+  ): Promise<IncrementEnd & { startMs: number; first: number; frames: Uint8Array[]; bytes: number }> {
+    const startMs = this.#options.time.monotonicMs()
     const first = this.#end.last + 1
     const frames: Uint8Array[] = []
     let [bytes, sentBytes] = [0, 0]
     for await (const part of this.#options.increment({ after: this.#cursor, hasAllRows })) {
-      if (!(part instanceof Uint8Array)) return { ...part, beganMs, first, frames, bytes }
+      if (!(part instanceof Uint8Array)) return { ...part, startMs, first, frames, bytes }
       if (bytes - sentBytes >= pieceBytes) {
         await this.#send(first, frames.splice(0), undefined)
         sentBytes = bytes
@@ -98,7 +115,8 @@ export class IncrementWriter {
     const number = this.#end.last + 1
     assert(this.#end.committed < first && first <= number, 'an increment begins after the last commit')
     this.#end = { ...this.#end, last: number }
-    this.#sending = this.#timeline.write({ number, first, previous: this.#end.committed, commit }, frames)
+    const head = { number, first, previous: this.#end.committed, commit }
+    this.#sending = this.#requireStore().then(() => this.#timeline.write(head, frames))
     // The next wait reports a failure.
     this.#sending.catch(() => undefined)
   }

@@ -12,15 +12,17 @@
  * 4. Only one cluster adds backups.
  * 5. A piece is created only if its number is free, and only after the one before. So the timeline never forks.
  * 6. A cluster continues only after an increment whose mark it has announced. So it has had the state of that increment.
+ * 7. A piece is written only where the writer has just found its base. Writes count as saved only while no loss is known.
  *
  * Files in reading order: `store-index` (with the rules of retention and choice), `backup-store`, `stored-directory`,
- * `encryption`, `checked-json`. Then `timeline`, `increment-writer`, `continuous-backup`, `pace`. `directory-store` stands in for
- * S3, and `open-store` chooses between them. Format: docs/internals/formats/backups.md.
+ * `encryption`, `checked-json`. Then `timeline`, `increment-writer`, `continuous-backup`, `pace`, `read-back`. A restore
+ * uses `restore-plan` and `clock-steps`. `directory-store` stands in for S3, and `open-store` chooses between them.
+ * Format: docs/internals/formats/backups.md.
  */
 export { BackupStore, type SaveRequest } from './backup-store.ts'
 export { decodeChecked, encodeChecked } from './checked-json.ts'
 export { type BackupEvent, backUpContinuously, type ContinuousBackupOptions } from './continuous-backup.ts'
 export { readBackupKey } from './encryption.ts'
 export { openBackupStore } from './open-store.ts'
-export { backupAt } from './store-index.ts'
+export { planRestore, type RestorePlan, readPlanned, type StateSource } from './restore-plan.ts'
 export type { StoredDirectory } from './stored-directory.ts'

@@ -1,15 +1,15 @@
-// When a continuous backup saves its next increment, and its next base.
+// When a continuous backup saves its next increment and its next base, and when it reads back.
 import { backoffMs } from '../../../base/io/index.ts'
-import type { StoredBackup } from './store-index.ts'
+import type { Base } from './store-index.ts'
 import { pieceBytes } from './timeline.ts'
 
 export interface BaseState {
-  readonly newest: Pick<Required<StoredBackup>, 'beganMs' | 'timeline'>
+  readonly newest: Pick<Base, 'beganMs' | 'timeline'>
   /** The last piece with a commit, and the bytes of all increments up to it. */
   readonly committed: number
   readonly totalBytes: number
-  /** A piece is missing, so later times cannot be restored from `newest`. */
-  readonly hasGap: boolean
+  /** An object is missing, so the newest state cannot be restored from `newest`. */
+  readonly hasLoss: boolean
   /** Since the last attempt at a base has ended. */
   readonly restedMs: number
   readonly failures: number
@@ -26,6 +26,13 @@ const gapMsMax = 60_000
 const retryMsMax = 600_000
 /** The index has room for them. */
 const retainedBasesMax = 10_000
+const periodsPerCheck = 6
+const checkMsMax = 60_000
+
+/** The time between two checks of the store. */
+export function checkMsOf(periodMs: number): number {
+  return Math.min(periodsPerCheck * periodMs, checkMsMax)
+}
 
 /** Under a high load, increments of one piece each cost few more requests than long ones, and lose less. */
 export function periodMsOf(usualMs: number, bytesPerMs: number): number {
@@ -33,13 +40,13 @@ export function periodMsOf(usualMs: number, bytesPerMs: number): number {
 }
 
 export function isBaseDue(
-  { newest, committed, totalBytes, hasGap, restedMs, failures, nowMs }: BaseState,
+  { newest, committed, totalBytes, hasLoss, restedMs, failures, nowMs }: BaseState,
   { intervalMs, retentionMs }: { readonly intervalMs: number; readonly retentionMs: number },
 ): boolean {
   const { exact, priorBytes, wholeBytes } = newest.timeline
   const gaps = { firstMs: Math.min(intervalMs / 4, gapMsMax), maxMs: retryMsMax }
   if (restedMs < backoffMs(gaps, failures)) return false
-  if (hasGap) return true
+  if (hasLoss) return true
   if (committed === exact) return false
   // The clock of the last member may have been ahead.
   const ageMs = Math.max(nowMs - newest.beganMs, restedMs)

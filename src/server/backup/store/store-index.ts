@@ -27,6 +27,9 @@ export interface StoredBackup {
   readonly timeline?: TimelineLink
 }
 
+/** A backup of a continuous backup. */
+export type Base = Required<StoredBackup>
+
 /** The place of a base in the timeline. */
 export interface TimelineLink {
   /** A replay begins with this piece, and must reach the piece `exact`. */
@@ -64,10 +67,41 @@ export function decodeIndex(bytes: Uint8Array, path: string): StoreIndex {
   return decodeChecked(text, indexShape, path)
 }
 
-/** The backups that `backupAt` needs for all times from `sinceMs` on. The newest one is always among them. */
-export function retained(backups: readonly StoredBackup[], sinceMs: number): readonly StoredBackup[] {
-  const firstLater = backups.findIndex(({ endedMs }) => endedMs > sinceMs)
-  return backups.slice(firstLater === -1 ? -1 : Math.max(firstLater - 1, 0))
+export function isBase(backup: StoredBackup): backup is Base {
+  return backup.timeline !== undefined
+}
+
+/**
+ * The backups that a restore needs to go back by `retentionMs` from the newest, which is always among them.
+ *
+ * A clock that is ahead must not let them expire. So a backup's age is the sum of the later pauses, without the longest.
+ * Saves by hand can be rarer than their retention. For them, the longest pause counts like the shortest.
+ */
+export function retained<Backup extends Pick<StoredBackup, 'endedMs'>>(
+  backups: readonly Backup[],
+  retentionMs: number,
+  isContinuous: boolean,
+): readonly Backup[] {
+  const pausesMs = pausesOf(backups)
+  const allowedMs = isContinuous || pausesMs.length < 2 ? 0 : Math.min(...pausesMs)
+  let [first, ageMs, longestMs] = [pausesMs.length, 0, 0]
+  while (first > 0 && ageMs < retentionMs) {
+    const pauseMs = pausesMs[--first] ?? 0
+    ageMs += Math.min(pauseMs, Math.max(longestMs, allowedMs))
+    longestMs = Math.max(longestMs, pauseMs)
+  }
+  return backups.slice(first)
+}
+
+/** The time from each backup to the next. None has ended after a later one, whatever its clock said. */
+function pausesOf(backups: readonly Pick<StoredBackup, 'endedMs'>[]): readonly number[] {
+  const pausesMs: number[] = []
+  let nextMs = backups.at(-1)?.endedMs ?? 0
+  for (const { endedMs } of backups.slice(0, -1).reverse()) {
+    pausesMs.push(Math.max(0, nextMs - endedMs))
+    nextMs = Math.min(nextMs, endedMs)
+  }
+  return pausesMs.reverse()
 }
 
 /** The newest backup without any write from after `atMs`. */

@@ -42,6 +42,8 @@ export class StoredDirectory implements Disk {
   readonly path: string
   /** Its writer must finish or abort them. */
   readonly packs: Packs
+  /** The objects that a read has found missing or damaged. */
+  readonly damagedKeys: Set<string> = new Set()
   readonly #store: ObjectStore
   readonly #secret: Uint8Array | undefined
   readonly #writing: Writing | undefined
@@ -83,8 +85,10 @@ export class StoredDirectory implements Disk {
     try {
       yield* this.#verified(content)
     } catch (error) {
+      if (!isQuorateError(error, 'data-damaged')) throw error
+      this.damagedKeys.add(content.key)
       const range = this.packs.ranges.get(content.key)
-      if (range === undefined || !isQuorateError(error, 'data-damaged')) throw error
+      if (range === undefined) throw error
       throw new QuorateError(error.code, `${error.message}. It is a part of the object ${range.pack}`)
     }
   }

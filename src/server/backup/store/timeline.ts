@@ -12,6 +12,7 @@ import {
 } from '../../../base/util/index.ts'
 import type { Cursor, Replay } from '../increments/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
+import { type Stamp, wrongPiecesMax } from './clock-steps.ts'
 import { encrypted, type Objects } from './encryption.ts'
 import type { TimelineLink } from './store-index.ts'
 import { downloadWhole } from './stored-directory.ts'
@@ -23,6 +24,8 @@ export interface Commit {
   /** It has the writes that were acknowledged before `beganMs`, and none that was sent after `endedMs`. */
   readonly beganMs: number
   readonly endedMs: number
+  /** See `Stamp`. */
+  readonly stepMs?: number | undefined
   /** Of all increments up to this one. */
   readonly totalBytes: number
   readonly cursor: Cursor
@@ -45,11 +48,18 @@ export interface TimelineEnd {
   readonly commit: Commit | undefined
 }
 
+export interface Replayed {
+  /** The last one, with corrected times. */
+  readonly commit: Commit
+  /** The timeline has no later one. */
+  readonly isNewest: boolean
+}
+
 interface Piece extends PieceHead {
   readonly frames: Uint8Array
 }
 
-const timelinePrefix = 'timeline/'
+export const timelinePrefix = 'timeline/'
 /** A piece ends with the part that fills it. */
 export const pieceBytes: number = 32 * 1024 * 1024
 const pieceBytesMax = 8 * pieceBytes
@@ -58,6 +68,9 @@ const pieceForm = /^timeline\/(\d{12})$/
 const headShape: JsonShape = { format: 'number' }
 /** Each of them can be full. */
 const prefetchedMax = 4
+/** One frame of the encryption. It has the head of a piece, unless there are thousands of partitions. */
+const startBytes = 64 * 1024
+const prefetchedHeadsMax = 16
 /** The frames of an increment wait there for its commit. */
 const pendingSeries = 'pending'
 
@@ -66,11 +79,15 @@ export class Timeline {
   readonly url: string
   readonly #store: ObjectStore
   readonly #objects: Objects
+  /** Reads little more than `startBytes` of each piece. */
+  readonly #starts: Objects
 
   constructor(store: ObjectStore, secret: Uint8Array | undefined) {
     this.url = store.url
     this.#store = store
     this.#objects = encrypted(createOnly(store), secret)
+    const range = { start: 0, end: startBytes + 1024 }
+    this.#starts = encrypted({ ...createOnly(store), download: (key) => store.download(key, range) }, secret)
   }
 
   /** Error `data-locked`: another writer has taken this number. */
@@ -82,29 +99,47 @@ export class Timeline {
     await upload.finish()
   }
 
-  /** `link` is that of the newest base. `hasGap`: a piece that continues this base is missing. */
-  async end(link: TimelineLink | undefined): Promise<TimelineEnd & { readonly hasGap: boolean }> {
-    const { last, hasGap } = await this.#list(link)
-    if (last === 0) return { last, committed: 0, commit: undefined, hasGap }
+  /** `link` is that of the newest base. */
+  async end(link: TimelineLink | undefined): Promise<TimelineEnd> {
+    const last = await this.#last(link)
+    if (last === 0) return { last, committed: 0, commit: undefined }
     const { previous, commit } = await this.#read(last)
-    if (commit !== undefined) return { last, committed: last, commit, hasGap }
+    if (commit !== undefined) return { last, committed: last, commit }
     return {
       last,
       committed: previous,
       commit: previous === 0 ? undefined : (await this.#read(previous)).commit,
-      hasGap,
     }
   }
 
-  /** Adds the increments of a base that had ended by `atMs`. Returns the last of them, and whether it is the newest of all. */
+  /** Those around the way from a base to `atMs`, as far as they can show a wrong clock. Damaged pieces are left out. */
+  async stamps(link: TimelineLink, atMs: number): Promise<readonly Stamp[]> {
+    const numbers: number[] = []
+    for await (const number of this.#numbersFrom(Math.max(1, link.first - wrongPiecesMax)))
+      numbers.push(number)
+    const stamps: Stamp[] = []
+    let laterCount = 0
+    for (let at = 0; at < numbers.length && laterCount <= wrongPiecesMax; at += prefetchedHeadsMax) {
+      const heads = numbers.slice(at, at + prefetchedHeadsMax).map((number) => this.#readHead(number))
+      for (const head of await Promise.all(heads)) {
+        if (head?.commit === undefined) continue
+        const { endedMs, stepMs } = head.commit
+        stamps.push({ number: head.number, isFirst: head.previous === 0, endedMs, stepMs })
+        laterCount = endedMs > atMs && head.number > link.exact ? laterCount + 1 : 0
+      }
+    }
+    return stamps
+  }
+
+  /** Adds the increments of a base that had ended by `atMs`. `shiftsMs` corrects the times of some, by their last piece. */
   async replay(
     link: TimelineLink,
-    atMs: number,
+    { atMs, shiftsMs }: { readonly atMs: number; readonly shiftsMs: ReadonlyMap<number, number> },
     replay: Replay,
-  ): Promise<{ readonly commit: Commit; readonly isNewest: boolean }> {
+  ): Promise<Replayed> {
     const { spool } = replay
     let reached: { readonly number: number; readonly commit: Commit } | undefined
-    for await (const { number, first, previous, commit, frames } of this.#pieces(link)) {
+    for await (const { number, first, previous, commit, frames } of this.#pieces(link, shiftsMs)) {
       if (number === first) spool.clear(pendingSeries)
       if (commit === undefined) {
         spool.append(pendingSeries, frames)
@@ -132,26 +167,31 @@ export class Timeline {
     }
   }
 
-  async #list(link: TimelineLink | undefined): Promise<{ readonly last: number; readonly hasGap: boolean }> {
+  async #last(link: TimelineLink | undefined): Promise<number> {
     const { first = 1, exact = 0 } = link ?? {}
-    let [last, count] = [exact, 0]
+    let last = exact
+    for await (const number of this.#numbersFrom(first)) last = Math.max(last, number)
+    return last
+  }
+
+  async *#numbersFrom(first: number): AsyncGenerator<number, void, void> {
     for await (const key of this.#store.list(timelinePrefix, keyOf(first - 1))) {
       const number = pieceForm.exec(key)?.[1]
-      if (number === undefined) continue
-      last = Math.max(last, Number(number))
-      count++
+      if (number !== undefined) yield Number(number)
     }
-    return { last, hasGap: first + count <= last }
   }
 
   /** Most pieces are small, so it reads more of them ahead while they are. An error says how far a restore can go. */
-  async *#pieces(link: TimelineLink): AsyncGenerator<Piece, void, void> {
-    const { last } = await this.#list(link)
+  async *#pieces(
+    link: TimelineLink,
+    shiftsMs: ReadonlyMap<number, number>,
+  ): AsyncGenerator<Piece, void, void> {
+    const last = await this.#last(link)
     const reads: Promise<Piece>[] = []
     let [next, aheadCount, advice] = [link.first, 1, '']
     for (;;) {
       while (next <= last && reads.length < aheadCount) {
-        const read = this.#read(next++)
+        const read = this.#read(next++).then((piece) => shifted(piece, shiftsMs.get(piece.number) ?? 0))
         read.catch(() => undefined)
         reads.push(read)
       }
@@ -168,17 +208,37 @@ export class Timeline {
     }
   }
 
-  async #read(number: number): Promise<Piece> {
+  /** Undefined if the piece cannot be read. A replay that needs it says why. */
+  async #readHead(number: number): Promise<PieceHead | undefined> {
+    try {
+      const chunks: Uint8Array[] = []
+      let bytes = 0
+      for await (const chunk of this.#starts.download(keyOf(number))) {
+        chunks.push(chunk)
+        bytes += chunk.length
+        if (bytes >= startBytes) break
+      }
+      const head = this.#decodeHead(new ByteReader(concatBytes(chunks)), number)
+      return head.number === number ? head : undefined
+    } catch (error) {
+      if (isQuorateError(error, 'frame-malformed')) return await this.#read(number).catch(ignoreUnreadable)
+      return ignoreUnreadable(error)
+    }
+  }
+
+  /** Error `frame-malformed`: the bytes end before the head does. */
+  #decodeHead(reader: ByteReader, number: number): PieceHead & { readonly checksum: number } {
     const path = `${this.url}/${keyOf(number)}`
+    const text = utf8Decode(reader.sized()) ?? ''
+    const head = decodeChecked<PieceHead & { format: number; checksum: number }>(text, headShape, path)
+    if (head.format === pieceFormat) return head
+    throw new QuorateError('format-unsupported', `${path} was saved by a later version of Quorate`)
+  }
+
+  async #read(number: number): Promise<Piece> {
     const reader = new ByteReader(await downloadWhole(this.#objects, keyOf(number), pieceBytesMax))
     try {
-      const head = decodeChecked<PieceHead & { format: number; checksum: number }>(
-        utf8Decode(reader.sized()) ?? '',
-        headShape,
-        path,
-      )
-      if (head.format !== pieceFormat)
-        throw new QuorateError('format-unsupported', `${path} was saved by a later version of Quorate`)
+      const head = this.#decodeHead(reader, number)
       const frames = reader.raw(reader.remaining)
       if (head.number === number && head.checksum === checksumOf([frames])) return { ...head, frames }
     } catch (error) {
@@ -190,6 +250,19 @@ export class Timeline {
   #damaged(number: number, problem: string): QuorateError {
     return new QuorateError('data-damaged', `${this.url}/${keyOf(number)} is damaged: ${problem}`)
   }
+}
+
+function shifted(piece: Piece, byMs: number): Piece {
+  const { commit } = piece
+  return {
+    ...piece,
+    commit: commit && { ...commit, beganMs: commit.beganMs + byMs, endedMs: commit.endedMs + byMs },
+  }
+}
+
+function ignoreUnreadable(error: unknown): undefined {
+  if (!isQuorateError(error, 'data-damaged', 'file-not-found', 'format-unsupported')) throw error
+  return undefined
 }
 
 /** An upload is one request, and fails with `data-locked` if the object exists. */
@@ -212,6 +285,11 @@ function createOnly(store: ObjectStore): Objects {
       }
     },
   }
+}
+
+/** Both ends are included. */
+export function pieceKeys(first: number, last: number): string[] {
+  return Array.from({ length: last - first + 1 }, (_, at) => keyOf(first + at))
 }
 
 function keyOf(number: number): string {

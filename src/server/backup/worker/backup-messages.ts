@@ -7,7 +7,10 @@ import type { BackupEvent, ContinuousBackupOptions } from '../store/index.ts'
 
 /** The argument of the process, as JSON. */
 export interface SaveOrder
-  extends Pick<ContinuousBackupOptions, 'cluster' | 'marks' | 'periodMs' | 'intervalMs' | 'retentionMs'> {
+  extends Pick<
+    ContinuousBackupOptions,
+    'cluster' | 'marks' | 'hasBackup' | 'periodMs' | 'intervalMs' | 'retentionMs'
+  > {
   readonly url: string
   readonly keyFile: string | undefined
   readonly scratch: string
@@ -17,6 +20,8 @@ export interface SaveOrder
 export interface NodeCalls extends ClusterSource {
   readonly increment: IncrementSource['read']
   announce(...marks: Parameters<BackupLease['announce']>): AsyncIterable<true>
+  lost(problem: string): AsyncIterable<true>
+  awaitDemand(...wait: Parameters<BackupLease['awaitDemand']>): AsyncIterable<number>
   loggedBytes(): AsyncIterable<number>
 }
 

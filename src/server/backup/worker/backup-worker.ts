@@ -25,6 +25,8 @@ async function run(order: SaveOrder): Promise<never> {
     time: createNodeTime(),
     increment: (request) => pull('increment', request),
     announce: (...marks) => pullOne('announce', ...marks),
+    lost: (problem) => pullOne('lost', problem),
+    awaitDemand: (...wait) => pullOne('awaitDemand', ...wait),
     loggedBytes: () => pullOne('loggedBytes'),
     saveBase: (request) => saveInStore({ ...request, source }, store, order.scratch),
     report: send,
@@ -66,6 +68,8 @@ function send(message: SaveMessage): void {
 process.on('message', (reply: SourceReply) => waiting.get(reply.stream)?.(reply))
 // The node ends this process after a failure, or by its own death.
 process.on('disconnect', () => process.exit(1))
+// A terminal sends these to the node and to this process, which must still save the last increment.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined)
 try {
   setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
 } catch {

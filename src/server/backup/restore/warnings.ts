@@ -1,0 +1,18 @@
+// What the operator must know about a state that a restore has reached.
+import type { RestorePlan } from '../store/index.ts'
+import { timeText } from './restore-time.ts'
+
+/** The longest period of a continuous backup. */
+const usualAgeMsMax = 30_000
+
+/** For the newest state. The store cannot tell whether the cluster has ended then, or has saved elsewhere since. */
+export function ageWarning(savedAt: string, nowMs: number): string | undefined {
+  if (nowMs - Date.parse(savedAt) <= usualAgeMsMax) return undefined
+  return `the newest state in the store is from ${savedAt}. If the cluster took writes after that, they are missing`
+}
+
+export function clockWarning({ repeated }: Pick<RestorePlan, 'repeated'>): string | undefined {
+  if (repeated === undefined) return undefined
+  const step = `from ${timeText(repeated.fromMs)} back to ${timeText(repeated.toMs)}`
+  return `the clock of the saving voter went ${step}, so --at can mean two moments: check the restored data`
+}
