@@ -45,7 +45,7 @@ function* aboutBackups({ backup }: NodeFacts): Iterable<Own> {
       check: 'backup-old',
       problem: backup.hasBackup
         ? `The backup may lack the writes of the last ${minutes} minutes.`
-        : `The first backup is not complete after ${minutes} minutes.`,
+        : `The store has no complete backup, ${minutes} minutes after the first attempt.`,
       remedy:
         'Look for backup-failed in the logs of the voters. Without it, the store is too slow for the data.',
     }
