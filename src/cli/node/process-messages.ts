@@ -13,7 +13,7 @@ export interface StartMessage extends Omit<NodeProcesses, 'config'> {
   readonly flags: FlagValues
 }
 
-/** The child sends it back when it has ended the step. */
+/** The child echoes it as the acknowledgement of the step. */
 interface StepMessage {
   readonly kind: 'prepare-stop'
   readonly step: StopStep
