@@ -14,14 +14,12 @@ x-member: &member
 
 x-cluster: &cluster
   QUORATE_INITIAL_CLUSTER: n1=https://n1:2380,n2=https://n2:2380,n3=https://n3:2380
-  # With auto, a large machine could get further Kafka processes, whose ports are not published here.
-  QUORATE_PROCESSES: kafka=1,redis=1
 
 services:
   n1:
     <<: *member
     volumes: ["n1:/var/lib/quorate", "./secrets:/etc/quorate:ro,z"]
-    ports: ["2379:2379", "9092:9092", "6379:6379", "26380:26379"]
+    ports: ["2379:2379", "9092:9092", "9192:9192", "6379:6379", "26380:26379"]
     environment:
       <<: *cluster
       QUORATE_NAME: n1
@@ -33,7 +31,7 @@ services:
   n2:
     <<: *member
     volumes: ["n2:/var/lib/quorate", "./secrets:/etc/quorate:ro,z"]
-    ports: ["22379:2379", "19092:9092", "16379:6379", "26381:26379"]
+    ports: ["22379:2379", "19092:9092", "19192:9192", "16379:6379", "26381:26379"]
     environment:
       <<: *cluster
       QUORATE_NAME: n2
@@ -45,7 +43,7 @@ services:
   n3:
     <<: *member
     volumes: ["n3:/var/lib/quorate", "./secrets:/etc/quorate:ro,z"]
-    ports: ["32379:2379", "29092:9092", "26379:6379", "26382:26379"]
+    ports: ["32379:2379", "29092:9092", "29192:9192", "26379:6379", "26382:26379"]
     environment:
       <<: *cluster
       QUORATE_NAME: n3

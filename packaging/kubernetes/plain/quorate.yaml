@@ -24,8 +24,11 @@ spec: # Gives each member a name. Members must find each other before any of the
   ports:
     - { name: client, port: 2379 }
     - { name: member, port: 2380 }
+    - { name: member-kafka, port: 2480 }
+    - { name: member-redis, port: 2580 }
     - { name: metrics, port: 2381 }
     - { name: kafka, port: 9092 }
+    - { name: kafka-moving, port: 9192 }
     - { name: redis, port: 6379 }
     - { name: sentinel, port: 26379 }
 ---
@@ -96,6 +99,8 @@ spec:
             - { name: ETCD_INITIAL_CLUSTER_STATE, value: new }
             # Probes and metrics, also for those who have no certificate.
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
+            # Older versions of keys are deleted. Without this, their history grows until the disk is full.
+            - { name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h }
             - { name: QUORATE_REDIS_MODE, value: consistent }
             - { name: QUORATE_LISTEN_KAFKA_URLS, value: "kafka://0.0.0.0:9092" }
             - {
@@ -109,8 +114,11 @@ spec:
           ports:
             - { name: client, containerPort: 2379 }
             - { name: member, containerPort: 2380 }
+            - { name: member-kafka, containerPort: 2480 }
+            - { name: member-redis, containerPort: 2580 }
             - { name: metrics, containerPort: 2381 }
             - { name: kafka, containerPort: 9092 }
+            - { name: kafka-moving, containerPort: 9192 }
             - { name: redis, containerPort: 6379 }
             - { name: sentinel, containerPort: 26379 }
           startupProbe: # a start reads the whole state before the port opens

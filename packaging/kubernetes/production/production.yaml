@@ -34,10 +34,8 @@ spec:
             - { name: QUORATE_LISTEN_REDIS_SENTINEL_URLS, value: "rediss://0.0.0.0:26379" }
             - name: QUORATE_ADVERTISE_REDIS_URLS
               value: rediss://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
-            # Older versions of keys are deleted. Without this, their history grows until the disk is full.
-            - { name: ETCD_AUTO_COMPACTION_RETENTION, value: 1h }
-            # Kafka and Redis get processes of their own, which need further ports: see docs/operate/processes.md.
-            - { name: QUORATE_PROCESSES, value: auto }
+            # Kafka and Redis get a process each. More processes need more ports: see docs/operate/processes.md.
+            - { name: QUORATE_PROCESSES, value: "kafka=1,redis=1" }
           lifecycle:
             preStop: # The pod before can be ready, and still be copying topics.
               exec:
