@@ -10,7 +10,7 @@
  * 4. A transaction is in the restored topics completely, with the offsets that it has committed, or it is aborted in all of them.
  *
  * Files in reading order: `rows` (the list), `batch-files` (records), `backup-directory` (both together), `beginning`,
- * `save`, `restore`.
+ * `save`, `restore`. `offline-groups` completes a list for which some partition groups could not be read.
  * The state of a partition group is built by `RestoredLog` of `kafka/state`. Format: docs/internals/formats/backups.md.
  */
 export {
@@ -24,6 +24,7 @@ export {
 } from './backup-directory.ts'
 export { BatchWriter, parseFileName, unfinishedName as unfinishedBatchesName } from './batch-files.ts'
 export { withBeginning } from './beginning.ts'
+export { type OfflineGroup, offlineGroupOf } from './offline-groups.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'
 export { type BackupRow, encodeRows, type HeadRow, type PartitionRow } from './rows.ts'
 export { addTopics, type BackupSource, saveTopics, withOpenTopics } from './save.ts'

@@ -244,7 +244,7 @@ export class TopicBroker implements Broker {
       holds,
       moments: coordination.moments,
       compaction: () => this.#cleanup.compacting,
-      drainOutbox: (timeoutMs) => this.outbox.drained(timeoutMs),
+      drainOutbox: (...wait) => this.outbox.drained(...wait),
       producerId: (timeoutMs) => this.producerId(timeoutMs),
     })
     catalog.onChange((names) => {

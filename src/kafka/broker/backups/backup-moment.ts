@@ -51,6 +51,8 @@ interface Hold {
 const holdMsMax = 3_000
 const holdsMax = 1_000
 const slotsPerCall = 8
+/** No log reaches it. It stands for that of an offline coordinator, so that the markers of its transactions count. */
+const unknownIndex = 2 ** 45
 
 /**
  * Chooses the moment of a backup among the coordinators.
@@ -60,15 +62,18 @@ const slotsPerCall = 8
  * the earlier ones, their offsets are read. The holds last for a few round trips. An increment cuts its keys within them.
  *
  * `take` needs no hold if the only coordinator has a replica on this node: it reads that one in one turn.
+ *
+ * Offline groups are not asked. A transaction that waits for one of them counts as decided, with the markers that it has.
  */
 export class BackupMoments {
   readonly #time: Pick<Time, 'monotonicMs'>
   readonly #groups: GroupAccess
-  readonly #coordinators: Pick<Coordinators, 'numbers'>
+  readonly #coordinators: Pick<Coordinators, 'numbers' | 'numberOf' | 'slotsIn'>
   readonly #released: () => void
   readonly #holds = new Map<string, Hold>()
   #lastHold = 0
-  readonly #hold: Ask<null, Held>
+  /** The question has the offline groups. Older releases send null. */
+  readonly #hold: Ask<readonly number[] | null, Held>
   readonly #awaitEnded: Ask<Unfinished['ending'], void>
   readonly #readRows: Ask<readonly number[], BackupRow[]>
   readonly #release: Ask<string, boolean>
@@ -76,14 +81,16 @@ export class BackupMoments {
   constructor(
     time: Pick<Time, 'monotonicMs'>,
     groups: GroupAccess,
-    coordinators: Pick<Coordinators, 'numbers'>,
+    coordinators: Pick<Coordinators, 'numbers' | 'numberOf' | 'slotsIn'>,
     released: () => void,
   ) {
     this.#time = time
     this.#groups = groups
     this.#coordinators = coordinators
     this.#released = released
-    this.#hold = groups.defineAtLeader('hold', (replica, _, timeoutMs) => this.#holdHere(replica, timeoutMs))
+    this.#hold = groups.defineAtLeader('hold', (replica, offline, timeoutMs) =>
+      this.#holdHere(replica, offline ?? [], timeoutMs),
+    )
     this.#awaitEnded = groups.defineAtLeader('ended', awaitEnded)
     this.#readRows = groups.defineAtLeader('coordinatorRows', ({ log }, slots) =>
       rowsOf(log, (group) => slots.includes(slotOf(group)), []),
@@ -102,6 +109,10 @@ export class BackupMoments {
     return false
   }
 
+  slotsIn(coordinator: number): readonly number[] {
+    return this.#coordinators.slotsIn(coordinator)
+  }
+
   /** Errors: those of `Ask`; `leader-changed` if a coordinator has changed meanwhile. */
   async take(leftMs: () => number): Promise<Moment> {
     const first = this.#groups.near(firstGroupNumber)
@@ -116,10 +127,15 @@ export class BackupMoments {
   }
 
   /** Runs `work` after the offsets are read, and before any client learns of a later outcome. Errors: those of `take`. */
-  async takeAndHold(leftMs: () => number, work: () => Promise<void>): Promise<Moment> {
-    const holding = this.#coordinators.numbers.map(async (number) => ({
+  async takeAndHold(
+    leftMs: () => number,
+    work: () => Promise<void>,
+    offline: readonly number[] = [],
+  ): Promise<Moment> {
+    const online = this.#coordinators.numbers.filter((number) => !offline.includes(number))
+    const holding = online.map(async (number) => ({
       number,
-      ...(await this.#hold(number, null, leftMs())),
+      ...(await this.#hold(number, offline, leftMs())),
     }))
     const release = (): Promise<boolean[]> =>
       Promise.all(
@@ -127,7 +143,11 @@ export class BackupMoments {
       )
     let moment: Moment
     try {
-      moment = await this.#read(holding, leftMs)
+      moment = await this.#read(
+        holding,
+        offline.flatMap((number) => this.slotsIn(number)),
+        leftMs,
+      )
       await work()
     } catch (error) {
       await release().catch(() => undefined)
@@ -137,12 +157,16 @@ export class BackupMoments {
     return moment
   }
 
-  async #read(holding: readonly Promise<Held & { number: number }>[], leftMs: () => number): Promise<Moment> {
+  async #read(
+    holding: readonly Promise<Held & { number: number }>[],
+    offlineSlots: readonly number[],
+    leftMs: () => number,
+  ): Promise<Moment> {
     const all = await Promise.all(holding)
     const owners = Array.from({ length: slotCount }, (_, slot) =>
       all.filter(({ slots }) => slots.includes(slot)),
     )
-    if (owners.some(({ length }) => length !== 1)) throw changed()
+    if (owners.some(({ length }, slot) => length !== (offlineSlots.includes(slot) ? 0 : 1))) throw changed()
     await Promise.all(all.map(({ number, ending }) => this.#awaitEnded(number, ending, leftMs())))
     const rows = await Promise.all(
       all.map(async ({ number, slots }) => {
@@ -152,15 +176,16 @@ export class BackupMoments {
         return parts
       }),
     )
-    const after = all.find(({ number }) => number === firstGroupNumber)?.index ?? 0
-    const afterInSlots = all.some(({ isSpread }) => isSpread)
-      ? owners.map(([owner]) => owner?.index ?? 0)
-      : undefined
+    const after = all.find(({ number }) => number === firstGroupNumber)?.index ?? unknownIndex
+    const afterInSlots =
+      offlineSlots.length > 0 || all.some(({ isSpread }) => isSpread)
+        ? owners.map(([owner]) => owner?.index ?? unknownIndex)
+        : undefined
     const undecided = { after, open: all.flatMap(({ open }) => open), ...(afterInSlots && { afterInSlots }) }
     return { undecided, rows: rows.flat(2) }
   }
 
-  async #holdHere(replica: Replica, timeoutMs: number): Promise<Held> {
+  async #holdHere(replica: Replica, offline: readonly number[], timeoutMs: number): Promise<Held> {
     await replica.confirm(timeoutMs)
     const { number: coordinator, term, log } = replica
     const nowMs = this.#time.monotonicMs()
@@ -172,7 +197,21 @@ export class BackupMoments {
     // No other node has this term of the group.
     const hold = `${coordinator} ${term} ${++this.#lastHold}`
     this.#holds.set(hold, { coordinator, term, slots, untilMs: nowMs + holdMsMax, decided })
-    return { ...unfinished, hold, slots: slotsOf(replica), isSpread: slots !== undefined }
+    const ending = unfinished.ending.filter(
+      ([id]) => !this.#needsAny(log.transaction(id)?.transaction, offline),
+    )
+    return { ...unfinished, ending, hold, slots: slotsOf(replica), isSpread: slots !== undefined }
+  }
+
+  /** Whether the transaction cannot end without one of these groups. */
+  #needsAny(transaction: TransactionRow['transaction'], groups: readonly number[]): boolean {
+    if (transaction === undefined || groups.length === 0) return false
+    const { partitions, offsets } = transaction
+    const needed = [
+      ...Array.from(partitions, ([name, joinedIn]) => this.#groups.groupOf(name) ?? joinedIn),
+      ...Array.from(offsets.keys(), (consumers) => this.#coordinators.numberOf(consumers)),
+    ]
+    return needed.some((number) => groups.includes(number))
   }
 
   /** Returns whether the hold has lasted until now. Another leader or the child of a split would not know it. */

@@ -10,10 +10,11 @@ import {
 import type { Catalog, CatalogChange, CatalogEntry } from '../../../cluster/catalog/index.ts'
 import { allServeGroupCalls, type GroupDirectory } from '../../../cluster/placement/index.ts'
 import { decodeMemberList, type QuorateNode } from '../../../replication/groups/index.ts'
-import type { BackupRow, HeadRow } from '../../backup/index.ts'
+import { type BackupRow, type HeadRow, type OfflineGroup, offlineGroupOf } from '../../backup/index.ts'
 import type { PartitionName } from '../../state/index.ts'
-import { partitionName, type Topic, topicIdOf } from '../contract/index.ts'
+import { groupOf, partitionName, type Topic, topicIdOf } from '../contract/index.ts'
 import { hasPolicy, isNeverCleaned, type TopicTable, topicChange } from '../metadata/index.ts'
+import { firstGroupNumber } from '../partitions/index.ts'
 import type { BackupMoments, Moment } from './backup-moment.ts'
 import {
   type BackupPart,
@@ -31,9 +32,9 @@ interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsP
   readonly directory: Pick<GroupDirectory, 'locate'>
   readonly time: Time
   readonly table: TopicTable
-  readonly moments: Pick<BackupMoments, 'take' | 'takeAndHold'>
+  readonly moments: Pick<BackupMoments, 'take' | 'takeAndHold' | 'slotsIn'>
   /** Resolves when the records of all transactions on keys that this node knows are in their partitions. */
-  drainOutbox(timeoutMs: number): Promise<void>
+  drainOutbox(timeoutMs: number, offline: readonly number[]): Promise<void>
   awaitLeader(number: number, timeoutMs: number): Promise<unknown>
   producerId(timeoutMs: number): Promise<number>
 }
@@ -47,6 +48,8 @@ interface Source {
 /** One open backup or increment. */
 interface Reading {
   readonly increment: string | undefined
+  /** These groups are left out, so nothing waits for them. */
+  readonly offline: readonly number[]
   /** These have paused compaction for it, or hold partitions. */
   readonly nodes: Set<NodeId>
   readonly sources: Map<PartitionName, Source>
@@ -62,9 +65,17 @@ export interface OpenTopics {
   readonly rows: readonly BackupRow[]
   /** The entries of the schema registry, which `rows` lacks. */
   readonly registry: readonly CatalogEntry[]
+  /** What `rows` lacks besides. */
+  readonly offline: readonly OfflineGroup[]
   /** See `TopicBackups.read`. */
   read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined>
   close(): void
+}
+
+interface OpenOptions {
+  /** Without it, the caller must have saved the keys before. */
+  readonly cutKeys?: CutKeys
+  readonly offline?: readonly number[] | undefined
 }
 
 type SavedEntry = Pick<CatalogChange, 'name' | 'value'>
@@ -103,7 +114,7 @@ export class TopicBackups {
   readonly #source: BackupSource
   #openCount = 0
   /** Of the last backup that was opened. */
-  #last: Reading = newReading(undefined)
+  #last: Reading = newReading(undefined, [])
 
   constructor(options: TopicBackupsOptions) {
     this.#options = options
@@ -121,29 +132,56 @@ export class TopicBackups {
     return this.#openCount > 0 || this.#source.isPaused
   }
 
+  /** Whether all members can hold back the outcomes of transactions while the keys are cut. */
+  get canCut(): boolean {
+    return allServeGroupCalls(decodeMemberList(this.#options.node.raft.configuration.context))
+  }
+
+  /** Of all partition groups that this node knows. */
+  get groupNumbers(): readonly number[] {
+    return this.#options.catalog
+      .entries(groupPrefix)
+      .map(({ name }) => Number(name.slice(groupPrefix.length)))
+  }
+
+  /** Resolves if the group has a majority. Errors: those of `Ask`. */
+  async probe(number: number, timeoutMs: number): Promise<void> {
+    await this.#source.position(number, null, timeoutMs)
+  }
+
   /** The caller must call `close`. Errors: `format-unsupported`, `leader-changed`, those of `Catalog.confirm` and of `Ask`. */
-  async open(timeoutMs: number): Promise<{ readonly rows: Iterable<BackupRow>; close(): void }> {
-    const reading = newReading(undefined)
-    const { rows, registry, close } = await this.#open(reading, timeoutMs, (...args) => this.#rows(...args))
+  async open(
+    timeoutMs: number,
+    { cutKeys, offline = [] }: OpenOptions = {},
+  ): Promise<{ readonly rows: Iterable<BackupRow>; close(): void }> {
+    const reading = newReading(undefined, offline)
+    const { rows, registry, close } = await this.#open(reading, timeoutMs, (...args) =>
+      this.#rows(...args, cutKeys),
+    )
     this.#last = reading
     return { rows: withEntries(rows, registry), close }
   }
 
   /** Only the partitions and the catalog, as an increment with this id finds them before it reads the keys. */
-  beginIncrement(increment: string, timeoutMs: number): Promise<OpenTopics> {
-    return this.#open(newReading(increment), timeoutMs, async (reading, leftMs) => {
-      await this.#awaitGroups(leftMs)
+  beginIncrement(increment: string, timeoutMs: number, offline: readonly number[] = []): Promise<OpenTopics> {
+    return this.#open(newReading(increment, offline), timeoutMs, async (reading, leftMs) => {
+      await this.#awaitGroups(reading, leftMs)
       return (await this.#topicRows(reading, [], leftMs)).rows
     })
   }
 
   /** Without the id, it pauses compaction like `open`, so that all records can be read. */
-  openIncrement(increment: string | undefined, timeoutMs: number, cutKeys: CutKeys): Promise<OpenTopics> {
-    return this.#open(newReading(increment), timeoutMs, (...args) => this.#rows(...args, cutKeys))
+  openIncrement(
+    increment: string | undefined,
+    timeoutMs: number,
+    cutKeys: CutKeys,
+    offline: readonly number[] = [],
+  ): Promise<OpenTopics> {
+    return this.#open(newReading(increment, offline), timeoutMs, (...args) => this.#rows(...args, cutKeys))
   }
 
   async #open(reading: Reading, timeoutMs: number, describe: Describe): Promise<OpenTopics> {
-    const { time, catalog, compaction } = this.#options
+    const { time, catalog, compaction, moments } = this.#options
     const { increment, nodes } = reading
     const isPausing = increment === undefined
     let timer: Timer | undefined
@@ -163,7 +201,8 @@ export class TopicBackups {
       if (isPausing) await compaction()
       const rows = await retried(time, timeoutMs, (leftMs) => describe(reading, leftMs))
       const read: OpenTopics['read'] = (name, range) => this.#read(reading, name, range)
-      return { rows, registry: catalog.entries(registryPrefix), read, close }
+      const offline = reading.offline.map((number) => offlineGroupOf(rows, number, moments.slotsIn(number)))
+      return { rows, registry: catalog.entries(registryPrefix), offline, read, close }
     } catch (error) {
       close()
       throw error
@@ -235,11 +274,11 @@ export class TopicBackups {
     }
   }
 
-  /** Returns the numbers of all groups, when these have leaders. */
-  async #awaitGroups(leftMs: () => number): Promise<readonly number[]> {
+  /** Returns the numbers of the groups that are read, when these have leaders. */
+  async #awaitGroups(reading: Reading, leftMs: () => number): Promise<readonly number[]> {
     const { catalog, awaitLeader } = this.#options
     await catalog.confirm(leftMs())
-    const numbers = this.#groupNumbers()
+    const numbers = this.#onlineNumbers(reading)
     await Promise.all(numbers.map((number) => awaitLeader(number, leftMs())))
     return numbers
   }
@@ -247,19 +286,21 @@ export class TopicBackups {
   async #rows(reading: Reading, leftMs: () => number, cutKeys?: CutKeys): Promise<readonly BackupRow[]> {
     const { catalog, drainOutbox, producerId } = this.#options
     const from = formatId(this.#self)
-    const numbers = await this.#awaitGroups(leftMs)
+    const { offline } = reading
+    const numbers = await this.#awaitGroups(reading, leftMs)
     const paused = reading.increment === undefined ? numbers : []
     const pauses = await Promise.all(paused.map((number) => this.#source.pause(number, { from }, leftMs())))
     for (const { node } of pauses) reading.nodes.add(BigInt(`0x${node}`))
-    const hasGroups = numbers.length > 0
-    const { moment, keysPlace } = await this.#takeMoment(hasGroups, leftMs, cutKeys)
-    await drainOutbox(leftMs())
-    const head = this.#headRow(moment.undecided, hasGroups ? await producerId(leftMs()) : 0)
+    const hasGroups = numbers.length + offline.length > 0
+    const { moment, keysPlace } = await this.#takeMoment(hasGroups, leftMs, { cutKeys, offline })
+    await drainOutbox(leftMs(), offline)
+    const hasIds = hasGroups && !offline.includes(firstGroupNumber)
+    const head = this.#headRow(moment.undecided, hasIds ? await producerId(leftMs()) : 0)
     // The transactions of the moment may have used topics that were created just before.
     await catalog.confirm(leftMs())
     const { used, rows } = await this.#topicRows(reading, pauses, leftMs, keysPlace)
     // After the partitions, so that each group is beyond all epochs and transactions in them.
-    const positions = [...new Set([...this.#groupNumbers(), ...used])].map(
+    const positions = [...new Set([...this.#onlineNumbers(reading), ...used])].map(
       async (number): Promise<BackupRow> => ({
         kind: 'eventGroup',
         number,
@@ -272,25 +313,29 @@ export class TopicBackups {
   async #takeMoment(
     hasGroups: boolean,
     leftMs: () => number,
-    cutKeys: CutKeys | undefined,
+    { cutKeys, offline }: { readonly cutKeys: CutKeys | undefined; readonly offline: readonly number[] },
   ): Promise<{ readonly moment: Moment; readonly keysPlace: string | undefined }> {
-    const { catalog, moments, node } = this.#options
+    const { catalog, moments } = this.#options
     if (!hasGroups)
       return { keysPlace: await cutKeys?.(), moment: { undecided: { after: 0, open: [] }, rows: [] } }
-    if (cutKeys === undefined || !allServeGroupCalls(decodeMemberList(node.raft.configuration.context)))
+    if (offline.length === 0 && (cutKeys === undefined || !this.canCut))
       return { keysPlace: await cutKeys?.(), moment: await moments.take(leftMs) }
     let keysPlace: string | undefined
-    const moment = await moments.takeAndHold(leftMs, async () => {
-      // The catalog is in the group of the keys.
-      await catalog.confirm(leftMs())
-      keysPlace = await cutKeys()
-    })
+    const moment = await moments.takeAndHold(
+      leftMs,
+      async () => {
+        // The catalog is in the group of the keys.
+        await catalog.confirm(leftMs())
+        keysPlace = await cutKeys?.()
+      },
+      offline,
+    )
     return { moment, keysPlace }
   }
 
   /** The rows of the partitions and of the catalog, and the groups that they name. */
   async #topicRows(
-    { increment, nodes, sources }: Reading,
+    { increment, offline, nodes, sources }: Reading,
     pauses: readonly Pause[],
     leftMs: () => number,
     keysPlace?: string,
@@ -307,7 +352,7 @@ export class TopicBackups {
     const described = new Map<PartitionName, SavedPartition & { readonly pause: Pause }>()
     const question = { from: formatId(this.#self), increment, keysPlace }
     for (const { pause, partitions } of await this.#source.partitions(
-      topics.flatMap(namesOf),
+      topics.flatMap((topic) => namesOf(topic).filter((_, at) => !offline.includes(groupOf(topic, at)))),
       question,
       leftMs(),
     ))
@@ -319,7 +364,8 @@ export class TopicBackups {
     const used = new Set<number>()
     const wasPaused = new Set(pauses.map(({ node, sinceMs }) => `${node} ${sinceMs}`))
     for (const topic of topics.filter(({ id }) => table.topicById(id) !== undefined)) {
-      const partitions = namesOf(topic).map((name) => {
+      const partitions = namesOf(topic).map((name, at) => {
+        if (offline.includes(groupOf(topic, at))) return groupOf(topic, at)
         const { row, shares = [], files = [], pause } = described.get(name) ?? {}
         const isSafe =
           increment !== undefined ||
@@ -346,10 +392,8 @@ export class TopicBackups {
     return { used, rows: [...withEntries(rows, [...entries, ...settings])] }
   }
 
-  #groupNumbers(): readonly number[] {
-    return this.#options.catalog
-      .entries(groupPrefix)
-      .map(({ name }) => Number(name.slice(groupPrefix.length)))
+  #onlineNumbers({ offline }: Reading): readonly number[] {
+    return this.groupNumbers.filter((number) => !offline.includes(number))
   }
 
   #headRow(undecided: HeadRow['undecided'], producerId: number): HeadRow {
@@ -365,8 +409,8 @@ export class TopicBackups {
   }
 }
 
-function newReading(increment: string | undefined): Reading {
-  return { increment, nodes: new Set(), sources: new Map() }
+function newReading(increment: string | undefined, offline: readonly number[]): Reading {
+  return { increment, offline, nodes: new Set(), sources: new Map() }
 }
 
 /** Repeats `attempt` while leaders change. */

@@ -91,10 +91,14 @@ export class Coordinators implements CoordinatorMap {
     this.#table = tableOf(this.#catalog.get(entryName), unrecorded)
   }
 
+  slotsIn(number: number): readonly number[] {
+    const { groups } = this.#read()
+    return allSlots.filter((slot) => groups[slot] === number)
+  }
+
   /** What a split of this group takes: half of its slots. */
   slotsToGive(parent: number): readonly number[] {
-    const { groups } = this.#read()
-    const own = allSlots.filter((slot) => groups[slot] === parent)
+    const own = this.slotsIn(parent)
     return own.slice(Math.ceil(own.length / 2))
   }
 

@@ -179,9 +179,10 @@ export class Outbox {
     return { decision, stored }
   }
 
-  /** Resolves when the records that wait now are in their partitions. Errors: those of `AskPartitions`. */
-  async drained(timeoutMs: number): Promise<void> {
-    const waits = Array.from(this.#queues.all.values(), (queue) => {
+  /** Resolves when the records that wait now are delivered, except to `offline` groups. Errors: those of `AskPartitions`. */
+  async drained(timeoutMs: number, offline: readonly number[] = []): Promise<void> {
+    const queues = [...this.#queues.all].filter(([number]) => !offline.includes(number))
+    const waits = queues.map(([, queue]) => {
       const names: Record<PartitionName, string> = {}
       for (const [name, parts] of queue) for (const partition of partitionsOf(parts)) names[partition] = name
       return this.#askResults(Object.keys(names), { names }, timeoutMs)

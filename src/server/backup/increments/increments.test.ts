@@ -152,6 +152,7 @@ function saveRecords(
   const topics: OpenTopics = {
     rows: [row],
     registry: [],
+    offline: [],
     async read(_, { offset }) {
       const first = Math.max(offset, row.compactedEnd)
       return { start: 0, next: first + 1, batches: [emptyBatch(first, first, 0)] }
