@@ -15,10 +15,12 @@ import {
 import {
   decodeHello,
   decodeHelloResponse,
+  decodeNotFounded,
   decodeWhoAmI,
   decodeYouAre,
   encodeHello,
   encodeHelloResponse,
+  encodeNotFounded,
   encodeWhoAmI,
   encodeYouAre,
 } from '../../src/replication/groups/wire/handshake.ts'
@@ -116,6 +118,13 @@ export function peerTargets(): FuzzTarget[] {
       seeds: [encodeWhoAmI({ peerUrls: urls })],
       read: decodeWhoAmI,
       write: encodeWhoAmI,
+      refusals: ['frame-malformed'],
+    },
+    {
+      name: 'peer.not-founded',
+      seeds: [encodeNotFounded({ plannedClusterId: 1n })],
+      read: decodeNotFounded,
+      write: encodeNotFounded,
       refusals: ['frame-malformed'],
     },
     {

@@ -127,7 +127,7 @@ const badFlags: readonly { args: readonly string[]; environment?: Record<string,
   { args: ['--peer-dial', 'n2=nowhere'], says: /--peer-dial/ },
   { args: ['--initial-cluster', 'a=http://127.0.0.1:1'], says: /does not contain this member/ },
   { args: ['--election-timeout', '100'], says: /at least five times/ },
-  { args: ['--initial-cluster-state', 'old'], says: /must be one of new, existing, not "old"/ },
+  { args: ['--initial-cluster-state', 'old'], says: /must be one of new, existing, auto, not "old"/ },
   { args: ['--auto-compaction-retention', 'soon'], says: /must be a duration such as/ },
 ]
 

@@ -95,8 +95,8 @@ spec:
                 quorate-0=http://quorate-0.quorate-members:2380,
                 quorate-1=http://quorate-1.quorate-members:2380,
                 quorate-2=http://quorate-2.quorate-members:2380
-            # Change this to "existing" when the cluster runs. Then a member that was removed and added again can join.
-            - { name: ETCD_INITIAL_CLUSTER_STATE, value: new }
+            # A pod with an empty volume joins the running cluster. Only the first three together can found one.
+            - { name: ETCD_INITIAL_CLUSTER_STATE, value: auto }
             # Probes and metrics, also for those who have no certificate.
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
             # Older versions of keys are deleted. Without this, their history grows until the disk is full.

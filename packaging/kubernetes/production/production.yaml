@@ -22,8 +22,6 @@ spec:
                 quorate-0=https://quorate-0.quorate-members:2380,
                 quorate-1=https://quorate-1.quorate-members:2380,
                 quorate-2=https://quorate-2.quorate-members:2380
-            # Change this to "existing" when the cluster runs. Then a member that was removed and added again can join.
-            - { name: ETCD_INITIAL_CLUSTER_STATE, value: new }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "https://0.0.0.0:2379" }
             - name: ETCD_ADVERTISE_CLIENT_URLS
               value: https://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:2379

@@ -364,8 +364,9 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#damage.add({ group, snapshots })
     if (this.#identity.isDataMember === true) this.peers.reach(coreMembers(this.#identity))
     await this.peers.listen(group)
-    if (this.#isLoneVoter) {
-      const isNew = restore.end.index === 0
+    const isNew = restore.end.index === 0
+    // All initial members may have lost their data, and only those that were added later know.
+    if (this.#isLoneVoter || (isNew && !isJoined && !isDataMember && this.#options.initialState === 'auto')) {
       await listenForFormerMembers({ ...this.#options, isNew, hasFailed: () => this.#hasFailed })
       if (this.#hasFailed) throw this.#failure
     }

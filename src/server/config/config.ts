@@ -24,7 +24,7 @@ import { type FlagValues, invalid, listOf } from './flags.ts'
 import { readWhole } from './go-values.ts'
 import { withJoinDefaults } from './join-defaults.ts'
 import { kafkaAddresses, kafkaSettings } from './kafka-config.ts'
-import { dialAddresses, initialCluster, joinedMembers, peerListeners } from './peer-config.ts'
+import { dialAddresses, initialCluster, joinedMembers, ownPeerUrls, peerListeners } from './peer-config.ts'
 import { placementSettingsOf } from './placement-flags.ts'
 import { type ProcessFlags, processFlagsOf } from './process-flags.ts'
 import { redisAddresses, redisConfigOf, sentinelConfigOf, withSentinelDefault } from './redis-config.ts'
@@ -81,7 +81,7 @@ export type DirectoryConfig = Pick<
 
 /** For a restore, which opens no port and so needs no certificate. Error `flag-invalid`. */
 export function directoryConfigFromFlags(flags: FlagValues): DirectoryConfig {
-  return directoryConfigOf(withDefaults(flags))
+  return directoryConfigOf(withDefaults(flags), false)
 }
 
 function withDefaults(flags: FlagValues): FlagValues {
@@ -90,8 +90,8 @@ function withDefaults(flags: FlagValues): FlagValues {
   )
 }
 
-function directoryConfigOf(values: FlagValues): DirectoryConfig {
-  const members = initialCluster(values)
+function directoryConfigOf(values: FlagValues, mayJoin: boolean): DirectoryConfig {
+  const members = initialCluster(values, mayJoin)
   // etcd's tools show a member without a name as one that was never started.
   if (values.name === '') throw invalid(values, 'name', 'a name is needed')
   if (values['data-dir'] === '') throw invalid(values, 'data-dir', 'a path is needed')
@@ -110,9 +110,10 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
   const description = nodeDescriptionOf(values)
   const clientAddresses = clientUrls(values, 'listen-client-urls')
   if (clientAddresses.length === 0) throw invalid(values, 'listen-client-urls', 'at least one URL is needed')
-  const directory = directoryConfigOf(values)
+  const initialState = choice(values, 'initial-cluster-state', ['new', 'existing', 'auto'])
+  const directory = directoryConfigOf(values, initialState === 'auto')
   const members = directory.initialCluster
-  const peerUrls = members.find(({ name }) => name === values.name)?.peerUrls ?? []
+  const peerUrls = members.find(({ name }) => name === values.name)?.peerUrls ?? ownPeerUrls(values)
   const peerAddresses = peerListeners(values, peerUrls)
   const raftTimes = raftTimesOf(values)
   const wanted = clientUrls(values, 'advertise-client-urls')
@@ -164,7 +165,7 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
     peerAddresses,
     peerUrls,
     isReachableFromOtherHosts: !peerUrls.map(parseAddress).every(isLoopback),
-    initialState: choice(values, 'initial-cluster-state', ['new', 'existing']),
+    initialState,
     forceNewCluster: values['force-new-cluster'] === 'true',
     joinAddresses,
     dialAddresses: dialAddresses(values),

@@ -107,8 +107,8 @@ export const flagSpecs: readonly FlagSpec[] = [
     'initial-cluster-state',
     'new',
     'Cluster',
-    'new|existing',
-    'existing: this member joins a running cluster to which it was added.',
+    'new|existing|auto',
+    'Without data: found a cluster, join one to which this member was added, or ask the initial members which applies.',
   ),
   flag(
     'force-new-cluster',

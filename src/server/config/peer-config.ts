@@ -30,12 +30,12 @@ export function peerListeners(values: FlagValues, ownUrls: readonly string[]): A
 
 /**
  * All members with their peer URLs. The URLs keep their spelling in --initial-cluster, because member ids are derived from it.
- * Without --initial-cluster this member is alone.
+ * Without --initial-cluster this member is alone. With `mayJoin`, the list need not have it.
  */
-export function initialCluster(values: FlagValues): readonly InitialMember[] {
+export function initialCluster(values: FlagValues, mayJoin: boolean): readonly InitialMember[] {
   const { name } = values
   const advertised = urls(values, 'initial-advertise-peer-urls')
-  const peerUrls = advertised.length > 0 ? advertised : urls(values, 'listen-peer-urls')
+  const peerUrls = ownPeerUrls(values)
   const byName = new Map<string, string[]>()
   const owners = new Map<string, string>()
   for (const [member, text] of pairs(values, 'initial-cluster')) {
@@ -48,7 +48,10 @@ export function initialCluster(values: FlagValues): readonly InitialMember[] {
     byName.set(member, [...(byName.get(member) ?? []), url])
   }
   if (byName.size === 0) return [{ name, peerUrls }]
+  const members = [...byName].map(([member, memberUrls]) => ({ name: member, peerUrls: memberUrls }))
   const self = byName.get(name)
+  if (self === undefined && mayJoin && !peerUrls.some((url) => owners.has(placeOf(parseAddress(url)))))
+    return members
   if (self === undefined)
     throw invalid(values, 'initial-cluster', `does not contain this member, "${name}" (--name)`)
   // The default of etcd has this name, and that of Quorate the number.
@@ -61,7 +64,12 @@ export function initialCluster(values: FlagValues): readonly InitialMember[] {
     const own = `--initial-advertise-peer-urls (or --listen-peer-urls) is ${peerUrls.join()}`
     throw invalid(values, 'initial-cluster', `"${name}" has ${self.join()}, but ${own}`)
   }
-  return [...byName].map(([member, memberUrls]) => ({ name: member, peerUrls: memberUrls }))
+  return members
+}
+
+export function ownPeerUrls(values: FlagValues): readonly string[] {
+  const advertised = urls(values, 'initial-advertise-peer-urls')
+  return advertised.length > 0 ? advertised : urls(values, 'listen-peer-urls')
 }
 
 /** Refuses the flags for services that a data member lacks, so that no client waits for them. */
@@ -83,7 +91,9 @@ export function joinedMembers(
     'listen-web-urls' as const,
     ...(hasRoles ? [] : (['listen-kafka-urls', 'advertise-kafka-urls', 'listen-client-http-urls'] as const)),
   ]
-  const set = refused.find((name) => values.given.has(name) && !['', 'new', 'false'].includes(values[name]))
+  const set = refused.find(
+    (name) => values.given.has(name) && !['', 'new', 'auto', 'false'].includes(values[name]),
+  )
   if (set === undefined) return addresses
   const without = hasRoles ? '' : ', and serves only Redis clients'
   throw invalid(values, set, `has no meaning with --join: that member has no vote${without}`)

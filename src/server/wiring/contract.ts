@@ -25,7 +25,7 @@ export interface GroupZeroConfig {
   readonly isReachableFromOtherHosts?: boolean | undefined
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
-  readonly initialState: 'new' | 'existing'
+  readonly initialState: 'new' | 'existing' | 'auto'
   readonly forceNewCluster?: boolean
   /** Members of the cluster that this node joins as a data member. Empty: it has a replica of group 0. */
   readonly joinAddresses?: readonly Address[]

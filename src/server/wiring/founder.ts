@@ -12,8 +12,9 @@ interface Member {
   readonly parts: Parts
 }
 
-export function isFounder({ initialState, initialCluster, joinAddresses }: NodeConfig): boolean {
-  return initialState === 'new' && initialCluster.length === 1 && joinAddresses.length === 0
+export function isFounder({ name, initialState, initialCluster, joinAddresses }: NodeConfig): boolean {
+  const isAlone = initialCluster.every((member) => member.name === name)
+  return initialState !== 'existing' && isAlone && joinAddresses.length === 0
 }
 
 /** Undefined unless this member is the founder of a cluster that has grown. */

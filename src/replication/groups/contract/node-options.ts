@@ -31,8 +31,11 @@ export interface NodeOptions<Result> {
   readonly isReachableFromOtherHosts?: boolean | undefined
   readonly initialCluster: readonly InitialMember[]
   readonly initialToken: string
-  /** `existing`: this node was added to a running cluster, and asks it for its identity. */
-  readonly initialState: 'new' | 'existing'
+  /**
+   * For a start without data. `existing`: this node was added to a running cluster, and asks it for its identity. `auto`: the
+   * initial members tell which it is; `initialCluster` then need not have this node.
+   */
+  readonly initialState: 'new' | 'existing' | 'auto'
   /** This member continues as the only one. For a cluster that has lost its majority for good. Default: false. */
   readonly forceNewCluster?: boolean
   /**

@@ -5,6 +5,6 @@
  * Files in reading order: `peers`, `peer-channel` (sends) with `commit-notices`, `peer-listener` (receives) with `transit-watch`,
  * `known-directories` (detects a member that has lost its data), `join` (the first question of a new member).
  */
-export { askWhoIAm } from './join.ts'
+export { askOne, askWhoIAm, listenAsNotFounded } from './join.ts'
 export { redialMsMax } from './peer-channel.ts'
 export { Peers } from './peers.ts'

@@ -1,14 +1,26 @@
-import { type Address, type Network, sleep, type Time } from '../../../base/io/index.ts'
-import { QuorateError } from '../../../base/util/index.ts'
 import {
+  type Address,
+  type Connection,
+  type Listener,
+  type Network,
+  sleep,
+  type Time,
+} from '../../../base/io/index.ts'
+import { isQuorateError, QuorateError } from '../../../base/util/index.ts'
+import {
+  decodeNotFounded,
+  decodeWhoAmI,
   decodeYouAre,
+  encodeNotFounded,
   encodeWhoAmI,
   FrameReader,
   frameClass,
   framesOf,
+  type NotFounded,
   type WhoAmI,
   type YouAre,
 } from '../wire/index.ts'
+import { connectionsMax, helloBytesMax, listenAtAll } from './peer-listener.ts'
 
 const responseBytesMax = 4 * 1024 * 1024
 const connectTimeoutMs = 1_000
@@ -33,7 +45,9 @@ export async function askWhoIAm(options: {
   while (time.monotonicMs() < deadlineMs) {
     for (const address of addresses) {
       try {
-        return await askOne(options, address)
+        const response = await askOne(options, address)
+        if ('nodeId' in response) return response
+        lastFailure = `${address.host}:${address.port}: its cluster has not started yet`
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error
         if (error.code === 'handshake-refused') throw error
@@ -48,40 +62,81 @@ export async function askWhoIAm(options: {
   )
 }
 
-async function askOne(
+/** Asks once. Errors: `handshake-refused` as above; any other if there is no response. */
+export async function askOne(
   { network, time, request }: { network: Network; time: Time; request: WhoAmI },
   address: Address,
-): Promise<YouAre> {
+): Promise<YouAre | NotFounded> {
   const connection = await network.connect(address, connectTimeoutMs)
   try {
-    const payload = await new Promise<Uint8Array>((resolve, reject) => {
-      const reader = new FrameReader(responseBytesMax)
-      const timer = time.startTimer(responseTimeoutMs, () =>
-        reject(new QuorateError('timeout', 'no answer in time')),
-      )
-      connection.setHandlers({
-        onData: (bytes) => {
-          try {
-            const [message] = reader.push(bytes)
-            if (message === undefined) return
-            timer.cancel()
-            resolve(message.payload)
-          } catch (error) {
-            reject(error)
-          }
-        },
-        onDrain: () => undefined,
-        onClose: (reason) => {
-          timer.cancel()
-          reject(new QuorateError('connection-lost', reason))
-        },
-      })
-      const payload = encodeWhoAmI(request)
-      for (const frame of framesOf({ frameClass: frameClass.bulk, group: 0, payload }))
-        connection.write(frame)
-    })
-    return decodeYouAre(payload)
+    const response = firstMessageOf(connection, time, responseBytesMax)
+    send(connection, encodeWhoAmI(request))
+    const payload = await response
+    return decodeNotFounded(payload) ?? decodeYouAre(payload)
   } finally {
     connection.destroy()
   }
+}
+
+/**
+ * Tells those who ask that this node has no data. It stands in for the peer listener, which needs an identity. Errors:
+ * `address-in-use`, `address-invalid`.
+ */
+export async function listenAsNotFounded(
+  { network, time, addresses }: { network: Network; time: Time; addresses: readonly Address[] },
+  response: NotFounded,
+): Promise<Pick<Listener, 'close'>> {
+  const open = new Set<Connection>()
+  const respond = async (connection: Connection): Promise<void> => {
+    open.add(connection)
+    try {
+      if (decodeWhoAmI(await firstMessageOf(connection, time, helloBytesMax)) !== undefined)
+        send(connection, encodeNotFounded(response))
+      connection.end()
+    } catch (error) {
+      connection.destroy()
+      if (!isQuorateError(error)) throw error
+    } finally {
+      open.delete(connection)
+    }
+  }
+  const close = await listenAtAll(network, addresses, (connection) =>
+    open.size < connectionsMax ? void respond(connection) : connection.destroy(),
+  )
+  return {
+    async close() {
+      await close()
+      for (const connection of open) connection.destroy()
+    },
+  }
+}
+
+function firstMessageOf(connection: Connection, time: Time, bytesMax: number): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    const reader = new FrameReader(bytesMax)
+    const timer = time.startTimer(responseTimeoutMs, () =>
+      reject(new QuorateError('timeout', 'no answer in time')),
+    )
+    connection.setHandlers({
+      onData: (bytes) => {
+        try {
+          const [message] = reader.push(bytes)
+          if (message === undefined) return
+          timer.cancel()
+          resolve(message.payload)
+        } catch (error) {
+          reject(error)
+        }
+      },
+      onDrain: () => undefined,
+      onClose: (reason) => {
+        timer.cancel()
+        reject(new QuorateError('connection-lost', reason))
+      },
+    })
+  })
+}
+
+function send(connection: Connection, payload: Uint8Array): void {
+  for (const frame of framesOf({ frameClass: frameClass.bulk, group: 0, payload })) connection.write(frame)
 }

@@ -11,12 +11,14 @@ import {
   decodePeerMessage,
   decodeWhoAmI,
   encodeHelloResponse,
+  encodeNotFounded,
   encodePeerMessage,
   encodeYouAre,
   FrameReader,
   frameClass,
   framesOf,
   type Hello,
+  type NotFounded,
   type PeerMessage,
   peerMessagesVersion,
   type Refusal,
@@ -49,15 +51,15 @@ export interface PeerListenerOptions {
    * The member with these peer URLs; undefined if there is none. Rejects with `handshake-refused` if the node may not join, and
    * with another error if this node cannot find out now.
    */
-  identify(request: WhoAmI): Promise<YouAre | undefined>
+  identify(request: WhoAmI): Promise<YouAre | NotFounded | undefined>
   /** `isHeldUp`: it has a send time, and a partition or a stall of this node has delayed it. */
   onMessage(from: NodeId, group: number, message: PeerMessage, isHeldUp: boolean): void
 }
 
 const checksPerIdleTimeout = 10
-const connectionsMax = 256
+export const connectionsMax = 256
 /** Small, because the sender is still unknown. */
-const helloBytesMax = 64 * 1024
+export const helloBytesMax: number = 64 * 1024
 /** The first byte of a connection with TLS. */
 const tlsHandshakeType = 22
 const pongFrames = controlFrames(encodePeerMessage({ kind: 'pong' }))
@@ -83,16 +85,7 @@ export async function listenForPeers(options: PeerListenerOptions): Promise<Peer
     const peer = new IncomingPeer(options, connection, incoming)
     incoming.add(peer)
   }
-  const listeners: Listener[] = []
-  const closeAll = async (): Promise<void> => {
-    for (const listener of listeners) await listener.close()
-  }
-  try {
-    for (const address of options.addresses) listeners.push(await options.network.listen(address, accept))
-  } catch (error) {
-    await closeAll()
-    throw error
-  }
+  const closeAll = await listenAtAll(options.network, options.addresses, accept)
   return {
     isConnected: (from) => [...incoming].some((peer) => peer.from === from),
     async close() {
@@ -100,6 +93,25 @@ export async function listenForPeers(options: PeerListenerOptions): Promise<Peer
       for (const peer of incoming) peer.close('shutdown')
     },
   }
+}
+
+/** Listens at all addresses or at none. Resolves with a function that closes the listeners. */
+export async function listenAtAll(
+  network: Network,
+  addresses: readonly Address[],
+  accept: (connection: Connection) => void,
+): Promise<() => Promise<void>> {
+  const listeners: Listener[] = []
+  const closeAll = async (): Promise<void> => {
+    for (const listener of listeners) await listener.close()
+  }
+  try {
+    for (const address of addresses) listeners.push(await network.listen(address, accept))
+  } catch (error) {
+    await closeAll()
+    throw error
+  }
+  return closeAll
 }
 
 /** One accepted connection. */
@@ -219,7 +231,8 @@ class IncomingPeer {
     const found = await this.#options.identify(request)
     if (this.#isClosed) return
     const text = `no member was added with the peer URLs ${request.peerUrls.join(',')}`
-    this.#endWith(found === undefined ? refusalWith(text) : encodeYouAre(found))
+    if (found === undefined) this.#endWith(refusalWith(text))
+    else this.#endWith('nodeId' in found ? encodeYouAre(found) : encodeNotFounded(found))
   }
 
   #respondToHello(hello: Hello): void {

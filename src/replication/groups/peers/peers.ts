@@ -30,6 +30,7 @@ import {
 import {
   dialledAddresses,
   type Hello,
+  type NotFounded,
   normalizeUrl,
   type PeerMessage,
   parseAddress,
@@ -59,6 +60,7 @@ const reportedAddressesMax = 64
 /** The part of group 0 that `Peers` needs. Group 0 replicates the member list. */
 export interface MemberSource {
   readonly leader: NodeId
+  readonly term: number
   /** The list as of the last applied entry. */
   readonly appliedMembers: MemberList
   readonly removedMembers: readonly NodeId[]
@@ -536,17 +538,23 @@ export class Peers {
    * Finds the member with the peer URLs of a new node. It reads the current member list, because the URLs may have belonged
    * to another member before.
    */
-  async #identify(request: WhoAmI, source: MemberSource): Promise<YouAre | undefined> {
+  async #identify(request: WhoAmI, source: MemberSource): Promise<YouAre | NotFounded | undefined> {
     const { joining, peerUrls } = request
     if (joining !== undefined) return this.#takeIn({ ...joining, peerUrls }, source)
-    if (this.#options.identity.isDataMember === true)
+    const { clusterId, isDataMember, isJoined } = this.#options.identity
+    if (isDataMember === true)
       throw new QuorateError('handshake-refused', 'this is a data member, which does not know the others')
+    // The first founder has no leader until a second one has heard this.
+    if (source.term === 0 && !isJoined) return { plannedClusterId: clusterId }
     await source.readBarrier({ timeoutMs: this.#electionMs })
     const members = source.appliedMembers
     const member = findByUrls(members, request.peerUrls)
-    if (member === undefined) return undefined
-    const { clusterId } = this.#options.identity
-    return { clusterId, nodeId: member.id, members: encodeMemberList(members) }
+    if (member !== undefined) return { clusterId, nodeId: member.id, members: encodeMemberList(members) }
+    const mistaken = findByUrls(members, peerUrls.map(withOtherScheme))
+    if (mistaken === undefined) return undefined
+    const remedy = `quorate members update ${formatId(mistaken.id)} ${peerUrls.join()}`
+    const text = `this member was added as ${mistaken.peerUrls.join()}. If that is the wrong scheme, run: ${remedy}`
+    throw new QuorateError('handshake-refused', text)
   }
 
   /** Lets a node join as a data member. Only members of group 0 can decide, so a data member asks one of them. */
@@ -572,6 +580,10 @@ export class Peers {
       members: encodeMemberList(source.appliedMembers),
     }
   }
+}
+
+function withOtherScheme(url: string): string {
+  return url.replace(/^https?/, (scheme) => (scheme === 'http' ? 'https' : 'http'))
 }
 
 /** The client of such a write may have given up meanwhile. Only its own node can tell, which then sends the write again. */

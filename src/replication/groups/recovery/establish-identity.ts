@@ -1,5 +1,5 @@
-import { type Address, randomU64 } from '../../../base/io/index.ts'
-import { compareIds, formatId, isQuorateError, QuorateError } from '../../../base/util/index.ts'
+import { type Address, type Entropy, randomU64 } from '../../../base/io/index.ts'
+import { compareIds, formatId, isQuorateError, present, QuorateError } from '../../../base/util/index.ts'
 import type { NodeOptions } from '../contract/index.ts'
 import {
   clearMark,
@@ -13,12 +13,14 @@ import {
   clusterIdOf,
   decodeMemberList,
   encodeMemberList,
+  findMember,
   type MemberRecord,
   memberIdOf,
   withMember,
 } from '../membership/index.ts'
 import { askWhoIAm } from '../peers/index.ts'
-import { dialledAddresses } from '../wire/index.ts'
+import { dialledAddresses, type YouAre } from '../wire/index.ts'
+import { findCluster } from './find-cluster.ts'
 
 const joinTimeoutMs = 30_000
 /** What released builds say to a data node, because they find no peer URL in its request. */
@@ -27,7 +29,7 @@ const olderRefusal = /a data member needs a peer URL$|no member was added with t
 /**
  * The identity in the data directory. A new directory gets one, either from the flags or from a running cluster that the
  * member joins. Errors: `flag-invalid`; `data-damaged` and `format-unsupported` from an existing file, `data-damaged` after an
- * interrupted restore; those of `beforeJoining` and `askWhoIAm`.
+ * interrupted restore; `data-wiped`; those of `beforeJoining`, `askWhoIAm` and `findCluster`.
  */
 export async function establishIdentity<Result>(options: NodeOptions<Result>): Promise<Identity> {
   const { disk, dataDirectory, joinAddresses = [] } = options
@@ -45,7 +47,9 @@ export async function establishIdentity<Result>(options: NodeOptions<Result>): P
     return found
   }
   if (isDataMember) return await joinWithLastingId(options, joinAddresses)
-  const identity = options.initialState === 'existing' ? await joinCluster(options) : newIdentity(options)
+  const identity = await { new: newIdentity, existing: joinCluster, auto: joinOrFound }[options.initialState](
+    options,
+  )
   await writeIdentity(disk, dataDirectory, identity)
   return identity
 }
@@ -122,13 +126,35 @@ async function joinCluster<Result>(options: NodeOptions<Result>): Promise<Identi
   }
   const asked = addresses.map(({ host, port }) => `${host}:${port}`).join()
   logger.log('info', 'joining', { asked, peerUrls: peerUrls.join(), forAtMostMs: joinTimeoutMs })
-  const { clusterId, nodeId, members } = await askWhoIAm({
+  const response = await askWhoIAm({
     network,
     time,
     addresses,
     request: { peerUrls },
     timeoutMs: joinTimeoutMs,
   })
+  return joinedIdentity(response, entropy)
+}
+
+/** A refusal leaves the directory empty, so that the same start succeeds when the member has been added again. */
+async function joinOrFound<Result>(options: NodeOptions<Result>): Promise<Identity> {
+  const isInitial = options.initialCluster.some(({ name }) => name === options.name)
+  const planned = isInitial ? newIdentity(options) : undefined
+  const found = await findCluster(options, planned?.clusterId)
+  if (found === undefined) return present(planned, 'only an initial member founds a cluster')
+  if (findMember(decodeMemberList(found.members), found.nodeId)?.directoryId !== 0n) {
+    const { dataDirectory, name, peerUrls } = options
+    throw new QuorateError(
+      'data-wiped',
+      `${dataDirectory} is empty, but the cluster knows this member with data. If that is lost, run "quorate members remove ` +
+        `${formatId(found.nodeId)}" and "quorate members add-voter ${name} ${peerUrls.join()}", and start it again.`,
+    )
+  }
+  const isLateFounder = found.clusterId === planned?.clusterId && found.nodeId === planned.nodeId
+  return isLateFounder ? planned : joinedIdentity(found, options.entropy)
+}
+
+function joinedIdentity({ clusterId, nodeId, members }: YouAre, entropy: Entropy): Identity {
   const directoryId = randomU64(entropy) || 1n
   return { clusterId, nodeId, directoryId, isReady: false, isJoined: true, members: members.slice() }
 }

@@ -3,7 +3,8 @@
  * docs/internals/design/storage.md.
  *
  * Files in reading order:
- * - `establish-identity` finds out which member this is. `lone-start` guards a member that would create a cluster alone.
+ * - `establish-identity` finds out which member this is. `find-cluster` and `lone-start` keep a member that has lost its data
+ *   from creating a second cluster.
  * - `open-log`, `open-store` with `store-upgrade`, then `recovery`, which makes the state and the log of a group fit together.
  * - The size of the store: `defragmentation-rules`, `defragmenter`, `defragmenting-backend`, `store-copy`.
  * - Damage: `damage-watch` (until it is repaired), `store-part` (found by a read or the scrub).

@@ -66,12 +66,18 @@ export interface YouAre {
   /** The member list, encoded as in the context of a configuration. */
   readonly members: Uint8Array
 }
+/** The response to `WhoAmI` from a node that has never seen an election, so that it knows of no running cluster. */
+export interface NotFounded {
+  /** The cluster that it would found. */
+  readonly plannedClusterId: ClusterId
+}
 
 const typeHello = 40
 const typeWelcome = 41
 const typeRefused = 42
 const typeWhoAmI = 43
 const typeYouAre = 44
+const typeNotFounded = 45
 
 export function encodeHello(hello: Hello): Uint8Array {
   const writer = new ByteWriter(64)
@@ -180,6 +186,20 @@ export function encodeYouAre(response: YouAre): Uint8Array {
   writer.u64(response.nodeId)
   writer.sized(response.members)
   return writer.copy()
+}
+
+/** An older build takes it for a malformed message, and asks again. */
+export function encodeNotFounded({ plannedClusterId }: NotFounded): Uint8Array {
+  const writer = new ByteWriter(16)
+  writer.u8(typeNotFounded)
+  writer.u64(plannedClusterId)
+  return writer.copy()
+}
+
+/** Undefined: the payload is another response. */
+export function decodeNotFounded(payload: Uint8Array): NotFounded | undefined {
+  const reader = new ByteReader(payload)
+  return reader.u8() === typeNotFounded ? { plannedClusterId: reader.u64() } : undefined
 }
 
 /** Error `handshake-refused`: the member refused, and the message has its reason. */
