@@ -139,6 +139,7 @@ test('a voter is added, promoted, readdressed, made the leader, and the old one 
     shellIn(cluster.directory)(`quorate members ${words} --endpoints ${next.endpoint},${old.endpoint}`)
   assert.match(await members(`add n2 ${next.peerUrl}`), /without a vote.*members add-voter.*exit 2$/s)
   const printed = await members(`add-voter n2 ${next.peerUrl} --learner`)
+  assert.doesNotMatch(printed, /warning/)
   next.flags = [...silent, ...(/--initial-cluster-state.*\n.*/.exec(printed)?.[0].split(/[\s\\]+/) ?? [])]
   await next.startReady()
   assert.equal(await members('promote n2'), 'n2 is a voter\n')
@@ -149,4 +150,10 @@ test('a voter is added, promoted, readdressed, made the leader, and the old one 
   assert.equal((await next.status()).group.role, 'leader')
   assert.equal(await members('remove n1'), 'n1 is removed\n')
   assert.equal((await old.ended()).code, 5)
+  const other = `https://127.0.0.1:${old.peerPort}`
+  const warned = await members(`add-voter n3 ${other} --learner`)
+  assert.match(warned, /added learner/)
+  const [, remedy = ''] =
+    /warning: the other members have http URLs.* quorate members (update .*)/.exec(warned) ?? []
+  assert.match(await members(remedy), new RegExp(`^the others now reach \\w+ at ${old.peerUrl}\n$`))
 })

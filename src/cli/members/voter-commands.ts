@@ -1,6 +1,7 @@
 /** Changes of the voters. Each goes to one member that has a majority, and is not repeated if its outcome is unknown. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { printMessage } from '../../base/terminal/index.ts'
 import { emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import {
   decodeMemberAddResponse,
@@ -29,6 +30,7 @@ export async function runAddVoter(args: KeyArguments): Promise<void> {
     return decodeMemberAddResponse(await client.call('/etcdserverpb.Cluster/MemberAdd', request))
   })
   const { id } = present(member, 'the response has the new member')
+  warnOfScheme(id, peerUrls, members)
   // A member that has never started has no name yet.
   const initialCluster = members
     .flatMap((each) =>
@@ -42,6 +44,22 @@ export async function runAddVoter(args: KeyArguments): Promise<void> {
   printLine(`  --name ${name} --listen-peer-urls ${peerUrls.join()} --initial-cluster-state existing \\`)
   printLine(`  --initial-cluster ${initialCluster}`)
   if (isLearner) printLine(`Then give it its vote: quorate members promote ${name}`)
+}
+
+/** A cluster can mix both schemes, so the URL is neither refused nor changed. */
+function warnOfScheme(id: bigint, peerUrls: readonly string[], members: readonly Member[]): void {
+  const schemeOf = (url: string): string => (url.startsWith('https:') ? 'https' : 'http')
+  const [usual, second] = new Set(
+    members.flatMap((each) => (each.id === id ? [] : each.peerUrls.map(schemeOf))),
+  )
+  if (usual === undefined || second !== undefined || peerUrls.every((url) => schemeOf(url) === usual)) return
+  const corrected = new Set(peerUrls.map((url) => url.replace(/^https?/, usual)))
+  const effect =
+    usual === 'https' ? 'would send this one all data without TLS' : 'need certificates to reach this one'
+  printMessage(
+    `quorate: warning: the other members have ${usual} URLs, and ${effect}. To give it their scheme, run: ` +
+      `quorate members update ${hexId(id)} ${[...corrected].join()}\n`,
+  )
 }
 
 /** Waits until the learner has caught up, at most for the timeout. */
