@@ -6,7 +6,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import type { Logger } from '../../src/base/io/index.ts'
 import { trustIntermediates } from '../../src/base/platform/certificate-trust.ts'
 import { shareReads } from '../../src/base/platform/shared-reads.ts'
-import { createMemoryGauge } from '../../src/server/budget/memory-gauge.ts'
+import { createMemoryGauge } from '../../src/server/gauges/memory-gauge.ts'
 
 const logger: Logger = { log: (...line) => console.error(...line) }
 trustIntermediates(createTlsServer(), logger)

@@ -133,6 +133,15 @@ export class GossipMember {
     return this.#entries.get(key)
   }
 
+  /** That entry of each other member that has not ended. It is empty if the member has not published it. */
+  heard(key: string): ReadonlyMap<NodeId, string> {
+    const { id: self, time } = this.#options
+    const live = (this.#gossip?.members(time.monotonicMs()) ?? []).filter(
+      ({ id, status }) => id !== self && (status === 'alive' || status === 'suspected'),
+    )
+    return new Map(live.map(({ id, entries }) => [id, decoder.decode(entries.get(key))]))
+  }
+
   /** Takes the message of another member, and returns the replies. Errors: those of `decodeMessage`. */
   async respond(bytes: Uint8Array): Promise<Uint8Array> {
     const message = decodeMessage(bytes)

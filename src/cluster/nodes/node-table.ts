@@ -151,6 +151,13 @@ export class NodeTable {
     return [id, ...this.all().flatMap((node) => (node.partOf === id ? [node.id] : []))]
   }
 
+  /** The members that were started with this role, without their role processes. */
+  membersWith(role: NodeRole): readonly NodeId[] {
+    return this.all().flatMap(({ id, roles, partOf }) =>
+      partOf === undefined && roles.includes(role) ? id : [],
+    )
+  }
+
   /** The member of a role process. Any other node is its own. */
   memberOf(id: NodeId): NodeId {
     return this.get(id)?.partOf ?? id

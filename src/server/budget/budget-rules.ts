@@ -3,9 +3,11 @@
  * before the others do, so it fails for its own users: Redis data fills the memory, and topics fill the disk. The remainder
  * then belongs to etcd clients and heartbeats. The very last of the disk is for deletions and compactions, which never ask.
  */
-import type { Shortage, Writer } from '../../base/io/index.ts'
+import type { Protocol, Shortage } from '../../base/io/index.ts'
 
-export type Shortages = Readonly<Record<Writer, Shortage | undefined>>
+export type Shortages = Readonly<Record<Protocol, Shortage | undefined>>
+
+export const noShortages: Shortages = { redis: undefined, kafka: undefined, etcd: undefined }
 
 /** Shares of the memory budget. */
 export const memoryLevels = {
@@ -34,7 +36,7 @@ const bufferBytesMin = 16 * mebibyte
 const bufferShrinkage = 5
 
 const throttled = (resource: Shortage['resource']): Shortage => ({ resource, isRefused: false })
-const refused = (resource: Shortage['resource']): Shortage => ({ resource, isRefused: true })
+export const refused = (resource: Shortage['resource']): Shortage => ({ resource, isRefused: true })
 
 /** `share` is the part of the memory budget that is in use. */
 export function memoryShortages(share: number): Shortages {
@@ -42,6 +44,7 @@ export function memoryShortages(share: number): Shortages {
   return {
     redis: share >= memoryLevels.redisRefused ? refused('memory') : undefined,
     kafka: share >= memoryLevels.producersRefused ? refused('memory') : slowed,
+    etcd: undefined,
   }
 }
 
@@ -69,12 +72,13 @@ export interface DiskSpace {
   readonly volumeFreeBytes: number
 }
 
-export function diskShortages({ freeBytes, reserveBytes }: DiskSpace): Shortages {
+export function diskShortages({ freeBytes, reserveBytes, volumeFreeBytes }: DiskSpace): Shortages {
   const share = freeBytes / reserveBytes
   const slowed = share < diskLevels.producersThrottled ? throttled('disk') : undefined
   return {
     redis: share < diskLevels.redisRefused ? refused('disk') : undefined,
     kafka: share < diskLevels.producersRefused ? refused('disk') : slowed,
+    etcd: volumeFreeBytes < deletionReserveBytes(reserveBytes) ? refused('disk') : undefined,
   }
 }
 
@@ -82,20 +86,8 @@ export function diskShortages({ freeBytes, reserveBytes }: DiskSpace): Shortages
  * The free space of the file system below which keys may not grow. It holds a segment of the log, and what the store needs to
  * commit deletions. `--disk-budget` does not count here, because locks and leases are worth more than a budget.
  */
-export function deletionReserveBytes(reserveBytes: number): number {
+function deletionReserveBytes(reserveBytes: number): number {
   return Math.floor(Math.min(0.375 * reserveBytes, 192 * mebibyte))
-}
-
-/**
- * Whether keys may not grow, because a majority would need a voter that has only its deletion reserve left. `live` has this
- * member too. A minority without space falls behind instead, while locks and leases go on.
- */
-export function areKeysRefused(
-  live: readonly { readonly lacksSpace: boolean }[],
-  voterCount: number,
-): boolean {
-  const withSpace = live.filter(({ lacksSpace }) => !lacksSpace).length
-  return withSpace < live.length && 2 * withSpace <= voterCount
 }
 
 /**
@@ -112,61 +104,13 @@ export function diskReserveBytes(sizes: {
   return Math.max(1, Math.floor(Math.min(forLog + snapshotBytes, capacityBytes / 2)))
 }
 
-/** Another live member, with the shortages that it has announced. */
-export interface Peer {
-  readonly isVoter: boolean
-  readonly shortages: Shortages
-}
-
-/**
- * The writes that this member refuses for its peers, which store all that it accepts. A member without memory would crash, so one
- * is enough. A member with a full disk only falls behind, so that counts when the majority needs it.
- */
-export function peerShortages(peers: readonly Peer[], voterCount: number): Shortages {
-  const forDisk = (writer: Writer): Shortage | undefined => {
-    const voters = peers.filter(({ isVoter }) => isVoter)
-    const withSpace = voters.filter(({ shortages }) => !isRefusal(shortages[writer], 'disk')).length
-    return withSpace < voters.length && 2 * (withSpace + 1) <= voterCount ? refused('disk') : undefined
-  }
-  const lacksMemory = peers.some(({ shortages }) => isRefusal(shortages.redis, 'memory'))
-  return { redis: lacksMemory ? refused('memory') : forDisk('redis'), kafka: forDisk('kafka') }
-}
-
-function isRefusal(shortage: Shortage | undefined, resource: Shortage['resource']): boolean {
-  return shortage?.isRefused === true && shortage.resource === resource
-}
-
 /** A refusal goes before throttling. Among equals, the first counts. */
 export function strictest(...all: readonly Shortages[]): Shortages {
-  const of = (writer: Writer): Shortage | undefined => {
-    const found = all.map((shortages) => shortages[writer])
+  const of = (protocol: Protocol): Shortage | undefined => {
+    const found = all.map((shortages) => shortages[protocol])
     return found.find((shortage) => shortage?.isRefused) ?? found.find((shortage) => shortage !== undefined)
   }
-  return { redis: of('redis'), kafka: of('kafka') }
-}
-
-const keysRefusal = 'etcd:disk'
-
-/** The refusals as the value of a gossip entry, such as `redis:memory,kafka:disk`. */
-export function encodeRefusals(shortages: Shortages, lacksSpaceForKeys = false): string {
-  const refusals = Object.entries(shortages).flatMap(([writer, shortage]) =>
-    shortage?.isRefused ? [`${writer}:${shortage.resource}`] : [],
-  )
-  return [...refusals, ...(lacksSpaceForKeys ? [keysRefusal] : [])].join()
-}
-
-export function announcesNoSpaceForKeys(text: string): boolean {
-  return text.split(',').includes(keysRefusal)
-}
-
-/** Ignores what it does not know, because a later version may announce more. */
-export function decodeRefusals(text: string): Shortages {
-  const parts = text.split(',')
-  const of = (writer: Writer): Shortage | undefined => {
-    const resource = (['memory', 'disk'] as const).find((name) => parts.includes(`${writer}:${name}`))
-    return resource && refused(resource)
-  }
-  return { redis: of('redis'), kafka: of('kafka') }
+  return { redis: of('redis'), kafka: of('kafka'), etcd: of('etcd') }
 }
 
 export function bufferBytesMax(

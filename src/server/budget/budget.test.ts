@@ -4,15 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
 import { ManualTime } from '../../../test/support/etcd-api.ts'
-import type { KnownMember } from '../../cluster/liveness/index.ts'
 import { budgetConfigOf } from '../config/budget-config.ts'
 import { parseFlags } from '../config/flags.ts'
+import { createDiskGauge } from '../gauges/index.ts'
 import { fittingSegmentBytes, MeasuredBudget } from './budget.ts'
 import { diskReserveBytes } from './budget-rules.ts'
-import { createDiskGauge } from './disk-gauge.ts'
+import type { Quorum } from './cluster-rules.ts'
 
 const mebibyte = 1024 * 1024
 const gibibyte = 1024 * mebibyte
+const members = [1n, 2n, 3n]
 
 /** Member 1 of three, with gauges that the test sets. Its disk reserve is 1 GiB. */
 class Member {
@@ -29,9 +30,12 @@ class Member {
   freeGibibytes = 100
   /** Default: no `--disk-budget`. */
   volumeGibibytes: number | undefined
-  peers: Pick<KnownMember, 'id' | 'status' | 'entries'>[] = []
-
-  ledGroups: { role: 'kafka' | 'redis'; voters: bigint[] }[] | undefined
+  /** Those that run, with what they have announced. */
+  peers: (readonly [id: bigint, refusals: string])[] = []
+  quorums: readonly Quorum[] = (['etcd', 'kafka', 'redis'] as const).map((protocol) => ({
+    protocol,
+    voters: members,
+  }))
 
   constructor(bytesMax = 8 * gibibyte) {
     this.budget = new MeasuredBudget({
@@ -65,11 +69,11 @@ class Member {
         this.areKeysRefused = isRefused
       },
       avoidAsLeaders: () => undefined,
-      voters: () => [1n, 2n, 3n],
-      ledGroups: () => this.ledGroups,
+      quorums: () => this.quorums,
+      redisMembers: () => members,
       gossip: {
         tell: (_, value) => this.told.push(value),
-        report: () => ({ coordinator: 1n, members: this.peers as KnownMember[] }),
+        heard: () => new Map(this.peers),
       },
     })
   }
@@ -85,8 +89,8 @@ class Member {
   }
 }
 
-function peer(id: bigint, refuses: string, status: KnownMember['status'] = 'alive'): Member['peers'][number] {
-  return { id, status, entries: new Map([['refuses', refuses]]) }
+function peer(id: bigint, refusals: string): Member['peers'][number] {
+  return [id, refusals]
 }
 
 test('as the memory fills, Redis writes are refused before producers notice anything', async () => {
@@ -154,16 +158,28 @@ test('one member without memory stops Redis writes on the others, while it answe
     'refused memory, ok',
   )
   assert.deepEqual(member.told, [], 'a member announces only its own shortage')
-  assert.equal(await member.after({ peers: [peer(2n, ''), peer(9n, 'redis:memory', 'failed')] }), 'ok, ok')
+  assert.equal(await member.after({ peers: [peer(2n, '')] }), 'ok, ok')
 })
 
 test('the disk of another member stops producers only if the majority needs that member', async () => {
   const member = new Member()
   const short = peer(3n, 'kafka:disk,later:thing')
   assert.equal(await member.after({ peers: [peer(2n, ''), short] }), 'ok, ok')
-  assert.equal(await member.after({ peers: [peer(2n, '', 'failed'), short] }), 'ok, refused disk')
+  assert.equal(await member.after({ peers: [short] }), 'ok, refused disk')
   assert.equal(await member.after({ peers: [peer(2n, 'kafka:disk'), short] }), 'ok, refused disk')
-  assert.equal(await member.after({ peers: [peer(2n, '', 'failed'), peer(3n, '', 'failed')] }), 'ok, ok')
+  assert.equal(await member.after({ peers: [] }), 'ok, ok')
+})
+
+test('the only member that is short of disk space serves its Redis clients, until the others are short too', async () => {
+  const member = new Member()
+  const after = (...refusals: string[]): Promise<string> =>
+    member.after({ freeGibibytes: 0.4, peers: refusals.map((text, i) => peer(BigInt(i + 2), text)) })
+  await member.after({})
+  assert.equal(await after('', ''), 'ok, refused disk')
+  assert.equal(await after('', 'kafka:disk'), 'refused disk, refused disk')
+  assert.equal(await after(''), 'refused disk, refused disk', 'the third member is down')
+  member.quorums = [{ protocol: 'redis', voters: [1n] }]
+  assert.equal(await after('', ''), 'refused disk, refused disk', 'it has the only copy of a group')
 })
 
 test('a shortage that comes and goes has one line in the log, and one when it is over', async () => {
@@ -251,6 +267,7 @@ test('keys are refused when a majority would need a voter that has only its dele
     const member = new Member()
     await member.after({})
     await member.after(change)
+    assert.equal(member.budget.status().shortages.etcd?.isRefused === true, member.areKeysRefused)
     return member.areKeysRefused
   }
   const [ample, full] = ['', 'redis:disk,kafka:disk,etcd:disk']
@@ -288,10 +305,13 @@ test('only a very small disk gets smaller log segments', () => {
 
 test('under placement, only the disks of the groups that a member leads stop its writes', async () => {
   const member = new Member()
-  const peers = [2n, 3n].map((id) => peer(id, 'redis:disk,kafka:disk')).concat(peer(4n, ''))
-  assert.equal(await member.after({ peers, ledGroups: [{ role: 'kafka', voters: [1n, 2n, 4n] }] }), 'ok, ok')
+  const peers = [...[2n, 3n].map((id) => peer(id, 'redis:disk,kafka:disk')), peer(4n, '')]
   assert.equal(
-    await member.after({ ledGroups: [{ role: 'kafka', voters: [1n, 2n, 3n] }] }),
+    await member.after({ peers, quorums: [{ protocol: 'kafka', voters: [1n, 2n, 4n] }] }),
+    'ok, ok',
+  )
+  assert.equal(
+    await member.after({ quorums: [{ protocol: 'kafka', voters: [1n, 2n, 3n] }] }),
     'ok, refused disk',
   )
 })

@@ -3,26 +3,27 @@ import type { NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import {
-  announcesNoSpaceForKeys,
-  areKeysRefused,
   bufferBytesMax,
   type DiskSpace,
-  decodeRefusals,
-  deletionReserveBytes,
   diskLevels,
   diskReserveBytesMax,
   diskShortages,
-  encodeRefusals,
   isMemoryExhausted,
   memoryLevels,
   memoryShortages,
-  peerShortages,
+  noShortages,
   type Shortages,
   strictest,
   unconfirmedMemoryShortages,
 } from './budget-rules.ts'
-import type { DiskGauge } from './disk-gauge.ts'
-import type { MemoryGauge, MemoryUse } from './memory-gauge.ts'
+import {
+  clusterShortages,
+  decodeRefusals,
+  encodeRefusals,
+  ownDiskShortages,
+  type Quorum,
+} from './cluster-rules.ts'
+import type { DiskGauge, MemoryGauge, MemoryUse } from './gauge-contract.ts'
 import { ShortNodes } from './short-nodes.ts'
 
 export interface MeasuredBudgetOptions {
@@ -34,22 +35,16 @@ export interface MeasuredBudgetOptions {
 
 /** The other members store what this one accepts. */
 export interface BudgetCluster {
-  readonly gossip: Pick<GossipMember, 'tell' | 'report'>
+  readonly gossip: Pick<GossipMember, 'tell' | 'heard'>
   readonly self: NodeId
-  voters(): readonly NodeId[]
-  /** Under placement: the groups that this member leads. Then their voters count, and not those of group 0. */
-  ledGroups?(): readonly { readonly role: Writer; readonly voters: readonly NodeId[] }[] | undefined
+  quorums(): readonly Quorum[]
+  /** The members that may hold Redis data. */
+  redisMembers(): readonly NodeId[]
   /** Returns the space of deleted data and of the log to the file system. */
   diskMeasured: QuorateNode<unknown>['diskMeasured']
   avoidAsLeaders: QuorateNode<unknown>['avoidAsLeaders']
   /** Says whether writes that add keys are refused. Undefined on a data member, which has no keys. */
   readonly refuseKeys?: ((isRefused: boolean) => void) | undefined
-}
-
-interface LivePeer {
-  readonly id: NodeId
-  /** What it has announced. */
-  readonly refusals: string
 }
 
 export interface BudgetStatus {
@@ -72,22 +67,18 @@ const calmMs = 10_000
 const reportMs = 2_000
 const mebibyte = 1024 * 1024
 const gossipKey = 'refuses'
-const noShortages: Shortages = { redis: undefined, kafka: undefined }
 
 /** The budget of a running node: it applies `budget-rules` to measurements, and to what the other members announce. */
 export class MeasuredBudget implements NodeBudget {
   readonly memoryBytesMax: number
   readonly #options: MeasuredBudgetOptions
-  #cluster: BudgetCluster | undefined
   #memory: MemoryUse = { usedBytes: 0, share: 0, heapShare: 0 }
   #memoryMs = Number.NEGATIVE_INFINITY
   #disk: DiskSpace | undefined
   #ofMemory = noShortages
-  #ofDisk = noShortages
-  #ofPeers = noShortages
+  /** For the own disk, and for the other nodes. */
+  #ofCheck = noShortages
   #shortages = noShortages
-  #lacksSpaceForKeys = false
-  #areKeysRefused = false
   readonly #shortNodes = new ShortNodes()
   #announced = ''
   /** When each shortage that the log has reported was last seen. */
@@ -108,8 +99,7 @@ export class MeasuredBudget implements NodeBudget {
 
   /** Resolves after the first measurement, so that no write is accepted without one. */
   async start(cluster: BudgetCluster): Promise<void> {
-    this.#cluster = cluster
-    await this.#check()
+    await this.#check(cluster)
   }
 
   shortage(writer: Writer): Shortage | undefined {
@@ -157,7 +147,7 @@ export class MeasuredBudget implements NodeBudget {
     const measured = memoryShortages(this.#memory.share)
     if (measured.redis !== undefined && nowMs >= this.#nextCollectionMs) void this.#collect(nowMs)
     this.#ofMemory = nowMs < this.#doubtEndMs ? unconfirmedMemoryShortages(this.#memory) : measured
-    this.#shortages = strictest(this.#ofMemory, this.#ofDisk, this.#ofPeers)
+    this.#shortages = strictest(this.#ofMemory, this.#ofCheck)
     if (this.#memory.share < memoryLevels.collected) this.#hasHadRoom = true
   }
 
@@ -174,96 +164,52 @@ export class MeasuredBudget implements NodeBudget {
       endMs + Math.min(Math.max(pauseMsMin, pauseFactor * (endMs - startMs)), pauseMsMax)
   }
 
-  async #check(): Promise<void> {
+  async #check(cluster: BudgetCluster): Promise<void> {
     const disk = await this.#options.disk()
     if (this.#isStopped) return
+    const { self, gossip, refuseKeys } = cluster
     this.#disk = disk
-    this.#ofDisk = disk === undefined ? noShortages : diskShortages(disk)
-    this.#reportDisk()
-    const peers = this.#livePeers()
-    this.#ofPeers = this.#shortagesOf(peers)
-    this.#limitKeys(peers)
+    const measured = disk === undefined ? noShortages : diskShortages(disk)
+    const ofDisk = refuseKeys === undefined ? { ...measured, etcd: undefined } : measured
+    this.#reportDisk(cluster, ofDisk)
+    const live = new Map([...gossip.heard(gossipKey)].map(([id, text]) => [id, decodeRefusals(text)]))
+    // Its memory is measured more often than this.
+    live.set(self, ofDisk)
+    this.#ofCheck = strictest(
+      ownDiskShortages(ofDisk, live, cluster.redisMembers()),
+      clusterShortages(live, cluster.quorums()),
+    )
+    refuseKeys?.(this.#ofCheck.etcd !== undefined)
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
-    const own = strictest(this.#ofMemory, this.#ofDisk)
-    this.#announce(encodeRefusals(own, this.#lacksSpaceForKeys))
+    const own = strictest(this.#ofMemory, ofDisk)
+    this.#announce(cluster, encodeRefusals(own))
     this.#log(own)
-    this.#steerLeaders(own, peers)
-    this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check())
+    const nodes = [...live.set(self, own)].map(([id, shortages]) => ({ id, shortages }))
+    cluster.avoidAsLeaders(this.#shortNodes.update(nodes, this.#options.time.monotonicMs()))
+    this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check(cluster))
   }
 
   /** Only writes lead to snapshots, so without this the log alone could keep producers refused for ever. */
-  #reportDisk(): void {
+  #reportDisk(cluster: BudgetCluster, ofDisk: Shortages): void {
     const nowMs = this.#options.time.monotonicMs()
-    const isShort = this.#ofDisk.kafka?.isRefused === true
+    const isShort = ofDisk.kafka?.isRefused === true
     if (nowMs - this.#report.atMs < reportMs && isShort === this.#report.isShort) return
     this.#report = { atMs: nowMs, isShort }
     const freeBytes = this.#disk?.volumeFreeBytes ?? Number.POSITIVE_INFINITY
-    this.#cluster?.diskMeasured({ isShort, freeBytes })
+    cluster.diskMeasured({ isShort, freeBytes })
   }
 
-  #livePeers(): LivePeer[] {
-    if (this.#cluster === undefined) return []
-    const { gossip, self } = this.#cluster
-    return gossip
-      .report()
-      .members.filter(({ id, status }) => id !== self && (status === 'alive' || status === 'suspected'))
-      .map(({ id, entries }) => ({ id, refusals: entries.get(gossipKey) ?? '' }))
-  }
-
-  #limitKeys(peers: readonly LivePeer[]): void {
-    const [cluster, disk] = [this.#cluster, this.#disk]
-    if (cluster?.refuseKeys === undefined) return
-    this.#lacksSpaceForKeys =
-      disk !== undefined && disk.volumeFreeBytes < deletionReserveBytes(disk.reserveBytes)
-    const voters = cluster.voters()
-    const live = [
-      { id: cluster.self, lacksSpace: this.#lacksSpaceForKeys },
-      ...peers.map(({ id, refusals }) => ({ id, lacksSpace: announcesNoSpaceForKeys(refusals) })),
-    ].filter(({ id }) => voters.includes(id))
-    this.#areKeysRefused = areKeysRefused(live, voters.length)
-    cluster.refuseKeys(this.#areKeysRefused)
-  }
-
-  #shortagesOf(live: readonly LivePeer[]): Shortages {
-    if (this.#cluster === undefined) return noShortages
-    const peers = live.map(({ id, refusals }) => ({ id, shortages: decodeRefusals(refusals) }))
-    const among = (voters: readonly NodeId[]): Shortages =>
-      peerShortages(
-        peers.map(({ id, shortages }) => ({ isVoter: voters.includes(id), shortages })),
-        voters.length,
-      )
-    const led = this.#cluster.ledGroups?.()
-    if (led === undefined) return among(this.#cluster.voters())
-    return strictest(
-      among([]),
-      ...led.map(({ role, voters }) => ({ ...noShortages, [role]: among(voters)[role] })),
-    )
-  }
-
-  #steerLeaders(own: Shortages, peers: readonly LivePeer[]): void {
-    if (this.#cluster === undefined) return
-    const nodes = [
-      { id: this.#cluster.self, shortages: own },
-      ...peers.map(({ id, refusals }) => ({ id, shortages: decodeRefusals(refusals) })),
-    ]
-    this.#cluster.avoidAsLeaders(this.#shortNodes.update(nodes, this.#options.time.monotonicMs()))
-  }
-
-  #announce(refusals: string): void {
-    if (refusals !== this.#announced) this.#cluster?.gossip.tell(gossipKey, refusals)
+  #announce({ gossip }: BudgetCluster, refusals: string): void {
+    if (refusals !== this.#announced) gossip.tell(gossipKey, refusals)
     this.#announced = refusals
   }
 
-  #log(ofWriters: Shortages): void {
+  #log(own: Shortages): void {
     const { logger, time } = this.#options
     const nowMs = time.monotonicMs()
-    const ofKeys = (isRefused: boolean): Shortage | undefined =>
-      isRefused ? { resource: 'disk', isRefused } : undefined
-    const shortages = { ...this.#shortages, etcd: ofKeys(this.#areKeysRefused) }
-    const own = { ...ofWriters, etcd: ofKeys(this.#lacksSpaceForKeys) }
     for (const writer of ['redis', 'kafka', 'etcd'] as const) {
-      const shortage = shortages[writer]
+      const shortage = this.#shortages[writer]
       if (shortage === undefined) continue
       const effect = `${writer} writes are ${shortage.isRefused ? 'refused' : 'throttled'}`
       if (!this.#logged.has(effect)) {

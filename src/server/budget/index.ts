@@ -1,14 +1,10 @@
 /**
- * budget: the memory and disk space of a node, shared by all protocols. It measures both, throttles or refuses Kafka and Redis
- * writes before they run out, and tells the other nodes by gossip.
+ * budget: the memory and disk space of a node, shared by all protocols. It reads the gauges of both, throttles or refuses writes
+ * before they run out, and tells the other nodes by gossip.
  *
- * Files in reading order: `budget-rules` (the levels), `budget`, `memory-gauge` with `heap-limit`, `disk-gauge`.
+ * Files in reading order: `budget-rules` (the levels), `cluster-rules` (what the shortages of other nodes mean), `gauge-contract`,
+ * `budget`.
  */
-export { type BudgetStatus, fittingSegmentBytes, MeasuredBudget } from './budget.ts'
-export { createDiskGauge } from './disk-gauge.ts'
-export {
-  createMemoryGauge,
-  machineMemoryBytes,
-  processMemoryBytes,
-  type SharedMemory,
-} from './memory-gauge.ts'
+export { type BudgetCluster, type BudgetStatus, fittingSegmentBytes, MeasuredBudget } from './budget.ts'
+export { diskReserveBytes, diskReserveBytesMax, memoryLevels } from './budget-rules.ts'
+export type { DiskGauge, MemoryGauge } from './gauge-contract.ts'

@@ -8,8 +8,7 @@ import { silentLogger } from '../../base/io/index.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
 import type { ServerAnswer, ServerRequest } from '../../testing/simulator/index.ts'
 import { EtcdClient } from '../../testing/simulator/quorate/etcd-client.ts'
-import { budgetClusterOf } from '../main/server.ts'
-import { etcdServicesOf } from '../wiring/index.ts'
+import { budgetClusterOf, etcdServicesOf } from '../wiring/index.ts'
 import { MeasuredBudget } from './budget.ts'
 
 interface Gauge {
@@ -293,8 +292,10 @@ test('a node that is short hands over within five seconds, and leads again when 
   const { redis } = await run.leaders()
   run.set(redis, noDisk)
   await cluster.pass(5_000)
-  for (const node of cluster.nodes.filter((other) => other !== redis))
-    assert.deepEqual((await cluster.run(node, 'SELECT 1', 'SET a 1'))[1], { status: 'OK' })
+  assert.notEqual((await run.leaders()).redis.name, redis.name)
+  const ok = { status: 'OK' }
+  for (const node of cluster.nodes)
+    assert.deepEqual(await cluster.run(node, 'SET a 1', 'SELECT 1', 'SET a 1'), [ok, ok, ok])
   await run.check()
   stopRenewing()
 })

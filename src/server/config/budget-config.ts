@@ -1,5 +1,5 @@
 import { readSize } from '../../base/util/index.ts'
-import { machineMemoryBytes } from '../budget/index.ts'
+import { machineMemoryBytes } from '../gauges/index.ts'
 import { type FlagName, type FlagValues, invalid } from './flags.ts'
 
 export interface BudgetConfig {

@@ -16,8 +16,8 @@ import {
 import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { openLmdbStore } from '../../replication/lmdb/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
-import type { SharedMemory } from '../budget/index.ts'
 import type { ServerConfig } from '../config/index.ts'
+import type { SharedMemory } from '../gauges/index.ts'
 
 type LogConfig = Pick<ServerConfig, 'logLevel' | 'logOutputs' | 'logFormat'>
 type Members = () => readonly { readonly id: NodeId; readonly name: string }[]

@@ -16,7 +16,6 @@
  */
 export { describeEntry } from '../../etcd/server/index.ts'
 export { urlOf } from '../../replication/groups/index.ts'
-export { processMemoryBytes } from '../budget/index.ts'
 export {
   clientCommands,
   configFromFlags,
@@ -41,6 +40,7 @@ export {
   roleConfigOf,
   type ServerConfig,
 } from '../config/index.ts'
+export { processMemoryBytes } from '../gauges/index.ts'
 export type { ServerStatus } from '../monitor/index.ts'
 export { type LocalReply, RequestLimit, readReply, requestText } from '../redis/index.ts'
 export { etcdVersion, type StopStep, stopSteps } from '../wiring/index.ts'

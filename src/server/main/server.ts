@@ -9,9 +9,10 @@ import type { TopicBroker } from '../../kafka/broker/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
 import type { ClusterSource } from '../backup/files/index.ts'
 import { readBackupKey } from '../backup/store/index.ts'
-import { createDiskGauge, createMemoryGauge, fittingSegmentBytes, MeasuredBudget } from '../budget/index.ts'
+import { fittingSegmentBytes, MeasuredBudget } from '../budget/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { type ClientAddress, withChosenPorts } from '../config/index.ts'
+import { createDiskGauge, createMemoryGauge } from '../gauges/index.ts'
 import type { ServerStatus } from '../monitor/index.ts'
 import {
   createHttpHandler,
@@ -23,7 +24,14 @@ import {
 } from '../monitor/index.ts'
 import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
-import { isFounder, type LocalRoute, Parts, type StopStep, WiredNode } from '../wiring/index.ts'
+import {
+  budgetClusterOf,
+  isFounder,
+  type LocalRoute,
+  Parts,
+  type StopStep,
+  WiredNode,
+} from '../wiring/index.ts'
 import { backUpInProcess, scratchName } from './backup-process.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
@@ -220,25 +228,5 @@ async function open(
 function logServing(logger: Logger, addresses: readonly ClientAddress[]): void {
   for (const { host, port, isSecure, socketPath } of addresses) {
     logger.log('info', 'serving', socketPath === undefined ? { host, port, tls: isSecure } : { socketPath })
-  }
-}
-
-/** The other members and the log, as the budget of a node sees them. */
-export function budgetClusterOf(wired: WiredNode): Parameters<MeasuredBudget['start']>[0] {
-  const { node } = wired
-  const { placements, replicas } = wired.cluster
-  return {
-    gossip: wired.cluster.gossip,
-    self: node.group.nodeId,
-    voters: () => node.raft.configuration.voters,
-    ledGroups: () =>
-      placements.isActive
-        ? [...replicas.all].flatMap(({ role, group }) =>
-            group.isSettledLeader ? [{ role, voters: group.replicas.voters }] : [],
-          )
-        : undefined,
-    diskMeasured: (disk) => node.diskMeasured(disk),
-    avoidAsLeaders: (nodes) => node.avoidAsLeaders(nodes),
-    refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
   }
 }

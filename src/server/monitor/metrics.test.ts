@@ -69,7 +69,7 @@ const status: ServerStatus = {
   budget: {
     memory: { usedBytes: 0, bytesMax: 1, share: 0 },
     disk: undefined,
-    shortages: { redis: undefined, kafka: undefined },
+    shortages: { redis: undefined, kafka: undefined, etcd: undefined },
   },
   uptimeSeconds: 1,
   members: {

@@ -10,13 +10,14 @@
  * - `contract`, `node`, `parts`: the inputs of a node, the steps of its start, and its stop.
  * - `group-zero`, `etcd`, `kafka`, `webhooks`: one layer each. `own-broker` connects Kafka clients inside the node.
  * - `local-route`, `pipe-network`: the same for a program that embeds the node, without a socket.
- * - `member-health`, `condition`, `store-quota`: alarms and health.
+ * - `member-health`, `condition`, `store-quota`, `budget-cluster`: alarms, health and shortages.
  * - `process-health`, `temporary-broker`: what a main process does for its role processes.
  * - `initial-root`: the first user of a cluster, before any client is served.
  * - `direct-report`, `founder`: guards for a member that is cut off, and for the first member of a cluster that has grown.
  * - `auto-compaction`, `token-key`: background work of the leader.
  */
 
+export { budgetClusterOf } from './budget-cluster.ts'
 export type { Condition } from './condition.ts'
 export type {
   CompactionPolicy,

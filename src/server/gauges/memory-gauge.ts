@@ -15,26 +15,8 @@ import { totalmem } from 'node:os'
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { measureMemory } from 'node:vm'
 import { resourceLimits } from 'node:worker_threads'
-import { memoryLevels } from './budget-rules.ts'
+import { type MemoryGauge, memoryLevels } from '../budget/index.ts'
 import { oldGenerationBytesMax } from './heap-limit.ts'
-
-export interface MemoryUse {
-  readonly usedBytes: number
-  /** The fuller one of the budget and the V8 heap, from 0 to about 1. */
-  readonly share: number
-  /** Of the V8 heap alone. */
-  readonly heapShare: number
-}
-
-export interface MemoryGauge {
-  /** The budget, or what the V8 heap allows if that is less. */
-  readonly bytesMax: number
-  /** Takes some microseconds. */
-  measure(): MemoryUse
-  /** Resolves after the next full garbage collection, which it causes. An idle process would never notice freed data. */
-  collect(): Promise<void>
-  stop(): void
-}
 
 /** The other processes of the node. */
 export interface SharedMemory {

@@ -1,9 +1,6 @@
 import { readdir, stat } from 'node:fs/promises'
 import type { Disk, Time } from '../../base/io/index.ts'
-import { type DiskSpace, diskReserveBytes, diskReserveBytesMax } from './budget-rules.ts'
-
-/** Resolves with undefined if the disk does not tell. Its writes then report what is wrong. */
-export type DiskGauge = () => Promise<DiskSpace | undefined>
+import { type DiskGauge, diskReserveBytes, diskReserveBytesMax } from '../budget/index.ts'
 
 /** The size of a directory is reused this long while the disk has ample space. */
 const ampleReuseMs = 10_000
