@@ -164,6 +164,12 @@ const suites: Program[] = [
     runsBundle: true,
   },
   {
+    name: 'ageing',
+    file: 'test/ageing/main.ts',
+    summary: 'the production recipe must not grow with its age',
+    needsBuild: true,
+  },
+  {
     name: 'hostile',
     file: 'test/hostile/main.ts',
     summary: 'good clients beside abusive ones',

@@ -21,11 +21,29 @@ export interface Seaweed {
 
 const host = '127.0.0.1'
 
-/** Starts a server with the bucket `backups`, and points this process and its children to it. It ends with the test file. */
+/** Starts a server behind a proxy, and points this process and its children to that. Both end with the test file. */
 export async function startSeaweed(): Promise<Seaweed> {
-  const directory = mkdtempSync(join(tmpdir(), 'seaweed-'))
-  const [proxyPort = 0, ...ports] = await freePorts(9)
+  const { client, port, stop } = await runSeaweed()
+  const [proxyPort = 0] = await freePorts(1)
   Object.assign(process.env, s3Environment(proxyPort))
+  const seaweed: Seaweed = { client, faultOf: () => undefined }
+  const proxy = createServer(async (request, response) =>
+    forward(request, response, port, await seaweed.faultOf(request)),
+  )
+  after(async () => {
+    proxy.close().closeAllConnections()
+    await stop()
+  })
+  await once(proxy.listen(proxyPort, host), 'listening')
+  return seaweed
+}
+
+/** Starts a server with the bucket `backups`, and points this process and its children to it. */
+export async function runSeaweed(): Promise<{ client: S3Client; port: number; stop(): Promise<void> }> {
+  const directory = mkdtempSync(join(tmpdir(), 'seaweed-'))
+  const ports = await freePorts(8)
+  const [port = 0] = ports
+  Object.assign(process.env, s3Environment(port))
   const identities = Object.entries({ writer: ['Admin'], reader: ['Read', 'List'] }).map(
     ([name, actions]) => ({
       name,
@@ -48,32 +66,26 @@ export async function startSeaweed(): Promise<Seaweed> {
         '-master.telemetry=false',
       ],
       ...[`-ip=${host}`, `-ip.bind=${host}`, ...portFlags, '-s3.port.iceberg=0', '-master.peers=none'],
-      ...['-s3', `-s3.config=${directory}/s3.json`, '-master.volumeSizeLimitMB=256', '-volume.max=32'],
+      ...['-s3', `-s3.config=${directory}/s3.json`, '-master.volumeSizeLimitMB=256', '-volume.max=256'],
       ...[`-s3.localSocket=${directory}/s3.sock`, `-filer.localSocket=${directory}/filer.sock`],
     ],
     { logPath: join(directory, 'log') },
   )
   const client = new S3Client({
     region: 'us-east-1',
-    endpoint: `http://${host}:${ports[0]}`,
+    endpoint: `http://${host}:${port}`,
     forcePathStyle: true,
   })
-  const seaweed: Seaweed = { client, faultOf: () => undefined }
-  const proxy = createServer(async (request, response) =>
-    forward(request, response, ports[0] ?? 0, await seaweed.faultOf(request)),
-  )
-  after(async () => {
-    proxy.close().closeAllConnections()
+  const stop = async (): Promise<void> => {
     server.kill()
     await server.ended()
     rmSync(directory, { recursive: true })
-  })
-  await once(proxy.listen(proxyPort, host), 'listening')
+  }
   await eventually('bucket', () => client.send(new CreateBucketCommand({ Bucket: 'backups' })), 120_000)
   await eventually('volume', () =>
     client.send(new PutObjectCommand({ Bucket: 'backups', Key: 'first', Body: 'x' })),
   )
-  return seaweed
+  return { client, port, stop }
 }
 
 function forward(
