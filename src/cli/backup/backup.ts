@@ -13,6 +13,7 @@ import { printJson, printTable } from '../shared/output.ts'
 import { findCluster } from './member-source.ts'
 import { keyFileOf, warn, withCheckedBackup } from './open-backup.ts'
 import { memberArguments, reserveCluster, restoreByFlags, restoreFlags } from './restore-flags.ts'
+import { partFlags, runRestorePart } from './restore-part.ts'
 import { withScratch } from './scratch.ts'
 import { verifyBackup } from './verify.ts'
 
@@ -32,6 +33,7 @@ const verbs: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['list', { run: runList, flags: { json: isSet } }],
   ['status', { run: runStatus, flags: { ...readFlags, json: isSet } }],
   ['verify', { run: runVerify, flags: { ...readFlags, 'root-password-file': text } }],
+  ['restore-part', { run: runRestorePart, flags: { ...partFlags, ...readFlags } }],
   [
     'restore',
     {

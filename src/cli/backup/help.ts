@@ -16,6 +16,7 @@ Usage:
   quorate backup verify PLACE                     restores into --scratch-dir, starts a node there, and reads its data
   quorate backup restore PLACE --data-dir PATH    creates the data directory of one member
   quorate backup restore PLACE --cluster          creates those of all three nodes of "quorate cluster"
+  quorate backup restore-part PLACE --topic NAME  brings one topic back into the running cluster
 
 PLACE is a directory, s3://BUCKET/PREFIX or file:///PATH. The next save there reads only the new records of topics. In a directory
 it replaces the backup when the new one is complete. At a URL it adds one. Nodes with --backup-url save there continuously.
@@ -31,9 +32,19 @@ With a URL. S3 takes AWS's usual variables and files, such as AWS_ACCESS_KEY_ID,
   --scratch-dir PATH
         For temporary copies of keys, Redis data and increments. Default: the system's temporary directory
 
-save, which needs the role root:
+save, which needs the role root, and restore-part:
 ${connectionHelp(30)}  --json
-        Print the manifest
+        For save: print the manifest
+
+restore-part shows its plan first. After an interruption, run it again:
+  --topic NAME
+        With its offsets and settings, and the committed offsets of its groups. It needs the role root
+  --as NAME
+        Restore under another name
+  --replace
+        Delete what the target has
+  --dry-run
+        Show the plan and check the files, but change nothing
 
 restore:
   --name, --data-dir, --initial-cluster, --initial-cluster-token, --initial-advertise-peer-urls, --listen-peer-urls

@@ -464,6 +464,78 @@ export function writeRedisBackupResponse(to: MessageWriter, message: RedisBackup
   to.byteString(0xa, message.updates)
 }
 
+/** RestoreTopicRequest { step string=1, batches bytes=2 } */
+export interface RestoreTopicRequest {
+  readonly step: string
+  readonly batches: Uint8Array
+}
+
+export function decodeRestoreTopicRequest(bytes: Uint8Array): RestoreTopicRequest {
+  return readRestoreTopicRequest(new MessageReader(bytes))
+}
+const fieldsOfRestoreTopicRequest: readonly number[] = [1, 2]
+export function readRestoreTopicRequest(reader: MessageReader): RestoreTopicRequest {
+  let step: string = ''
+  let batches: Uint8Array = emptyBytes
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        step = reader.text()
+        break
+      case 0x12:
+        batches = reader.byteString()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoreTopicRequest)
+    }
+  }
+  return { step, batches }
+}
+
+export function encodeRestoreTopicRequest(message: RestoreTopicRequest): Uint8Array {
+  writer.begin()
+  writeRestoreTopicRequest(writer, message)
+  return writer.finish()
+}
+export function writeRestoreTopicRequest(to: MessageWriter, message: RestoreTopicRequest): void {
+  to.byteString(0x12, message.batches)
+  to.text(0xa, message.step)
+}
+
+/** RestoreTopicResponse { json string=1 } */
+export interface RestoreTopicResponse {
+  readonly json: string
+}
+
+export function decodeRestoreTopicResponse(bytes: Uint8Array): RestoreTopicResponse {
+  return readRestoreTopicResponse(new MessageReader(bytes))
+}
+const fieldsOfRestoreTopicResponse: readonly number[] = [1]
+export function readRestoreTopicResponse(reader: MessageReader): RestoreTopicResponse {
+  let json: string = ''
+  while (reader.position < reader.end) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 0xa:
+        json = reader.text()
+        break
+      default:
+        reader.skip(tag, fieldsOfRestoreTopicResponse)
+    }
+  }
+  return { json }
+}
+
+export function encodeRestoreTopicResponse(message: RestoreTopicResponse): Uint8Array {
+  writer.begin()
+  writeRestoreTopicResponse(writer, message)
+  return writer.finish()
+}
+export function writeRestoreTopicResponse(to: MessageWriter, message: RestoreTopicResponse): void {
+  to.text(0xa, message.json)
+}
+
 /** MembersViewRequest {  } */
 export type MembersViewRequest = object
 

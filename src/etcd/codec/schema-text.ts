@@ -193,6 +193,10 @@ message RedisBackupRequest
   bool accepts_image 1
 message RedisBackupResponse
   bytes updates 1; string summary 2; bytes image 3
+message RestoreTopicRequest
+  string step 1; bytes batches 2
+message RestoreTopicResponse
+  string json 1
 message MembersViewRequest
 message MembersViewResponse
   ResponseHeader header 1; uint64 coordinator 2; repeated MemberView members 3
@@ -303,6 +307,7 @@ service quorate.Backup
   Open OpenBackupRequest stream OpenBackupResponse
   Read ReadBackupRequest stream ReadBackupResponse
   Redis RedisBackupRequest stream RedisBackupResponse
+  RestoreTopic RestoreTopicRequest RestoreTopicResponse
 service quorate.Log
   Read LogRequest LogResponse quorate/log
 service quorate.Members

@@ -142,6 +142,7 @@ const otherMethods: Readonly<
   '/quorate.Backup/Open': [[root, '']],
   '/quorate.Backup/Read': [[root, '']],
   '/quorate.Backup/Redis': [[root, '']],
+  '/quorate.Backup/RestoreTopic': [[root, '']],
   '/quorate.Log/Read': [[root, '']],
   '/quorate.Members/View': [[users, '']],
   '/quorate.Members/Expect': [[root, '']],

@@ -1,22 +1,24 @@
 import { concatBytes, QuorateError } from '../../base/util/index.ts'
-import type { GrpcMethod } from '../../net/grpc/index.ts'
+import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeOpenBackupRequest,
   decodeReadBackupRequest,
   decodeRedisBackupRequest,
+  decodeRestoreTopicRequest,
   encodeOpenBackupResponse,
   encodeReadBackupResponse,
   encodeRedisBackupResponse,
+  encodeRestoreTopicResponse,
 } from '../codec/index.ts'
 import type { LeaderMonitor } from './leader-monitor.ts'
 import { requireRoot, rootCheck } from './method-rules.ts'
-import { localRules, streaming, waitOptions } from './methods.ts'
+import { localRules, streaming, unary, waitOptions, writeRules } from './methods.ts'
 import type { EtcdNode } from './node.ts'
 import { type ResponseStream, serverStreaming } from './response-stream.ts'
 
 const messageBytes = 512 * 1024
 
-/** quorate.Backup of docs/quorate.proto: topics and Redis data for `quorate backup save`. */
+/** quorate.Backup of docs/quorate.proto: topics and Redis data for `quorate backup`. */
 export function backupService(node: EtcdNode, monitor: LeaderMonitor): [string, GrpcMethod][] {
   const method = (serve: Parameters<typeof serverStreaming>[0]): GrpcMethod =>
     streaming(node, localRules, monitor, serverStreaming(serve))
@@ -27,6 +29,10 @@ export function backupService(node: EtcdNode, monitor: LeaderMonitor): [string, 
     ],
     ['/quorate.Backup/Read', method((request, responses) => read(node, request, responses))],
     ['/quorate.Backup/Redis', method((request, responses) => sendRedis(node, request, responses))],
+    [
+      '/quorate.Backup/RestoreTopic',
+      unary(node, writeRules, (request, call) => restoreTopic(node, request, call)),
+    ],
   ]
 }
 
@@ -94,4 +100,11 @@ async function sendRedis(node: EtcdNode, request: Uint8Array, responses: Respons
     checkRoot()
     await responses.send(encodeRedisBackupResponse(part))
   }
+}
+
+async function restoreTopic(node: EtcdNode, request: Uint8Array, call: GrpcCall): Promise<Uint8Array> {
+  const { step, batches } = decodeRestoreTopicRequest(request)
+  if (node.restoreTopic === undefined) throw new QuorateError('unimplemented', 'this member has no topics')
+  const json = await node.restoreTopic(step, batches, waitOptions(node, call).timeoutMs)
+  return encodeRestoreTopicResponse({ json })
 }

@@ -53,6 +53,7 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'quorate.Placement/Drain',
     'quorate.Placement/Cancel',
     'quorate.Placement/Configure',
+    'quorate.Backup/RestoreTopic',
   ],
   localRoot: [
     'etcdserverpb.Maintenance/Defragment',

@@ -44,6 +44,8 @@ export interface EtcdNode {
   readonly transact?: TransactRecords
   /** Default: the member has no topics. */
   readonly topicBackups?: TopicBackupSource
+  /** One step of the restore of a topic. The step and the result are JSON. Default: the member has no topics. */
+  readonly restoreTopic?: (step: string, batches: Uint8Array, timeoutMs: number) => Promise<string>
   /** The Redis data of the cluster in parts. The last one has the summary. Default: the member has none. */
   readonly redisBackup?: (
     acceptsImage: boolean,

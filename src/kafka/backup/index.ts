@@ -11,6 +11,7 @@
  *
  * Files in reading order: `rows` (the list), `batch-files` (records), `backup-directory` (both together), `beginning`,
  * `save`, `restore`. `offline-groups` completes a list for which some partition groups could not be read.
+ * One topic goes into a running cluster by `saved-topic` and `restore-steps`.
  * The state of a partition group is built by `RestoredLog` of `kafka/state`. Format: docs/internals/formats/backups.md.
  */
 export {
@@ -26,5 +27,28 @@ export { BatchWriter, parseFileName, unfinishedName as unfinishedBatchesName } f
 export { withBeginning } from './beginning.ts'
 export { type OfflineGroup, offlineGroupOf } from './offline-groups.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'
+export {
+  type BeginStep,
+  type FinishStep,
+  type FoundTopic,
+  type GroupsStep,
+  type InspectStep,
+  type RestoreAction,
+  type RestoreResponses,
+  type RestoreStep,
+  restoreActionOf,
+  restoreStepProblem,
+  schemaChecksumOf,
+  schemaEntryName,
+  type TopicRestore,
+  type WriteStep,
+} from './restore-steps.ts'
 export { type BackupRow, encodeRows, type HeadRow, type PartitionRow } from './rows.ts'
 export { addTopics, type BackupSource, saveTopics, withOpenTopics } from './save.ts'
+export {
+  findSavedTopic,
+  type RestoredBatch,
+  restoredBatchesOf,
+  type SavedTopic,
+  savedTopicIds,
+} from './saved-topic.ts'

@@ -1,7 +1,12 @@
 import type { Disk, DiskFile } from '../../base/io/index.ts'
 import { bytesFromHex, crc32c, type NodeId, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { segmentPath } from '../segments/index.ts'
-import { RestoredLog, type SegmentAppend, type UndecidedTransactions } from '../state/index.ts'
+import {
+  RestoredLog,
+  type SavedPartition,
+  type SegmentAppend,
+  type UndecidedTransactions,
+} from '../state/index.ts'
 import type { Advance, TopicBackup } from './backup-directory.ts'
 import { readBatches } from './batch-files.ts'
 import type { HeadRow, PartitionGroupRow, PartitionRow } from './rows.ts'
@@ -75,17 +80,7 @@ async function restoreGroup(
     own.add(row.name)
     // A partition without any record has no state.
     if (row.end === 0) continue
-    const saved = {
-      name: row.name,
-      startOffset: row.start,
-      endOffset: row.end,
-      compactedEnd: row.compactedEnd,
-      aborted: row.aborted.map(([producerId, firstOffset, lastOffset]) => ({
-        producerId,
-        firstOffset,
-        lastOffset,
-      })),
-    }
+    const saved = savedPartitionOf(row)
     const topic = row.name.slice(0, row.name.indexOf('-'))
     const partition = log.addPartition(saved, undecided, segmentBytes.get(topic) ?? segmentBytesDefault)
     const files = new SegmentWriter(disk, directory, row)
@@ -111,7 +106,21 @@ async function restoreGroup(
   return log
 }
 
-function undecidedIn({ undecided }: HeadRow): UndecidedTransactions {
+export function savedPartitionOf({ name, start, end, compactedEnd, aborted }: PartitionRow): SavedPartition {
+  return {
+    name,
+    startOffset: start,
+    endOffset: end,
+    compactedEnd,
+    aborted: aborted.map(([producerId, firstOffset, lastOffset]) => ({
+      producerId,
+      firstOffset,
+      lastOffset,
+    })),
+  }
+}
+
+export function undecidedIn({ undecided }: HeadRow): UndecidedTransactions {
   return { ...undecided, open: new Set(undecided.open) }
 }
 

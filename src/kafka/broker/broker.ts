@@ -1,4 +1,4 @@
-import type { Disk, Entropy, Logger, Time, Timer } from '../../base/io/index.ts'
+import type { Disk, Entropy, Logger, NodeBudget, Time, Timer } from '../../base/io/index.ts'
 import type { WriteGuard } from '../../base/outages/index.ts'
 import { formatId, isQuorateError, noNode, present, QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
@@ -62,6 +62,7 @@ import {
   Traffic,
 } from './partitions/index.ts'
 import { GroupPlanner, PlacedGroups, type PlacedGroupsOptions, Reassignments } from './placement/index.ts'
+import { TopicRestores } from './restores/index.ts'
 import { Outbox } from './transactions/index.ts'
 import { Waiters } from './waiters.ts'
 
@@ -80,6 +81,8 @@ export interface BrokerOptions extends PlacementServices {
   readonly entropy: Entropy
   readonly logger: Logger
   readonly dataDirectory: string
+  /** For restored records. Default: no limit. */
+  readonly budget?: NodeBudget | undefined
   /** Default: none. Then only uncompressed batches pass `checkRecords`. */
   readonly compression?: RecordCompression
   /** Memory for the last batches of all partition groups. Default: 48 MiB. */
@@ -110,6 +113,7 @@ export class TopicBroker implements Broker {
   /** Transactions that change keys and append records. */
   readonly outbox: Outbox
   readonly backups: TopicBackups
+  readonly restores: TopicRestores
   readonly #options: BrokerOptions
   readonly #table: TopicTable
   readonly #view: BrokerView
@@ -199,7 +203,7 @@ export class TopicBroker implements Broker {
       coordinators,
       isEverywhere: (number) => !options.placements.isTaken(number) && options.replicas.holds(number),
       groupOf: (name) =>
-        this.topicById(topicIdOf(name))?.partitions[Number(name.slice(name.indexOf('-') + 1))],
+        this.#table.anyTopicById(topicIdOf(name))?.partitions[Number(name.slice(name.indexOf('-') + 1))],
       leaderOf: (topic, partition) => this.#ledGroup(topic, partition),
       settings,
       confirmTopics: (timeoutMs) => this.#confirmTopics(timeoutMs),
@@ -247,6 +251,13 @@ export class TopicBroker implements Broker {
       drainOutbox: (...wait) => this.outbox.drained(...wait),
       producerId: (timeoutMs) => this.producerId(timeoutMs),
     })
+    this.restores = new TopicRestores({
+      ...across,
+      coordinators,
+      changes: this.#changes,
+      endOffsets: coordination.endOffsets,
+      replicationFactorMax: () => this.replicationFactorMax,
+    })
     catalog.onChange((names) => {
       // Also while the node stops: work that is under way trusts the table after a read barrier, and deletes by it.
       this.#table.changed(names)
@@ -264,6 +275,7 @@ export class TopicBroker implements Broker {
     this.#ticker?.cancel()
     this.#view.stop()
     this.#unfinished.stop()
+    this.restores.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
     await this.#cleanup.stop()
   }
@@ -331,6 +343,10 @@ export class TopicBroker implements Broker {
 
   topicById(id: string): Topic | undefined {
     return this.#table.topicById(id)
+  }
+
+  restoringTopic(name: string): Topic | undefined {
+    return this.topic(name) === undefined ? this.#table.anyTopic(name) : undefined
   }
 
   async createTopic(wanted: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic> {

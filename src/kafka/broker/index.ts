@@ -22,7 +22,7 @@
  *
  * The parts, of which each imports only those before it: `contract/` (the interface), `metadata/` (the entries of the catalog),
  * `partitions/` (the partition groups), `placement/`, `changes/` (of topics and settings), `consumers/`, `transactions/`,
- * `backups/`, `cleanup/`.
+ * `backups/`, `restores/`, `cleanup/`.
  *
  * Files in reading order: `broker` implements the interface with these parts. `coordination` builds those that work across
  * partition groups. `waiters` and `append-listeners` have the calls that wait.

@@ -131,6 +131,7 @@ export {
   splitBatches,
   stampBatch,
   type TransactionMarker,
+  withoutTransaction,
   withRecords,
   writeBatch,
   writeBatchHeader,

@@ -193,6 +193,14 @@ export function emptyBatch(baseOffset: number, lastOffset: number, leaderEpoch: 
   return stampBatch(bytes, baseOffset, leaderEpoch)
 }
 
+/** A copy of the batch that belongs to no transaction. */
+export function withoutTransaction(batch: Uint8Array): Uint8Array {
+  const bytes = copyBytes(batch)
+  putInt16(bytes, at.attributes, int16At(bytes, at.attributes) & ~attribute.transactional)
+  putInt32(bytes, at.checksum, crc32c(bytes, 0, at.attributes))
+  return bytes
+}
+
 /** Gives all records of the batch the time at which the server received them. Changes the bytes and their checksum. */
 export function setLogAppendTime(bytes: Uint8Array, timestamp: number): void {
   putInt16(bytes, at.attributes, int16At(bytes, at.attributes) | attribute.logAppendTime)

@@ -29,7 +29,8 @@
  * KIP-932 (share groups).
  */
 export { type KafkaAccess, ownerProblem } from './access/index.ts'
+export { partitionsMax } from './handlers/index.ts'
 export type { KafkaCounts } from './requests/index.ts'
 export { createKafkaServer, type KafkaServer, type KafkaServerOptions } from './server.ts'
-export { type BrokerSettings, groupSettingOf } from './settings/index.ts'
+export { type BrokerSettings, groupSettingOf, topicNameProblem } from './settings/index.ts'
 export type { ShareWork } from './shares/index.ts'

@@ -136,6 +136,18 @@ const commands: readonly [EventCommand, string][] = [
     { kind: 'configure', name: 't', version: 0, configuration: undefined, replaces: 0 },
     '01 17 0174 00 00 00',
   ],
+  [
+    {
+      kind: 'restore',
+      partition: 't',
+      after: 1,
+      startOffset: 2,
+      segmentBytesMax: 3,
+      aborted: [{ producerId: 4, firstOffset: 5, lastOffset: 6 }],
+      batches: Uint8Array.of(7, 8),
+    },
+    '01 19 0174 01 02 03 01 04 05 06 020708',
+  ],
 ]
 
 test('commands have the bytes of version 1', () => {
@@ -146,8 +158,8 @@ test('commands have the bytes of version 1', () => {
   }
 })
 
-test('of all commands, only a split needs cluster version 4, and only settings need 6', () => {
-  const versions: Partial<Record<EventCommand['kind'], number>> = { split: 4, configure: 6 }
+test('of all commands, only a split needs cluster version 4, and settings and restores need 6', () => {
+  const versions: Partial<Record<EventCommand['kind'], number>> = { split: 4, configure: 6, restore: 6 }
   for (const [command] of commands)
     assert.equal(clusterVersionOf(encodeEventCommand(command)), versions[command.kind] ?? 1)
 })

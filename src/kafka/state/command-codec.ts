@@ -13,6 +13,7 @@ import type {
   EventCommand,
   Mark,
   ProducerEpoch,
+  RestoreCommand,
   Settings,
   TransactionCommand,
   TransactionPartition,
@@ -54,17 +55,21 @@ const kindCode = {
   split: 22,
   configure: 23,
   appendKeeping: 24,
+  restore: 25,
 } as const
 
 /** The first cluster version in which partition groups keep settings. */
 export const settingsClusterVersion = 6
 /** The first cluster version with `producersMax` in an append. */
 export const producersClusterVersion = 6
+/** The first cluster version that restores a topic while it runs. */
+export const restoreClusterVersion = 6
 
 /** The first split needs cluster version 4. The commands for spread slots only follow one. */
 export function clusterVersionOf(encoded: Uint8Array): number {
   if (encoded[1] === kindCode.configure) return settingsClusterVersion
   if (encoded[1] === kindCode.appendKeeping) return producersClusterVersion
+  if (encoded[1] === kindCode.restore) return restoreClusterVersion
   return encoded[1] === kindCode.split ? 4 : 1
 }
 
@@ -89,6 +94,9 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
       writeText(writer, command.previous)
       writeText(writer, command.name)
       writeAppends(writer, command.appends)
+      break
+    case 'restore':
+      writeRestore(writer, command)
       break
     case 'trim':
       writer.varint(command.trims.length)
@@ -158,6 +166,7 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
 }
 
 function expectedBytes(command: EventCommand): number {
+  if (command.kind === 'restore') return 256 + 24 * command.aborted.length + command.batches.length
   if (command.kind !== 'append' && command.kind !== 'deliver') return 256
   let bytes = 16
   for (const { batch } of command.appends) bytes += appendHeadBytes + batch.length
@@ -182,6 +191,20 @@ function writeAppends(writer: ByteWriter, appends: readonly Append[]): void {
     writer.varint(batch.length)
   }
   for (const { batch } of appends) writer.raw(batch)
+}
+
+function writeRestore(writer: ByteWriter, command: RestoreCommand): void {
+  writeText(writer, command.partition)
+  writer.varint(command.after)
+  writer.varint(command.startOffset)
+  writer.varint(command.segmentBytesMax)
+  writer.varint(command.aborted.length)
+  for (const { producerId, firstOffset, lastOffset } of command.aborted) {
+    writer.varint(producerId)
+    writer.varint(firstOffset)
+    writer.varint(lastOffset)
+  }
+  writer.sized(command.batches)
 }
 
 export function writeText(writer: ByteWriter, text: string): void {
@@ -294,7 +317,7 @@ function writeTransactionCommand(writer: ByteWriter, command: TransactionCommand
 
 export interface DecodedCommand {
   readonly command: EventCommand
-  /** Size of everything before the batches of an append. Other commands have no batches. */
+  /** Size of everything before the batches, if the command has any. */
   readonly headBytes: number
 }
 
@@ -319,6 +342,11 @@ export function decodeEventCommand(encoded: Uint8Array): DecodedCommand {
     const [previous, name] = [readText(reader), readText(reader)]
     const { appends, headBytes } = readAppends(reader)
     return { command: { kind: 'deliver', previous, name, appends }, headBytes }
+  }
+  if (kind === kindCode.restore) {
+    const command = readRestore(reader)
+    reader.finish('an event command')
+    return { command, headBytes: encoded.length - command.batches.length }
   }
   const command = decodeBody(reader, kind)
   reader.finish('an event command')
@@ -348,6 +376,22 @@ function readAppends(reader: ByteReader): { readonly appends: Append[]; readonly
   )
   reader.finish('an event command')
   return { appends, headBytes }
+}
+
+function readRestore(reader: ByteReader): RestoreCommand {
+  return {
+    kind: 'restore',
+    partition: readText(reader),
+    after: reader.varint(),
+    startOffset: reader.varint(),
+    segmentBytesMax: reader.varint(),
+    aborted: readList(reader, () => ({
+      producerId: reader.varint(),
+      firstOffset: reader.varint(),
+      lastOffset: reader.varint(),
+    })),
+    batches: reader.sized(),
+  }
 }
 
 function decodeBody(reader: ByteReader, kind: number): EventCommand {

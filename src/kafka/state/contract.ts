@@ -14,6 +14,7 @@ export type EventCommand =
       readonly producersMax?: number | undefined
     }
   | DeliverCommand
+  | RestoreCommand
   /** Deletes the records before an offset: for DeleteRecords and for retention. */
   | { readonly kind: 'trim'; readonly trims: readonly Trim[] }
   /**
@@ -101,6 +102,23 @@ export interface DeliverCommand {
   readonly previous: string
   readonly name: string
   readonly appends: readonly Append[]
+}
+
+/**
+ * Stores batches of a backup at the offsets that they have. The command does nothing unless the partition ends at `after`, and
+ * the batches continue it without a gap. So it can be repeated at any time. The partition does not learn their producers.
+ */
+export interface RestoreCommand {
+  readonly kind: 'restore'
+  readonly partition: PartitionName
+  /** 0: the partition has no state yet. Its first batch must then contain `startOffset`. */
+  readonly after: number
+  readonly startOffset: number
+  readonly segmentBytesMax: number
+  /** The transactions that markers among the batches abort, in the order of these. */
+  readonly aborted: readonly AbortedTransaction[]
+  /** Whole batches, one after the other. The caller has checked their checksums. */
+  readonly batches: Uint8Array
 }
 
 export interface Append {
@@ -247,6 +265,8 @@ export type EventResult =
   | { readonly kind: 'appended'; readonly results: readonly AppendResult[] }
   /** In the order of `trims`. */
   | { readonly kind: 'trimmed'; readonly results: readonly TrimResult[] }
+  /** The end of the partition after the command. */
+  | { readonly kind: 'restored'; readonly endOffset: number }
   /** The ids from `first` on, as many as requested. */
   | { readonly kind: 'producerIds'; readonly first: number }
   | TransactionResult

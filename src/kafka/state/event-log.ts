@@ -37,6 +37,7 @@ import {
   type Entry,
   emptyRecordState,
   type RecordState,
+  restoreBatches,
   trimPartition,
 } from './record-commands.ts'
 import { type Row, type SnapshotDecoder, SnapshotEncoder } from './snapshot.ts'
@@ -312,6 +313,8 @@ export class EventLog {
         }
         return { kind: 'appended', results }
       }
+      case 'restore':
+        return { kind: 'restored', endOffset: restoreBatches(this.#state, command, entry) }
       case 'trim':
         return { kind: 'trimmed', results: command.trims.map((trim) => trimPartition(this.#state, trim)) }
       case 'drop':

@@ -36,14 +36,15 @@
  * Files in reading order: `contract` (commands, results, state), `event-log` (the state machine), `record-commands`,
  * `batch-check`, `partition`, `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`,
  * `consumer-groups`, `transaction-rules`, `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `settings`,
- * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-log` (a state from a backup),
- * `pinned-records`, `command-codec`.
+ * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-batches` and `restored-log` (from a
+ * backup), `pinned-records`, `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
 export {
   decodeEventCommand,
   encodeEventCommand,
   producersClusterVersion,
+  restoreClusterVersion,
   settingsClusterVersion,
 } from './command-codec.ts'
 export type {
@@ -75,7 +76,8 @@ export type {
 export { EventLog } from './event-log.ts'
 export { type ProducerLoad, producersMaxAt } from './producers.ts'
 export { SpareSlabs } from './recent-batches.ts'
-export { RestoredLog, type UndecidedTransactions } from './restored-log.ts'
+export { RestoredBatches, type SavedPartition, type UndecidedTransactions } from './restored-batches.ts'
+export { RestoredLog } from './restored-log.ts'
 export { expiredBefore, type Retention } from './retention.ts'
 export { shareSettingsPrefix, topicSettingsPrefix } from './settings.ts'
 export { slotCount, slotOf } from './slots.ts'

@@ -100,6 +100,11 @@ export class PartitionTransactions {
     }
   }
 
+  /** The marker of a transaction that was aborted before its backup was appended. */
+  restoreAborted(aborted: AbortedTransaction): void {
+    this.#aborted.add(aborted)
+  }
+
   /** Consumers tell transactions apart by producer and markers alone, so those of one producer must not overlap. */
   #assertCurrent(producerId: number, transaction: number): void {
     const open = this.#open.get(producerId)?.number ?? transaction

@@ -82,6 +82,13 @@ export class Partition {
     this.producers = producers
   }
 
+  /** A restored partition may begin above 0. */
+  begin(offset: number): void {
+    assert(this.#segments.length === 0, 'a partition begins before its first batch')
+    this.startOffset = offset
+    this.endOffset = offset
+  }
+
   /** Adds a batch at the end and returns its segment, which then contains it. */
   append(batch: AppendedBatch): Segment {
     const baseOffset = this.endOffset

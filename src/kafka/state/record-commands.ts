@@ -6,11 +6,20 @@ import {
   batchSize,
   errorCodes,
   readBatchHeader,
+  splitBatches,
   stampBatch,
   writeMarker,
 } from '../codec/index.ts'
 import { refusalOf } from './batch-check.ts'
-import type { Append, AppendResult, Mark, PartitionName, Trim, TrimResult } from './contract.ts'
+import type {
+  Append,
+  AppendResult,
+  Mark,
+  PartitionName,
+  RestoreCommand,
+  Trim,
+  TrimResult,
+} from './contract.ts'
 import { PendingChanges } from './file-changes.ts'
 import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
@@ -142,6 +151,38 @@ export function appendMarker(
   partition.transactions ??= new PartitionTransactions()
   partition.transactions.end(mark, offset, producersPerPartition(state.partitions.size))
   appended.add(mark.partition)
+}
+
+/** Returns the end of the partition. */
+export function restoreBatches(state: RecordState, command: RestoreCommand, { term }: Entry): number {
+  const { partition: name, after, startOffset, segmentBytesMax } = command
+  const known = state.partitions.get(name)
+  const endOffset = known?.endOffset ?? 0
+  if (endOffset !== after || state.dropped.has(name) || state.settings.isDeleted(name)) return endOffset
+  const batches = splitBatches(command.batches).map((batch) => ({ batch, header: readBatchHeader(batch) }))
+  const firstOffset = known?.endOffset ?? Math.min(batches[0]?.header.baseOffset ?? startOffset, startOffset)
+  let nextOffset = firstOffset
+  for (const { header } of batches) {
+    if (header.baseOffset !== nextOffset || header.lastOffset < nextOffset) return endOffset
+    nextOffset = header.lastOffset + 1
+  }
+  if (firstOffset < 0 || nextOffset < startOffset || !Number.isSafeInteger(nextOffset)) return endOffset
+  const partition = known ?? createPartition(state, name)
+  if (known === undefined) partition.begin(firstOffset)
+  const aborted = new Map(command.aborted.map((each) => [each.lastOffset, each]))
+  for (const { batch, header } of batches) {
+    const { baseOffset, lastOffset, leaderEpoch } = header
+    // A consumer that has read the deleted topic knows its epochs. Those of another group may be above this one's term.
+    const epoch = Math.max(Math.min(leaderEpoch, term), partition.epochs.at(-1)?.epoch ?? 0)
+    const counted = { ...header, recordCount: lastOffset - baseOffset + 1 }
+    storeBatch(state, partition, { partition: name, batch, segmentBytesMax }, counted, epoch)
+    const ended = aborted.get(baseOffset)
+    if (ended === undefined) continue
+    partition.transactions ??= new PartitionTransactions()
+    partition.transactions.restoreAborted(ended)
+  }
+  trimPartition(state, { partition: name, startOffset })
+  return partition.endOffset
 }
 
 export function trimPartition(state: RecordState, { partition: name, startOffset }: Trim): TrimResult {

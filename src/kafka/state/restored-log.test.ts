@@ -148,6 +148,10 @@ test('a committed transaction whose marker was compacted away stays, and so do t
       [5, 6, 2],
     ],
   )
+  // The restored partition is not compacted, and is saved and restored again.
+  const again = builder.addPartition({ ...saved, name: 'b-0', endOffset }, undecided, 1_000)
+  for (const batch of stored.flatMap((each) => each.batches)) again.add(batch)
+  assert.deepEqual(again.finish(), [], 'no marker aborts the transaction')
 })
 
 test('a partition begins where it did, also if its first records were compacted away', () => {

@@ -529,7 +529,7 @@ function readPartitionTransactions(reader: ByteReader): PartitionTransactions | 
     lastOffset: reader.varint(),
   }))
   const forgottenInSlots = reader.remaining === 0 ? [] : readList(reader, () => reader.varint())
-  if (open.length === 0 && ended.length === 0) return undefined
+  if (open.length === 0 && ended.length === 0 && aborted.length === 0) return undefined
   const transactions = new PartitionTransactions()
   transactions.restore({ open: new Map(open), ended: new Map(ended), forgotten, forgottenInSlots, aborted })
   return transactions

@@ -60,6 +60,7 @@ export class Splits {
       case 'mark':
         return command.marks.some(isGone)
       case 'saveShare':
+      case 'restore':
         return isGone(command)
       default:
         return false

@@ -16,6 +16,7 @@ import { loggedEntry } from '../../replication/groups/index.ts'
 import { describePart, redisGroupNumber } from '../redis/index.ts'
 import { allowUndrainedRemoval } from './direct-report.ts'
 import type { WiredNode } from './node.ts'
+import { topicRestoreOf } from './topic-restore.ts'
 import { etcdVersion } from './version.ts'
 
 /** The platform's part of `etcdctl snapshot save`. */
@@ -70,6 +71,7 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
       },
       read: (partition, range) => backups.read(partition, range),
     },
+    restoreTopic: topicRestoreOf(wired.broker),
     redisBackup: (acceptsImage) => wired.backUpRedis(acceptsImage),
     readLog: readerOf(0),
     redisLog: () => {

@@ -182,6 +182,10 @@ export class MemoryBroker implements Broker {
     return this.#topics.get(name)
   }
 
+  restoringTopic(): undefined {
+    return undefined
+  }
+
   topicById(id: string): Topic | undefined {
     return this.topics().find((topic) => topic.id === id)
   }

@@ -24,6 +24,7 @@ interface Responses {
   ListPartitionReassignments: codec.ListPartitionReassignmentsResponse
   Metadata: codec.MetadataResponse
   OffsetCommit: codec.OffsetCommitResponse
+  OffsetFetch: codec.OffsetFetchResponse
   Produce: codec.ProduceResponse
 }
 

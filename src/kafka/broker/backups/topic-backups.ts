@@ -343,7 +343,7 @@ export class TopicBackups {
     const { catalog, table } = this.#options
     const { topics } = table
     // A later release may have written the entry of a topic in a way that this one cannot read.
-    if (catalog.entries('topic/').length > topics.length)
+    if (catalog.entries('topic/').length > table.allTopics.length)
       throw new QuorateError(
         'format-unsupported',
         'this version cannot read all topics: save them from a newer member',

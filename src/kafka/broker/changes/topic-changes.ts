@@ -1,9 +1,10 @@
 import type { Entropy, Time } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
 import { hexFromBytes, QuorateError } from '../../../base/util/index.ts'
-import type { Catalog, CatalogPlan } from '../../../cluster/catalog/index.ts'
+import type { Catalog, CatalogChange, CatalogPlan } from '../../../cluster/catalog/index.ts'
 import type { PlacementControl } from '../../../cluster/controller/index.ts'
 import type { UnfinishedChanges } from '../../../cluster/placement/index.ts'
+import { type BeginStep, restoreActionOf } from '../../backup/index.ts'
 import { shareSettingsPrefix, topicSettingsPrefix } from '../../state/index.ts'
 import type {
   Assignments,
@@ -39,51 +40,111 @@ export class TopicChanges {
   }
 
   async create(wanted: NewTopic, timeoutMs: number, guard?: WriteGuard): Promise<Topic> {
-    const { catalog, entropy, controller, unfinished } = this.#options
+    const { table, controller } = this.#options
+    const { name } = wanted
+    if (wanted.assignments !== undefined) await controller.activate()
+    return await this.#create(name, timeoutMs, guard, (id) => {
+      const found = table.anyTopic(name)
+      if (found === undefined) return this.#planCreation(wanted, { id })
+      const state = found.restore?.isRunning ? 'is being restored' : 'exists'
+      throw new QuorateError('topic-exists', `topic ${name} ${state}`)
+    })
+  }
+
+  /**
+   * Returns the topic for this content, which is hidden until `finishRestore`. One commit deletes the topic that it replaces and
+   * takes its name, so no client can create one in between. Errors: `conflict`, those of `create`.
+   */
+  async beginRestore(
+    wanted: NewTopic,
+    restore: Pick<BeginStep, 'source' | 'replaces'>,
+    timeoutMs: number,
+  ): Promise<Topic> {
+    const { table, unfinished } = this.#options
+    const { name } = wanted
+    const leftMs = this.#countDown(timeoutMs)
+    const topic = await this.#create(name, timeoutMs, undefined, (id) => {
+      const old = table.anyTopic(name)
+      const action = restoreActionOf(old, restore)
+      if (action === 'refuse')
+        throw new QuorateError('conflict', `a client has just created the topic ${name}`)
+      if (action === 'continue' || action === 'nothing') return { value: old, changes: [] }
+      return this.#planCreation(wanted, { id, restore: { source: restore.source, isRunning: true } }, old)
+    })
+    // Until then, a leader that is cut off could acknowledge records for the replaced topic.
+    await unfinished.finish(topicChangeName(name), leftMs())
+    return topic
+  }
+
+  /** Shows the topic that `find` returns. Errors: those of `find` and of `Catalog.update`. */
+  finishRestore(find: () => Topic, timeoutMs: number): Promise<void> {
+    const { catalog, table } = this.#options
+    return catalog.update(timeoutMs, () => {
+      const topic = find()
+      if (!topic.restore?.isRunning) return { value: undefined, changes: [] }
+      const finished = { ...topic, restore: { source: topic.restore.source } }
+      return { value: undefined, changes: [topicChange(finished, table.versionOf(topic.name))] }
+    })
+  }
+
+  /** `plan` gets a new id. It runs again after the last change of this name, if its value is undefined. */
+  async #create(
+    name: string,
+    timeoutMs: number,
+    guard: WriteGuard | undefined,
+    plan: (id: string) => CatalogPlan<Topic | undefined>,
+  ): Promise<Topic> {
+    const { catalog, entropy, unfinished } = this.#options
     const bytes = new Uint8Array(16)
     entropy.fill(bytes)
-    if (wanted.assignments !== undefined) await controller.activate()
     const leftMs = this.#countDown(timeoutMs)
     for (;;) {
-      const topic = await catalog.update(
-        leftMs(),
-        () => this.#planCreation(wanted, hexFromBytes(bytes)),
-        guard,
-      )
+      const topic = await catalog.update(leftMs(), () => plan(hexFromBytes(bytes)), guard)
       if (topic !== undefined) return topic
-      await unfinished.finish(topicChangeName(wanted.name), leftMs())
+      await unfinished.finish(topicChangeName(name), leftMs())
     }
   }
 
   /** Its value is undefined while a group may still take a deleted topic for the one of this name. */
   #planCreation(
     { name, partitions: count, ...settings }: NewTopic,
-    id: string,
+    own: Pick<Topic, 'id' | 'restore'>,
+    replaced?: Topic,
   ): CatalogPlan<Topic | undefined> {
     const { catalog, table, planner } = this.#options
-    if (table.topic(name) !== undefined) throw new QuorateError('topic-exists', `topic ${name} exists`)
     const noDeletion = { name: topicChangeName(name), value: undefined, expected: 0 }
     if (catalog.get(noDeletion.name) !== undefined) return { value: undefined, changes: [] }
-    const former = table.formerPartitions(name)
+    const last = replaced?.partitions ?? []
+    const former = [...last, ...table.formerPartitions(name).slice(last.length)]
     const { partitions, changes } = planner.planPartitions({ ...settings, present: [], count, former })
-    const isSuccessor = table.deletedTopics.includes(name) || undefined
-    const topic = { name, id, partitions, ...settings, ...(isSuccessor && { isSuccessor }) }
-    return { value: topic, changes: [...changes, topicChange(topic, table.versionOf(name)), noDeletion] }
+    const isSuccessor = replaced !== undefined || table.deletedTopics.includes(name) || undefined
+    const topic = { name, ...own, partitions, ...settings, ...(isSuccessor && { isSuccessor }) }
+    const entry = topicChange(topic, table.versionOf(name))
+    const deletion = replaced && this.#deletionOf(replaced).filter((change) => change.name !== entry.name)
+    return { value: topic, changes: [...changes, entry, ...(deletion ?? [noDeletion])] }
   }
 
-  delete(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void> {
+  async delete(name: string, timeoutMs: number, guard?: WriteGuard): Promise<void> {
+    const { table, unfinished } = this.#options
+    const isRestoring = table.anyTopic(name)?.restore?.isRunning
+    // The deletion of the topic that it has replaced must not be overwritten.
+    if (isRestoring) await unfinished.finish(topicChangeName(name), timeoutMs)
+    await this.#change(topicChangeName(name), timeoutMs, guard, () => ({
+      value: undefined,
+      changes: this.#deletionOf((isRestoring && table.anyTopic(name)) || this.#require(name)),
+    }))
+  }
+
+  #deletionOf(topic: Topic): readonly CatalogChange[] {
     const { table, coordinators } = this.#options
-    return this.#change(topicChangeName(name), timeoutMs, guard, () => {
-      const topic = this.#require(name)
-      const groups = [...topic.partitions, ...coordinators.numbers]
-      const unfinished = unfinishedChange(
-        topicChangeName(name),
-        topicSettingsPrefix + topic.id,
-        groups,
-        topic.partitions.length,
-      )
-      return { value: undefined, changes: [...table.removalOf(topic), unfinished] }
-    })
+    const groups = [...topic.partitions, ...coordinators.numbers]
+    const unfinished = unfinishedChange(
+      topicChangeName(topic.name),
+      topicSettingsPrefix + topic.id,
+      groups,
+      topic.partitions.length,
+    )
+    return [...table.removalOf(topic), unfinished]
   }
 
   async addPartitions(

@@ -1,5 +1,6 @@
 import type { WriteGuard } from '../../../base/outages/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
+import type { TopicRestore } from '../../backup/index.ts'
 import type {
   AbortedTransaction,
   AppendResult,
@@ -36,6 +37,8 @@ export interface Topic {
   readonly configuration: TopicConfiguration
   /** A topic of this name was deleted not long ago, and its producers may continue here. */
   readonly isSuccessor?: true
+  /** It comes from a backup. */
+  readonly restore?: TopicRestore | undefined
   /** As its creator has asked for it. Its partitions may have more copies. Undefined: the default of the cluster. */
   readonly replicationFactor?: number | undefined
   /** The brokers that a client has chosen. */
@@ -121,6 +124,8 @@ export interface Broker {
   topics(): readonly Topic[]
   topic(name: string): Topic | undefined
   topicById(id: string): Topic | undefined
+  /** Until its restore has ended, the other methods do not know it. Its name is taken, and it can be deleted. */
+  restoringTopic(name: string): Topic | undefined
   /**
    * Each change takes the `guard` of the client that has asked for it. Errors: `topic-exists`, those of `Group.propose`; with
    * assignments those of `ReassignmentStore.change`.

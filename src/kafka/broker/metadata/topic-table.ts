@@ -57,6 +57,8 @@ interface ListedTopic extends Pick<Topic, 'name' | 'configuration'> {
  *
  * The logs of this node's groups may be ahead of its catalog. The topics then have the settings from there, and those with a
  * tombstone are left out.
+ *
+ * A topic whose restore runs is hidden. Only `allTopics`, `anyTopic` and `anyTopicById` have it.
  */
 export class TopicTable {
   readonly #catalog: CatalogReads
@@ -117,8 +119,8 @@ export class TopicTable {
       const id = name.slice(topicSettingsPrefix.length)
       const listed = name.startsWith(topicSettingsPrefix) ? this.#listed.get(id) : undefined
       if (listed === undefined) continue
-      const shown = this.topicById(id)
-      if (isAhead(this.#logged(name), listed) || shown?.configuration !== listed.configuration)
+      const known = this.anyTopicById(id)
+      if (isAhead(this.#logged(name), listed) || known?.configuration !== listed.configuration)
         this.#readTopic(topicPrefix + listed.name)
     }
   }
@@ -140,10 +142,14 @@ export class TopicTable {
 
   /** Sorted by name. */
   get topics(): readonly Topic[] {
-    this.#topics ??= this.#catalog
-      .entries(topicPrefix)
-      .flatMap(({ name }) => this.topic(name.slice(topicPrefix.length)) ?? [])
+    this.#topics ??= this.allTopics.filter((topic) => shown(topic) !== undefined)
     return this.#topics
+  }
+
+  get allTopics(): readonly Topic[] {
+    return this.#catalog
+      .entries(topicPrefix)
+      .flatMap(({ name }) => this.anyTopic(name.slice(topicPrefix.length)) ?? [])
   }
 
   /** The topics with a reassignment that is not finished. */
@@ -167,10 +173,18 @@ export class TopicTable {
   }
 
   topic(name: string): Topic | undefined {
-    return this.#byName.get(name)
+    return shown(this.#byName.get(name))
   }
 
   topicById(id: string): Topic | undefined {
+    return shown(this.#byId.get(id))
+  }
+
+  anyTopic(name: string): Topic | undefined {
+    return this.#byName.get(name)
+  }
+
+  anyTopicById(id: string): Topic | undefined {
     return this.#byId.get(id)
   }
 
@@ -269,7 +283,7 @@ export class TopicTable {
   }
 
   #readTopic(entryName: string): void {
-    const old = this.topic(entryName.slice(topicPrefix.length))
+    const old = this.anyTopic(entryName.slice(topicPrefix.length))
     const decoded = this.#decode(entryName, (entry) => this.#splits.reduce(afterSplit, decodeTopic(entry)))
     this.#listed.delete(this.#listedIds.get(entryName) ?? '')
     this.#listedIds.delete(entryName)
@@ -318,6 +332,10 @@ export class TopicTable {
       return undefined
     }
   }
+}
+
+function shown(topic: Topic | undefined): Topic | undefined {
+  return topic?.restore?.isRunning ? undefined : topic
 }
 
 function isAhead(logged: Settings | undefined, { version }: ListedTopic): boolean {

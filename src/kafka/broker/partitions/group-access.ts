@@ -82,6 +82,7 @@ type CallName =
   | 'partitionRows'
   | 'position'
   | 'learn'
+  | 'shortage'
 
 type Reply = { readonly value: unknown } | { readonly moved: string }
 

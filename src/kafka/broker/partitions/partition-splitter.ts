@@ -48,7 +48,7 @@ export class PartitionSplitter implements Splitter {
   choose(parent: number): SplitPart {
     const group = this.#led(parent)
     const partitions: MeasuredPartition[] = []
-    for (const topic of this.#options.table.topics) {
+    for (const topic of this.#options.table.allTopics) {
       for (const [partition, number] of topic.partitions.entries()) {
         if (number !== parent) continue
         const name = partitionName(topic, partition)
@@ -87,7 +87,7 @@ export class PartitionSplitter implements Splitter {
   changesFor(split: PendingSplit): readonly CatalogChange[] {
     const { table } = this.#options
     const changes = (split.part as SplitPart).topics.flatMap(({ id, name, partitions: given }) => {
-      const topic = table.topicById(id)
+      const topic = table.anyTopicById(id)
       const version = table.versionOf(name)
       if (topic !== undefined)
         return topicChange({ ...topic, partitions: groupsAfter(topic.partitions, split, given) }, version)
@@ -141,7 +141,7 @@ export class PartitionSplitter implements Splitter {
       numbers.set(id, ofTopic)
     }
     return [...numbers].flatMap(([id, partitions]) => {
-      const topic = this.#options.table.topicById(id)
+      const topic = this.#options.table.anyTopicById(id)
       return topic === undefined ? [] : { id, name: topic.name, partitions }
     })
   }

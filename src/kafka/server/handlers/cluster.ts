@@ -127,6 +127,8 @@ function findTopic(
   if (refused !== undefined) return { ...noTopic, name, errorCode: refused.errorCode }
   const found = broker.topic(name)
   if (found !== undefined) return found
+  if (broker.restoringTopic(name) !== undefined)
+    return { ...noTopic, name, errorCode: errorCodes.leaderNotAvailable }
   if (topicNameProblem(name) !== undefined) return { ...noTopic, name, errorCode: errorCodes.invalidTopic }
   if (!request.allowAutoTopicCreation || !call.settings.createsTopics)
     return { ...noTopic, name, errorCode: errorCodes.unknownTopicOrPartition }
@@ -139,9 +141,10 @@ async function createTopic({ broker, settings }: Call, name: string): Promise<To
     const topic = { name, partitions: settings.partitionCount, configuration: {} }
     return await broker.createTopic(topic, createTimeoutMs)
   } catch (error) {
-    const existing = isQuorateError(error, 'topic-exists') ? broker.topic(name) : undefined
-    // A retried creation finds the topic of the first one.
-    return existing ?? { ...noTopic, name, errorCode: failureOf(error, true).errorCode }
+    if (!isQuorateError(error, 'topic-exists'))
+      return { ...noTopic, name, errorCode: failureOf(error, true).errorCode }
+    // A retried creation finds the topic of the first one, unless a restore has taken the name.
+    return broker.topic(name) ?? { ...noTopic, name, errorCode: errorCodes.leaderNotAvailable }
   }
 }
 

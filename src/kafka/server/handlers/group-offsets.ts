@@ -211,6 +211,9 @@ class GroupOffsets {
         if (!this.#isFirst(name, partitionIndex)) return undefined
         const refused = forbidden(call, 'describe', 'topic', name)
         if (refused !== undefined) return { ...noOffset, partitionIndex, errorCode: refused.errorCode }
+        // After "no offset", the consumer would begin at an end of the restored partition.
+        if (call.broker.restoringTopic(name) !== undefined)
+          return { ...noOffset, partitionIndex, errorCode: errorCodes.unstableOffsetCommit }
         return this.#fieldsOf(call.broker.topic(name), partitionIndex)
       },
     )

@@ -28,7 +28,7 @@ import { unknownTopic } from './partitions.ts'
 import { assignmentProblem, newAssignmentProblem } from './topic-assignments.ts'
 
 /** Partitions that one topic may have. Each costs memory and a directory on each of its replicas. */
-const partitionsMax = 20_000
+export const partitionsMax = 20_000
 /** Topics that one request may create, as in Kafka. The response has the whole configuration of each. */
 const createdTopicsMax = 10_000
 
@@ -217,7 +217,7 @@ async function deleteTopic(
       ? deletionResult({ name, topicId }, refused)
       : deletionResult(wanted, { ...refused, text: 'the client has no delete permission for this topic' })
   }
-  const topic = broker.topic(name)
+  const topic = broker.topic(name) ?? broker.restoringTopic(name)
   if (topic === undefined) return deletionResult(wanted, unknownTopic(name))
   try {
     await broker.deleteTopic(name, timeoutMs, call.guard)

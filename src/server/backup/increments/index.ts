@@ -15,11 +15,13 @@
  * 3. A replay is exact from the first increment on that began after the end of the base, and has all rows.
  *
  * Files in reading order: `frames`, `row-set`, `source`, `replay`. Then for each protocol, its `-changes` and its `-replay`.
+ * `part-replay` is for the restore of one part.
  * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
  */
 export { replayedKeys } from './key-replay.ts'
+export { type ReplayedPart, replayedTopicId, spoolFor } from './part-replay.ts'
 export { addRedisBase, replayedRedis } from './redis-replay.ts'
-export { Replay, type Spool } from './replay.ts'
+export { pendingSeries, Replay, type Spool } from './replay.ts'
 export {
   type Cursor,
   type IncrementEnd,

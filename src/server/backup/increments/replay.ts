@@ -8,14 +8,20 @@ export interface Spool {
   read(name: string): Iterable<Uint8Array>
 }
 
+/** The frames of an increment wait there for its commit. */
+export const pendingSeries = 'pending'
+
 /** Collects increments: their series in a spool, and their rows in memory. */
 export class Replay {
   readonly spool: Spool
+  /** Called after each increment at which a restore can end, with the time for that. */
+  readonly reached: (endedMs: number) => void
   readonly #rows = new Map<string, Uint8Array>()
   readonly #restarted = new Set<string>()
 
-  constructor(spool: Spool) {
+  constructor(spool: Spool, reached: Replay['reached'] = () => undefined) {
     this.spool = spool
+    this.reached = reached
   }
 
   /** `bytes` has whole frames. Errors: those of `framesIn` and the spool. */
@@ -26,6 +32,10 @@ export class Replay {
   /** Whether the series no longer continues the base. */
   isRestarted(series: string): boolean {
     return this.#restarted.has(series)
+  }
+
+  find(name: string): Uint8Array | undefined {
+    return this.#rows.get(name)
   }
 
   /** Error: `data-damaged`. */

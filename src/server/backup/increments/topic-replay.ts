@@ -17,6 +17,8 @@ import {
 interface Place {
   readonly disk: Disk
   readonly directory: string
+  /** The list lacks the other partitions. Default: all. */
+  readonly isWanted?: (partition: string) => boolean
 }
 
 /**
@@ -37,6 +39,7 @@ export async function replayedTopics(
     if (row.kind === 'partition' && !replay.isRestarted(recordSeries(row.name))) continued.set(row.name, row)
   for (const [, line] of replay.rows(topicRows.prefix)) {
     const row = decodeJson<BackupRow>(line)
+    if (row.kind === 'partition' && place.isWanted?.(row.name) === false) continue
     rows.push(
       row.kind === 'partition' ? await replayedPartition(replay, row, continued.get(row.name), place) : row,
     )

@@ -2,7 +2,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import type { Disk } from '../../../base/io/index.ts'
 import { createNodeDisk } from '../../../base/platform/index.ts'
-import { QuorateError } from '../../../base/util/index.ts'
+import { present, QuorateError } from '../../../base/util/index.ts'
 import {
   checkRedis,
   checkTopicDirectory,
@@ -12,6 +12,7 @@ import {
   type SavedTopics,
   withBackup,
 } from '../files/index.ts'
+import type { Replay } from '../increments/index.ts'
 import {
   type BackupStore,
   planRestore,
@@ -47,45 +48,67 @@ export async function fetchBackup(
   scratch: string,
 ): Promise<CheckedBackup> {
   const plan = await planRestore(store, atMs)
-  const { result, detour } = await readPlanned(store, plan, async (source) => {
-    const directory = `${scratch}/${source.backup.number}`
-    await mkdir(directory, { mode: 0o700 })
-    return await fetchState(plan, source, directory).catch(async (error: unknown) => {
-      await rm(directory, { recursive: true, force: true })
-      throw error
-    })
-  })
+  const { result, detour } = await readPlanned(store, plan, (source) =>
+    withDirectoryFor(source, scratch, (directory) => fetchState(plan, source, directory)),
+  )
   return { ...result, detour, clockWarning: clockWarning(plan) }
 }
 
-async function fetchState(
-  { index, atMs, backup }: RestorePlan,
-  { stored, addIncrements }: StateSource,
-  directory: string,
-): Promise<CheckedBackup> {
+/** The directory stays, unless `fill` fails. */
+export async function withDirectoryFor<Result>(
+  { backup }: StateSource,
+  scratch: string,
+  fill: (directory: string) => Promise<Result>,
+): Promise<Result> {
+  const directory = `${scratch}/${backup.number}`
+  await mkdir(directory, { mode: 0o700 })
+  return await fill(directory).catch(async (error: unknown) => {
+    await rm(directory, { recursive: true, force: true })
+    throw error
+  })
+}
+
+async function fetchState(plan: RestorePlan, source: StateSource, directory: string): Promise<CheckedBackup> {
+  const { index, atMs, backup } = plan
+  const { stored, addIncrements } = source
   // Their readers are synchronous. The topics, in a folder of their own, are streamed.
   for (const { path } of stored.files().filter((file) => /^\w[\w.]*$/.test(file.path)))
-    await writeFile(`${directory}/${path}`, stored.read(`${stored.path}/${path}`), { mode: 0o600 })
+    await download(stored, path, directory)
   const disk = mounted(stored, directory)
   if (addIncrements === undefined) return await checkBackup(directory, disk)
   let { endedMs } = backup
   await replayOnto(disk, directory, async (replay) => {
-    const { commit, isNewest } = await addIncrements(replay)
-    endedMs = Math.max(endedMs, commit.endedMs)
-    if (atMs === undefined || !isNewest || atMs <= endedMs) return commit.beganMs
-    const text = `--at ${timeText(atMs)} is too late: the backup in ${stored.path} ends at ${timeText(endedMs)}`
-    throw new QuorateError(
-      'flag-invalid',
-      `${text}, and the cluster was idle or not saved since. Leave out --at for that state`,
-    )
+    const reached = await addPlanned(plan, source, replay)
+    endedMs = reached.endedMs
+    return reached.beganMs
   })
   const firstBase = index.backups.find((each) => each.timeline !== undefined) ?? backup
   const span = { from: timeText(firstBase.endedMs), to: timeText(endedMs) }
   return { ...(await checkBackup(directory, disk)), ...(atMs === undefined && { span }) }
 }
 
+export async function download(stored: StoredDirectory, name: string, directory: string): Promise<void> {
+  await writeFile(`${directory}/${name}`, stored.read(`${stored.path}/${name}`), { mode: 0o600 })
+}
+
+/** Adds the increments of a base, and returns the times of the last. Error `flag-invalid`: they end before the planned time. */
+export async function addPlanned(
+  { atMs, backup }: RestorePlan,
+  { stored, addIncrements }: StateSource,
+  replay: Replay,
+): Promise<{ readonly beganMs: number; readonly endedMs: number }> {
+  const { commit, isNewest } = await present(addIncrements, 'the backup is a base')(replay)
+  const endedMs = Math.max(backup.endedMs, commit.endedMs)
+  if (atMs === undefined || !isNewest || atMs <= endedMs) return { beganMs: commit.beganMs, endedMs }
+  const text = `--at ${timeText(atMs)} is too late: the backup in ${stored.path} ends at ${timeText(endedMs)}`
+  throw new QuorateError(
+    'flag-invalid',
+    `${text}, and the cluster was idle or not saved since. Leave out --at for that state`,
+  )
+}
+
 /** The local disk, on which the files of the topics in `stored` seem to be in `directory`. */
-function mounted(stored: StoredDirectory, directory: string): Disk {
+export function mounted(stored: StoredDirectory, directory: string): Disk {
   const local = createNodeDisk()
   const files = stored.files().filter(({ path }) => path.includes('/'))
   const remote = new Map(files.map(({ path }) => [`${directory}/${path}`, `${stored.path}/${path}`]))

@@ -10,7 +10,7 @@ import {
   QuorateError,
   utf8Decode,
 } from '../../../base/util/index.ts'
-import type { Cursor, Replay } from '../increments/index.ts'
+import { type Cursor, pendingSeries, type Replay } from '../increments/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
 import { type Stamp, wrongPiecesMax } from './clock-steps.ts'
 import { encrypted, type Objects } from './encryption.ts'
@@ -71,8 +71,6 @@ const prefetchedMax = 4
 /** One frame of the encryption. It has the head of a piece, unless there are thousands of partitions. */
 const startBytes = 64 * 1024
 const prefetchedHeadsMax = 16
-/** The frames of an increment wait there for its commit. */
-const pendingSeries = 'pending'
 
 /** The log of increments. Errors of all methods: those of the store, `data-damaged`, `format-unsupported`. */
 export class Timeline {
@@ -152,6 +150,7 @@ export class Timeline {
       for (const earlier of spool.read(pendingSeries)) replay.add(earlier)
       replay.add(frames)
       reached = { number, commit }
+      if (number >= link.exact) replay.reached(commit.endedMs)
       // The next piece may be damaged.
       if (number >= link.exact && commit.endedMs >= atMs) return { commit, isNewest: false }
     }

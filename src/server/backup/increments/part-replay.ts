@@ -1,0 +1,36 @@
+// A replay for one part of a backup. It must read all increments, but keeps only the series that the part can need.
+import { topicIdOf } from '../../../kafka/broker/index.ts'
+import { decodeJson } from './frames.ts'
+import { keySeries } from './key-changes.ts'
+import { pendingSeries, type Replay, type Spool } from './replay.ts'
+import { factSeries, recordSeries, topicRows } from './topic-changes.ts'
+
+export type ReplayedPart =
+  /** The id of the wanted topic is known only at the end. `otherIds` are those of topics with other names. */
+  | { readonly kind: 'topic'; readonly otherIds: ReadonlySet<string> }
+  | { readonly kind: 'keys' }
+  | { readonly kind: 'redis' }
+
+export function spoolFor(part: ReplayedPart, spool: Spool): Spool {
+  return {
+    append: (name, chunk) => (isNeeded(part, name) ? spool.append(name, chunk) : undefined),
+    clear: (name) => spool.clear(name),
+    read: (name) => spool.read(name),
+  }
+}
+
+function isNeeded(part: ReplayedPart, series: string): boolean {
+  if (series === keySeries) return part.kind === 'keys'
+  const prefix = [recordSeries(''), factSeries('')].find((each) => series.startsWith(each))
+  if (prefix !== undefined)
+    return part.kind === 'topic' && !part.otherIds.has(topicIdOf(series.slice(prefix.length)))
+  return series === pendingSeries || part.kind === 'redis'
+}
+
+/** The id of the topic with this name, as far as the replay has come. */
+export function replayedTopicId(replay: Replay, name: string): string | undefined {
+  const row = replay.find(
+    topicRows.prefix + topicRows.nameOf(JSON.stringify({ kind: 'catalog', name: `topic/${name}` })),
+  )
+  return row && JSON.parse(decodeJson<{ value: string }>(row).value).id
+}

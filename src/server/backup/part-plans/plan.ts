@@ -1,0 +1,31 @@
+export interface Plan {
+  /** For the operator: what the part has, and what happens to the target. */
+  readonly lines: readonly string[]
+  readonly warnings: readonly string[]
+  /** Why nothing may be changed, with the remedy. */
+  readonly refusal: string | undefined
+  /** The target has the part already. */
+  readonly isDone: boolean
+}
+
+export interface PlanOptions {
+  /** What happens to a target that has other data: the restore is refused, that data is deleted, or it stays. */
+  readonly onConflict: 'refuse' | 'replace' | 'keep'
+}
+
+const shownMax = 10
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+export function sizeText(bytes: number): string {
+  const [unit, name] = bytes >= 1e9 ? [1e9, 'GB'] : bytes >= 1e6 ? [1e6, 'MB'] : [1e3, 'kB']
+  return bytes < 1e3 ? counted(bytes, 'byte') : `${(bytes / unit).toFixed(1)} ${name}`
+}
+
+/** The first few of `count` names. */
+export function listed(names: readonly string[], count: number = names.length): string {
+  const shown = names.slice(0, shownMax)
+  return shown.join(', ') + (count > shown.length ? ` and ${count - shown.length} more` : '')
+}

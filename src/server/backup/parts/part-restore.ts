@@ -1,0 +1,64 @@
+import { Backoff, type Time } from '../../../base/io/index.ts'
+import { isQuorateError } from '../../../base/util/index.ts'
+import type { Plan, Rooms } from '../part-plans/index.ts'
+
+/** The cluster that gets a part. */
+export interface PartCluster {
+  readonly time: Time
+  readonly rooms: Rooms
+  /** One attempt at a unary method of gRPC. After `connection-lost` another one may succeed, perhaps at another node. */
+  call(path: string, request: Uint8Array): Promise<Uint8Array>
+}
+
+export interface PartRestore {
+  readonly plan: Plan
+  /** Only if the plan has no refusal, and is not done. Resolves with a line about the result. */
+  run(): Promise<string>
+  /** A line about the state of `run`. */
+  progress(): string
+}
+
+const retryPolicy = { firstMs: 100, maxMs: 2_000 }
+/** Enough for elections, and for the restart of a node. */
+const patienceMs = 60_000
+
+/** Repeats `attempt` after `connection-lost`, until it has failed for a minute in which `advance` has not changed. */
+export async function persistently<Result>(
+  time: Time,
+  attempt: () => Promise<Result>,
+  advance: () => number = () => 0,
+): Promise<Result> {
+  let backoff: Backoff | undefined
+  for (let last = advance(); ; ) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (backoff === undefined || advance() !== last)
+        backoff = new Backoff(retryPolicy, { time, deadlineMs: time.monotonicMs() + patienceMs })
+      last = advance()
+      if (!isQuorateError(error, 'connection-lost') || backoff.isLate) throw error
+      await backoff.wait()
+    }
+  }
+}
+
+/** Runs `work` for each item, `count` at a time. After an error no further one begins, and it rejects when the others have ended. */
+export async function inParallel<Item>(
+  items: Iterable<Item>,
+  count: number,
+  work: (item: Item, hasFailed: () => boolean) => Promise<void>,
+): Promise<void> {
+  const open = items[Symbol.iterator]()
+  const errors: unknown[] = []
+  const hasFailed = (): boolean => errors.length > 0
+  const worker = async (): Promise<void> => {
+    try {
+      for (let next = open.next(); !next.done && !hasFailed(); next = open.next())
+        await work(next.value, hasFailed)
+    } catch (error) {
+      errors.push(error)
+    }
+  }
+  await Promise.all(Array.from({ length: count }, worker))
+  if (hasFailed()) throw errors[0]
+}
