@@ -1,4 +1,4 @@
-/** `quorate backup restore-part`: one part of a backup goes into the running cluster. docs/operate/restore-part.md explains it. */
+/** `quorate backup restore-part`: one part of a backup goes into the running cluster. See docs/operate/restore-part.md. */
 import { isStoreUrl } from '../../base/io/index.ts'
 import { Progress, print, printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'

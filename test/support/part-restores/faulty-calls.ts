@@ -137,9 +137,10 @@ export class FaultyCalls implements PartCluster {
     const node = this.#random.pick(cluster.nodes)
     this.#isNodeDown = true
     cluster.scheduler.after(this.#random.between(0, 5), () => cluster.crash(node))
-    cluster.scheduler.after(10_000, async () => {
+    const restart = async (): Promise<void> => {
       await cluster.start(node)
       this.#isNodeDown = false
-    })
+    }
+    cluster.scheduler.after(10_000, () => void restart())
   }
 }

@@ -38,11 +38,12 @@ export function planTopic(facts: TopicFacts): Plan {
 }
 
 function targetText({ saved, target, found, action }: TopicFacts): string {
+  const left = sizeText(bytesAfter(saved, found.topic?.ends ?? []))
   switch (action) {
     case 'create':
       return `creates ${target}; its clients wait until it is complete`
     case 'continue':
-      return `continues the interrupted restore of ${target}: up to ${sizeText(bytesAfter(saved, found.topic?.ends ?? []))} are left`
+      return `continues the interrupted restore of ${target}: about ${left} are left`
     case 'restart':
       return `begins ${target} anew, because its interrupted restore was of another state`
     case 'replace':

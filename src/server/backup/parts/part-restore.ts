@@ -42,7 +42,7 @@ export async function persistently<Result>(
   }
 }
 
-/** Runs `work` for each item, `count` at a time. After an error no further one begins, and it rejects when the others have ended. */
+/** Runs `work` for each item, `count` at a time. After an error it begins no more, and rejects when all have ended. */
 export async function inParallel<Item>(
   items: Iterable<Item>,
   count: number,

@@ -153,7 +153,7 @@ function saveAgain(
   return cluster.scheduler.complete(addTopics(options, 'list'))
 }
 
-test('a restored topic has its offsets, transactions, settings and groups, also after a restart and in its next backup', async () => {
+test('a restored topic has its offsets, transactions, settings and groups, also after a restart and a backup', async () => {
   const cluster = await WiredBrokers.start(1)
   const story = await storyIn(cluster)
   assert.equal(await story.calls.once(story.prepare), undefined)
@@ -203,7 +203,7 @@ test('no client and no backup gets anything of a half-restored topic, and its na
   assert.equal(await cluster.create('orders', 'numPartitions: 1, replicationFactor: 1'), 'topicAlreadyExists')
   assert.equal(findSavedTopic(await saveAgain(cluster, story), 'orders'), undefined)
   const { plan } = await cluster.scheduler.complete(story.prepare())
-  assert.match(plan.lines.join('\n'), /continues the interrupted restore of orders: up to 0 bytes are left/)
+  assert.match(plan.lines.join('\n'), /continues the interrupted restore of orders: about 0 bytes are left/)
 
   const { responses } = await cluster.ask(1, 'DeleteTopics', '{topics: [{name: orders}], timeoutMs: 10000}')
   assert.equal(errorOf(responses[0]), 'none')
@@ -247,7 +247,7 @@ for (const { seed, dataNodes } of [
   { seed: 1, dataNodes: 0 },
   { seed: 2, dataNodes: 3 },
 ]) {
-  test(`kills, lost replies, late requests and crashes leave the exact topic, with ${dataNodes} data nodes (seed ${seed})`, async () => {
+  test(`kills, lost replies, late requests and crashes leave the exact topic (${dataNodes} data nodes)`, async () => {
     const cluster = await WiredBrokers.start(3, dataNodes, () =>
       dataNodes > 0 ? ['--split-bytes=65536'] : [],
     )
