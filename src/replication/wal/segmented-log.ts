@@ -105,6 +105,8 @@ const chunkBytes = 1024 * 1024
 /** The open waits for the first segment, so it is small. Each further one is created in the background and can be larger. */
 const firstSegmentBytesMax = 1024 * 1024
 const segmentGrowth = 4
+/** A segment takes at most this share of the free space, so that a nearly full disk can still log a deletion. */
+const freeShareMax = 1 / 4
 
 const zeros: Uint8Array = new Uint8Array(64 * 1024)
 
@@ -128,6 +130,12 @@ export async function openSegmentedLog(options: SegmentedLogOptions): Promise<Se
   if (log.isNew) await log.createFirst()
   else await log.openNewest()
   return log
+}
+
+/** The preallocated file of a segment that has no header yet. */
+interface Unfinished {
+  readonly file: DiskFile
+  readonly size: number
 }
 
 interface MutableSegment extends Segment {
@@ -220,7 +228,7 @@ class FileSegmentedLog implements SegmentedLog {
   /** After an append failed on a full disk: the end of the bytes that it may have left. Otherwise 0. */
   #dirtyEnd = 0
   /** The file of the next segment. Created when the newest segment is half full. */
-  #spare: Promise<DiskFile | Error> | undefined
+  #spare: Promise<Unfinished | Error> | undefined
   #removals: Promise<void> = Promise.resolve()
   #hasRemovalFailed = false
 
@@ -327,7 +335,7 @@ class FileSegmentedLog implements SegmentedLog {
     await this.#removals
     const spare = await this.#spare
     this.#spare = undefined
-    if (spare !== undefined && !(spare instanceof Error)) await spare.close()
+    if (spare !== undefined && !(spare instanceof Error)) await spare.file.close()
     await this.#file?.close()
     this.#file = undefined
   }
@@ -354,9 +362,9 @@ class FileSegmentedLog implements SegmentedLog {
   ): Promise<void> {
     const { clusterId, nodeId, directory } = this.#options
     const { bytes: header, checksum } = encodeSegmentHeader({ clusterId, nodeId, ...place })
-    const size = Math.max(sizes.usualSize, header.length + sizes.contentBytesMin)
-    assert(size <= segmentSizeLimit, 'a segment has at most 2 GiB')
-    const file = await this.#takeSpare(size)
+    const sizeMin = header.length + sizes.contentBytesMin
+    assert(sizeMin <= segmentSizeLimit, 'a segment has at most 2 GiB')
+    const { file, size } = await this.#takeSpare(sizes.usualSize, sizeMin)
     const path = `${directory}/${nameOf(place.sequence)}`
     try {
       await file.write(0, [header])
@@ -379,19 +387,20 @@ class FileSegmentedLog implements SegmentedLog {
     this.#bytes += size
   }
 
-  async #takeSpare(size: number): Promise<DiskFile> {
+  async #takeSpare(usualSize: number, sizeMin: number): Promise<Unfinished> {
     const spare = await this.#spare
     this.#spare = undefined
     if (spare instanceof Error && !isQuorateError(spare, 'disk-full')) throw spare
     // The spare failed on a full disk. There may be space by now.
-    if (spare === undefined || spare instanceof Error) return this.#createUnfinished(size)
-    if (size > this.#nextSize) await this.#preallocate(spare, size)
-    return spare
+    if (spare === undefined || spare instanceof Error) return this.#createUnfinished(usualSize, sizeMin)
+    if (sizeMin <= spare.size) return spare
+    await this.#preallocate(spare.file, sizeMin)
+    return { file: spare.file, size: sizeMin }
   }
 
-  async #prepareSpare(): Promise<DiskFile | Error> {
+  async #prepareSpare(): Promise<Unfinished | Error> {
     try {
-      return await this.#createUnfinished(this.#nextSize)
+      return await this.#createUnfinished(this.#nextSize, 0)
     } catch (error) {
       if (!(error instanceof Error)) throw error
       this.#options.logger.log('warn', 'segment-spare-failed', { error: error.message })
@@ -399,11 +408,22 @@ class FileSegmentedLog implements SegmentedLog {
     }
   }
 
-  async #createUnfinished(size: number): Promise<DiskFile> {
+  async #createUnfinished(usualSize: number, sizeMin: number): Promise<Unfinished> {
+    const size = Math.max(await this.#fitting(usualSize), sizeMin)
     const path = `${this.#options.directory}/${unfinishedName}`
     const file = await this.#disk.open(path, { create: true, durableWrites: true })
     await this.#preallocate(file, size)
-    return file
+    return { file, size }
+  }
+
+  async #fitting(size: number): Promise<number> {
+    if (size <= firstSegmentBytesMax) return size
+    // A file system that does not tell its free space refuses the writes instead.
+    const freeBytes = await this.#disk
+      .freeBytes(this.#options.directory)
+      .catch(() => Number.POSITIVE_INFINITY)
+    const chunks = Math.max(Math.floor((freeShareMax * freeBytes) / chunkBytes), 1)
+    return Math.min(size, chunks * chunkBytes)
   }
 
   async #preallocate(file: DiskFile, size: number): Promise<void> {
