@@ -15,7 +15,7 @@
  * Files in reading order:
  * - `partition-files`: commits and reads. `stored-segments` knows what the files contain, `partition-writes` appends and removes,
  *   and `segment-rewrites` replaces a file. `partition-restore` prepares the files at a start, and `partition-transfer` fetches
- *   what a member lacks. `partition-moves` gives files to the child of a split.
+ *   what a member lacks. `partition-moves` gives files to the child of a split. `partition-discard` frees a full disk.
  *   `partition-paths`, `partition-open-files` and `partition-parallel` are its tools.
  * - `partition-reads`: reads while their files are replaced. `segment-repair`: damaged batches come from other members,
  *   and with `compacted-repair` the files of compacted segments. `segment-scrub` reads what no client does.
@@ -26,9 +26,10 @@
 export { CompactionPace } from './compaction-pace.ts'
 export { type CompactionPlan, type CompactionSettings, planCompaction } from './compaction-plan.ts'
 export { PartitionCompaction } from './partition-compaction.ts'
+export { discardDeleted } from './partition-discard.ts'
 export { PartitionFiles } from './partition-files.ts'
 export { PartitionThreads } from './partition-parallel.ts'
 export { segmentPath } from './partition-paths.ts'
-export { FetchedSegments, fetchPartitions, replicaOf, servePart } from './partition-transfer.ts'
+export { FetchedSegments, fetchPartitions, isDeletedAt, replicaOf, servePart } from './partition-transfer.ts'
 export type { FindReplicas } from './segment-repair.ts'
 export { segmentParts } from './segment-scrub.ts'

@@ -299,6 +299,13 @@ export class PartitionFiles {
     return this.#rewrites.run(partition, segment, stored, write)
   }
 
+  /** Frees the space of a file that the leader has deleted, unless `isWanted` is false by then. Errors: those of the disk. */
+  discard(partition: PartitionName, name: string, isWanted: () => boolean): Promise<void> {
+    return this.#changes.run(async () => {
+      if (isWanted()) await this.#writes.discard(partition, name)
+    })
+  }
+
   /** Waits for everything that runs. Later calls are rejected with `stopped`. */
   async close(): Promise<void> {
     this.#isClosed = true
@@ -343,6 +350,7 @@ export class PartitionFiles {
     this.#reads.lostSegments()
     this.#rewrites.restored()
     this.#stored.ends.clear()
+    this.#stored.discarded.clear()
     await this.#writes.forget(this.#directory)
     const { writes } = this.#threads
     const options = { disk: this.#disk, logger: this.#logger, directory: this.#directory, writes }

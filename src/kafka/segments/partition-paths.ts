@@ -42,6 +42,12 @@ export function parseCompactedName(
   return baseOffset === undefined ? undefined : { baseOffset: Number(baseOffset), number: Number(number) }
 }
 
+/** Reads the name of a segment, compacted or not. Undefined for other files. */
+export function baseOffsetOf(name: string): number | undefined {
+  const baseOffset = Number(name.slice(0, digits))
+  return name === segmentName(baseOffset) ? baseOffset : parseCompactedName(name)?.baseOffset
+}
+
 /** The file that compaction writes. It gets its final name when it is complete; a start deletes it. */
 export function unfinishedPath(directory: string, partition: PartitionName): string {
   return `${partitionPath(directory, partition)}/compacting`

@@ -194,6 +194,15 @@ export function replicaOf(
   }
 }
 
+/** Whether the leader, which `ask` reaches, has deleted a segment that the group had at or before `index`. */
+export async function isDeletedAt(
+  ask: (request: Uint8Array) => Promise<Uint8Array>,
+  segment: { readonly partition: PartitionName; readonly baseOffset: number; readonly index: number },
+): Promise<boolean> {
+  const request = encodePart({ ...segment, snapshotIndex: segment.index, file: 0, position: 0, bytes: 1 })
+  return (await ask(request))[0] === status.deleted
+}
+
 export interface FetchOptions {
   /** Index of the last entry in the snapshot. */
   readonly snapshotIndex: number

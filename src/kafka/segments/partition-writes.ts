@@ -1,9 +1,16 @@
 import type { Disk } from '../../base/io/index.ts'
-import { concatBytes } from '../../base/util/index.ts'
+import { concatBytes, present } from '../../base/util/index.ts'
 import type { FileChanges, PartitionName, SegmentAppend } from '../state/index.ts'
 import type { PartitionOpenFiles } from './partition-open-files.ts'
 import { forEachWithin, type PartitionThreads } from './partition-parallel.ts'
-import { compactedPath, indexPath, partitionPath, segmentPath } from './partition-paths.ts'
+import {
+  baseOffsetOf,
+  compactedPath,
+  indexPath,
+  parseCompactedName,
+  partitionPath,
+  segmentPath,
+} from './partition-paths.ts'
 import type { PartitionReads } from './partition-reads.ts'
 import { splitWrites, storedBatchOf } from './segment-batches.ts'
 import type { SegmentIndexes } from './segment-indexes.ts'
@@ -42,6 +49,7 @@ export class PartitionWrites {
       rewrites.removed(partition, segments)
       if (segments === undefined) {
         stored.ends.delete(partition)
+        stored.discarded.delete(partition)
         await this.forget(`${partitionDirectory}/`)
         await disk.removeTree(partitionDirectory)
         stored.compacted.deletePartition(partition)
@@ -60,6 +68,27 @@ export class PartitionWrites {
       if (stored.ends.has(partition)) await disk.syncDirectory(partitionDirectory)
     })
     await disk.syncDirectory(directory)
+  }
+
+  /** Frees the space of a file whose segment the state still has. */
+  async discard(partition: PartitionName, name: string): Promise<void> {
+    const { reads, rewrites, stored, directory, disk, files } = this.#parts
+    const baseOffset = present(baseOffsetOf(name), 'the file is a segment')
+    const path = `${partitionPath(directory, partition)}/${name}`
+    const compacted = parseCompactedName(name)
+    reads.lostSegments(partition)
+    rewrites.removed(partition, [baseOffset])
+    // Files that were only fetched for a snapshot are no part of the state.
+    if (stored.ends.has(partition)) stored.discarded.set(partition, baseOffset)
+    await this.forget(path)
+    if (compacted === undefined) {
+      await files.use(path, false, (file) => file.truncate(0))
+      return
+    }
+    if (stored.compacted.get(partition, baseOffset)?.number === compacted.number)
+      stored.compacted.delete(partition, baseOffset)
+    await disk.remove(path)
+    await disk.syncDirectory(partitionPath(directory, partition))
   }
 
   /** Drops the indexes and releases the open files whose paths begin with `pathStart`. */
@@ -89,8 +118,7 @@ export class PartitionWrites {
     if (!stored.ends.has(partition)) await disk.makeDirectory(partitionDirectory)
     for (const { segment, position, batches } of appends) {
       const path = segmentPath(directory, partition, segment)
-      if (stored.compacted.get(partition, segment) !== undefined) {
-        // The segment was compacted after the snapshot, and the log is applied again.
+      if (!stored.takesAppends(partition, segment)) {
         this.#written(partition, { segment, position, batches })
         continue
       }
@@ -114,7 +142,7 @@ export class PartitionWrites {
     const written = batches.map(storedBatchOf)
     let end = position
     for (const { size } of written) end += size
-    if (stored.compacted.get(partition, segment) === undefined)
+    if (stored.takesAppends(partition, segment))
       indexes.add(segmentPath(directory, partition, segment), position, written)
     const before = stored.ends.get(partition)
     if (before !== undefined && segment > before.segment) {

@@ -30,6 +30,8 @@ export class StoredSegments {
   readonly #directory: string
   readonly ends: Map<PartitionName, FilesEnd> = new Map()
   compacted: CompactedFiles = new CompactedFiles()
+  /** By partition: the segments up to this base offset get no more bytes, because the leader has deleted them. */
+  readonly discarded: Map<PartitionName, number> = new Map()
   /** How often the files were restored. After each time, a file of the same name may have another content. */
   restores = 0
 
@@ -39,6 +41,12 @@ export class StoredSegments {
 
   endOffset(partition: PartitionName): number {
     return this.ends.get(partition)?.offset ?? 0
+  }
+
+  /** False for a discarded segment, and for one that was compacted after the snapshot while the log is applied again. */
+  takesAppends(partition: PartitionName, baseOffset: number): boolean {
+    const isDiscarded = baseOffset <= (this.discarded.get(partition) ?? -1)
+    return !isDiscarded && this.compacted.get(partition, baseOffset) === undefined
   }
 
   fileOf(partition: PartitionName, segment: Segment): SegmentFile {

@@ -88,6 +88,8 @@ export interface QuorateNode<Result> {
    * does not fit, `data-damaged`, `disk-failed`, `stopped`.
    */
   defragment(): Promise<void>
+  /** A replica on this node stores nothing more for lack of space. */
+  readonly isDiskFull: boolean
   /** Called every few seconds. The node returns the space that deleted data has left, and sooner if the disk is short. */
   diskMeasured(disk: MeasuredDisk): void
   /** The groups that this node leads move from these nodes to others, and not back, until the next call. */

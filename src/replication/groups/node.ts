@@ -246,9 +246,14 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return present(this.#defragmenter, 'an open node has a store').run()
   }
 
+  get isDiskFull(): boolean {
+    return this.#host.disk.hasStoppedReplica
+  }
+
   diskMeasured(disk: MeasuredDisk): void {
     if (this.#isStopped || this.#stopping !== undefined) return
     this.#host.disk.measured = disk
+    this.#host.disk.recentWrites.measured(this.#options.time.monotonicMs())
     if (disk.isShort) this.shortenLog()
     this.#defragmenter?.poll(disk.isShort)
   }

@@ -59,8 +59,9 @@
  * heartbeats.
  */
 
-export { decodeConfiguration, encodeConfiguration } from './configuration.ts'
+export { decodeConfiguration, encodeConfiguration, hasQuorum } from './configuration.ts'
 export {
+  type AppendRequest,
   type Configuration,
   type ConfigurationChange,
   type Corruption,

@@ -91,6 +91,37 @@ function deletionReserveBytes(reserveBytes: number): number {
 }
 
 /**
+ * The free space below which a replica stores no more entries, while the other voters have room. Topics stop first: they are what
+ * usually fills a disk, and the keys and Redis data of the node then go on.
+ */
+export function keptBytes(reserveBytes: number): Readonly<Record<Protocol, number>> {
+  const kafka = deletionReserveBytes(reserveBytes)
+  const others = Math.floor((2 / 3) * kafka)
+  return { kafka, redis: others, etcd: others }
+}
+
+/** Enough for a start. */
+const ballastBytesMin = 64 * 1024
+/** Enough to write the changes that wait in memory, and then a deletion. */
+const ballastBytesMax = 32 * mebibyte
+/** A node that ends sooner, as in a test, need not write that much to a disk with ample space. */
+const ballastDelayMs = 60_000
+
+/** The size that the ballast should have, if it has `bytes` now. It grows only while producers would still be accepted. */
+export function ballastBytes(
+  bytes: number,
+  { volumeFreeBytes, reserveBytes }: DiskSpace,
+  node: { readonly isDiskFull: boolean; readonly uptimeMs: number },
+): number {
+  const wholeBytes = Math.min(Math.floor(reserveBytes / 8), ballastBytesMax)
+  if (node.isDiskFull && volumeFreeBytes < wholeBytes) return ballastBytesMin
+  const hasRoom =
+    !node.isDiskFull && volumeFreeBytes - wholeBytes >= diskLevels.producersThrottled * reserveBytes
+  const isDue = node.uptimeMs >= ballastDelayMs || volumeFreeBytes < 2 * diskReserveBytesMax
+  return Math.max(bytes, ballastBytesMin, hasRoom && isDue ? wholeBytes : 0)
+}
+
+/**
  * The log grows by whole segments, and only a new snapshot lets it shrink. So the reserve has room for both, but it never takes
  * more than half of the capacity, which is what the node has plus what it may still write.
  */

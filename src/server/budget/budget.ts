@@ -9,6 +9,7 @@ import {
   diskReserveBytesMax,
   diskShortages,
   isMemoryExhausted,
+  keptBytes,
   memoryLevels,
   memoryShortages,
   noShortages,
@@ -20,6 +21,7 @@ import {
   clusterShortages,
   decodeRefusals,
   encodeRefusals,
+  type LiveNodes,
   ownDiskShortages,
   type Quorum,
 } from './cluster-rules.ts'
@@ -88,7 +90,7 @@ export class MeasuredBudget implements NodeBudget {
   #hasHadRoom = false
   /** Until then, the running collection may show that the excess was garbage. */
   #doubtEndMs = 0
-  #report = { atMs: Number.NEGATIVE_INFINITY, isShort: false }
+  #report = { atMs: Number.NEGATIVE_INFINITY, facts: '' }
   #timer: Timer | undefined
   #isStopped = false
 
@@ -171,8 +173,8 @@ export class MeasuredBudget implements NodeBudget {
     this.#disk = disk
     const measured = disk === undefined ? noShortages : diskShortages(disk)
     const ofDisk = refuseKeys === undefined ? { ...measured, etcd: undefined } : measured
-    this.#reportDisk(cluster, ofDisk)
     const live = new Map([...gossip.heard(gossipKey)].map(([id, text]) => [id, decodeRefusals(text)]))
+    this.#reportDisk(cluster, ofDisk, live)
     // Its memory is measured more often than this.
     live.set(self, ofDisk)
     this.#ofCheck = strictest(
@@ -183,7 +185,7 @@ export class MeasuredBudget implements NodeBudget {
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
     const own = strictest(this.#ofMemory, ofDisk)
-    this.#announce(cluster, encodeRefusals(own))
+    this.#announce(cluster, encodeRefusals({ ...own, etcd: measured.etcd }))
     this.#log(own)
     const nodes = [...live.set(self, own)].map(([id, shortages]) => ({ id, shortages }))
     cluster.avoidAsLeaders(this.#shortNodes.update(nodes, this.#options.time.monotonicMs()))
@@ -191,13 +193,19 @@ export class MeasuredBudget implements NodeBudget {
   }
 
   /** Only writes lead to snapshots, so without this the log alone could keep producers refused for ever. */
-  #reportDisk(cluster: BudgetCluster, ofDisk: Shortages): void {
+  #reportDisk(cluster: BudgetCluster, ofDisk: Shortages, peers: LiveNodes): void {
     const nowMs = this.#options.time.monotonicMs()
     const isShort = ofDisk.kafka?.isRefused === true
-    if (nowMs - this.#report.atMs < reportMs && isShort === this.#report.isShort) return
-    this.#report = { atMs: nowMs, isShort }
     const freeBytes = this.#disk?.volumeFreeBytes ?? Number.POSITIVE_INFINITY
-    cluster.diskMeasured({ isShort, freeBytes })
+    const kept = keptBytes(this.#disk?.reserveBytes ?? 0)
+    // The refusal of keys is the last one. Nodes without keys announce it too.
+    const hasRoom = (id: NodeId): boolean => peers.get(id)?.etcd === undefined
+    const peersWithRoom = [...peers.keys()].filter(hasRoom)
+    const facts = [isShort, ...Object.values(kept).map((bytes) => freeBytes < bytes), ...peersWithRoom].join()
+    if (nowMs - this.#report.atMs < reportMs && facts === this.#report.facts) return
+    this.#report = { atMs: nowMs, facts }
+    const peersWithoutRoom = [...peers.keys()].filter((id) => !hasRoom(id))
+    cluster.diskMeasured({ isShort, freeBytes, keptBytes: kept, peersWithRoom, peersWithoutRoom })
   }
 
   #announce({ gossip }: BudgetCluster, refusals: string): void {

@@ -6,5 +6,11 @@
  * `budget`.
  */
 export { type BudgetCluster, type BudgetStatus, fittingSegmentBytes, MeasuredBudget } from './budget.ts'
-export { diskReserveBytes, diskReserveBytesMax, memoryLevels } from './budget-rules.ts'
+export {
+  ballastBytes,
+  type DiskSpace,
+  diskReserveBytes,
+  diskReserveBytesMax,
+  memoryLevels,
+} from './budget-rules.ts'
 export type { DiskGauge, MemoryGauge } from './gauge-contract.ts'

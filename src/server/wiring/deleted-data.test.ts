@@ -7,6 +7,13 @@ import { encodeCommand, type WriteCommand } from '../../etcd/mvcc/index.ts'
 
 const valueBytes = 10_000
 const valueCount = 45
+const ample = {
+  isShort: false,
+  freeBytes: 1e9,
+  keptBytes: { etcd: 0, kafka: 0, redis: 0 },
+  peersWithRoom: [],
+  peersWithoutRoom: [],
+}
 
 interface Data {
   fill(cluster: WiredCluster, round: number): Promise<unknown>
@@ -86,7 +93,7 @@ test('without room for a snapshot, a node gives up the older one, and waits unti
   const { cluster, events } = await filled(1, keyHistory)
   const node = cluster.node(0)
   const [, newestBytes] = await largeSnapshots(node, cluster)
-  wiredOf(node).node.diskMeasured({ isShort: false, freeBytes: 100_000 })
+  wiredOf(node).node.diskMeasured({ ...ample, freeBytes: 100_000 })
   for (let round = 0; round < valueCount; round++) await keyHistory.fill(cluster, round)
   await cluster.scheduler.run(3_000)
   assert.deepEqual(await largeSnapshots(node, cluster), [newestBytes])
@@ -121,7 +128,7 @@ test('a short disk gets back the free pages of the store, and a restart finds th
   const { node, backend, core } = wiredOf(member)
   for (let second = 0; second < 8; second++) {
     assert.ok(second > 4 || backend.sizeBytes().total > 5_000_000)
-    node.diskMeasured({ isShort: true, freeBytes: 1e9 })
+    node.diskMeasured({ ...ample, isShort: true })
     await cluster.scheduler.run(1_000)
   }
   assert.ok(backend.sizeBytes().total < 10_000, `the store has ${backend.sizeBytes().total} bytes`)

@@ -17,9 +17,11 @@ import {
 } from '../../../replication/groups/index.ts'
 import { type BatchHeader, readBatchHeader } from '../../codec/index.ts'
 import {
+  discardDeleted,
   FetchedSegments,
   type FindReplicas,
   fetchPartitions,
+  isDeletedAt,
   PartitionFiles,
   type PartitionThreads,
   replicaOf,
@@ -146,6 +148,9 @@ export class PartitionGroup {
         },
         complete: (read, isWanted, pace) =>
           present(started, 'a started group gets snapshots').#fetchFiles(read, isWanted, fetched, pace),
+        discardDeleted: async (lastIndex, isWanted) => {
+          if (started !== undefined) await started.#discardDeleted(lastIndex, isWanted)
+        },
         parts: () =>
           segmentParts({
             directory,
@@ -411,6 +416,21 @@ export class PartitionGroup {
         baseOffset,
       ),
     )
+  }
+
+  async #discardDeleted(lastIndex: number, isWanted: () => boolean): Promise<void> {
+    const { disk, directory, logger } = this.#options
+    const ask = (request: Uint8Array): Promise<Uint8Array> =>
+      this.#group.askLeader(request, { timeoutMs: copyTimeoutMs })
+    const bytes = await discardDeleted({
+      disk,
+      directory,
+      isWanted,
+      isDeleted: (partition, baseOffset) =>
+        isDeletedAt(ask, { partition, baseOffset, index: Math.max(lastIndex, this.#fetchedIndex) }),
+      discard: (partition, name) => this.#files.discard(partition, name, isWanted),
+    })
+    if (bytes > 0) logger.log('info', 'deleted-records-discarded', { group: this.number, bytes })
   }
 
   /** Fetches what a received snapshot refers to. `read` passes the chunks of the snapshot. */

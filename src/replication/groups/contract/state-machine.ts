@@ -142,6 +142,11 @@ export interface GroupFiles<Changes> {
     isWanted: () => boolean,
     fetched?: (bytes: number) => Promise<void>,
   ): Promise<void>
+  /**
+   * Frees the space of data that the leader has deleted, ahead of the entries that say so. The files have nothing from after
+   * `lastIndex`. Changes nothing once `isWanted` has become false. Errors: those of `Group.askLeader` and of the disk.
+   */
+  discardDeleted?(lastIndex: number, isWanted: () => boolean): Promise<void>
   /** The files that a scrub should check. */
   parts?(): readonly StoredPart[]
   /** Called after the group has stopped. */

@@ -13,6 +13,7 @@ import type { PeerMessage } from '../wire/index.ts'
 import { ApplyPauses } from './apply-pauses.ts'
 import type { Quorum } from './contact-watch.ts'
 import { MovePace } from './move-pace.ts'
+import { RecentWrites } from './recent-writes.ts'
 
 /** A group, as the host uses it. */
 export interface HostedGroup {
@@ -43,6 +44,12 @@ export interface MeasuredDisk {
   readonly isShort: boolean
   /** Of the file system, whatever the budget of the node. */
   readonly freeBytes: number
+  /** The free space that the replicas of each protocol leave for deletions, while the other voters have room. */
+  readonly keptBytes: Readonly<Record<Protocol, number>>
+  /** The other nodes that are alive and have more than that space. */
+  readonly peersWithRoom: readonly NodeId[]
+  /** Those that are alive and have no more. */
+  readonly peersWithoutRoom: readonly NodeId[]
 }
 
 /** The nodes that refuse the writes of each protocol for lack of memory or disk space. */
@@ -196,14 +203,17 @@ export class GroupHost {
 
 /**
  * The condition of the disk that all groups of a node share. A group that finds the disk full or hung reports it for all groups.
- * Until it reports the end, none of them leads. While the disk is full, none accepts commands.
+ * Until it reports the end, none of them leads. While the disk is full, none accepts commands. A replica that is
+ * only out of space (see `SpaceWatch`) does not affect the others.
  */
 export class DiskCondition {
   /** Undefined if nobody measures it. */
   measured: MeasuredDisk | undefined
+  readonly recentWrites: RecentWrites = new RecentWrites()
   readonly #logger: Logger
   /** The groups that currently report each problem. */
   readonly #full = new Set<number>()
+  readonly #outOfSpace = new Set<number>()
   readonly #hung = new Set<number>()
 
   constructor(logger: Logger) {
@@ -214,15 +224,21 @@ export class DiskCondition {
     return this.#full.size > 0
   }
 
+  /** A replica stores nothing more, because the disk has refused it or is about to. */
+  get hasStoppedReplica(): boolean {
+    return this.isFull || this.#outOfSpace.size > 0
+  }
+
   get isHung(): boolean {
     return this.#hung.size > 0
   }
 
   reportFull(group: number, isFull: boolean): void {
-    const before = this.isFull
-    report(this.#full, group, isFull)
-    if (this.isFull === before) return
-    this.#logger.log(isFull ? 'error' : 'info', isFull ? 'disk-full' : 'disk-has-space', {})
+    this.#reportStopped(this.#full, group, isFull)
+  }
+
+  reportOutOfSpace(group: number, isOutOfSpace: boolean): void {
+    this.#reportStopped(this.#outOfSpace, group, isOutOfSpace)
   }
 
   /** `facts` are added to the log line. */
@@ -236,7 +252,15 @@ export class DiskCondition {
   /** Drops the reports of a group that has ended. */
   forget(group: number): void {
     this.#full.delete(group)
+    this.#outOfSpace.delete(group)
     this.#hung.delete(group)
+  }
+
+  #reportStopped(groups: Set<number>, group: number, isStopped: boolean): void {
+    const before = this.hasStoppedReplica
+    report(groups, group, isStopped)
+    if (this.hasStoppedReplica === before) return
+    this.#logger.log(isStopped ? 'error' : 'info', isStopped ? 'disk-full' : 'disk-has-space', {})
   }
 }
 

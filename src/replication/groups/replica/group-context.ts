@@ -5,7 +5,7 @@ import type { SnapshotStore, WriteAheadLog } from '../../wal/index.ts'
 import type { RpcEndpoint } from '../calls/index.ts'
 import type { CallOptions, GroupFiles, GroupLimits, StateBackend, StateMachine } from '../contract/index.ts'
 import type { GroupHost } from '../host/index.ts'
-import type { Incarnation, StateCondition } from '../log/index.ts'
+import type { Incarnation, SpaceWatch, StateCondition } from '../log/index.ts'
 import type {
   CatalogedGroups,
   GroupVotes,
@@ -62,7 +62,7 @@ export interface GroupDependencies<Result> extends GroupBasics {
   /** Undefined if the state is kept only in memory and in snapshots. */
   readonly backend: StateBackend | undefined
   /** Undefined if snapshots contain the whole state. */
-  readonly files: Pick<GroupFiles<unknown>, 'complete'> | undefined
+  readonly files: Pick<GroupFiles<unknown>, 'complete' | 'discardDeleted'> | undefined
   readonly machine: StateMachine<Result>
   readonly restore: RaftRestore
   /** The last entry that `machine` has applied. */
@@ -100,6 +100,7 @@ export interface GroupDependencies<Result> extends GroupBasics {
 export interface GroupContext<Result> extends GroupDependencies<Result> {
   readonly raft: RaftNode
   readonly condition: StateCondition
+  readonly space: SpaceWatch
   /** Returns false if the message was dropped. */
   send(to: NodeId, message: PeerMessage): boolean
   /** Runs `action` at the start of the next turn. An exception in it ends the group. */

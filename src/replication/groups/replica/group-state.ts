@@ -87,6 +87,7 @@ export class GroupState<Result> {
       copy: this.copy,
       complete: options.files && ((...task) => this.#complete(...task)),
       isNeeded: (mark) => this.offers.isNeeded(mark),
+      hasRoomFor: (sizeBytes) => !options.space.isOutOfSpace || this.writer.hasRoomFor(sizeBytes),
       received: (file) => options.event(() => this.offers.received(file)),
       sent: (to, result, end) => options.event(() => raft.snapshotSent(to, result, end)),
     })
@@ -103,7 +104,13 @@ export class GroupState<Result> {
     })
     this.writer = writer
     this.#install = new SnapshotInstall({ ...options, members, applier, flusher, writer, comparison })
-    this.offers = new SnapshotOffers({ ...options, transfer, applier, writer })
+    this.offers = new SnapshotOffers({
+      ...options,
+      transfer,
+      applier,
+      writer,
+      mayFetch: () => options.files === undefined || !options.space.isOutOfSpace,
+    })
     if (options.isStateLost) this.#resumeLost()
   }
 
@@ -151,11 +158,12 @@ export class GroupState<Result> {
   }
 
   tick(): void {
-    const { group, seeds, snapshots } = this.#options
+    const { group, seeds, snapshots, files, host } = this.#options
     if (snapshots.list().length > 0) seeds?.release(group)
     this.#transfer.tick()
     this.comparison.tick()
     if (this.condition.phase === 'serving') this.writer.poll()
+    if (files === undefined) this.offers.remind(host.disk.measured?.peersWithoutRoom ?? [])
     if (this.condition.needsState) this.offers.requestState()
   }
 

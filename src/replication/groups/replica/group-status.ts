@@ -72,14 +72,14 @@ export function groupStatus<Result>(
 }
 
 function problemsOf<Result>(
-  { raft, condition, host }: GroupContext<Result>,
+  { raft, condition, host, space }: GroupContext<Result>,
   { comparison }: GroupState<Result>,
 ): string[] {
   return [
     ...(comparison.problem === undefined ? [] : [comparison.problem]),
     ...(condition.phase === 'lost' ? [`${groupProblems.corruptPrefix}: ${stateLostText}`] : []),
     ...(raft.hasLostEntries === true ? [`${groupProblems.corruptPrefix}: ${lostEntriesText}`] : []),
-    ...(host.disk.isFull ? [groupProblems.diskFull] : []),
+    ...(space.isFull ? [groupProblems.diskFull] : []),
     ...(host.disk.isHung ? [groupProblems.diskHung] : []),
     ...(raft.leader === noNode ? [groupProblems.noLeader] : []),
   ]

@@ -120,9 +120,12 @@ export class GroupTurn<Result> {
       case 'ping':
       case 'pong':
         break
-      default:
-        this.#raft.step(message)
-        if (this.#context.maybe?.('message-twice')) this.#raft.step(message)
+      default: {
+        const admitted = message.kind === 'appendRequest' ? this.#context.space.admit(message) : message
+        if (admitted === undefined) break
+        this.#raft.step(admitted)
+        if (this.#context.maybe?.('message-twice')) this.#raft.step(admitted)
+      }
     }
   }
 
@@ -205,7 +208,7 @@ export class GroupTurn<Result> {
       isSettledLeader,
       changes,
     } = this.#parts
-    const { time, limits, host, nodeId, preferredLeader } = this.#context
+    const { time, limits, host, nodeId, preferredLeader, space } = this.#context
     const nowMs = time.monotonicMs()
     const lateMs = nowMs - this.#lastTickMs
     this.#lastTickMs = nowMs
@@ -220,7 +223,8 @@ export class GroupTurn<Result> {
     appliedWaiters.tick(nowMs)
     storage.tick()
     diskWatch.tick()
-    const mayLead = !host.disk.isFull && !host.disk.isHung && this.#context.condition.phase !== 'lost'
+    space.tick()
+    const mayLead = !space.isFull && !host.disk.isHung && this.#context.condition.phase !== 'lost'
     if (!mayLead && this.#raft.role === 'leader') this.#raft.resign()
     state.tick()
     leaderTasks.tick(nowMs, lateMs > electionMs ? lateMs - limits.tickMs : 0)

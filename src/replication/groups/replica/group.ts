@@ -20,7 +20,7 @@ import {
   type WriteOptions,
 } from '../contract/index.ts'
 import type { HostedGroup } from '../host/index.ts'
-import { DiskWatch, Proposals, StateCondition, StorageQueue } from '../log/index.ts'
+import { DiskWatch, Proposals, SpaceWatch, StateCondition, StorageQueue } from '../log/index.ts'
 import {
   MemberChanges,
   type MemberList,
@@ -92,7 +92,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     const diskWatch = new DiskWatch({ ...context, storage, disk: host.disk })
     this.#proposals = new Proposals({
       ...context,
-      disk: host.disk,
+      disk: context.space,
       comparesTerms: (id) => context.peers.messagesVersion(id) >= 1,
     })
     const proposals = this.#proposals
@@ -163,7 +163,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       if (this.#raft.role === 'leader' && hasOthers) await this.#leadership.handOver()
       this.#end('this node is shutting down')
     }
-    await this.#state.stop()
+    await Promise.all([this.#context.space.stop(), this.#state.stop()])
   }
 
   /** Ends the group at once and rejects all pending calls, because its data can no longer be relied on. */
@@ -448,6 +448,13 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
       ...deps,
       raft: this.#raft,
       condition: new StateCondition({ ...deps, failed }),
+      space: new SpaceWatch({
+        ...deps,
+        protocol: deps.machine.protocol ?? 'etcd',
+        raft: this.#raft,
+        disk: deps.host.disk,
+        failed,
+      }),
       send: (to, message) => this.#turn.sendTo(to, message),
       event: (action) => this.#event(action),
       schedule: () => this.#schedule(),

@@ -1,3 +1,4 @@
+import type { Time } from '../../../base/io/index.ts'
 import { type NodeId, noNode } from '../../../base/util/index.ts'
 import type { InstallSnapshot, RaftNode, SnapshotMetadata } from '../../raft/index.ts'
 import type { SnapshotFile, SnapshotStore } from '../../wal/index.ts'
@@ -9,6 +10,7 @@ import type { SnapshotWriter } from './snapshot-writer.ts'
 
 export interface SnapshotOffersOptions {
   readonly nodeId: NodeId
+  readonly time: Time
   readonly raft: RaftNode
   readonly snapshots: SnapshotStore
   readonly condition: StateCondition
@@ -16,8 +18,13 @@ export interface SnapshotOffersOptions {
   readonly transfer: SnapshotTransfer
   readonly applier: Pick<Applier<unknown>, 'appliedEnd'>
   readonly writer: Pick<SnapshotWriter<unknown>, 'start'>
+  /** False while there is no space for the files that a snapshot refers to. */
+  mayFetch(): boolean
   send(to: NodeId, message: PeerMessage): boolean
 }
+
+/** Longer than a refused offer lasts, because the leader saves no snapshot during an offer. */
+const remindMs = 30_000
 
 const aloneText =
   'the state is wrong, and there is no other voter that could replace it. Restore the data directory from a backup.'
@@ -30,6 +37,7 @@ const aloneText =
  */
 export class SnapshotOffers {
   readonly #options: SnapshotOffersOptions
+  #reminded: { readonly index: number; readonly atMs: number } | undefined
 
   constructor(options: SnapshotOffersOptions) {
     this.#options = options
@@ -60,6 +68,21 @@ export class SnapshotOffers {
     else if (applier.appliedEnd.index >= leastIndex) writer.start()
   }
 
+  /**
+   * Tells peers that are out of space of the newest snapshot, which they take if it frees some. Raft would go on sending them the
+   * entries that it still has.
+   */
+  remind(peers: readonly NodeId[]): void {
+    const { raft, snapshots, time } = this.#options
+    const mark = snapshots.list()[0]?.mark
+    if (peers.length === 0 || mark === undefined || !raft.isSettledLeader) return
+    const [{ index }, atMs] = [mark.end, time.monotonicMs()]
+    if (this.#reminded?.index === index && atMs - this.#reminded.atMs < remindMs) return
+    this.#reminded = { index, atMs }
+    for (const [peer, { match }] of raft.progress())
+      if (match < index && peers.includes(peer)) this.#announce(peer, mark)
+  }
+
   #announce(to: NodeId, snapshot: SnapshotMetadata): boolean {
     const { nodeId: from, raft, transfer } = this.#options
     const { term } = raft
@@ -78,9 +101,10 @@ export class SnapshotOffers {
     if (this.isNeeded(message.snapshot)) transfer.begin(from, message.snapshot)
   }
 
-  /** Whether this snapshot would repair or advance the state. */
+  /** Whether this snapshot would repair or advance the state, and may be fetched. */
   isNeeded({ end: { index } }: SnapshotMetadata): boolean {
-    const { raft, condition } = this.#options
+    const { raft, condition, mayFetch } = this.#options
+    if (!mayFetch()) return false
     return (condition.needsState && index >= condition.leastIndex) || index > raft.commitIndex
   }
 
@@ -97,6 +121,7 @@ export class SnapshotOffers {
     if (storage.hasInstall) return
     if (configuration.voters.length === 1 && configuration.voters[0] === nodeId) throw corruptError(aloneText)
     if (leader === noNode || leader === nodeId || transfer.isReceivingFrom(leader)) return
+    if (!this.#options.mayFetch()) return
     this.#options.send(leader, { kind: 'stateRequest', leastIndex: condition.leastIndex })
   }
 }

@@ -23,6 +23,11 @@ export function isOutdated(
   return share >= shrunkShare.ample && gainBytes >= now.gainBytesMin
 }
 
+/** Whether a replica that is out of space gains enough when a state of `newBytes` replaces one of `oldBytes`. */
+export function hasShrunk(oldBytes: number, newBytes: number): boolean {
+  return oldBytes - newBytes >= Math.max(shrunkShare.short * oldBytes, mebibyte)
+}
+
 /** About the size of a snapshot that begins now. `logBytes` is the growth of the log since the newest one. */
 export function nextSnapshotBytes(
   newest: KeptSnapshot | undefined,

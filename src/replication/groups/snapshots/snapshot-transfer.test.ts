@@ -81,6 +81,7 @@ class TestNode {
       snapshots,
       complete: nodes.complete,
       isNeeded: ({ end }) => end.index > this.commitIndex,
+      hasRoomFor: () => true,
       send: (to, message) => nodes.deliver(id, to, message),
       received: (file) => this.received.push(file),
       sent: (to, result) => this.sent.push(`${to} ${result}`),
@@ -151,6 +152,7 @@ test('parts are sent in the order of the requests, whichever is read first', asy
     },
     complete: undefined,
     isNeeded: () => true,
+    hasRoomFor: () => true,
     send: (_, message) => {
       if (message.kind === 'snapshotPart') positions.push(message.position)
       return true

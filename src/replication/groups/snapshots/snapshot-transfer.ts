@@ -1,5 +1,5 @@
 import type { Logger, Maybe, Time } from '../../../base/io/index.ts'
-import { freeMemory, isQuorateError, type NodeId } from '../../../base/util/index.ts'
+import { freeMemory, isQuorateError, type NodeId, QuorateError } from '../../../base/util/index.ts'
 import type { EntryId, SnapshotMetadata } from '../../raft/index.ts'
 import type { SnapshotFile, SnapshotReceiver, SnapshotStore } from '../../wal/index.ts'
 import type { GroupFiles } from '../contract/index.ts'
@@ -18,6 +18,7 @@ export interface SnapshotTransferOptions {
   readonly copy?: Pick<MoveCopy, 'fetched'>
   /** False once the replica has caught up through the log. It may have deleted data that the snapshot refers to since. */
   isNeeded(mark: SnapshotMetadata): boolean
+  hasRoomFor(sizeBytes: number): boolean
   /** A snapshot is complete and checked on this node. */
   received(file: SnapshotFile): void
   /** Called once for each snapshot that was announced to a peer. */
@@ -181,7 +182,9 @@ export class SnapshotTransfer {
       freePart(bytes)
       if (!isLast) return
       this.#delivered.set(to, end)
-      this.#catchingUp.set(to, { end, sinceMs: this.#options.time.monotonicMs() })
+      // A peer that fails to install a snapshot again and again must not keep the log for ever.
+      if (this.#catchingUp.get(to)?.end.index !== end.index)
+        this.#catchingUp.set(to, { end, sinceMs: this.#options.time.monotonicMs() })
       this.#close(to, 'delivered')
     } catch (error) {
       if (!isQuorateError(error)) throw error
@@ -259,6 +262,8 @@ export class SnapshotTransfer {
   async #write(pull: Pull, part: { position: number; sizeBytes: number; bytes: Uint8Array }): Promise<void> {
     if (pull.isOver) return
     if (pull.receiver === undefined) {
+      if (!this.#options.hasRoomFor(part.sizeBytes))
+        throw new QuorateError('disk-full', `the disk has no room for a snapshot of ${part.sizeBytes} bytes`)
       pull.receiver = await this.#options.snapshots.beginReceive(pull.mark, part.sizeBytes)
       pull.requestedBytes = pull.receiver.receivedBytes
     }

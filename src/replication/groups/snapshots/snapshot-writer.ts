@@ -14,7 +14,7 @@ import type { Applier, StateCondition, StorageQueue, StoreFlusher } from '../log
 import type { AppliedMembers } from '../membership/index.ts'
 import type { Seeding } from './seeding.ts'
 import type { Seeds } from './seeds.ts'
-import { isOutdated, type KeptSnapshot, nextSnapshotBytes } from './snapshot-space.ts'
+import { hasShrunk, isOutdated, type KeptSnapshot, nextSnapshotBytes } from './snapshot-space.ts'
 
 export interface SnapshotWriterOptions<Result> {
   readonly group: number
@@ -55,6 +55,8 @@ const logPollMs = 5
 const firstElectionMs = 200
 /** The size of a store is not cheap enough for each turn. */
 const measureMs = 1_000
+/** A follower that needs an entry for its next snapshot waits this long for the leader to add one. */
+const entryWaitMs = { ample: 10_000, short: 1_000 }
 /** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
 const syncsShare = 1 / 16
 /** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
@@ -79,6 +81,7 @@ const catchUpLogsMax = 4
  *    may lack the child's part. The next one follows at once: the files that earlier ones refer to have left the group.
  * 7. Snapshots follow the live data: when much of it was deleted, they are replaced, however little the log has grown.
  * 8. A snapshot that the disk has no room for is not begun, because it would take the space of the log. The older one goes first.
+ * 9. A deletion reaches a peer that is out of space only as a snapshot. So the leader then saves one.
  */
 export class SnapshotWriter<Result> {
   /** End of the last snapshot. For a new child, the base of its log. */
@@ -106,7 +109,11 @@ export class SnapshotWriter<Result> {
   #nextMeasureMs = Number.NEGATIVE_INFINITY
   /** The size of the state when each snapshot began. */
   readonly #stateBytesOf = new WeakMap<SnapshotFile, number>()
-  /** `lastIndex` when the disk last had no room for a snapshot. */
+  /** The largest size of the state since it last shrank for a peer that is out of space. */
+  #peakBytes = 0
+  /** Since when a snapshot is wanted, and there is no entry for it. */
+  #idleSinceMs: number | undefined
+  /** `lastIndex` when the older snapshot was last given up. */
   #crampedIndex: number | undefined
 
   constructor(options: SnapshotWriterOptions<Result>) {
@@ -139,6 +146,8 @@ export class SnapshotWriter<Result> {
     // One new entry is enough: none is added while another one is in flight.
     const isQuiet = raft.lastIndex === this.#options.applier.appliedEnd.index
     if (isPinning && entries === 0 && isQuiet && raft.isSettledLeader) raft.proposeNoop()
+    if (isPinning && entries === 0) this.#awaitEntry()
+    else this.#idleSinceMs = undefined
     if (this.#isWriting || entries === 0) return
     const splitIndex = this.#options.seeding?.lastIndex ?? 0
     if (this.lastIndex < splitIndex && splitIndex <= this.lastIndex + entries) {
@@ -153,14 +162,41 @@ export class SnapshotWriter<Result> {
     if (!isChosen && !isPinning && this.#logBytesSinceLast <= logsMax * this.#logBytesMax) return
     const { freeBytes = Number.POSITIVE_INFINITY } = this.#options.host.disk?.measured ?? {}
     if (this.#nextBytes <= freeBytes) this.start()
-    else this.#makeRoom(freeBytes)
+    else if (this.#giveUpOlder())
+      this.#options.logger.log('warn', 'snapshot-postponed', {
+        neededBytes: Math.round(this.#nextBytes),
+        freeBytes,
+      })
+  }
+
+  /** For a replica that is out of space: whether a snapshot of the leader fits on the disk, and frees more than it takes. */
+  hasRoomFor(sizeBytes: number): boolean {
+    const { host, condition } = this.#options
+    const fits = sizeBytes <= (host.disk?.measured?.freeBytes ?? 0)
+    return fits && (condition.phase === 'lost' || hasShrunk(this.#nextBytes, sizeBytes))
+  }
+
+  /** Only the leader can add an entry, and its node may have no reason to. */
+  #awaitEntry(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    this.#idleSinceMs ??= nowMs
+    const isShort = this.#options.host.disk?.measured?.isShort === true
+    if (nowMs - this.#idleSinceMs >= entryWaitMs[isShort ? 'short' : 'ample']) this.#giveUpOlder()
   }
 
   #measure(): void {
     const nowMs = this.#options.time.monotonicMs()
     if (nowMs < this.#nextMeasureMs) return
     this.#nextMeasureMs = nowMs + measureMs
-    this.#stateBytes = this.#stateBytesNow()
+    const bytes = this.#stateBytesNow()
+    this.#stateBytes = bytes
+    if (bytes === undefined) return
+    this.#peakBytes = Math.max(this.#peakBytes, bytes)
+    const { host, raft } = this.#options
+    if ((host.disk?.measured?.peersWithoutRoom.length ?? 0) === 0 || !raft.isSettledLeader) return
+    if (!hasShrunk(this.#peakBytes, bytes)) return
+    this.#peakBytes = bytes
+    this.#snapshotsOwed = Math.max(this.#snapshotsOwed, 1)
   }
 
   #stateBytesNow(): number | undefined {
@@ -190,18 +226,18 @@ export class SnapshotWriter<Result> {
     return snapshots.list().some((file, slot) => slot < snapshotsKept && isOutdated(this.#kept(file), now))
   }
 
-  /** Gives up the older snapshot and the log before the newest one, once. */
-  #makeRoom(freeBytes: number): void {
-    const { snapshots, flusher, logger } = this.#options
-    if (this.#crampedIndex === this.lastIndex) return
+  /** Gives up the older snapshot and the log before the newest one. Returns false if that is done, or cannot begin yet. */
+  #giveUpOlder(): boolean {
+    const { snapshots, flusher } = this.#options
+    if (this.#crampedIndex === this.lastIndex) return false
     const [newest] = snapshots.list()
     if (newest !== undefined && flusher.durableIndex < newest.mark.end.index) {
       flusher.flush()
-      return
+      return false
     }
     this.#crampedIndex = this.lastIndex
-    logger.log('warn', 'snapshot-postponed', { neededBytes: Math.round(this.#nextBytes), freeBytes })
     if (newest !== undefined) this.#run(this.#keepOnly(newest))
+    return true
   }
 
   /** What a snapshot costs, in bytes written. */
