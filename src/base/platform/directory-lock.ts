@@ -1,8 +1,8 @@
-import { stat, statfs } from 'node:fs/promises'
+import { rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Logger, silentLogger } from '../io/index.ts'
-import { isQuorateError, messageOf, QuorateError } from '../util/index.ts'
+import { isQuorateError, messageOf, QuorateError, systemCodeOf } from '../util/index.ts'
 import { guardDirectory, type Ownership, unguardDirectory } from './disk.ts'
 import { isLocalFileSystem } from './file-system.ts'
 import { refuseForeignDirectory } from './foreign-directory.ts'
@@ -47,6 +47,9 @@ export interface LockTiming {
 const defaultTiming: LockTiming = { waitMs: 1_000, renewMs: 2_000, watchMs: 10_000 }
 const retryMs = 50
 
+/** A file in the data directory that only occupies space. Whoever finds the disk full may shorten or remove it. */
+export const ballastName = 'emergency-ballast'
+
 /**
  * Locks `directory`, which must exist, until the lock is released or this process ends. Errors: `data-locked` if a living process
  * holds it, `data-wrong-cluster` if it contains other data than that of a member, `disk-failed`.
@@ -60,10 +63,15 @@ export async function lockDirectory(directory: string, options: LockOptions = {}
   }
   try {
     await refuseForeignDirectory(directory, 'member')
-    for (;;) {
+    for (let hasBallast = true; ; ) {
       try {
         return await lockOnce(directory, options, watched)
       } catch (error) {
+        if (hasBallast && ['ENOSPC', 'EDQUOT'].includes(systemCodeOf(error) ?? '')) {
+          hasBallast = false
+          await rm(join(directory, ballastName), { force: true })
+          continue
+        }
         if (!isQuorateError(error, 'data-locked') || performance.now() >= deadlineMs) throw error
         await sleep(retryMs)
       }

@@ -24,7 +24,7 @@
 export { type CertificateOptions, createCertificate, isValidFor, type KeyPair } from './certificate.ts'
 export { createNodeDatagrams } from './datagrams.ts'
 export { type DerItem, derItemsOf } from './der.ts'
-export { type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
+export { ballastName, type DirectoryLock, type LockOptions, lockDirectory } from './directory-lock.ts'
 export { confirmOwnership, createNodeDisk } from './disk.ts'
 export { createNodeEntropy } from './entropy.ts'
 export { availableBytes } from './file-system.ts'

@@ -10,7 +10,7 @@
  *   `snapshot-download`.
  * - `schema-registry`: the ways into the schema registry.
  * - `backup-process`, `own-source`: what the process of a continuous backup reads from this node.
- * - `process-directories`: the data of role processes.
+ * - `process-directories`: the data of role processes. `ballast`: space that the node gives up when its disk is full.
  * - `own-build`: the version and commit of this program, which `read-build` finds.
  * - `endpoint-client`: HTTP requests of webhooks. `record-*`: the codecs for Kafka records that need Node's zlib.
  */

@@ -33,6 +33,7 @@ import {
   WiredNode,
 } from '../wiring/index.ts'
 import { backUpInProcess, scratchName } from './backup-process.ts'
+import { Ballast } from './ballast.ts'
 import { createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
 import { createEnvironment, type ServerEnvironment } from './environment.ts'
@@ -168,6 +169,8 @@ async function open(
   environment.nameMembers?.(() => wired.cluster.nodes.all())
   const { node, core, catalog, broker, transact } = wired
   await budget.start(budgetClusterOf(wired))
+  const diskFacts = { space: () => budget.status().disk, isDiskFull: () => node.isDiskFull }
+  parts.add(new Ballast({ ...environment, ...diskFacts, dataDirectory: config.dataDirectory }))
   const monitor = parts.add(new ServerMonitor({ wired, instruments, budget }))
   parts.add(watchKeyHistory(monitor, environment))
   await ports.release('listen-metrics-urls')
