@@ -439,3 +439,21 @@ test('a quiet group does not keep the log files that other groups fill', async (
   assert.ok(segments() < 20, `${segments()} files after 2 MB in files of 64 KiB`)
   assert.equal(await cluster.write('n1', 2, 'quiet'), 2)
 })
+
+test('a member that was away for minutes catches up with the entries that the others have only on their disks', async () => {
+  const cluster = new Cluster(1)
+  await cluster.start()
+  await cluster.write('n1', 1, 'a')
+  cluster.kill('n3')
+  await cluster.write('n1', 1, 'b')
+  const missed = present(cluster.of('n1').machines[0], 'the group runs').appliedIndex
+  await cluster.write('n1', 1, 'b')
+  await cluster.write('n1', 1, 'b')
+  await cluster.until(
+    () => [...cluster.running.values()].every(({ groups }) => !groups[0]?.holdsEntry(missed)),
+    61_000,
+  )
+  await cluster.start(['n3'])
+  await cluster.untilEqual()
+  assert.equal(cluster.of('n3').machines[0]?.counts.get('b'), 3)
+})

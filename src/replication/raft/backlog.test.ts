@@ -1,4 +1,4 @@
-// A follower that receives committed entries faster than it applies them.
+// What a follower keeps in memory of its committed entries, also when it receives them faster than it applies them.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { emptyBytes } from '../../base/util/index.ts'
@@ -104,4 +104,14 @@ test('the lag counts committed entries that have not arrived', () => {
   const { raft } = new Follower({ count: 10, commit: 5_000 })
   raft.applied(10)
   assert.equal(raft.applyLag, 4_990)
+})
+
+test('an entry leaves the memory 30 to 60 election timeouts after it was applied, although the window has room', () => {
+  const follower = new Follower({ count: 8, commit: 8 })
+  const after = (applied: number, elections: number): number => {
+    follower.raft.applied(applied)
+    for (let i = 0; i < 10 * elections; i++) follower.raft.tick()
+    return follower.firstInMemory
+  }
+  assert.deepEqual([after(4, 59), after(6, 1), after(6, 29), after(6, 1), after(6, 90)], [2, 5, 5, 7, 7])
 })

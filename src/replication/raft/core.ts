@@ -64,6 +64,8 @@ export interface Core {
   /** Committed entries that were read from disk and will be delivered next. */
   readBack: readonly Entry[]
   isReadingBack: boolean
+  /** The entries up to `index` were applied `ticks` ago. */
+  windowAge: { readonly index: number; ticks: number }
   /** Follower: highest index at which this log is known to equal the log of the current term's leader. */
   verifiedIndex: number
   /** Follower: an append response with `verifiedIndex` has to be sent. */
@@ -188,6 +190,7 @@ export function createCore(options: RaftOptions, restore: RaftRestore): Core {
     isStateLost: false,
     readBack: [],
     isReadingBack: false,
+    windowAge: { index: 0, ticks: 0 },
     verifiedIndex: commitIndex,
     isAcknowledgeDue: false,
     configurationReported: configurations.current,

@@ -74,6 +74,8 @@ import { liftVoteBlock, tickVoteBlock } from './vote-block.ts'
 
 /** After each tick, committed entries that wait to be applied fill at most this many windows. The others are read from disk. */
 const backlogWindowsMax = 4
+/** An applied entry stays in the window for one to two times this many election timeouts. */
+const windowElectionsMin = 30
 
 /** Creates the Raft node of one group on this node. It starts as a follower from durable state. */
 export function createRaft(options: RaftOptions, restore: RaftRestore): RaftNode {
@@ -146,6 +148,7 @@ export function raftFromCore(core: Core): RaftNode {
 
 function tick(core: Core, isPatient: boolean): void {
   core.log.shrink(deliverableIndex(core), backlogWindowsMax * core.options.windowBytesMax)
+  dropOldEntries(core)
   const { leadership } = core
   if (leadership === undefined) {
     tickReads(core)
@@ -301,6 +304,17 @@ function storageCompleted(core: Core, sequence: number): readonly Message[] {
 function applied(core: Core, index: number): void {
   assert(index <= core.deliveredIndex, 'only delivered entries are applied')
   core.appliedIndex = Math.max(core.appliedIndex, index)
+}
+
+/**
+ * The window of a quiet group would fill for days. Its size would not even bound the memory, because a payload is a view on the
+ * bytes that arrived with it, which can be a thousand times as many.
+ */
+function dropOldEntries(core: Core): void {
+  const { windowAge, appliedIndex } = core
+  if (++windowAge.ticks < windowElectionsMin * core.options.electionTicks) return
+  core.log.shrink(Math.min(windowAge.index, appliedIndex), 0)
+  core.windowAge = { index: appliedIndex, ticks: 0 }
 }
 
 function released(core: Core, base: EntryId): void {

@@ -49,6 +49,7 @@ export function passTime({ core, raft }: TestNode, what: Passed): void {
 export function forgetTime({ core }: TestNode): void {
   const { electionTicks } = core.options
   core.electionElapsed = core.electionElapsed < electionTicks ? 0 : electionTicks
+  core.windowAge.ticks = 0
   if (core.reads.forward !== undefined) core.reads.forward.elapsed = 0
   const { leadership } = core
   if (leadership === undefined) return
