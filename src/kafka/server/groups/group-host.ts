@@ -34,6 +34,8 @@ const saveTimeoutMs = 10_000
 /** Kafka's defaults for `offsets.retention.minutes` and `offsets.retention.check.interval.ms`. */
 const offsetRetentionMs = 7 * 24 * 60 * 60 * 1_000
 const expiryIntervalMs = 10 * 60 * 1_000
+/** Groups that one search deletes. Each takes a command, and the others wait for the next search. */
+const deletionsMax = 1_000
 
 /** The consumer groups of all coordinators that this node leads. */
 export class GroupHost {
@@ -170,16 +172,23 @@ class HostedCoordinator {
     for (const { groupId, groupState } of this.#coordinators.list())
       if (groupState !== 'Empty') used.add(groupId)
     const hasMembers = (group: string): boolean => used.has(group)
-    for (const group of await broker.groups.expireOffsets(
-      number,
-      hasMembers,
-      offsetRetentionMs,
-      saveTimeoutMs,
-    )) {
-      logger.log('info', 'consumer-group-expired', { group })
-      if (!this.#hasEnded)
-        this.use((coordinators, nowMs) => coordinators.delete(group, nowMs, () => undefined))
-    }
+    const expired = await broker.groups.expireOffsets(number, hasMembers, offsetRetentionMs, saveTimeoutMs)
+    for (const group of expired) logger.log('info', 'consumer-group-expired', { group })
+    if (!this.#hasEnded) this.#deleteUnused()
+  }
+
+  /** As in Kafka, a consumer group goes when it has neither members nor offsets, and a share group stays. */
+  #deleteUnused(): void {
+    const { broker, number } = this.#options
+    const withOffsets = new Set(broker.groups.names(number))
+    const unused = this.#coordinators
+      .list()
+      .filter(
+        ({ groupId, groupState, groupType }) =>
+          groupState === 'Empty' && groupType !== 'share' && !withOffsets.has(groupId),
+      )
+    for (const { groupId } of unused.slice(0, deletionsMax))
+      this.use((coordinators, nowMs) => coordinators.delete(groupId, nowMs, () => undefined))
   }
 
   #refreshTopics(): void {
