@@ -19,12 +19,16 @@ export async function topicWorkload(access: Access, retentionSeconds: number, lo
   const client = connectTo(access, 1)
   const admin = adminOf(access)
   const retentionMs = 1_000 * retentionSeconds
-  const segments = { 'segment.ms': retentionMs / 5 }
+  const segmentMs = retentionMs / 5
   const [events, prices] = [client.topic(names.events, text), client.topic(names.prices, text)]
-  const plain = { partitions, settings: { ...segments, 'retention.ms': retentionMs } }
+  const plain = { partitions, settings: { 'segment.ms': segmentMs, 'retention.ms': retentionMs } }
   await events.create(plain)
   await client.topic(names.visits).create(plain)
-  const compacted = { ...segments, 'cleanup.policy': 'compact', 'delete.retention.ms': retentionMs }
+  const compacted = {
+    'segment.ms': retentionMs,
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': segmentMs,
+  }
   await prices.create({ partitions, settings: compacted })
 
   const deliveries = { 'plain topic': new Deliveries(), jobs: new Deliveries() }
@@ -35,6 +39,10 @@ export async function topicWorkload(access: Access, retentionSeconds: number, lo
   })().catch((error: unknown) => load.noteError('consumer', error))
   const jobs = client.jobs<string>('shop.mails')
   await jobs.schedule('tick', 'tick', { everyMs: 2_000 })
+  // A queue frees whole segments of 16 MiB, and the test would take most of its time to fill one.
+  await jobs.create()
+  for (const name of [jobs.topic, `${jobs.topic}.delayed`])
+    await configureTopic(admin, name, new Map([['segment.ms', String(segmentMs)]]))
   const worker = await jobs.work(
     ({ data, attempt }) => {
       if (numberIn(data) % 10 === 1 && attempt === 1) throw new Error('a first attempt fails')
