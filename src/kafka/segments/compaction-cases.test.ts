@@ -6,6 +6,7 @@
 //   trim OFFSET                        deletes earlier records
 //   compact [SETTING=VALUE]...         compacts if that is due
 //   read [OFFSET]                      the batches from there on, with the first and the last offset of each
+//   open-files                         how many files are open
 //   damage POSITION                    flips the bits of a byte in the first segment
 //   snapshot                           saves the state of the partition group
 //   restart                            the process ends, and the next one applies the log since the snapshot again
@@ -79,6 +80,8 @@ function createHandler(): CaseHandler {
         return (await partition.read(files, Number(args[0] ?? partition.state.startOffset)))
           .map(lineOf)
           .join('\n')
+      case 'open-files':
+        return String(disk.openFiles)
       case 'damage': {
         const [path = ''] = disk.paths('cached')
         disk.rot(path, { first: Number(args[0]), end: Number(args[0]) + 1 })

@@ -1,12 +1,18 @@
 import type { Disk, DiskFile } from '../../base/io/index.ts'
 import { assert, isQuorateError } from '../../base/util/index.ts'
+import { parseCompactedName } from './partition-paths.ts'
 
 interface OpenFile {
   readonly opening: Promise<DiskFile>
   users: number
 }
 
-/** Keeps the most recently used files open. A file in use stays open, so the users limit how far `countMax` is exceeded. */
+/**
+ * Keeps the most recently used files open. A file in use stays open, so the users limit how far `countMax` is exceeded.
+ *
+ * A compacted file is open only while it is in use. Their number grows with the age of a partition, and each compaction and each
+ * backup reads all of them once.
+ */
 export class PartitionOpenFiles {
   readonly #disk: Disk
   readonly #countMax: () => number
@@ -35,6 +41,7 @@ export class PartitionOpenFiles {
       return await action(file)
     } finally {
       entry.users--
+      if (entry.users === 0 && this.#files.get(path) === entry && isCompacted(path)) this.#files.delete(path)
       if (this.#files.get(path) !== entry) await closeUnused(entry)
       else await this.#closeOldest()
     }
@@ -71,6 +78,10 @@ export class PartitionOpenFiles {
       return
     }
   }
+}
+
+function isCompacted(path: string): boolean {
+  return parseCompactedName(path.slice(path.lastIndexOf('/') + 1)) !== undefined
 }
 
 async function closeUnused(entry: OpenFile): Promise<void> {
