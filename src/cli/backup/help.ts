@@ -16,7 +16,7 @@ Usage:
   quorate backup verify PLACE                     restores into --scratch-dir, starts a node there, and reads its data
   quorate backup restore PLACE --data-dir PATH    creates the data directory of one member
   quorate backup restore PLACE --cluster          creates those of all three nodes of "quorate cluster"
-  quorate backup restore-part PLACE --topic NAME  brings one topic back into the running cluster
+  quorate backup restore-part PLACE --topic NAME  brings one part back into the running cluster; also --prefix, --redis-db
 
 PLACE is a directory, s3://BUCKET/PREFIX or file:///PATH. The next save there reads only the new records of topics. In a directory
 it replaces the backup when the new one is complete. At a URL it adds one. Nodes with --backup-url save there continuously.
@@ -39,10 +39,16 @@ ${connectionHelp(30)}  --json
 restore-part shows its plan first. After an interruption, run it again:
   --topic NAME
         With its offsets and settings, and the committed offsets of its groups. It needs the role root
+  --prefix PREFIX
+        The keys that begin with it. Those with an ordinary lease are left out, and a TTL keeps its end
+  --redis-db NUMBER
+        One Redis database with its TTLs: 0 to 15, or "cluster" for that of Redis Cluster
   --as NAME
-        Restore under another name
+        Restore under another name, prefix or number
   --replace
-        Delete what the target has
+        Delete or overwrite what the target has
+  --keep
+        For keys and Redis: leave what the target has, and add only the missing keys
   --dry-run
         Show the plan and check the files, but change nothing
 

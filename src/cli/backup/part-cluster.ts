@@ -23,10 +23,7 @@ export class ClusterCalls implements PartCluster {
 
   /** Errors: those of the client. */
   static async open(args: ClientArguments): Promise<ClusterCalls> {
-    const { address, checkup } = await atFirstMember(args, async (member, address) => ({
-      address,
-      checkup: await checkupAt(member),
-    }))
+    const { address, checkup } = await askCheckup(args)
     if (checkup === undefined)
       warn('the room of the nodes is not checked in advance: that needs the role root, and a newer server')
     return new ClusterCalls(args, endpointsOf(args).indexOf(address), roomsOf(checkup))
@@ -38,12 +35,12 @@ export class ClusterCalls implements PartCluster {
     this.rooms = rooms
   }
 
-  async call(path: string, request: Uint8Array): Promise<Uint8Array> {
+  async call(path: string, request: Uint8Array, metadata?: readonly string[]): Promise<Uint8Array> {
     const endpoints = endpointsOf(this.#args)
     this.#member ??= connectMember(this.#args, { address: endpoints[this.#place % endpoints.length] })
     const member = this.#member
     try {
-      return await member.call(path, request)
+      return await member.call(path, request, metadata)
     } catch (error) {
       if (!isQuorateError(error) || (error.code !== 'connection-lost' && !passingRefusal.test(error.message)))
         throw error
@@ -59,6 +56,13 @@ export class ClusterCalls implements PartCluster {
     this.#member?.close()
     this.#member = undefined
   }
+}
+
+/** The checkup is undefined for a user who may not see it, and from an older server. */
+export function askCheckup(
+  args: ClientArguments,
+): Promise<{ address: string; checkup: Checkup | undefined }> {
+  return atFirstMember(args, async (member, address) => ({ address, checkup: await checkupAt(member) }))
 }
 
 async function checkupAt(member: MemberClient): Promise<Checkup | undefined> {

@@ -1,12 +1,22 @@
 /** `quorate backup restore-part`: one part of a backup goes into the running cluster. See docs/operate/restore-part.md. */
 import { isStoreUrl } from '../../base/io/index.ts'
-import { Progress, print, printMessage } from '../../base/terminal/index.ts'
+import { createNodeTime } from '../../base/platform/index.ts'
+import { Progress, print, printMessage, shownText } from '../../base/terminal/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import type { PlanOptions } from '../../server/backup/part-plans/index.ts'
-import { type PartRestore, prepareTopic } from '../../server/backup/parts/index.ts'
+import { databaseCount } from '../../redis/commands/index.ts'
+import { databaseName, type PlanOptions, type RedisDatabase } from '../../server/backup/part-plans/index.ts'
+import {
+  type PartRestore,
+  prepareDatabase,
+  prepareKeys,
+  prepareTopic,
+  RedisCalls,
+} from '../../server/backup/parts/index.ts'
 import {
   gapWarning,
   parseRestoreTime,
+  readSavedPrefix,
+  readSavedRedis,
   readSavedTopic,
   readStateInStore,
   type SavedPart,
@@ -18,68 +28,120 @@ import { type ClientArguments, connectionFlags, type Flags, invalid } from '../s
 import { printLine } from '../shared/output.ts'
 import { keyFileOf, warn } from './open-backup.ts'
 import { ClusterCalls } from './part-cluster.ts'
+import { redisConnector } from './part-redis.ts'
 import { withScratch } from './scratch.ts'
 
-/** What the flags ask for. */
+/** The part that the flags name, with the connections to its target. */
 interface Wanted {
   /** Completes "restore ...". */
   readonly title: string
-  open(state: SavedState, cluster: ClusterCalls): Promise<{ part: SavedPart; restore: PartRestore }>
+  open(state: SavedState, scratch: string): Promise<{ part: SavedPart; restore: PartRestore }>
+  close(): void
 }
+
+type Connect = (
+  args: ClientArguments,
+  name: string,
+  options: PlanOptions & { target: string },
+) => Promise<Wanted>
 
 const text = { type: 'string' } as const
 const isSet = { type: 'boolean' } as const
 export const partFlags: Flags = {
   ...connectionFlags,
-  topic: text,
-  as: text,
-  replace: isSet,
-  'dry-run': isSet,
+  ...{ topic: text, prefix: text, 'redis-db': text, as: text },
+  ...{ replace: isSet, keep: isSet, 'dry-run': isSet },
 }
+const kinds: Readonly<Record<string, Connect>> = { topic: forTopic, prefix: forKeys, 'redis-db': forDatabase }
 /** Without a terminal, the progress goes into a log. */
 const loggedProgressMs = 10_000
 
 export async function runRestorePart(args: ClientArguments, place: string): Promise<void> {
-  const wanted = wantedBy(args)
   const at = args.text('at')
   const atMs = at === undefined ? undefined : parseRestoreTime(at, Date.now())
-  const cluster = await ClusterCalls.open(args)
-  const prepare = async (state: SavedState): Promise<PartRestore> => {
-    const { part, restore } = await wanted.open(state, cluster)
+  const wanted = await wantedBy(args)
+  const prepare = async (state: SavedState, scratch: string): Promise<PartRestore> => {
+    const { part, restore } = await wanted.open(state, scratch)
     const { lines, warnings, refusal, isDone } = restore.plan
     printLine(`Plan: restore ${wanted.title} of cluster ${state.manifest.cluster} as of ${part.savedAt}`)
     for (const line of lines) printLine(`  ${line}`)
     warn(atMs === undefined ? undefined : gapWarning(atMs, part.savedAt), ...warnings)
-    if (refusal !== undefined) throw new QuorateError('conflict', refusal)
+    if (refusal !== undefined) throw new QuorateError('conflict', shownText(Buffer.from(refusal)))
     if (!isDone) await part.check()
     return restore
   }
-  try {
-    if (!isStoreUrl(place)) return await run(args, await prepare(stateInDirectory(place)))
+  await withScratch(args, async (scratch) => {
+    if (!isStoreUrl(place)) return await run(args, await prepare(stateInDirectory(place), scratch))
     const store = await openBackupStore(place, keyFileOf(args))
-    await withScratch(args, async (scratch) => {
-      const { result, warnings } = await readStateInStore(store, { atMs, scratch }, prepare)
-      warn(...warnings)
-      await run(args, result)
-    })
-  } finally {
-    cluster.close()
+    const { result, warnings } = await readStateInStore(store, { atMs, scratch }, (state) =>
+      prepare(state, scratch),
+    )
+    warn(...warnings)
+    await run(args, result)
+  }).finally(() => wanted.close())
+}
+
+/** Errors: `flag-invalid`, those of the client. */
+function wantedBy(args: ClientArguments): Promise<Wanted> {
+  const [given, other] = Object.entries(kinds).filter(([flag]) => args.text(flag) !== undefined)
+  if (given === undefined || other !== undefined)
+    throw invalid('name one part, with --topic, --prefix or --redis-db')
+  if (args.has('replace') && args.has('keep'))
+    throw invalid('--replace deletes what the target has, and --keep keeps it: give one')
+  if (args.text('as') === '') throw invalid('--as must not be empty')
+  const [flag, connect] = given
+  const name = args.text(flag) ?? ''
+  const onConflict = args.has('replace') ? 'replace' : args.has('keep') ? 'keep' : 'refuse'
+  return connect(args, name, { target: args.text('as') ?? name, onConflict })
+}
+
+async function forTopic(...[args, name, options]: Parameters<Connect>): Promise<Wanted> {
+  if (options.onConflict === 'keep')
+    throw invalid(
+      '--keep is not for a topic, because both have the same offsets: restore it beside the other with --as',
+    )
+  const cluster = await ClusterCalls.open(args)
+  return {
+    title: `the topic ${name}`,
+    async open(state) {
+      const part = await readSavedTopic(state, name)
+      return { part, restore: await prepareTopic(cluster, { ...part, ...options }) }
+    },
+    close: () => cluster.close(),
   }
 }
 
-/** Error `flag-invalid`. */
-function wantedBy(args: ClientArguments): Wanted {
-  const onConflict: PlanOptions['onConflict'] = args.has('replace') ? 'replace' : 'refuse'
-  const topic = args.text('topic')
-  if (topic === undefined) throw invalid('name the part with --topic')
+async function forKeys(...[args, prefix, { target, onConflict }]: Parameters<Connect>): Promise<Wanted> {
+  const bytesOf = (name: string): string => Buffer.from(name).toString('latin1')
+  const cluster = await ClusterCalls.open(args)
   return {
-    title: `the topic ${topic}`,
-    async open(state, cluster) {
-      const part = await readSavedTopic(state, topic)
-      const target = args.text('as') ?? topic
-      return { part, restore: await prepareTopic(cluster, { ...part, target, onConflict }) }
+    title: prefix === '' ? 'all keys' : `the keys under ${prefix}`,
+    async open(state) {
+      const part = await readSavedPrefix(state, bytesOf(prefix))
+      return { part, restore: await prepareKeys(cluster, { ...part, target: bytesOf(target), onConflict }) }
     },
+    close: () => cluster.close(),
   }
+}
+
+async function forDatabase(...[args, name, options]: Parameters<Connect>): Promise<Wanted> {
+  const [saved, target] = [databaseOf('--redis-db', name), databaseOf('--as', options.target)]
+  const calls = new RedisCalls(await redisConnector(args, target), target)
+  return {
+    title: databaseName(saved),
+    async open(state, scratch) {
+      const part = await readSavedRedis(state, saved, scratch)
+      const restore = await prepareDatabase({ ...part, ...options, target, calls, time: createNodeTime() })
+      return { part, restore }
+    },
+    close: () => calls.close(),
+  }
+}
+
+function databaseOf(flag: string, name: string): RedisDatabase {
+  if (name === 'cluster') return name
+  if (/^\d+$/.test(name) && Number(name) < databaseCount) return Number(name)
+  throw invalid(`${flag} is "${name}", but must be a number from 0 to ${databaseCount - 1}, or cluster`)
 }
 
 async function run(args: ClientArguments, restore: PartRestore): Promise<void> {

@@ -19,9 +19,7 @@ export async function findRedis(
   title: string,
   url: string = args.servers?.text ?? '',
 ): Promise<{ readonly address: RedisAddress; readonly connection: RedisConnection }> {
-  const addresses = isRedisUrl(url)
-    ? [redisAddress(args, { flag: 'endpoints', url, prefix: '', title })]
-    : await clusterAddresses(args, title)
+  const addresses = await redisAddresses(args, title, url)
   const failures: string[] = []
   for (const address of addresses) {
     try {
@@ -34,7 +32,13 @@ export async function findRedis(
   throw new QuorateError('connection-lost', failures.join('; '))
 }
 
-async function clusterAddresses(args: ClientArguments, title: string): Promise<readonly RedisAddress[]> {
+/** Those that `findRedis` tries. */
+export async function redisAddresses(
+  args: ClientArguments,
+  title: string,
+  given: string = args.servers?.text ?? '',
+): Promise<readonly RedisAddress[]> {
+  if (isRedisUrl(given)) return [redisAddress(args, { flag: 'endpoints', url: given, prefix: '', title })]
   const hasUser = Boolean(args.text('user') ?? process.env.QUORATE_USER)
   const served = await servedAddresses(args, 'redis', hasUser).catch((error: unknown) => {
     if (!isQuorateError(error, 'unimplemented')) throw error

@@ -108,3 +108,4 @@ export { defaultRangeCacheLimits, type RangeCacheLimits } from './range-cache.ts
 export { RevisionGaps } from './revision-gaps.ts'
 export { encodeStateItems, type StateItem, StateItemReader } from './state-items.ts'
 export { defaultWatchLimits, type WatchLimits } from './watch-hub.ts'
+export { prefixRange } from './tables.ts'

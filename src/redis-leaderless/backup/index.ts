@@ -17,6 +17,6 @@
  */
 export { type BackupPart, collectRedisData, type RedisSummary } from './collect.ts'
 export { UpdateFollower } from './follower.ts'
-export { type WholeSlots, wholeSlotsOf } from './keys.ts'
+export { keyspaceForReads, type WholeSlots, wholeSlotsOf } from './keys.ts'
 export { hasListOrStream, restoredRedisGroup } from './restore.ts'
 export { BackupSource } from './source.ts'

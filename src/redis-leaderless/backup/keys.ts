@@ -18,14 +18,7 @@ export async function* wholeSlotsOf(
   nowMs: number,
 ): AsyncGenerator<WholeSlots, void, void> {
   const data = new CrdtMap()
-  const refuse = (): never => present<never>(undefined, 'the keys of a scan are only read')
-  const keyspace = new CrdtKeyspace(data, {
-    nowMs,
-    stringSizeMax: 0,
-    random: refuse,
-    nextWrite: refuse,
-    keep: refuse,
-  })
+  const keyspace = keyspaceForReads(data, nowMs)
   const passed = new Set<number>()
   let current: number | undefined
   for await (const piece of pieces) {
@@ -45,4 +38,9 @@ export async function* wholeSlotsOf(
     for (const slot of slots) data.drop(slot)
   }
   if (current !== undefined) yield { keyspace, slots: [current] }
+}
+
+export function keyspaceForReads(data: CrdtMap, nowMs: number): Keyspace {
+  const refuse = (): never => present<never>(undefined, 'the keys of a scan are only read')
+  return new CrdtKeyspace(data, { nowMs, stringSizeMax: 0, random: refuse, nextWrite: refuse, keep: refuse })
 }

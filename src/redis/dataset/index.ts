@@ -22,6 +22,6 @@
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
-export { EffectDecoder, joinChunks } from './effects.ts'
+export { type Effect, EffectDecoder, encodeEffects, joinChunks, sizeOfEffect } from './effects.ts'
 export type { FrozenDataset } from './frozen-dataset.ts'
 export { systemDatabase } from './state.ts'

@@ -51,6 +51,7 @@ export class MemberClient {
     path: string,
     message: Uint8Array,
     isEndless = false,
+    metadata?: readonly string[],
   ): AsyncGenerator<Uint8Array, void, void> {
     const { endpoint, timeoutMs } = this.#options
     if (this.#credentials.token === undefined && path !== methods.authenticate.path)
@@ -61,7 +62,7 @@ export class MemberClient {
     let end: CallEnd | undefined
     let wake = (): void => undefined
     const call = (await this.#connection).open(
-      { headers: this.#credentials.headers(path, endpoint, false, 0), message, isEndless },
+      { headers: this.#credentials.headers(path, endpoint, false, 0, metadata), message, isEndless },
       {
         onMessage(response) {
           unread.push(response)
@@ -97,9 +98,9 @@ export class MemberClient {
   }
 
   /** Returns the only response. Errors: those of `responses`; `frame-malformed`. */
-  async call(path: string, message: Uint8Array): Promise<Uint8Array> {
+  async call(path: string, message: Uint8Array, metadata?: readonly string[]): Promise<Uint8Array> {
     let first: Uint8Array | undefined
-    for await (const response of this.responses(path, message)) first ??= response
+    for await (const response of this.responses(path, message, false, metadata)) first ??= response
     if (first !== undefined) return first
     throw new QuorateError('frame-malformed', `${this.#options.endpoint.text} has sent no response`)
   }

@@ -19,6 +19,8 @@ export interface Faults {
   readonly crash?: number
 }
 
+/** A fault that chance has not brought by this call comes then. */
+const dueCalls: Required<Faults> = { repeated: 5, lostReply: 7, crash: 10, killed: 13 }
 const silenceMsMax = 30_000
 const runMsMax = 3_600_000
 const services = new WeakMap<WiredNode, GrpcServices>()
@@ -36,6 +38,8 @@ export class FaultyCalls implements PartCluster {
   readonly #endpoints: () => readonly StoryNode[]
   readonly #random: SeededRandom
   #place = 0
+  #callCount = 0
+  #lastCall = -1
   #isKilled = false
   #isNodeDown = false
 
@@ -46,13 +50,14 @@ export class FaultyCalls implements PartCluster {
     this.time = cluster.createMachine('command').boot().time
   }
 
-  async call(path: string, request: Uint8Array): Promise<Uint8Array> {
+  async call(path: string, request: Uint8Array, metadata?: readonly string[]): Promise<Uint8Array> {
     await this.before(path, request)
-    return await this.attempt(() => this.send(path, request))
+    return await this.attempt(() => this.send(path, request, metadata))
   }
 
   /** Sends something with the faults. */
   async attempt<Response>(send: () => Promise<Response>): Promise<Response> {
+    if (this.#callCount++ === this.#lastCall) this.#isKilled = true
     if (this.#isKilled) throw new Killed()
     const sendLater = (): void =>
       void send().catch((error: unknown) => assert.ok(error instanceof QuorateError, `${error}`))
@@ -73,13 +78,22 @@ export class FaultyCalls implements PartCluster {
     }
   }
 
+  /** The command is killed before it can make one more call than this. */
+  killAfter(count: number): void {
+    this.#lastCall = this.#callCount + count
+  }
+
   get endpoint(): StoryNode {
     const endpoints = this.#endpoints()
     return endpoints[this.#place % endpoints.length] as StoryNode
   }
 
   /** Without faults. It has the errors of `MemberClient`. */
-  send(path: string, request: Uint8Array): Promise<Uint8Array> {
+  send(
+    path: string,
+    request: Uint8Array,
+    [name = 'none', value = '']: readonly string[] = [],
+  ): Promise<Uint8Array> {
     const { wired } = this.endpoint
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
     const lose = (): void => reject(new QuorateError('connection-lost', 'the node does not respond'))
@@ -89,7 +103,7 @@ export class FaultyCalls implements PartCluster {
     const own = services.get(wired) ?? etcdServicesOf(wired, downloads)
     services.set(wired, own)
     const terms = { timeoutMs: silenceMsMax, onCancel: () => undefined }
-    callUnary(own, path, request, new Map(), terms).then(resolve, (error: unknown) => {
+    callUnary(own, path, request, new Map([[name, value]]), terms).then(resolve, (error: unknown) => {
       if (!(error instanceof GrpcError)) return reject(error)
       reject(
         new QuorateError(
@@ -127,7 +141,9 @@ export class FaultyCalls implements PartCluster {
   }
 
   #meets(fault: keyof Faults): boolean {
-    const isMet = this.#random.chance(this.faults[fault] ?? 0)
+    const chance = this.faults[fault] ?? 0
+    const isDue = chance > 0 && this.met[fault] === 0 && this.#callCount >= dueCalls[fault]
+    const isMet = isDue || this.#random.chance(chance)
     if (isMet) this.met[fault]++
     return isMet
   }

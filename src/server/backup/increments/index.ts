@@ -19,7 +19,7 @@
  * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
  */
 export { replayedKeys } from './key-replay.ts'
-export { type ReplayedPart, replayedTopicId, spoolFor } from './part-replay.ts'
+export { type ReplayedPart, replayedRevision, replayedTopicId, spoolFor } from './part-replay.ts'
 export { addRedisBase, replayedRedis } from './redis-replay.ts'
 export { pendingSeries, Replay, type Spool } from './replay.ts'
 export {

@@ -3,6 +3,23 @@
  *
  * Files in reading order: `plan`, `room`, then one for each kind of part.
  */
-export { type Plan, type PlanOptions, sizeText } from './plan.ts'
+export {
+  type KeyFacts,
+  type KeyFate,
+  type KeySurvey,
+  keyFateOf,
+  leaseFateOf,
+  missingKeysText,
+  planKeys,
+} from './key-plan.ts'
+export { counted, type Plan, type PlanOptions, shownName, sizeText } from './plan.ts'
+export {
+  type DatabaseSurvey,
+  databaseName,
+  type FoundDatabase,
+  missingDatabaseText,
+  planDatabase,
+  type RedisDatabase,
+} from './redis-plan.ts'
 export { type Rooms, roomsOf } from './room.ts'
 export { missingTopicText, planTopic } from './topic-plan.ts'

@@ -1,3 +1,5 @@
+import { bytesFromLatin1, utf8Decode } from '../../../base/util/index.ts'
+
 export interface Plan {
   /** For the operator: what the part has, and what happens to the target. */
   readonly lines: readonly string[]
@@ -14,6 +16,7 @@ export interface PlanOptions {
 }
 
 const shownMax = 10
+const nameLengthMax = 100
 
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
@@ -22,6 +25,12 @@ export function counted(count: number, noun: string): string {
 export function sizeText(bytes: number): string {
   const [unit, name] = bytes >= 1e9 ? [1e9, 'GB'] : bytes >= 1e6 ? [1e6, 'MB'] : [1e3, 'kB']
   return bytes < 1e3 ? counted(bytes, 'byte') : `${(bytes / unit).toFixed(1)} ${name}`
+}
+
+/** `name` has a character for each byte. */
+export function shownName(name: string): string {
+  const text = utf8Decode(bytesFromLatin1(name)) ?? name
+  return text.length > nameLengthMax ? `${text.slice(0, nameLengthMax)}...` : text
 }
 
 /** The first few of `count` names. */

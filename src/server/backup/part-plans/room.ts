@@ -1,5 +1,5 @@
 // Whether the nodes can hold a part.
-import type { Checkup } from '../../checkup/index.ts'
+import type { CheckedNode, Checkup, NodeFacts } from '../../checkup/index.ts'
 import { sizeText } from './plan.ts'
 
 /** The nodes that would store a part, and how many of them store each byte. */
@@ -12,25 +12,41 @@ export interface Room {
 export interface Rooms {
   /** On the disks, above the reserve. */
   readonly topics: Room
+  /** Within the quota and the file system of each voter. */
+  readonly keys: Room
 }
 
+const unlimited = Number.POSITIVE_INFINITY
 const unknown: Room = { copies: 0, nodes: [] }
 
 /** Without a checkup, everything fits. */
 export function roomsOf(checkup: Checkup | undefined): Rooms {
-  if (checkup === undefined) return { topics: unknown }
-  const { nodes, placement } = checkup
-  const voters = nodes.filter(({ role }) => role === 'voter')
-  const groups = placement.isActive ? placement.groups.filter(({ role }) => role === 'kafka') : []
+  if (checkup === undefined) return { topics: unknown, keys: unknown }
+  const voters = checkup.nodes.filter(({ role }) => role === 'voter')
+  const forKeys = ({ store, volume }: NodeFacts): number =>
+    Math.min((store.quotaBytes || unlimited) - store.usedBytes, volume?.freeBytes ?? unlimited)
+  return { topics: roomForTopics(checkup, voters), keys: roomOf(voters, voters.length, forKeys) }
+}
+
+function roomForTopics({ nodes, placement }: Checkup, voters: readonly CheckedNode[]): Room {
+  const onDisk = ({ budget }: NodeFacts): number =>
+    budget ? budget.freeBytes - budget.reserveBytes : unlimited
+  if (!placement.isActive) return roomOf(voters, voters.length, onDisk)
+  const groups = placement.groups.filter(({ role }) => role === 'kafka')
+  // The number of copies is not decided yet.
+  if (groups.length === 0) return roomOf(nodes, 1, onDisk)
   const names = new Set(groups.flatMap((group) => group.voters))
-  const holders = groups.length > 0 ? nodes.filter(({ name }) => names.has(name)) : nodes
-  const onDisk = (placement.isActive ? holders : voters).map(({ name, facts }) => {
-    const budget = typeof facts === 'string' ? undefined : facts.budget
-    return { name, freeBytes: budget ? budget.freeBytes - budget.reserveBytes : Number.POSITIVE_INFINITY }
-  })
-  const copies = groups.reduce((least, group) => Math.min(least, group.copies), onDisk.length)
-  // Without a group, the number of copies is not decided yet.
-  return { topics: { copies: placement.isActive && groups.length === 0 ? 1 : copies, nodes: onDisk } }
+  const holders = nodes.filter(({ name }) => names.has(name))
+  const copies = groups.reduce((least, group) => Math.min(least, group.copies), holders.length)
+  return roomOf(holders, copies, onDisk)
+}
+
+function roomOf(nodes: readonly CheckedNode[], copies: number, freeOf: (facts: NodeFacts) => number): Room {
+  const rooms = nodes.map(({ name, facts }) => ({
+    name,
+    freeBytes: typeof facts === 'string' ? unlimited : freeOf(facts),
+  }))
+  return { copies, nodes: rooms }
 }
 
 /** Undefined if the copies fit. No node holds two copies of a byte. */

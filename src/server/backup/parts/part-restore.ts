@@ -7,7 +7,7 @@ export interface PartCluster {
   readonly time: Time
   readonly rooms: Rooms
   /** One attempt at a unary method of gRPC. After `connection-lost` another one may succeed, perhaps at another node. */
-  call(path: string, request: Uint8Array): Promise<Uint8Array>
+  call(path: string, request: Uint8Array, metadata?: readonly string[]): Promise<Uint8Array>
 }
 
 export interface PartRestore {
@@ -61,4 +61,25 @@ export async function inParallel<Item>(
   }
   await Promise.all(Array.from({ length: count }, worker))
   if (hasFailed()) throw errors[0]
+}
+
+/** Divides the items among requests, in their order. An item above `sizeMax` has one of its own. */
+export function* packed<Item>(
+  items: Iterable<Item>,
+  sizeOf: (item: Item) => number,
+  sizeMax: number,
+): Iterable<readonly Item[]> {
+  let open: Item[] = []
+  let openSize = 0
+  for (const item of items) {
+    const size = sizeOf(item)
+    if (open.length > 0 && openSize + size > sizeMax) {
+      yield open
+      open = []
+      openSize = 0
+    }
+    open.push(item)
+    openSize += size
+  }
+  if (open.length > 0) yield open
 }

@@ -13,7 +13,7 @@ import {
 } from '../../../kafka/backup/index.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../kafka/codec/index.ts'
 import { type PlanOptions, planTopic, sizeText } from '../part-plans/index.ts'
-import { inParallel, type PartCluster, type PartRestore, persistently } from './part-restore.ts'
+import { inParallel, packed, type PartCluster, type PartRestore, persistently } from './part-restore.ts'
 
 interface TopicOptions extends PlanOptions {
   readonly saved: SavedTopic
@@ -75,7 +75,8 @@ class TopicCopy {
   }
 
   async #restoreGroups(id: string): Promise<void> {
-    for (const places of packed(this.#options.saved.places, (place) => 3 * JSON.stringify(place).length))
+    const sizeOf = (place: object): number => 3 * JSON.stringify(place).length
+    for (const places of packed(this.#options.saved.places, sizeOf, requestBytesMax))
       await this.#ask({ step: 'groups', id, places })
   }
 
@@ -90,7 +91,7 @@ class TopicCopy {
     let [end, wantedEnd] = [presentEnd, row.start]
     const sizeOf = ({ bytes, aborted }: RestoredBatch): number => bytes.length + (aborted ? abortedBytes : 0)
     for await (const read of restoredBatchesOf(files, saved.head, row)) {
-      for (const batches of packed(read, sizeOf)) {
+      for (const batches of packed(read, sizeOf, requestBytesMax)) {
         if (hasFailed()) return end
         wantedEnd = lastOffsetOf(batches.at(-1)?.bytes ?? emptyBytes) + 1
         end = await this.#writeUpTo(position, batches, { end, wantedEnd })
@@ -152,19 +153,4 @@ async function send<Step extends RestoreStep>(
     const text = 'this server cannot restore a topic: it is etcd, or an older release. Upgrade all nodes'
     throw new QuorateError('unimplemented', `${text} (${error.message})`)
   }
-}
-
-/** Divides the items among requests. A larger item has one of its own. */
-function* packed<Item>(items: readonly Item[], sizeOf: (item: Item) => number): Iterable<readonly Item[]> {
-  let [first, bytes] = [0, 0]
-  for (const [at, item] of items.entries()) {
-    const size = sizeOf(item)
-    if (at > first && bytes + size > requestBytesMax) {
-      yield items.slice(first, at)
-      first = at
-      bytes = 0
-    }
-    bytes += size
-  }
-  if (first < items.length) yield items.slice(first)
 }

@@ -1,0 +1,87 @@
+import { counted, listed, type Plan, type PlanOptions, sizeText } from './plan.ts'
+import { type Room, shortageOf } from './room.ts'
+
+/** Enough of a key to tell whether it is the same. */
+export interface KeyFacts {
+  readonly digest: string
+  readonly lease: bigint
+}
+
+/** `conflict` stands for a change that needs a flag. */
+export type KeyFate = 'equal' | 'add' | 'overwrite' | 'delete' | 'keep' | 'conflict'
+
+export interface KeySurvey {
+  readonly target: string
+  /** Of the saved keys under the prefix. */
+  readonly leftOut: { readonly leased: number; readonly expired: number }
+  readonly counts: Readonly<Record<KeyFate, number>>
+  /** The names of some conflicts. */
+  readonly conflicts: readonly string[]
+  /** What the puts count for the quota. */
+  readonly bytes: number
+}
+
+/**
+ * An ordinary lease says that its owner is alive, and a lock would come back that nobody holds. A lease with a deadline is only a
+ * time.
+ */
+export function leaseFateOf(
+  lease: { readonly deadlineMs?: number } | undefined,
+  nowMs: number,
+): 'restored' | keyof KeySurvey['leftOut'] {
+  if (lease?.deadlineMs === undefined) return 'leased'
+  return lease.deadlineMs > nowMs ? 'restored' : 'expired'
+}
+
+/** `saved` is undefined also if it is left out. Then a key with a lease stays in any case: it may be a lock that is held. */
+export function keyFateOf(
+  saved: KeyFacts | undefined,
+  found: KeyFacts | undefined,
+  { onConflict }: PlanOptions,
+): KeyFate {
+  if (found === undefined) return 'add'
+  if (saved?.digest === found.digest && saved.lease === found.lease) return 'equal'
+  if (onConflict === 'keep' || (saved === undefined && found.lease !== 0n)) return 'keep'
+  if (onConflict === 'refuse') return 'conflict'
+  return saved === undefined ? 'delete' : 'overwrite'
+}
+
+export function planKeys({ target, leftOut, counts, conflicts, bytes }: KeySurvey, room: Room): Plan {
+  const lines = [
+    `target    ${target === '' ? 'all keys' : `the keys under ${target}`}`,
+    `adds      ${counted(counts.add, 'key')}`,
+    ...(counts.overwrite > 0 ? [`REPLACES  ${counted(counts.overwrite, 'key')}`] : []),
+    ...(counts.delete > 0 ? [`DELETES   ${counted(counts.delete, 'key')}`] : []),
+    `leaves    ${counted(counts.equal, 'key')} with the saved value, and ${counts.keep} with another value or a lease`,
+    `omits     ${counted(leftOut.leased, 'saved key')} with an ordinary lease, and ${leftOut.expired} after their TTL`,
+    `writes    ${sizeText(bytes)}`,
+  ]
+  const conflict =
+    `the target has ${counted(counts.conflict, 'key')} that the backup lacks or has with another value: ` +
+    `${listed(conflicts, counts.conflict)}. Give --keep to add only the missing keys, --replace to get exactly ` +
+    'the saved ones, or --as PREFIX to restore beside them'
+  const shortage = shortageOf(room, bytes)
+  const remedy = 'Delete keys and compact their history, or raise --quota-backend-bytes or enlarge the disks'
+  const refusal = counts.conflict > 0 ? conflict : shortage && `the keys do not fit: ${shortage}. ${remedy}`
+  const isDone = counts.add + counts.overwrite + counts.delete + counts.conflict === 0
+  return { lines, warnings: [], refusal, isDone }
+}
+
+/** `names` are all keys of the backup. `lastSeen` is a value for --at. */
+export function missingKeysText(
+  prefix: string,
+  { savedAt, names, lastSeen }: { savedAt: string; names: Iterable<string>; lastSeen: string | undefined },
+): string {
+  const lacks = `the backup has no key under ${prefix} as of ${savedAt}`
+  if (lastSeen !== undefined) return `${lacks}. It has some at another time: add --at ${lastSeen}`
+  const parent = prefix.slice(0, prefix.lastIndexOf('/', prefix.length - 2) + 1)
+  const [siblings, tops] = [new Set<string>(), new Set<string>()]
+  const levelOf = (name: string, start: number): string =>
+    name.slice(0, name.indexOf('/', start) + 1 || undefined)
+  for (const name of names) {
+    tops.add(levelOf(name, 1))
+    if (name.startsWith(parent)) siblings.add(levelOf(name, Math.max(parent.length, 1)))
+  }
+  const shown = [...(siblings.size > 0 ? siblings : tops)].sort()
+  return `${lacks}. It has ${shown.length === 0 ? 'no keys' : listed(shown)}`
+}

@@ -1,0 +1,254 @@
+// One Redis database goes from the files of a backup into whole nodes in virtual time. The checker reads it by commands.
+import assert from 'node:assert/strict'
+import test, { type TestContext } from 'node:test'
+import { temporaryDirectory } from '../../../../test/processes/harness.ts'
+import { FaultyCalls } from '../../../../test/support/part-restores/faulty-calls.ts'
+import { portFlag } from '../../../../test/support/redis-shards.ts'
+import { WiredCluster } from '../../../../test/support/wired-cluster.ts'
+import { createNodeDisk } from '../../../base/platform/index.ts'
+import { present, QuorateError } from '../../../base/util/index.ts'
+import type { Reply } from '../../../redis/codec/index.ts'
+import { redisPort } from '../../../testing/simulator/index.ts'
+import type { BackupMessage } from '../../redis/index.ts'
+import { type Manifest, partPaths, saveRedis } from '../files/index.ts'
+import type { PlanOptions, RedisDatabase } from '../part-plans/index.ts'
+import { readSavedRedis, type SavedState } from '../restore/index.ts'
+import { type ConnectRedis, type PartRestore, prepareDatabase, RedisCalls } from './index.ts'
+import { persistently } from './part-restore.ts'
+
+const clusterPort = 7_000
+const later = 4_000_000_000_000
+const numbers = Array.from({ length: 300 }, (_, at) => at)
+const mergeable = [
+  `SET text hello PXAT ${later}`,
+  'SET brief x PX 2000',
+  'INCRBY counter 7',
+  'SET deleted x',
+  'DEL deleted',
+  'HSET hash a 1 b 2',
+  `SADD set ${numbers.join(' ')}`,
+  `PEXPIREAT set ${later + 1}`,
+  `ZADD scores ${numbers.map((at) => `${at / 4} m${at}`).join(' ')}`,
+  ...numbers.slice(0, 20).map((at) => `SET key:${at} ${'v'.repeat(3_000)}`),
+]
+const allTypes = [
+  ...mergeable,
+  `RPUSH list ${numbers.join(' ')}`,
+  `HSET fields ${numbers.map((at) => `f${at} ${at}`).join(' ')}`,
+  `HPEXPIREAT fields ${later + 2} FIELDS 1 f7`,
+  ...['short', 'long'].flatMap((key) => [
+    ...numbers.slice(1, key === 'long' ? 80 : 4).map((at) => `XADD ${key} ${at}-0 n ${at}`),
+    `XGROUP CREATE ${key} workers 0`,
+    `XREADGROUP GROUP workers ann COUNT 2 STREAMS ${key} >`,
+    `XDEL ${key} 1-0`,
+  ]),
+]
+const readers: Readonly<Record<string, readonly string[]>> = {
+  string: ['GET KEY'],
+  list: ['LRANGE KEY 0 -1'],
+  set: ['SCARD KEY', 'SMISMEMBER KEY 0 150 299'],
+  zset: ['ZRANGE KEY 0 -1 WITHSCORES'],
+  hash: ['HLEN KEY', 'HMGET KEY a b f0 f299'],
+  stream: ['XRANGE KEY - +', 'DUMP KEY'],
+}
+
+class Story {
+  readonly cluster: WiredCluster
+  readonly calls: FaultyCalls
+  readonly #t: TestContext
+
+  static async start(t: TestContext, voters: number, seed = 1): Promise<Story> {
+    const story = new Story(t, voters, seed)
+    await story.cluster.startAll()
+    return story
+  }
+
+  constructor(t: TestContext, voters: number, seed: number) {
+    this.#t = t
+    this.cluster = new WiredCluster(voters, [], seed)
+    for (const node of this.cluster.nodes) node.flags = [portFlag(node.name)]
+    this.calls = new FaultyCalls(this.cluster, seed)
+  }
+
+  /** Without faults. */
+  async run(database: RedisDatabase, ...lines: readonly string[]): Promise<readonly unknown[]> {
+    const calls = new RedisCalls(
+      this.#connector(database, (send) => send()),
+      database,
+    )
+    const commands = lines.map((line) => line.split(' '))
+    const isRouted = (command: readonly string[]): boolean =>
+      command[0] !== 'KEYS' && command[0] !== 'FLUSHDB'
+    const send = async (): Promise<readonly unknown[]> =>
+      commands.every(isRouted) ? await calls.send(commands) : (await calls.sendToEach(commands)).flat(2)
+    const replies = await this.cluster.scheduler
+      .complete(persistently(this.calls.time, send))
+      .finally(() => calls.close())
+    assert.deepEqual(
+      replies.filter((reply) => reply instanceof Error),
+      [],
+    )
+    return replies
+  }
+
+  async content(database: RedisDatabase): Promise<Record<string, unknown>> {
+    const keys = (await this.run(database, 'KEYS *')).map(String).sort()
+    const types = await this.run(database, ...keys.map((key) => `TYPE ${key}`))
+    const lines = keys.flatMap((key, at) =>
+      [
+        'PEXPIRETIME KEY',
+        ...(readers[String(types[at])] ?? []),
+        ...(key === 'fields' ? ['HPEXPIRETIME KEY FIELDS 2 f6 f7'] : []),
+      ].map((line) => line.replace('KEY', key)),
+    )
+    const replies = await this.run(database, ...lines)
+    return Object.fromEntries(lines.map((line, at) => [line, replies[at]]))
+  }
+
+  async save(): Promise<SavedState> {
+    await this.cluster.scheduler.run(1_000)
+    const messages: BackupMessage[] = []
+    const receive = async (): Promise<void> => {
+      for await (const message of present(this.cluster.node(0).wired, 'it runs').backUpRedis(true))
+        messages.push(message)
+    }
+    await this.cluster.scheduler.complete(receive())
+    const [disk, directory] = [createNodeDisk(), temporaryDirectory(this.#t)]
+    const parts = await saveRedis(messages, disk, partPaths(directory, 1))
+    await this.cluster.scheduler.run(2_000)
+    return { manifest: { number: 1, savedAt: 'noon', parts } as Manifest, directory, disk }
+  }
+
+  /** Small limits give many buckets, and collections in pieces. */
+  async read(state: SavedState, database: RedisDatabase) {
+    const part = await readSavedRedis(state, database, temporaryDirectory(this.#t), 20_000)
+    return (
+      target: RedisDatabase,
+      onConflict: PlanOptions['onConflict'] = 'refuse',
+    ): Promise<PartRestore> => {
+      const calls = new RedisCalls(
+        this.#connector(target, (send) => this.calls.attempt(send)),
+        target,
+      )
+      return prepareDatabase({
+        ...part,
+        calls,
+        target,
+        onConflict,
+        time: this.calls.time,
+        wholeBytesMax: 4_000,
+      })
+    }
+  }
+
+  #connector(database: RedisDatabase, attempt: FaultyCalls['attempt']): ConnectRedis {
+    let place = 0
+    return async (node) => {
+      const { nodes } = this.cluster
+      const at = present(
+        nodes.find(({ name }) => name === node?.host) ?? nodes[place++ % nodes.length],
+        'it is a node',
+      )
+      const connection = await this.cluster
+        .connect(at, database === 'cluster' ? clusterPort : redisPort)
+        .catch(() => {
+          throw new QuorateError('connection-lost', 'the node is down')
+        })
+      const send = async (commands: readonly (readonly string[])[]): Promise<unknown[]> =>
+        (await Promise.all(commands.map((command) => connection.call(command, 30_000)))).map(answerOf)
+      return {
+        send: (commands) => attempt(() => send(commands)),
+        close: () => connection.close('the restore ends'),
+      }
+    }
+  }
+}
+
+function answerOf(reply: Reply): unknown {
+  if (Array.isArray(reply)) return reply.map(answerOf)
+  if (typeof reply !== 'object' || reply === null) return reply
+  return 'error' in reply ? new Error(reply.error) : 'status' in reply ? reply.status : reply
+}
+
+test('a database has all types, TTLs and stream groups, also after a swap and a flush, and under another number', async (t) => {
+  const story = await Story.start(t, 1)
+  await story.run(2, 'SET flushed x')
+  await story.run(2, 'FLUSHDB')
+  await story.run(2, ...allTypes, 'SWAPDB 1 2', 'SET other x')
+  const state = await story.save()
+  const expected = await story.content(1)
+  assert.equal(expected['PEXPIRETIME set'], later + 1)
+  const prepare = await story.read(state, 1)
+  for (const target of [5, 'cluster'] as const) {
+    assert.equal(await story.calls.once(() => prepare(target)), undefined)
+    assert.deepEqual(await story.content(target), expected)
+  }
+  assert.match((await story.calls.once(() => prepare(0))) ?? '', /database 0 takes no TTLs of fields/)
+  assert.deepEqual(await story.run(2, 'KEYS *'), ['other'])
+  await assert.rejects(
+    story.read(state, 3),
+    /database 3 has no keys in the backup as of noon.*--redis-db 1, 2$/,
+  )
+})
+
+test('keys in the target need a flag, which keeps or deletes them, and a database above maxmemory is refused', async (t) => {
+  const story = await Story.start(t, 1)
+  const { calls } = story
+  await story.run(1, 'SET a saved', 'SET b saved', `SET large ${'x'.repeat(50_000)}`)
+  const prepare = await story.read(await story.save(), 1)
+  await story.run(2, 'SET b new', 'SET c new')
+  assert.match((await calls.once(() => prepare(2))) ?? '', /database 2 has 2 keys\. Give --keep/)
+  const values = (): Promise<unknown> => story.run(2, 'MGET a b c', 'DBSIZE')
+  assert.deepEqual(await values(), [[null, 'new', 'new'], 2])
+  await calls.once(() => prepare(2, 'keep'))
+  assert.deepEqual(await values(), [['saved', 'new', 'new'], 4])
+  await calls.once(() => prepare(2, 'replace'))
+  assert.deepEqual(await values(), [['saved', 'saved', null], 3])
+  const [information] = await story.run(2, 'INFO memory')
+  await story.run(
+    2,
+    `CONFIG SET maxmemory ${Number(/used_memory:(\d+)/.exec(String(information))?.[1]) + 20_000}`,
+  )
+  assert.match(
+    (await calls.once(() => prepare(3))) ?? '',
+    /need about 50\.\d kB, and there is memory for 20\.0 kB/,
+  )
+})
+
+for (const [database, lines] of [
+  [1, allTypes],
+  [0, mergeable],
+  ['cluster', allTypes.filter((line) => !/^X(GROUP|READGROUP)/.test(line))],
+] as const) {
+  test(`kills, lost replies and crashes leave exactly the saved database ${database}`, async (t) => {
+    const story = await Story.start(t, 3)
+    const { calls } = story
+    await story.run(database, ...lines)
+    const prepare = await story.read(await story.save(), database)
+    const expected = await story.content(database)
+    await story.run(database, 'SET newer x', 'SET text newer', 'SADD set 1000')
+    await story.cluster.scheduler.run(1_000)
+    calls.faults = { killed: 0.03, lostReply: 0.05, crash: 0.1 }
+    assert.equal(await calls.repeat(() => prepare(database, 'replace')), undefined)
+    assert.ok(
+      calls.met.killed > 0 && calls.met.lostReply > 0 && calls.met.crash > 0,
+      JSON.stringify(calls.met),
+    )
+    assert.deepEqual(await story.content(database), expected)
+  })
+}
+
+test('after a kill at any step, the same command without a flag completes the database', async (t) => {
+  const story = await Story.start(t, 1)
+  const { calls } = story
+  await story.run(1, 'SET a 1', `RPUSH list ${numbers.join(' ')}`, `PEXPIREAT list ${later}`)
+  const prepare = await story.read(await story.save(), 1)
+  const expected = await story.content(1)
+  for (let step = 1; ; step++) {
+    await story.run(2, 'FLUSHDB')
+    calls.killAfter(step)
+    if ((await calls.once(() => prepare(2))) !== 'killed') return assert.ok(step > 10)
+    assert.equal(await calls.once(() => prepare(2)), undefined)
+    assert.deepEqual(await story.content(2), expected)
+  }
+})

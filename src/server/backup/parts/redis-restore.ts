@@ -1,0 +1,231 @@
+import type { Time } from '../../../base/io/index.ts'
+import { QuorateError } from '../../../base/util/index.ts'
+import {
+  counted,
+  type DatabaseSurvey,
+  databaseName,
+  type FoundDatabase,
+  type PlanOptions,
+  planDatabase,
+  type RedisDatabase,
+  shownName,
+} from '../part-plans/index.ts'
+import { packed, type PartRestore, persistently } from './part-restore.ts'
+import { type Command, type RedisCalls, required } from './redis-calls.ts'
+import { countingOf, expiryCommandsOf, piecesOf, restoreCommandOf, sizeOfValue } from './redis-values.ts'
+import type { SavedDatabase, SavedValue } from './saved-database.ts'
+
+interface DatabaseOptions extends PlanOptions {
+  readonly time: Time
+  readonly calls: RedisCalls
+  readonly database: SavedDatabase
+  readonly saved: DatabaseSurvey
+  /** Names the saved content. */
+  readonly source: string
+  readonly target: RedisDatabase
+  /** A larger collection is written in pieces. Default: what every node lets one command write. */
+  readonly wholeBytesMax?: number
+}
+
+/** A hash in the target, from before its first saved key until after the last. It has `source`, and perhaps `large`. */
+const markerKey = 'quorate-restore:unfinished'
+const wholeBytesDefault = 15 * 1024 * 1024
+const batchBytesMax = 256 * 1024
+/** The share of its memory budget at which a node refuses Redis writes. */
+const budgetShare = 0.75
+/** It waits for all replicas that run, for this time. */
+const replication: Command = ['WAIT', '1000', '2000']
+
+export function surveyDatabase(database: SavedDatabase, nowMs: number): DatabaseSurvey {
+  const survey = {
+    keyCount: 0,
+    bytes: 0,
+    longestBytes: 0,
+    hasListsOrStreams: false,
+    hasFieldTtls: false,
+    isHalfRestored: false,
+  }
+  for (const saved of database(nowMs)) {
+    const { key, value } = saved
+    survey.isHalfRestored ||= key === markerKey
+    if (key === markerKey) continue
+    const { bytes, longestBytes } = sizeOfValue(saved)
+    survey.keyCount++
+    survey.bytes += bytes
+    survey.longestBytes = Math.max(survey.longestBytes, longestBytes)
+    survey.hasListsOrStreams ||= value.type === 'list' || value.type === 'stream'
+    survey.hasFieldTtls ||= value.type === 'hash' && Number.isFinite(value.firstExpiry)
+  }
+  return survey
+}
+
+/** Errors: those of `RedisCalls` and `required`. */
+export async function prepareDatabase(options: DatabaseOptions): Promise<PartRestore> {
+  const found = await persistently(options.time, () => inspect(options))
+  const copy = new DatabaseRestore(options, found)
+  return {
+    plan: planDatabase({ ...options, found }),
+    run: () => copy.run(),
+    progress: () => `${copy.doneCount} of ${counted(options.saved.keyCount, 'key')} restored`,
+  }
+}
+
+async function inspect({ calls, target }: DatabaseOptions): Promise<FoundDatabase> {
+  const [marker] = await calls.send([['HGET', markerKey, 'source']])
+  const nodes = await calls.sendToEach([['DBSIZE'], ['INFO', 'memory'], ['CONFIG', 'GET', 'maxmemory']])
+  const count = nodes.reduce((sum, [size]) => sum + Number(required(size, 'DBSIZE')), 0)
+  const source = required(marker, 'HGET') ?? undefined
+  return {
+    keyCount: Math.max(count - (source === undefined ? 0 : 1), 0),
+    marker: source === undefined ? undefined : String(source),
+    freeBytes: nodes.reduce((sum, [, information, setting]) => sum + freeBytesIn(information, setting), 0),
+    ...(target === 0 ? await abilitiesOf(calls) : { isAlwaysWritable: false, takesLists: true }),
+  }
+}
+
+/** It asks by commands that change nothing. */
+async function abilitiesOf(
+  calls: RedisCalls,
+): Promise<Pick<FoundDatabase, 'isAlwaysWritable' | 'takesLists'>> {
+  const [, select, , pop] = await calls.send([
+    ['MULTI'],
+    ['SELECT', '1'],
+    ['DISCARD'],
+    ['LPOP', `${markerKey}:none`],
+  ])
+  const isRefused = (reply: unknown): boolean =>
+    reply instanceof Error && /always-writable/.test(reply.message)
+  return { isAlwaysWritable: isRefused(select), takesLists: !isRefused(pop) }
+}
+
+/** Without the setting, INFO has the budget of the node in its place. A user who may read neither has no known limit. */
+function freeBytesIn(information: unknown, setting: unknown): number {
+  const field = (name: string): number =>
+    Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(String(information))?.[1] ?? 0)
+  const limit = field('maxmemory')
+  if (limit === 0 || !Array.isArray(setting)) return Number.POSITIVE_INFINITY
+  return Number(setting[1]) > 0
+    ? limit - field('used_memory')
+    : budgetShare * limit - field('allocator_allocated')
+}
+
+/**
+ * RESTORE writes a key only if it does not exist, so any of them can be sent again. The marker tells a later run that the keys of
+ * the target are its own.
+ */
+class DatabaseRestore {
+  doneCount = 0
+  readonly #options: DatabaseOptions
+  readonly #isAlwaysWritable: boolean
+  /** One time for all attempts, so that they have the same keys. */
+  readonly #nowMs: number
+  #sentCountMax = 0
+
+  constructor(options: DatabaseOptions, { isAlwaysWritable }: FoundDatabase) {
+    this.#options = options
+    this.#isAlwaysWritable = isAlwaysWritable
+    this.#nowMs = options.time.wallMs()
+  }
+
+  async run(): Promise<string> {
+    const { time, target, saved } = this.#options
+    await persistently(
+      time,
+      () => this.#fill(),
+      () => this.#sentCountMax,
+    )
+    await persistently(time, async () => {
+      await this.#run([['DEL', markerKey]])
+      if (this.#isAlwaysWritable) await this.#run([replication])
+    })
+    return `restored ${databaseName(target)}: it has the ${counted(saved.keyCount, 'saved key')}, or newer values of them`
+  }
+
+  async #fill(): Promise<void> {
+    const { source, database, wholeBytesMax = wholeBytesDefault } = this.#options
+    const [marked, large] = await this.#readMarker()
+    // A node of the always-writable database can be lost with keys that it has acknowledged.
+    if (marked !== source || this.#isAlwaysWritable || large !== null) this.doneCount = 0
+    if (marked !== source) await this.#begin()
+    else if (typeof large === 'string') await this.#dropLarge(large)
+    const sized = sizedAfter(database(this.#nowMs), this.doneCount)
+    for (const batch of packed(
+      sized,
+      ({ bytes }) => (bytes > wholeBytesMax ? Infinity : bytes),
+      batchBytesMax,
+    )) {
+      const [first] = batch
+      if (first !== undefined && first.bytes > wholeBytesMax && first.value.type !== 'string')
+        await this.#writeLarge(first)
+      else await this.#writeWhole(batch)
+      this.doneCount += batch.length
+      this.#sentCountMax = Math.max(this.#sentCountMax, this.doneCount)
+    }
+    if (this.#isAlwaysWritable) await this.#run([replication])
+    if ((await this.#readMarker())[0] !== source)
+      throw new QuorateError(
+        'conflict',
+        'the database was flushed during the restore, or its keys were evicted',
+      )
+  }
+
+  async #readMarker(): Promise<readonly unknown[]> {
+    return (await this.#run([['HMGET', markerKey, 'source', 'large']]))[0] as readonly unknown[]
+  }
+
+  async #begin(): Promise<void> {
+    const { calls, source, onConflict } = this.#options
+    if (onConflict === 'replace')
+      for (const [reply] of await calls.sendToEach([['FLUSHDB']])) required(reply, 'FLUSHDB')
+    // The interrupted restore of another state may have left half of a key.
+    const [, large] = await this.#readMarker()
+    if (typeof large === 'string') await this.#dropLarge(large)
+    await this.#run([['HSET', markerKey, 'source', source]])
+    if (this.#isAlwaysWritable) await this.#run([replication])
+  }
+
+  async #writeWhole(batch: readonly SavedValue[]): Promise<void> {
+    const replies = await this.#options.calls.send(batch.map(restoreCommandOf))
+    for (const [at, reply] of replies.entries())
+      if (!(reply instanceof Error && reply.message.startsWith('BUSYKEY')))
+        required(reply, `RESTORE ${shownName(batch[at]?.key ?? '')}`)
+  }
+
+  /** The marker names the key while it is incomplete, so that the next attempt begins it anew. */
+  async #writeLarge(saved: SavedValue): Promise<void> {
+    const { key } = saved
+    if ((await this.#run([['EXISTS', key]]))[0] !== 0) return
+    await this.#run([['HSET', markerKey, 'large', key]])
+    await this.#runAll(piecesOf(saved))
+    const { command, count } = countingOf(saved)
+    if ((await this.#run([command]))[0] !== count)
+      throw new QuorateError('conflict', `the large key ${shownName(key)} was changed while it was written`)
+    await this.#runAll(expiryCommandsOf(saved))
+    await this.#run([['HDEL', markerKey, 'large']])
+  }
+
+  /** One after the other, because they may be in two shards. */
+  async #dropLarge(key: string): Promise<void> {
+    await this.#run([['DEL', key]])
+    await this.#run([['HDEL', markerKey, 'large']])
+  }
+
+  async #runAll(commands: Iterable<Command>): Promise<void> {
+    const sizeOf = (command: Command): number => command.reduce((sum, { length }) => sum + 16 + length, 0)
+    for (const batch of packed(commands, sizeOf, batchBytesMax)) await this.#run(batch)
+  }
+
+  async #run(commands: readonly Command[]): Promise<readonly unknown[]> {
+    const replies = await this.#options.calls.send(commands)
+    return replies.map((reply, at) => required(reply, commands[at]?.[0] ?? ''))
+  }
+}
+
+function* sizedAfter(
+  values: Iterable<SavedValue>,
+  skippedCount: number,
+): Iterable<SavedValue & { bytes: number }> {
+  let count = 0
+  for (const saved of values)
+    if (saved.key !== markerKey && ++count > skippedCount) yield { ...saved, bytes: sizeOfValue(saved).bytes }
+}

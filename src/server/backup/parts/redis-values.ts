@@ -1,0 +1,107 @@
+// The commands that write a saved value.
+import { finish } from '../../../base/util/index.ts'
+import { formatDouble } from '../../../redis/codec/index.ts'
+import { dumpValue, type Value } from '../../../redis/rdb/index.ts'
+import type { Command } from './redis-calls.ts'
+import type { SavedValue } from './saved-database.ts'
+
+export interface ValueSize {
+  /** What a write of the whole value counts against the limit of a command. It is also about its memory. */
+  readonly bytes: number
+  readonly longestBytes: number
+}
+
+const itemBytes = 64
+/** The highest double below 2^63. */
+const expiryMax = 2 ** 63 - 1_024
+const itemsPerCommand = 100
+const adders = { list: 'RPUSH', set: 'SADD', sortedSet: 'ZADD', hash: 'HSET' } as const
+const counters = { list: 'LLEN', set: 'SCARD', sortedSet: 'ZCARD', hash: 'HLEN', stream: 'XLEN' } as const
+
+export function sizeOfValue({ key, value }: SavedValue): ValueSize {
+  let [bytes, longestBytes] = [itemBytes + key.length, key.length]
+  for (const texts of itemsOf(value)) {
+    const sizes = texts.map(({ length }) => length)
+    const sum = sizes.reduce((all, size) => all + size, 0)
+    bytes += itemBytes + key.length + sum
+    longestBytes = Math.max(longestBytes, ...(value.type === 'stream' ? [sum] : sizes))
+  }
+  return { bytes, longestBytes }
+}
+
+/** It writes all or nothing, and gets BUSYKEY if the key exists. */
+export function restoreCommandOf({ key, value, expiresAt }: SavedValue): Command {
+  const payload = finish(dumpValue(value, Number.POSITIVE_INFINITY)) ?? ''
+  return ['RESTORE', key, Number.isFinite(expiresAt) ? timeOf(expiresAt) : '0', payload, 'ABSTTL']
+}
+
+/** For a collection that is too large for one command, and whose key does not exist. The TTLs are in `expiryCommandsOf`. */
+export function* piecesOf({ key, value }: SavedValue): Iterable<Command> {
+  if (value.type === 'string') return
+  if (value.type === 'stream') {
+    // No command could add the pending entries of a group, so the groups come with an empty stream.
+    const empty = { ...value, count: 0, items: [], lastId: '0-0', addedCount: 0, deletedId: '0-0' }
+    yield restoreCommandOf({ key, value: empty, expiresAt: Number.POSITIVE_INFINITY })
+    for (const entry of itemsOf(value)) yield ['XADD', key, ...entry]
+    yield [
+      'XSETID',
+      key,
+      value.lastId,
+      'ENTRIESADDED',
+      `${value.addedCount}`,
+      'MAXDELETEDID',
+      value.deletedId,
+    ]
+    return
+  }
+  let [command, bytes, count]: [string[], number, number] = [[adders[value.type], key], 0, 0]
+  for (const texts of itemsOf(value)) {
+    command.push(...texts)
+    bytes += texts.reduce((sum, { length }) => sum + length, 0)
+    if (++count < value.count && count % itemsPerCommand !== 0 && bytes < 64 * 1024) continue
+    yield command
+    command = [adders[value.type], key]
+    bytes = 0
+  }
+}
+
+/** The command that counts the items of a collection, and its reply for the saved one. */
+export function countingOf({ key, value }: SavedValue): {
+  readonly command: Command
+  readonly count: number
+} {
+  return value.type === 'string'
+    ? { command: ['EXISTS', key], count: 1 }
+    : { command: [counters[value.type], key], count: value.count }
+}
+
+export function* expiryCommandsOf({ key, value, expiresAt }: SavedValue): Iterable<Command> {
+  for (const each of value.type === 'hash' ? value.items : [])
+    if (Number.isFinite(each.expiresAt))
+      yield ['HPEXPIREAT', key, timeOf(each.expiresAt), 'FIELDS', '1', each.field]
+  if (Number.isFinite(expiresAt)) yield ['PEXPIREAT', key, timeOf(expiresAt)]
+}
+
+/** The arguments of each item in the command that adds it. */
+function* itemsOf(value: Value): Iterable<readonly string[]> {
+  switch (value.type) {
+    case 'string':
+      return yield [value.value]
+    case 'list':
+    case 'set':
+      for (const item of value.items) yield [item]
+      return
+    case 'sortedSet':
+      for (const [member, score] of value.items) yield [formatDouble(score), member]
+      return
+    case 'hash':
+      for (const each of value.items) yield [each.field, each.value]
+      return
+    case 'stream':
+      for (const { id, fields } of value.items) yield [id, ...fields]
+  }
+}
+
+function timeOf(expiresAt: number): string {
+  return `${BigInt(Math.min(Math.ceil(expiresAt), expiryMax))}`
+}

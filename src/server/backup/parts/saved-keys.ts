@@ -1,0 +1,46 @@
+// The keys of a backup under one prefix. Their names are in memory, and their values are read again when they are written.
+import { type LeaseId, latin1FromBytes } from '../../../base/util/index.ts'
+import type { LeaseRecord, StateItem } from '../../../etcd/mvcc/index.ts'
+import type { KeyFacts } from '../part-plans/index.ts'
+
+/** Two values with the same result are taken for equal. */
+export type Digest = (value: Uint8Array) => string
+
+export interface SavedKey extends KeyFacts {
+  /** Of its last change. */
+  readonly revision: number
+  readonly valueBytes: number
+}
+
+export interface SavedKeys {
+  /** By their names after the prefix, with a character for each byte. */
+  readonly keys: ReadonlyMap<string, SavedKey>
+  readonly leases: ReadonlyMap<LeaseId, LeaseRecord>
+  /** The first deletion after the last put, if the history has it. */
+  readonly deletionRevision: number | undefined
+}
+
+/** `items` has the changes in the order of their revisions. The ids of leases are signed, as in the API. */
+export function savedKeysIn(items: Iterable<StateItem>, prefix: string, digest: Digest): SavedKeys {
+  const keys = new Map<string, SavedKey>()
+  const leases = new Map<LeaseId, LeaseRecord>()
+  let deletionRevision: number | undefined
+  for (const item of items) {
+    if (item.kind === 'lease') leases.set(BigInt.asIntN(64, item.lease.id), item.lease)
+    const name = nameUnder(prefix, item)
+    if (item.kind !== 'change' || name === undefined) continue
+    const { revision, record } = item
+    if (record.isPut) {
+      const lease = BigInt.asIntN(64, record.lease)
+      keys.set(name, { revision, lease, digest: digest(record.value), valueBytes: record.value.length })
+      deletionRevision = undefined
+    } else if (keys.delete(name)) deletionRevision ??= revision
+  }
+  return { keys, leases, deletionRevision }
+}
+
+/** The name of the changed key after the prefix. Undefined for all other items. */
+export function nameUnder(prefix: string, item: StateItem): string | undefined {
+  const name = item.kind === 'change' ? latin1FromBytes(item.record.key) : undefined
+  return name?.startsWith(prefix) ? name.slice(prefix.length) : undefined
+}
