@@ -14,7 +14,7 @@ import {
 
 /** A member of the cluster whose topics are saved. */
 export interface BackupSource {
-  /** The lines of the state. The member pauses compaction and pins deleted records until the caller ends this. */
+  /** The lines of the state. A hold stops compaction and keeps deleted records until the caller ends this. */
   open(): AsyncGenerator<Uint8Array, void, void>
   read(partition: string, offset: number, end: number): AsyncIterable<ReadPart>
 }

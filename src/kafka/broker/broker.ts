@@ -17,7 +17,7 @@ import type {
   PartitionState,
 } from '../state/index.ts'
 import { AppendListeners } from './append-listeners.ts'
-import { IncrementHolds, TopicBackups } from './backups/index.ts'
+import { ReplicaHolds, TopicBackups } from './backups/index.ts'
 import { changesOfTopics, LoggedSettings, TopicChanges } from './changes/index.ts'
 import { CleanupSchedule } from './cleanup/index.ts'
 import {
@@ -184,17 +184,6 @@ export class TopicBroker implements Broker {
       groupsMax: options.partitionGroupsMax ?? defaultPartitionGroups,
     })
     this.reassignments = new Reassignments(planning)
-    const holds = new IncrementHolds(options.time)
-    this.#cleanup = new CleanupSchedule({
-      compression: noCompression,
-      ...options,
-      holds,
-      groups: () => this.#partitionGroups.all,
-      topicById: (id) => this.topicById(id),
-      settings,
-      confirmTopics: (timeoutMs) => this.#confirmTopics(timeoutMs),
-      areBackupsOpen: () => this.backups.areOpen,
-    })
     const awaitLeader = (number: number, timeoutMs: number) => this.awaitLeader(number, timeoutMs)
     const shared = { ...options, awaitLeader, replicas: () => this.partitionGroups, traffic: this.traffic }
     const coordination = openCoordination({
@@ -243,11 +232,22 @@ export class TopicBroker implements Broker {
         return group.isSettledLeader && leader !== noNode && !group.members().some(({ id }) => id === leader)
       },
     })
+    const isDiskShort = (): boolean => options.node.isDiskShort
+    const holds = new ReplicaHolds({ ...across, isDiskShort })
+    this.#cleanup = new CleanupSchedule({
+      compression: noCompression,
+      ...options,
+      holds,
+      groups: () => this.#partitionGroups.all,
+      topicById: (id) => this.topicById(id),
+      settings,
+      confirmTopics: (timeoutMs) => this.#confirmTopics(timeoutMs),
+      isDiskShort,
+    })
     this.backups = new TopicBackups({
       ...across,
       holds,
       moments: coordination.moments,
-      compaction: () => this.#cleanup.compacting,
       drainOutbox: (...wait) => this.outbox.drained(...wait),
       producerId: (timeoutMs) => this.producerId(timeoutMs),
     })

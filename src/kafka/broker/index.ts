@@ -30,7 +30,7 @@
  * The record batches on disk are in `kafka/segments`.
  */
 
-export type { OpenTopics } from './backups/index.ts'
+export type { BackupHold, Increment, OpenTopics } from './backups/index.ts'
 export { type BrokerOptions, TopicBroker } from './broker.ts'
 export {
   type Append,

@@ -197,7 +197,7 @@ test('a data node deletes nothing by a catalog that the core has not confirmed',
   await cluster.until(() => state()[0] === 1 && state()[1] === 0, 'both are deleted when the core is back')
 })
 
-test('a backup pauses compaction where it reads, survives the loss of that node, and fails without a group', async (t) => {
+test('a backup stops compaction on all replicas, survives the loss of one, and fails without a group', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await SpreadCluster.start({
     'cleanup.policy': 'compact',
@@ -216,7 +216,7 @@ test('a backup pauses compaction where it reads, survives the loss of that node,
     await append(cluster, 'n1', partition, text)
   }
   await cluster.scheduler.run(45_000)
-  assert.deepEqual([...compacted].sort(), ['d2', 'd3'])
+  assert.deepEqual([...compacted], [])
   const read = async (at: number): Promise<number | undefined> => {
     const part = await cluster.complete(
       backups.read(partitionName(topic, at), { offset: 0, end: 1, bytesMax: 1_000 }),
@@ -226,9 +226,8 @@ test('a backup pauses compaction where it reads, survives the loss of that node,
   assert.equal(await read(partition), 1)
   cluster.crash(cluster.named('d4'))
   assert.equal(await read(other), 1)
-  await assert.rejects(read(partition), { code: 'leader-changed' })
+  assert.equal(await read(partition), 1)
   close()
   cluster.crash(cluster.named('d3'))
   await assert.rejects(cluster.complete(backups.open(5_000)), (error) => isQuorateError(error))
-  assert.ok(!backups.areOpen)
 })

@@ -11,6 +11,7 @@ import type {
   Append,
   CommittedOffset,
   EventCommand,
+  Hold,
   Mark,
   ProducerEpoch,
   RestoreCommand,
@@ -56,6 +57,8 @@ const kindCode = {
   configure: 23,
   appendKeeping: 24,
   restore: 25,
+  hold: 26,
+  release: 27,
 } as const
 
 /** The first cluster version in which partition groups keep settings. */
@@ -64,12 +67,15 @@ export const settingsClusterVersion = 6
 export const producersClusterVersion = 6
 /** The first cluster version that restores a topic while it runs. */
 export const restoreClusterVersion = 6
+/** The first cluster version in which partition groups keep holds. */
+export const holdsClusterVersion = 6
 
 /** The first split needs cluster version 4. The commands for spread slots only follow one. */
 export function clusterVersionOf(encoded: Uint8Array): number {
   if (encoded[1] === kindCode.configure) return settingsClusterVersion
   if (encoded[1] === kindCode.appendKeeping) return producersClusterVersion
   if (encoded[1] === kindCode.restore) return restoreClusterVersion
+  if (encoded[1] === kindCode.hold || encoded[1] === kindCode.release) return holdsClusterVersion
   return encoded[1] === kindCode.split ? 4 : 1
 }
 
@@ -148,6 +154,12 @@ export function encodeEventCommand(command: EventCommand, spaceBytes = 0): Uint8
     case 'configure':
       writeSettings(writer, command)
       writer.varint(command.replaces)
+      break
+    case 'hold':
+      writeHold(writer, command)
+      break
+    case 'release':
+      writeTexts(writer, command.holds)
       break
     case 'split':
       writer.varint(command.child)
@@ -248,6 +260,13 @@ export function writeSettings(writer: ByteWriter, { name, version, configuration
   const pairs = Object.entries(configuration)
   writer.varint(pairs.length)
   for (const text of pairs.flat()) writeText(writer, text)
+}
+
+export function writeHold(writer: ByteWriter, { id, topics, sinceMs, compactableBeforeMs }: Hold): void {
+  writeText(writer, id)
+  writeTexts(writer, topics)
+  writer.varint(sinceMs)
+  writer.varint(compactableBeforeMs)
 }
 
 function writeMark(writer: ByteWriter, mark: Mark): void {
@@ -442,6 +461,10 @@ function decodeBody(reader: ByteReader, kind: number): EventCommand {
     }
     case kindCode.configure:
       return { kind: 'configure', ...readSettings(reader), replaces: reader.varint() }
+    case kindCode.hold:
+      return { kind: 'hold', ...readHold(reader) }
+    case kindCode.release:
+      return { kind: 'release', holds: readList(reader, () => readText(reader)) }
     case kindCode.split: {
       const child = reader.varint()
       const partitions = readList(reader, () => readText(reader))
@@ -520,6 +543,12 @@ export function readSettings(reader: ByteReader): Settings {
   const version = reader.varint()
   const pairs = readFlag(reader) ? readList(reader, () => [readText(reader), readText(reader)]) : undefined
   return { name, version, configuration: pairs && Object.fromEntries(pairs) }
+}
+
+export function readHold(reader: ByteReader): Hold {
+  const id = readText(reader)
+  const topics = readList(reader, () => readText(reader))
+  return { id, topics, sinceMs: reader.varint(), compactableBeforeMs: reader.varint() }
 }
 
 export function readProducer(reader: ByteReader): ProducerEpoch {

@@ -26,6 +26,9 @@ export type EventCommand =
   /** Ends transactions in partitions. Their coordinator has decided the outcome before. */
   | { readonly kind: 'mark'; readonly marks: readonly Mark[] }
   | ConfigureCommand
+  /** Places a hold, or replaces the one with its id. */
+  | ({ readonly kind: 'hold' } & Hold)
+  | { readonly kind: 'release'; readonly holds: readonly string[] }
   | SplitCommand
   | CoordinatorCommand
 
@@ -48,6 +51,17 @@ export interface StoredSettings extends Settings {
 export interface ConfigureCommand extends Settings {
   readonly kind: 'configure'
   readonly replaces: number
+}
+
+/** Protects the records that a backup still has to read. Times are those of the group clock. */
+export interface Hold {
+  readonly id: string
+  /** The ids of the topics whose deleted records it keeps. */
+  readonly topics: readonly string[]
+  /** When the backup began, or its last increment. */
+  readonly sinceMs: number
+  /** Only segments whose last batch came before it may be compacted. */
+  readonly compactableBeforeMs: number
 }
 
 /** Gives partitions and slots to a new group. A second command for the same child changes nothing. */

@@ -54,6 +54,7 @@ class Coordinator {
       share: unexpected,
       split: unexpected,
       settings: unexpected,
+      hold: unexpected,
     })
     decoder.write(present(new SnapshotEncoder(1, this.head, rows.values()).next(), 'a snapshot has a chunk'))
     decoder.finish()

@@ -7,11 +7,13 @@ import type {
   EventResult,
   FileChanges,
   GivenPartitions,
+  Hold,
   PartitionName,
   PartitionProducer,
   PartitionState,
   PlacedShare,
   SavedShare,
+  Segment,
   SplitCommand,
   StoredOffset,
   StoredSettings,
@@ -20,8 +22,8 @@ import { CoordinatorState } from './coordinator-state.ts'
 import { Deliveries, isNextDelivery } from './deliveries.ts'
 import { PendingChanges } from './file-changes.ts'
 import { advanceClock, ClockTasks } from './group-clock.ts'
+import { type HoldRequest, type Holds, holdMs } from './holds.ts'
 import type { Partition } from './partition.ts'
-import type { PinnedRecords } from './pinned-records.ts'
 import {
   type BatchTrace,
   loadOf,
@@ -270,6 +272,7 @@ export class EventLog {
     // All replicas do this with the same command, so they expire the same producers.
     if (Math.floor(clockMs / sweepMs) !== Math.floor(head.clockMs / sweepMs))
       this.#coordinator.expire(clockMs)
+    this.#state.holds.expire(clockMs, this.#state.changes)
     head.clockMs = clockMs
     head.lastTimeMs = lastTimeMs
     head.digest = crc32c(entry.command, head.digest, 0, headBytes)
@@ -328,6 +331,12 @@ export class EventLog {
         )
         return { kind: 'done' }
       }
+      case 'hold':
+        this.#state.holds.place(command, this.clockMs + holdMs, this.#state.changes)
+        return { kind: 'done' }
+      case 'release':
+        this.#state.holds.release(command.holds, this.#state.changes)
+        return { kind: 'done' }
       case 'split':
         if (!this.#state.splits.rows.has(command.child)) this.#giveAway(command)
         for (const name of command.partitions) appended.add(name)
@@ -357,7 +366,8 @@ export class EventLog {
   #giveAway({ child, partitions: names, slots }: SplitCommand): void {
     this.#state.snapshot = undefined
     const given = new Set(names.filter((name) => !this.hasGivenAway(name)))
-    this.#state.pins.unpin(this.#state.changes, given)
+    const holds = this.#state.holds.rows((name) => given.has(name))
+    this.#state.holds.forget(given)
     const partitions = takeRows(this.#state.partitions, given)
     const coordinated = this.#coordinator.split(slots, {
       head: this.#state.head,
@@ -367,6 +377,7 @@ export class EventLog {
       ...takeRows(this.#state.dropped, given),
       ...this.#groups.removeShares(given),
       ...coordinated,
+      ...holds,
       ...Array.from(this.#state.settings.all.values(), (row) => ({ ...row })),
     ]
     this.#state.splits.add({ kind: 'split', child, partitions: [...given], snapshot: 0 }, [
@@ -404,18 +415,10 @@ export class EventLog {
     this.#state.recent.durable(this.#taken.batches)
   }
 
-  get pins(): Pick<PinnedRecords, 'get' | 'names' | 'bytes'> {
-    return this.#state.pins
-  }
-
-  pin(name: PartitionName): void {
-    const { pins, partitions, changes } = this.#state
-    pins.pin(name, partitions.get(name)?.startOffset ?? 0, changes)
-  }
-
-  /** The files are removed after the next entry. */
-  unpin(name: PartitionName): void {
-    this.#state.pins.unpin(this.#state.changes, [name])
+  /** The segments of the partition, after the deleted ones that holds keep. */
+  storedSegments(name: PartitionName): readonly Segment[] {
+    const own = this.partition(name)?.segments ?? []
+    return this.#state.holds.recordsOf(name)?.segments.concat(own) ?? own
   }
 
   limitRecent(bytesMax: number): void {
@@ -443,6 +446,28 @@ export class EventLog {
     return true
   }
 
+  // ---- holds ----------------------------------------------------------------------------------------------
+
+  get holds(): Pick<Holds, 'all' | 'compactableBeforeMs' | 'bytes' | 'recordsOf'> {
+    return this.#state.holds
+  }
+
+  /** See `Holds.plan`. */
+  planHold(request: HoldRequest): Hold | undefined {
+    return this.#state.holds.plan(request, this.clockMs, this.#state.partitions.values())
+  }
+
+  /** It lasts until `releaseLocally`, a restart or a received snapshot. */
+  holdLocally(request: HoldRequest): void {
+    const hold = this.planHold(request)
+    if (hold !== undefined) this.#state.holds.place(hold, Number.POSITIVE_INFINITY, this.#state.changes)
+  }
+
+  /** Other holds with these ids stay. The files are removed after the next entry. */
+  releaseLocally(ids: readonly string[]): void {
+    this.#state.holds.releaseLocal(ids, this.#state.changes)
+  }
+
   // ---- snapshots ------------------------------------------------------------------------------------------
 
   /** One snapshot is open at a time. */
@@ -458,7 +483,8 @@ export class EventLog {
     )
     const { appliedIndex, appliedTerm } = this.#state.head
     this.#state.snapshots++
-    const snapshot = new SnapshotEncoder(this.#state.snapshots, this.#state.head, this.#rows())
+    const rows = this.#rows(this.#state.holds.rows(() => true))
+    const snapshot = new SnapshotEncoder(this.#state.snapshots, this.#state.head, rows)
     this.#state.snapshot = snapshot
     return {
       appliedIndex,
@@ -473,7 +499,9 @@ export class EventLog {
     }
   }
 
-  *#rows(): Generator<Row, void, void> {
+  /** `holds` are copies, so their changes need not tell the snapshot. */
+  *#rows(holds: readonly Row[]): Generator<Row, void, void> {
+    yield* holds
     yield* this.#state.partitions.values()
     yield* this.#state.dropped.values()
     yield* this.#state.splits.rows.values()
@@ -499,10 +527,11 @@ export class EventLog {
         this.#state.dropped = rows.dropped
         this.#state.splits = rows.splits
         this.#state.settings = rows.settings
+        this.#state.holds = rows.holds
         this.#groups = rows.groups
         this.#coordinator = rows.coordinator
-        const segmentsOf = (partition: Partition) => [partition.name, partition.stateAt(0).segments] as const
-        this.#state.changes = new PendingChanges(new Map(Array.from(rows.partitions.values(), segmentsOf)))
+        const stored = Array.from(this.partitions(), (name) => [name, this.storedSegments(name)] as const)
+        this.#state.changes = new PendingChanges(new Map(stored))
         this.#options.configured?.(rows.settings.all.keys())
       },
     }

@@ -17,6 +17,7 @@
  * - staged offsets: offsets of a transaction that wait for its outcome at the coordinator of their consumer group.
  * - delivery: records of a transaction on keys. Group 0 has committed them, and they wait there for this group.
  * - settings: what the catalog said about a topic or a share group at its last change. A deleted topic has a tombstone.
+ * - hold: keeps deleted records, and compaction behind, while a backup reads. It expires unless the backup renews it.
  * - group clock: for how long the group has been in use. It tells what is old, because wall clocks can jump.
  *
  * Invariants
@@ -28,6 +29,7 @@
  * 6. After the marker of a transaction, its partition accepts no more batches of it.
  * 7. A split gives a partition away with all its state. No later command of this group changes it or creates it again.
  * 8. After the tombstone of a topic, its partitions accept no batch. A child gets all settings of its parent.
+ * 9. A hold changes no result. A child gets all holds of its parent, and what they keep of its partitions.
  *
  * For callers
  * - `trim` has a result for each partition, because an offset after the end is refused.
@@ -37,12 +39,13 @@
  * `batch-check`, `partition`, `producers`, `partition-transactions`, `deliveries`, `recent-batches`, `file-changes`,
  * `consumer-groups`, `transaction-rules`, `transactions`, `slots`, `staged-offsets`, `coordinator-state`, `splits`, `settings`,
  * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-batches` and `restored-log` (from a
- * backup), `pinned-records`, `command-codec`.
+ * backup), `holds`, `command-codec`.
  */
 export { startOfLast, unreadBytes } from './backlog.ts'
 export {
   decodeEventCommand,
   encodeEventCommand,
+  holdsClusterVersion,
   producersClusterVersion,
   restoreClusterVersion,
   settingsClusterVersion,
@@ -74,6 +77,7 @@ export type {
   Trim,
 } from './contract.ts'
 export { EventLog } from './event-log.ts'
+export type { HoldRequest } from './holds.ts'
 export { type ProducerLoad, producersMaxAt } from './producers.ts'
 export { SpareSlabs } from './recent-batches.ts'
 export { RestoredBatches, type SavedPartition, type UndecidedTransactions } from './restored-batches.ts'

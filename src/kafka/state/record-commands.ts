@@ -21,9 +21,9 @@ import type {
   TrimResult,
 } from './contract.ts'
 import { PendingChanges } from './file-changes.ts'
+import { Holds } from './holds.ts'
 import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
-import { PinnedRecords } from './pinned-records.ts'
 import { Producers, producersPerPartition } from './producers.ts'
 import { RecentBatches, type RecentBatchesOptions } from './recent-batches.ts'
 import { SettingsRows } from './settings.ts'
@@ -53,8 +53,8 @@ export interface RecordState {
   dropped: Map<PartitionName, DroppedRow>
   splits: Splits
   settings: SettingsRows
+  holds: Holds
   readonly recent: RecentBatches
-  readonly pins: PinnedRecords
   changes: PendingChanges
   /** Number of snapshots that were opened. */
   snapshots: number
@@ -71,8 +71,8 @@ export function emptyRecordState(options: RecentBatchesOptions): RecordState {
     dropped: new Map(),
     splits: new Splits(),
     settings: new SettingsRows(),
+    holds: new Holds(),
     recent: new RecentBatches(options),
-    pins: new PinnedRecords(),
     changes: new PendingChanges(new Map()),
     snapshots: 0,
     snapshot: undefined,
@@ -193,8 +193,7 @@ export function trimPartition(state: RecordState, { partition: name, startOffset
   if (partition === undefined || startOffset <= current)
     return { errorCode: errorCodes.none, startOffset: current }
   state.snapshot?.include(partition)
-  const removed = state.pins.trim(partition, startOffset)
-  if (removed.length > 0) state.changes.removeSegments(name, removed)
+  state.holds.trim(partition, startOffset, state.changes)
   return { errorCode: errorCodes.none, startOffset }
 }
 
@@ -205,7 +204,7 @@ export function dropPartitions(state: RecordState, names: readonly PartitionName
     state.snapshot?.include(row)
     state.dropped.delete(row.name)
   }
-  state.pins.unpin(state.changes, names)
+  state.holds.forget(names)
   for (const name of names) {
     const partition = state.partitions.get(name)
     if (partition !== undefined) {

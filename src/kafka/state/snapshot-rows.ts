@@ -1,6 +1,7 @@
 import { ConsumerGroups } from './consumer-groups.ts'
 import type { PartitionName } from './contract.ts'
 import { CoordinatorState } from './coordinator-state.ts'
+import { Holds } from './holds.ts'
 import type { Partition } from './partition.ts'
 import { SettingsRows } from './settings.ts'
 import { type DroppedRow, newHead, type Row, SnapshotDecoder, type SnapshotHead } from './snapshot.ts'
@@ -13,6 +14,7 @@ export class SnapshotRows {
   readonly dropped: Map<PartitionName, DroppedRow> = new Map()
   readonly splits: Splits = new Splits()
   readonly settings: SettingsRows = new SettingsRows()
+  readonly holds: Holds = new Holds()
   readonly groups: ConsumerGroups
   readonly coordinator: CoordinatorState
   readonly decoder: SnapshotDecoder
@@ -35,6 +37,7 @@ export class SnapshotRows {
       share: (row) => groups.saveShare({ ...row, version: 0 }, row),
       split: (row) => splits.add(row),
       settings: (row) => this.settings.put(row),
+      hold: (row) => this.holds.put(row),
       coordinator: (row) => this.coordinator.put(row),
     })
   }

@@ -1,10 +1,12 @@
 import { ByteReader, ByteWriter, QuorateError, unreachable } from '../../base/util/index.ts'
 import {
+  readHold,
   readList,
   readOffset,
   readProducer,
   readSettings,
   readText,
+  writeHold,
   writeOffset,
   writeProducer,
   writeSettings,
@@ -12,8 +14,16 @@ import {
   writeTexts,
 } from './command-codec.ts'
 import type { GroupRow, OffsetRow, ShareRow } from './consumer-groups.ts'
-import type { CommittedOffset, GivenPartitions, PartitionName, StoredOffset } from './contract.ts'
+import type {
+  AbortedTransaction,
+  CommittedOffset,
+  GivenPartitions,
+  PartitionName,
+  Segment,
+  StoredOffset,
+} from './contract.ts'
 import type { SlotsRow } from './coordinator-state.ts'
+import type { HeldRow, HoldRow } from './holds.ts'
 import { Partition } from './partition.ts'
 import { type OpenTransaction, PartitionTransactions } from './partition-transactions.ts'
 import { type Producer, type ProducerBatch, Producers } from './producers.ts'
@@ -46,6 +56,8 @@ const itemKind = {
   staged: 10,
   split: 11,
   settings: 12,
+  hold: 13,
+  held: 14,
 } as const
 
 // The values for a partition that never had any.
@@ -94,6 +106,8 @@ export interface SplitRow extends GivenPartitions {
 export type Row =
   | SplitRow
   | SettingsRow
+  | HoldRow
+  | HeldRow
   | Partition
   | OffsetRow
   | GroupRow
@@ -216,6 +230,20 @@ function writeRow(writer: ByteWriter, row: Row): void {
       writeSettings(writer, row)
       writer.varint(row.index)
       return
+    case 'hold':
+      writeHold(writer, row)
+      writer.varint(row.untilMs)
+      writer.varint(row.starts.size)
+      for (const [name, startOffset] of row.starts) {
+        writeText(writer, name)
+        writer.varint(startOffset)
+      }
+      return
+    case 'held':
+      writeText(writer, row.name)
+      writeSegments(writer, row.segments)
+      writeAborted(writer, row.aborted.length, row.aborted)
+      return
     case 'slots':
       writeNumbers(writer, [...row.slots])
       writer.varint(row.nextProducerId)
@@ -246,14 +274,7 @@ function writePartition(writer: ByteWriter, partition: Partition): void {
   writer.varint(startOffset)
   writer.varint(endOffset)
   writer.varint(partition.segmentStartMs)
-  writer.varint(segments.length)
-  for (const segment of segments) {
-    writer.varint(segment.baseOffset)
-    writer.varint(segment.endOffset)
-    writer.varint(segment.bytes)
-    writer.varint(segment.maxTimestamp + 1)
-    writer.varint(segment.appendedMs)
-  }
+  writeSegments(writer, segments)
   writer.varint(epochs.length)
   for (const { epoch, startOffset } of epochs) {
     writer.varint(epoch)
@@ -290,13 +311,28 @@ function writePartitionTransactions(writer: ByteWriter, transactions: PartitionT
     writer.varint(number)
   }
   writer.varint(forgotten)
-  writer.varint(abortedCount)
-  for (const { producerId, firstOffset, lastOffset } of transactions.aborted()) {
+  writeAborted(writer, abortedCount, transactions.aborted())
+  if (forgottenInSlots.length > 0) writeNumbers(writer, forgottenInSlots)
+}
+
+function writeSegments(writer: ByteWriter, segments: readonly Segment[]): void {
+  writer.varint(segments.length)
+  for (const segment of segments) {
+    writer.varint(segment.baseOffset)
+    writer.varint(segment.endOffset)
+    writer.varint(segment.bytes)
+    writer.varint(segment.maxTimestamp + 1)
+    writer.varint(segment.appendedMs)
+  }
+}
+
+function writeAborted(writer: ByteWriter, count: number, aborted: Iterable<AbortedTransaction>): void {
+  writer.varint(count)
+  for (const { producerId, firstOffset, lastOffset } of aborted) {
     writer.varint(producerId)
     writer.varint(firstOffset)
     writer.varint(lastOffset)
   }
-  if (forgottenInSlots.length > 0) writeNumbers(writer, forgottenInSlots)
 }
 
 function writeTransactionRow(writer: ByteWriter, row: TransactionRow): void {
@@ -339,6 +375,7 @@ export interface SnapshotContent {
   share(row: ShareRow): void
   split(row: SplitRow): void
   settings(row: SettingsRow): void
+  hold(row: HoldRow | HeldRow): void
   coordinator(row: TransactionRow | StagedRow | SlotsRow): void
 }
 
@@ -436,6 +473,24 @@ export class SnapshotDecoder {
           snapshot: 0,
         })
         break
+      case itemKind.hold:
+        this.#content.hold({
+          kind: 'hold',
+          ...readHold(reader),
+          untilMs: reader.varint(),
+          starts: new Map(readList(reader, () => [readText(reader), reader.varint()] as const)),
+          snapshot: 0,
+        })
+        break
+      case itemKind.held:
+        this.#content.hold({
+          kind: 'held',
+          name: readText(reader),
+          segments: readSegments(reader),
+          aborted: readAborted(reader),
+          snapshot: 0,
+        })
+        break
       case itemKind.slots:
         this.#content.coordinator({
           kind: 'slots',
@@ -503,17 +558,29 @@ function readPartition(reader: ByteReader): Partition {
   const startOffset = reader.varint()
   const endOffset = reader.varint()
   const segmentStartMs = reader.varint()
-  const segments = readList(reader, () => ({
+  const segments = readSegments(reader)
+  const epochs = readList(reader, () => ({ epoch: reader.varint(), startOffset: reader.varint() }))
+  partition.restore({ startOffset, endOffset, segments, epochs }, segmentStartMs, readProducers(reader))
+  partition.transactions = readPartitionTransactions(reader)
+  return partition
+}
+
+function readSegments(reader: ByteReader): Segment[] {
+  return readList(reader, () => ({
     baseOffset: reader.varint(),
     endOffset: reader.varint(),
     bytes: reader.varint(),
     maxTimestamp: reader.varint() - 1,
     appendedMs: reader.varint(),
   }))
-  const epochs = readList(reader, () => ({ epoch: reader.varint(), startOffset: reader.varint() }))
-  partition.restore({ startOffset, endOffset, segments, epochs }, segmentStartMs, readProducers(reader))
-  partition.transactions = readPartitionTransactions(reader)
-  return partition
+}
+
+function readAborted(reader: ByteReader): AbortedTransaction[] {
+  return readList(reader, () => ({
+    producerId: reader.varint(),
+    firstOffset: reader.varint(),
+    lastOffset: reader.varint(),
+  }))
 }
 
 function readPartitionTransactions(reader: ByteReader): PartitionTransactions | undefined {
@@ -523,11 +590,7 @@ function readPartitionTransactions(reader: ByteReader): PartitionTransactions | 
   ])
   const ended = readList(reader, (): [number, number] => [reader.varint(), reader.varint()])
   const forgotten = reader.varint()
-  const aborted = readList(reader, () => ({
-    producerId: reader.varint(),
-    firstOffset: reader.varint(),
-    lastOffset: reader.varint(),
-  }))
+  const aborted = readAborted(reader)
   const forgottenInSlots = reader.remaining === 0 ? [] : readList(reader, () => reader.varint())
   if (open.length === 0 && ended.length === 0 && aborted.length === 0) return undefined
   const transactions = new PartitionTransactions()

@@ -83,6 +83,8 @@ export interface QuorateNode<Result> {
   advertise(clientUrls: readonly string[]): void
   /** Asks all groups for snapshots, which release their log. A log that no longer grows would keep its files for ever. */
   shortenLog(): void
+  /** As of the last `diskMeasured`. */
+  readonly isDiskShort: boolean
   /**
    * Returns the free pages of the store to the file system, while the node serves. Errors: `disk-full` if a copy of the store
    * does not fit, `data-damaged`, `disk-failed`, `stopped`.

@@ -258,6 +258,10 @@ class RunningNode<Result> implements QuorateNode<Result> {
     this.#defragmenter?.poll(disk.isShort)
   }
 
+  get isDiskShort(): boolean {
+    return this.#host.disk.measured?.isShort === true
+  }
+
   avoidAsLeaders(nodes: ShortNodes): void {
     this.#host.shortNodes = nodes
   }

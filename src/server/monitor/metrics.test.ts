@@ -62,6 +62,8 @@ const status: ServerStatus = {
     kafkaConnections: 0,
     duplicateBatches: 0,
     damagedSegments: 0,
+    holds: 0,
+    heldBytes: 0,
   },
   warnings: [],
   loopLagMs: { p50: 0, p99: 1, max: 5 },

@@ -53,6 +53,9 @@ export interface TopicCounts {
   readonly duplicateBatches: number
   /** Files of this node in which damage was found since its start. */
   readonly damagedSegments: number
+  /** Of backups, in the replicas of this node. */
+  readonly holds: number
+  readonly heldBytes: number
 }
 
 /** Partitions or offsets after which other work of the event loop runs. */
@@ -78,13 +81,17 @@ export class TopicMeasures {
     let consumerGroups = 0
     let duplicateBatches = 0
     let damagedSegments = 0
+    let holds = 0
+    let heldBytes = 0
     for (const { log, files } of this.#broker.partitionGroups) {
       damagedSegments += files.damagedSegments
       for (const _ of log.groupsWithOffsets()) consumerGroups++
       duplicateBatches += log.duplicateBatches
+      holds += log.holds.all.size
+      heldBytes += log.holds.bytes
     }
     const kafkaConnections = this.#kafka()?.counts?.connections ?? 0
-    const counted = { consumerGroups, kafkaConnections, duplicateBatches, damagedSegments }
+    const counted = { consumerGroups, kafkaConnections, duplicateBatches, damagedSegments, holds, heldBytes }
     return { topics: topics.length, partitions, ...counted }
   }
 

@@ -18,6 +18,8 @@ const measured: MeasuredTopics = {
     kafkaConnections: 0,
     duplicateBatches: 4,
     damagedSegments: 1,
+    holds: 1,
+    heldBytes: 1,
   },
   offsets: [{ ...place, start: 2, end: 9 }],
   lags: [

@@ -81,6 +81,16 @@ export function topicFamilies(measured: MeasuredTopics): readonly Family[] {
       'Files of partitions in which damage was found.',
       one(counts.damagedSegments),
     ),
+    gauge(
+      'quorate_topic_holds',
+      'Holds of backups, summed over the replicas of this node.',
+      one(counts.holds),
+    ),
+    gauge(
+      'quorate_topic_held_bytes',
+      'Deleted records that this node keeps for backups.',
+      one(counts.heldBytes),
+    ),
   ]
 }
 

@@ -32,7 +32,7 @@ const retries: BackoffPolicy = { firstMs: 100, maxMs: 2_000 }
 /** Servers learn of a new topic one after the other. */
 const unknownTopicFailuresMax = 4
 const watchIntervalMs = 1_000
-/** A backup notes the offsets first, and has this long to copy the records behind them. */
+/** Each deletion costs a command in every partition, and leaves a segment for the hold of a backup. */
 const purgeIntervalMsDefault = 600_000
 /** The time that running handlers get before all tasks stop. Their records come again after that. */
 const handlersMs = 5_000

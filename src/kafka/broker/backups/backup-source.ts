@@ -1,4 +1,3 @@
-import type { Time } from '../../../base/io/index.ts'
 import {
   ByteReader,
   ByteWriter,
@@ -14,21 +13,14 @@ import type { BackupRow, PartitionRow } from '../../backup/index.ts'
 import { lastOffsetOf } from '../../codec/index.ts'
 import type { PartitionName } from '../../state/index.ts'
 import type { Ask, AskPartitions, GroupAccess, PartitionGroup, Replica } from '../partitions/index.ts'
-import type { IncrementHolds } from './increment-holds.ts'
+import type { Reader, ReplicaHolds } from './replica-holds.ts'
 
 export interface BackupSourceOptions {
   readonly self: NodeId
-  readonly time: Pick<Time, 'monotonicMs'>
   readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
   readonly groups: GroupAccess
-  readonly holds: IncrementHolds
-  /** Whether this node makes a backup that pauses compaction. */
-  isOpen(): boolean
+  readonly holds: Pick<ReplicaHolds, 'protect' | 'prolong' | 'ask'>
   replicas(): Iterable<PartitionGroup>
-  /** Whether a backup needs the records that are deleted while it runs. */
-  needsPin(name: PartitionName): boolean
-  /** The compaction that runs at the moment. */
-  compaction(): Promise<void> | undefined
 }
 
 export interface BackupRange {
@@ -44,8 +36,8 @@ export interface BackupPart {
   readonly batches: readonly Uint8Array[]
 }
 
-/** A time without compaction on one node. */
-export interface Pause {
+/** The node that was asked, in hex. Older releases compare `sinceMs` to see that its compaction has not gone on. */
+interface Pause {
   readonly node: string
   readonly sinceMs: number
 }
@@ -56,57 +48,62 @@ export interface SavedPartition {
   readonly shares: readonly BackupRow[]
   /** The numbers of its compacted files. Each compaction of a segment gives its file another one. */
   readonly files: readonly number[]
+  /** Older releases lack it. */
+  readonly bounds?: ReplicaBounds
 }
 
-/** The node that makes the backup, in hex, and the id of an increment. An increment does not pause compaction. */
-type Requester = { readonly from: string; readonly increment?: string | undefined }
+interface ReplicaBounds {
+  /** The row has the aborted transactions from here on. */
+  readonly knownStart: number
+  /** No replica compacts beyond it without knowing of a later command. */
+  readonly compactableEnd: number
+  /** Before this offset, no two records have the same key. */
+  readonly cleanEnd: number
+  /** Tombstones before this offset may be missing. */
+  readonly tombstonesEnd: number
+}
 
-/** Deliveries with a name after `keysPlace` are newer than the saved keys. */
-type PartitionsQuestion = Requester & { readonly keysPlace?: string | undefined }
+/** `from` is the node that makes the backup, in hex. Deliveries with a name after `keysPlace` are newer than the saved keys. */
+type PartitionsQuestion = Reader & { readonly from: string; readonly keysPlace?: string | undefined }
 
 /** An increment reads only records that are not compacted. Other backups read only the compacted `files` that they know. */
-export interface ReadCondition {
+interface ReadCondition extends Reader {
   readonly files: readonly unknown[]
-  readonly increment: string | undefined
 }
 
-/** Another node keeps compaction paused for this time after its last request, because it may have died. */
-export const pauseMs = 30_000
 const readTimeoutMs = 10_000
 
 /**
  * The replicas that backups read, on this node and on others.
  *
- * Shape of a request: JSON with `name`, the range and the condition, or at most `increment` to prolong the pause or the holds.
+ * Shape of a request: JSON with `name`, the range and the condition, or only the reader to prolong its local hold.
  * Shape of a response: `varint start | varint next | sized batch*`.
  */
 export class BackupSource {
-  /** Pauses compaction on the node that `partitions` would ask. */
-  readonly pause: Ask<Requester, Pause>
-  /** With everything that was acknowledged before. It lacks partitions whose late deliveries the replica does not know. */
+  /**
+   * With everything that was acknowledged before. It lacks partitions whose late deliveries the replica does not know. From then
+   * on, a hold protects the replica.
+   */
   readonly partitions: AskPartitions<PartitionsQuestion, { pause: Pause; partitions: SavedPartition[] }>
   readonly position: Ask<null, { readonly index: number; readonly term: number }>
   readonly #options: BackupSourceOptions
-  #pause = { sinceMs: 0, untilMs: -Infinity }
 
   constructor(options: BackupSourceOptions) {
-    const { groups, rpc } = options
+    const { groups, rpc, holds } = options
+    const node = formatId(options.self)
     this.#options = options
-    this.pause = groups.define('pause', async (_, { from }) => {
-      const pause = this.#pauseFor({ from })
-      await options.compaction()
-      return pause
-    })
+    // Only older releases ask this.
+    groups.define('pause', (replica): Pause => ({ node, sinceMs: holds.protect(replica, {}) }))
     this.partitions = groups.defineForPartitions('partitionRows', async (replica, question, timeoutMs) => {
       await replica.catchUp(timeoutMs)
       const group = this.#withFiles(replica)
-      for (const name of question.partitions) this.#keep(group, name, question.increment)
+      const pause = { node, sinceMs: holds.protect(group, question) }
       const { deliveries, lastDelivery } = group.log
       const late = deliveries.offsetsAfter(question.keysPlace ?? lastDelivery, lastDelivery)
       const partitions = late
         ? question.partitions.map((name) => savedPartition(group, name, late.get(name)))
         : []
-      return { pause: this.#pauseFor(question), partitions }
+      return { pause, partitions }
     })
     this.position = groups.define('position', async (replica, _, timeoutMs) => {
       await replica.catchUp(timeoutMs)
@@ -116,15 +113,10 @@ export class BackupSource {
     rpc.handle(rpcKinds.topicBackup, (request) => this.#serve(request))
   }
 
-  /** A backup on another node reads from this one. */
-  get isPaused(): boolean {
-    return this.#options.time.monotonicMs() < this.#pause.untilMs
-  }
-
-  /** Errors: those of `NodeRpc.call`. */
-  async prolong(node: NodeId, increment: string | undefined): Promise<void> {
-    if (node !== this.#options.self) await this.#call(node, { increment })
-    else if (increment !== undefined) this.#options.holds.prolong(increment)
+  /** Prolongs the local hold on that node, if there is one. Errors: those of `NodeRpc.call`. */
+  async prolong(node: NodeId, reader: Reader): Promise<void> {
+    if (node === this.#options.self) this.#options.holds.prolong(reader)
+    else await this.#call(node, reader)
   }
 
   /**
@@ -151,37 +143,17 @@ export class BackupSource {
   }
 
   async #serve(request: Uint8Array): Promise<Uint8Array> {
-    const { name, offset, end, bytesMax, files, increment: id } = objectOf(request.subarray(rpcHeaderBytes))
-    const increment = typeof id === 'string' ? id : undefined
-    this.#pauseFor({ from: '', increment })
+    const { name, offset, end, bytesMax, files, hold, increment } = objectOf(request.subarray(rpcHeaderBytes))
+    const reader = { hold: textOf(hold), increment: textOf(increment) }
+    this.#options.holds.prolong(reader)
     const writer = new ByteWriter(16)
-    if (typeof name !== 'string') {
-      await this.prolong(this.#options.self, increment)
-      return writer.view()
-    }
+    if (typeof name !== 'string') return writer.view()
     const range = { offset: Number(offset), end: Number(end), bytesMax: Number(bytesMax) }
-    const { start, next, batches } = await this.#readHere(name, range, { files: arrayOf(files), increment })
+    const { start, next, batches } = await this.#readHere(name, range, { ...reader, files: arrayOf(files) })
     writer.varint(start)
     writer.varint(next)
     for (const batch of batches) writer.sized(batch)
     return writer.view()
-  }
-
-  /** Each increment replaces the pin of the last one, unless another backup shares it. */
-  #keep(group: PartitionGroup, name: PartitionName, increment: string | undefined): void {
-    const { holds, isOpen, needsPin } = this.#options
-    const isNew = increment !== undefined && holds.hold(name, increment, group.partition(name).endOffset)
-    if (isNew && !isOpen() && !this.isPaused) group.log.unpin(name)
-    if (needsPin(name)) group.log.pin(name)
-  }
-
-  /** The node that makes a backup pauses until that is closed. */
-  #pauseFor({ from, increment }: Requester): Pause {
-    const node = formatId(this.#options.self)
-    if (from === node || increment !== undefined) return { node, sinceMs: 0 }
-    const nowMs = this.#options.time.monotonicMs()
-    this.#pause = { sinceMs: this.isPaused ? this.#pause.sinceMs : nowMs, untilMs: nowMs + pauseMs }
-    return { node, sinceMs: this.#pause.sinceMs }
   }
 
   #withFiles({ log }: Replica): PartitionGroup {
@@ -199,11 +171,11 @@ export class BackupSource {
       const state = group.log.partition(name)
       if (state === undefined) continue
       if (end > state.endOffset) throw incomplete(name)
-      const pinned = await group.readPinned(name, offset, bytesMax)
-      const start = pinned === undefined ? state.startOffset : 0
+      const held = await group.readHeld(name, offset, bytesMax)
+      const start = held === undefined ? state.startOffset : 0
       const first = Math.max(offset, start)
       if (first >= end) return { start, next: end, batches: [] }
-      const batches = pinned ?? (await group.read(name, first, bytesMax))
+      const batches = held ?? (await group.read(name, first, bytesMax))
       // The state is that of a new snapshot or of a split, and the files are still the old ones.
       if (batches.length === 0 || group.log.partition(name) === undefined) throw incomplete(name)
       if (!isMet(condition, group, name, first))
@@ -215,6 +187,10 @@ export class BackupSource {
     }
     throw incomplete(name)
   }
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined
 }
 
 function incomplete(name: PartitionName): QuorateError {
@@ -234,8 +210,24 @@ function isMet(
 
 function compactedFiles({ files, log }: PartitionGroup, name: PartitionName): readonly number[] {
   if (files.compactedEnd(name) === 0) return []
-  const segments = log.partition(name)?.segments ?? []
-  return segments.flatMap((segment) => files.closedSegment(name, segment)?.file || [])
+  return log.storedSegments(name).flatMap((segment) => files.closedSegment(name, segment)?.file || [])
+}
+
+function boundsOf(group: PartitionGroup, name: PartitionName): ReplicaBounds {
+  const { files, log } = group
+  const { startOffset, stableOffset, segments } = group.partition(name)
+  const compactedEnd = files.compactedEnd(name)
+  let [cleanEnd, tombstonesEnd] = [compactedEnd, 0]
+  for (const segment of log.storedSegments(name)) {
+    if (segment.baseOffset >= compactedEnd) break
+    const compaction = files.closedSegment(name, segment)?.compaction
+    cleanEnd = Math.min(cleanEnd, compaction?.cleanEnd ?? 0)
+    tombstonesEnd = Math.max(tombstonesEnd, compaction?.tombstonesEnd ?? 0)
+  }
+  const lastClosed = segments.slice(0, -1).findLast(({ endOffset }) => endOffset <= stableOffset)
+  const compactableEnd = Math.max(lastClosed?.endOffset ?? 0, compactedEnd)
+  const knownStart = log.holds.recordsOf(name)?.startOffset ?? startOffset
+  return { knownStart, compactableEnd, cleanEnd, tombstonesEnd }
 }
 
 function savedPartition(
@@ -246,7 +238,7 @@ function savedPartition(
   const { startOffset: start, endOffset: end, epochs } = group.partition(name)
   const compactedEnd = group.files.compactedEnd(name)
   const aborted = [
-    ...(group.log.pins.get(name)?.aborted ?? []),
+    ...(group.log.holds.recordsOf(name)?.aborted ?? []),
     ...group.log.abortedTransactions(name, start, end),
   ]
   const row: PartitionRow = {
@@ -271,5 +263,5 @@ function savedPartition(
       state: hexFromBytes(state),
     }),
   )
-  return { row, shares, files: compactedFiles(group, name) }
+  return { row, shares, files: compactedFiles(group, name), bounds: boundsOf(group, name) }
 }

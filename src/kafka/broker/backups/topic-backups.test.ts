@@ -96,7 +96,7 @@ test('an increment cuts the keys after all changes that were acknowledged before
     return ''
   }
   const { close } = await machines.run(() =>
-    machines.brokerOf(saver).backups.openIncrement('1', timeoutMs, cutKeys),
+    machines.brokerOf(saver).backups.openIncrement(undefined, timeoutMs, cutKeys),
   )
   close()
   assert.deepEqual(known, [false, true])
@@ -141,7 +141,11 @@ test('a member does not compact while a backup is open, and leaves out no topic'
   await machines.changeCatalog('n1', [{ name: 'topic/later', value: utf8Encode('{}'), expected: 0 }])
   const opening = machines.run(() => broker.backups.open(timeoutMs))
   await assert.rejects(opening, (error) => isQuorateError(error, 'format-unsupported'))
-  assert.ok(!broker.backups.areOpen)
+  const isReleased = (): boolean =>
+    [...broker.partitionGroups].every(({ log }) =>
+      [...log.holds.all.keys()].every((id) => id.startsWith('local')),
+    )
+  await machines.until(isReleased, 'a backup that fails releases its hold')
   await machines.stop()
 })
 

@@ -1,35 +1,29 @@
 import { sleep, type Time, type Timer } from '../../../base/io/index.ts'
-import {
-  formatId,
-  isQuorateError,
-  type NodeId,
-  noNode,
-  QuorateError,
-  utf8Decode,
-} from '../../../base/util/index.ts'
+import { formatId, isQuorateError, type NodeId, QuorateError, utf8Decode } from '../../../base/util/index.ts'
 import type { Catalog, CatalogChange, CatalogEntry } from '../../../cluster/catalog/index.ts'
-import { allServeGroupCalls, type GroupDirectory } from '../../../cluster/placement/index.ts'
+import { allServeGroupCalls } from '../../../cluster/placement/index.ts'
 import { decodeMemberList, type QuorateNode } from '../../../replication/groups/index.ts'
 import { type BackupRow, type HeadRow, type OfflineGroup, offlineGroupOf } from '../../backup/index.ts'
 import type { PartitionName } from '../../state/index.ts'
 import { groupOf, partitionName, type Topic, topicIdOf } from '../contract/index.ts'
 import { hasPolicy, isNeverCleaned, type TopicTable, topicChange } from '../metadata/index.ts'
 import { firstGroupNumber } from '../partitions/index.ts'
+import { BackupHold, type BackupHoldOptions } from './backup-hold.ts'
 import type { BackupMoments, Moment } from './backup-moment.ts'
 import {
   type BackupPart,
   type BackupRange,
   BackupSource,
   type BackupSourceOptions,
-  type Pause,
-  pauseMs,
   type SavedPartition,
 } from './backup-source.ts'
+import { localHoldMs } from './replica-holds.ts'
 
-interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsPin' | 'isOpen'> {
+interface TopicBackupsOptions
+  extends Omit<BackupSourceOptions, 'self'>,
+    Pick<BackupHoldOptions, 'logger' | 'clusterVersion'> {
   readonly node: Pick<QuorateNode<unknown>, 'raft' | 'group'>
   readonly catalog: Catalog
-  readonly directory: Pick<GroupDirectory, 'locate'>
   readonly time: Time
   readonly table: TopicTable
   readonly moments: Pick<BackupMoments, 'take' | 'takeAndHold' | 'slotsIn'>
@@ -39,18 +33,33 @@ interface TopicBackupsOptions extends Omit<BackupSourceOptions, 'self' | 'needsP
   producerId(timeoutMs: number): Promise<number>
 }
 
-/** The replica from which a partition was described. */
+/** The replica from which a partition is read, and what the backup has been told about it. */
 interface Source {
   readonly node: NodeId
   readonly files: readonly number[]
+  readonly end: number
+  readonly compactedEnd: number
+  /** The aborted transactions before it are unknown. */
+  readonly knownStart: number
+  /** In all replicas that were read, no two records before this offset have the same key. */
+  readonly cleanEnd: number
+}
+
+type Described = SavedPartition & { readonly node: NodeId }
+
+export interface Increment {
+  readonly id: string
+  /** The same for all increments of a series. */
+  readonly hold: BackupHold
 }
 
 /** One open backup or increment. */
 interface Reading {
   readonly increment: string | undefined
+  readonly hold: BackupHold
   /** These groups are left out, so nothing waits for them. */
   readonly offline: readonly number[]
-  /** These have paused compaction for it, or hold partitions. */
+  /** These may have a local hold for it. */
   readonly nodes: Set<NodeId>
   readonly sources: Map<PartitionName, Source>
 }
@@ -78,6 +87,14 @@ interface OpenOptions {
   readonly offline?: readonly number[] | undefined
 }
 
+interface RowOptions {
+  readonly keysPlace?: string | undefined
+  /** The partitions after their hold was placed, and before the moment. Undefined: no compacted records are read. */
+  readonly before?: ReadonlyMap<PartitionName, Described> | undefined
+  /** Its rows allow for the compaction of every replica. An increment would then save the partitions anew. */
+  readonly isSave?: boolean
+}
+
 type SavedEntry = Pick<CatalogChange, 'name' | 'value'>
 
 /** Entries of the catalog that a new cluster needs as they are, besides those of the topics. */
@@ -87,10 +104,17 @@ const groupPrefix = 'event-group/'
 const confirmTimeoutMs = 5_000
 const retryMs = 200
 const overtakenCountMax = 100
-/** A read waits this long for the next leader of its partition. */
+/** A read waits this long for another replica of its partition. */
 const failoverMs = 10_000
 /** After these errors, another replica or another moment may do. */
-const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'stopped'] as const
+const changeCodes = [
+  'leader-changed',
+  'not-leader',
+  'no-leader',
+  'timeout',
+  'stopped',
+  'unimplemented',
+] as const
 
 /**
  * Gives the topics of the cluster to a backup, from the replicas that `GroupAccess` uses. Its moment is chosen so that nothing
@@ -99,10 +123,12 @@ const changeCodes = ['leader-changed', 'not-leader', 'no-leader', 'timeout', 'st
  * 1. The records of all transactions on keys that had happened when `open` was called are in their partitions.
  * 2. The offsets of consumer groups are read, together with the transactions that are still undecided. The others get their
  *    markers before the ends of the partitions are read. The restore aborts the undecided ones everywhere.
- * 3. The replicas do not compact meanwhile. Otherwise a value could be missing because a newer one has replaced it that is not
- *    in the backup. If one is lost, the leader takes over, unless it has other compacted files. Then the backup fails.
- * 4. In topics without retention, the replicas pin the records that clients delete meanwhile. If one is lost, the backup fails.
+ * 3. A hold stops compaction before that. Otherwise a value could be missing because a newer one has replaced it that is not in
+ *    the backup.
+ * 4. In topics without retention, the hold also keeps the records that clients delete meanwhile.
  * 5. The schema registry is read last, so it has the schemas of all saved records.
+ *
+ * Each read checks rules 3 and 4, so a backup fails if it has lost its hold and needs it. Any replica that passes can take over.
  *
  * An increment of a continuous backup replaces rule 3: compaction goes on, and the increment reads only beyond it. It also
  * names the records of transactions on keys that came too late for rule 1, so that a restore leaves them out. It cuts the keys
@@ -112,24 +138,14 @@ export class TopicBackups {
   readonly #options: TopicBackupsOptions
   readonly #self: NodeId
   readonly #source: BackupSource
-  #openCount = 0
-  /** Of the last backup that was opened. */
-  #last: Reading = newReading(undefined, [])
+  /** Those of `open`, oldest first. */
+  readonly #saves = new Set<Reading>()
+  #holdCount = 0
 
   constructor(options: TopicBackupsOptions) {
     this.#options = options
     this.#self = options.node.group.nodeId
-    this.#source = new BackupSource({
-      ...options,
-      self: this.#self,
-      isOpen: () => this.#openCount > 0,
-      needsPin: (name) => this.#pinnedTopic(name) !== undefined,
-    })
-  }
-
-  /** Whether a backup reads from this node, so that it must not compact. */
-  get areOpen(): boolean {
-    return this.#openCount > 0 || this.#source.isPaused
+    this.#source = new BackupSource({ ...options, self: this.#self })
   }
 
   /** Whether all members can hold back the outcomes of transactions while the keys are cut. */
@@ -149,56 +165,70 @@ export class TopicBackups {
     await this.#source.position(number, null, timeoutMs)
   }
 
+  /** The caller must close or leave it. Without an id, it gets one that no other hold has. */
+  newHold(id?: string): BackupHold {
+    const own = `${formatId(this.#self)} ${Math.round(this.#options.time.wallMs())} ${++this.#holdCount}`
+    return new BackupHold(this.#options, id ?? own)
+  }
+
   /** The caller must call `close`. Errors: `format-unsupported`, `leader-changed`, those of `Catalog.confirm` and of `Ask`. */
   async open(
     timeoutMs: number,
     { cutKeys, offline = [] }: OpenOptions = {},
   ): Promise<{ readonly rows: Iterable<BackupRow>; close(): void }> {
-    const reading = newReading(undefined, offline)
+    const reading = this.#newReading(undefined, offline)
     const { rows, registry, close } = await this.#open(reading, timeoutMs, (...args) =>
-      this.#rows(...args, cutKeys),
+      this.#rows(...args, { cutKeys, isSave: true }),
     )
-    this.#last = reading
+    this.#saves.add(reading)
     return { rows: withEntries(rows, registry), close }
   }
 
-  /** Only the partitions and the catalog, as an increment with this id finds them before it reads the keys. */
-  beginIncrement(increment: string, timeoutMs: number, offline: readonly number[] = []): Promise<OpenTopics> {
-    return this.#open(newReading(increment, offline), timeoutMs, async (reading, leftMs) => {
-      await this.#awaitGroups(reading, leftMs)
-      return (await this.#topicRows(reading, [], leftMs)).rows
+  /** Only the partitions and the catalog, as the increment finds them before it reads the keys. Its hold advances. */
+  beginIncrement(
+    increment: Increment,
+    timeoutMs: number,
+    offline: readonly number[] = [],
+  ): Promise<OpenTopics> {
+    increment.hold.beginRound()
+    return this.#open(this.#newReading(increment, offline), timeoutMs, async (reading, leftMs) => {
+      await reading.hold.place(await this.#awaitGroups(reading, leftMs), 'advance', leftMs())
+      return (await this.#topicRows(reading, leftMs, {})).rows
     })
   }
 
-  /** Without the id, it pauses compaction like `open`, so that all records can be read. */
+  /** Without the increment, it stops compaction like `open`, so that all records can be read. */
   openIncrement(
-    increment: string | undefined,
+    increment: Increment | undefined,
     timeoutMs: number,
     cutKeys: CutKeys,
     offline: readonly number[] = [],
   ): Promise<OpenTopics> {
-    return this.#open(newReading(increment, offline), timeoutMs, (...args) => this.#rows(...args, cutKeys))
+    const reading = this.#newReading(increment, offline)
+    return this.#open(reading, timeoutMs, (...args) => this.#rows(...args, { cutKeys, isSave: false }))
+  }
+
+  #newReading(increment: Increment | undefined, offline: readonly number[]): Reading {
+    const hold = increment?.hold ?? this.newHold()
+    return { increment: increment?.id, hold, offline, nodes: new Set(), sources: new Map() }
   }
 
   async #open(reading: Reading, timeoutMs: number, describe: Describe): Promise<OpenTopics> {
-    const { time, catalog, compaction, moments } = this.#options
-    const { increment, nodes } = reading
-    const isPausing = increment === undefined
+    const { time, catalog, moments } = this.#options
+    const { increment, hold, nodes } = reading
     let timer: Timer | undefined
     const prolong = (): void => {
-      timer = time.startTimer(pauseMs / 3, prolong)
-      // Without the pause, a read notices other files.
-      for (const node of nodes) this.#source.prolong(node, increment).catch(() => undefined)
+      timer = time.startTimer(localHoldMs / 6, prolong)
+      for (const node of nodes)
+        this.#source.prolong(node, { increment, hold: hold.id }).catch(() => undefined)
     }
     const close = (): void => {
-      if (timer !== undefined && isPausing) this.#openCount--
       timer?.cancel()
-      timer = undefined
+      this.#saves.delete(reading)
+      if (increment === undefined) hold.close()
     }
-    if (isPausing) this.#openCount++
     prolong()
     try {
-      if (isPausing) await compaction()
       const rows = await retried(time, timeoutMs, (leftMs) => describe(reading, leftMs))
       const read: OpenTopics['read'] = (name, range) => this.#read(reading, name, range)
       const offline = reading.offline.map((number) => offlineGroupOf(rows, number, moments.slotsIn(number)))
@@ -211,17 +241,21 @@ export class TopicBackups {
 
   /**
    * Whole batches from the one with `offset` on, without those that begin at `end` or later. Undefined if the topic was deleted.
-   * If `start` is after `offset`, the batches begin there. Errors: those of `BackupSource.read`; `conflict` if a pin was lost.
+   * If `start` is after `offset`, the batches begin there. Errors: those of `BackupSource.read`; `conflict` if a hold was lost.
    */
   read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
-    return this.#read(this.#last, name, range)
+    // A request does not name its save. Saves that were told the same end need the same records.
+    const save = [...this.#saves].findLast(({ sources }) => sources.get(name)?.end === range.end)
+    return this.#read(save ?? this.#newReading(undefined, []), name, range)
   }
 
   async #read(reading: Reading, name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
     const part = await this.#readRetained(reading, name, range)
-    const topic = this.#pinnedTopic(name)
-    if (part === undefined || topic === undefined) return part
-    if (part.start <= range.offset) return { ...part, start: 0 }
+    if (part === undefined) return undefined
+    const start = Math.max(part.start, reading.sources.get(name)?.knownStart ?? 0)
+    const topic = this.#options.table.topicById(topicIdOf(name))
+    if (topic === undefined || !isNeverCleaned(topic.configuration)) return { ...part, start }
+    if (start <= range.offset) return { ...part, start: 0 }
     const text = `records of ${topic.name} were deleted during the save, and no member could keep them`
     throw new QuorateError('conflict', `${text}: save again`)
   }
@@ -242,36 +276,72 @@ export class TopicBackups {
     }
   }
 
-  #pinnedTopic(name: PartitionName): Topic | undefined {
-    const topic = this.#options.table.topicById(topicIdOf(name))
-    return topic !== undefined && isNeverCleaned(topic.configuration) ? topic : undefined
-  }
-
   async #readAnyReplica(
-    { sources, increment }: Reading,
+    reading: Reading,
     name: PartitionName,
     range: BackupRange,
   ): Promise<BackupPart | undefined> {
-    const { catalog, directory, groups, time } = this.#options
-    const { node: described = this.#self, files = [] } = sources.get(name) ?? {}
-    let untilMs: number | undefined
-    for (let node = described; ; ) {
+    const { catalog, groups, time } = this.#options
+    const { increment, hold } = reading
+    for (let untilMs: number | undefined; ; ) {
+      const { node, files } = this.#sourceOf(reading, name)
       try {
-        const part = await this.#source.read(node, name, range, { files, increment })
-        if (node !== described) sources.set(name, { node, files })
-        return part
+        return await this.#source.read(node, name, range, { files, increment, hold: hold.id })
       } catch (error) {
         if (!isQuorateError(error, ...changeCodes)) throw error
         await catalog.confirm(confirmTimeoutMs)
-        const number = groups.groupOf(name)
-        if (number === undefined) return undefined
+        if (groups.groupOf(name) === undefined) return undefined
         untilMs ??= time.monotonicMs() + failoverMs
-        if (groups.isEverywhere(number) || time.monotonicMs() >= untilMs) throw error
-        const { leader } = directory.locate(number)
-        if (leader === noNode || leader === node) await sleep(time, retryMs)
-        else node = leader
+        if (time.monotonicMs() >= untilMs) throw error
+        await sleep(time, retryMs)
+        await this.#changeSource(reading, name, range.offset)
       }
     }
+  }
+
+  /** Takes the replica that serves the partition now, if one does. Error `leader-changed` if its compaction does not fit. */
+  async #changeSource(reading: Reading, name: PartitionName, offset: number): Promise<void> {
+    const described = await this.#describe(reading, [name], failoverMs).catch((error: unknown) => {
+      if (!isQuorateError(error)) throw error
+    })
+    const next = described?.get(name)
+    if (next === undefined) return
+    const source = this.#sourceOf(reading, name)
+    if (reading.increment === undefined ? !canTakeOver(source, next) : next.row.compactedEnd > offset)
+      throw new QuorateError('leader-changed', `${name} was compacted during the save: save again`)
+    const cleanEnd = Math.min(source.cleanEnd, next.bounds?.cleanEnd ?? 0)
+    reading.sources.set(name, { ...source, node: next.node, files: next.files, cleanEnd })
+  }
+
+  /** A partition that was not described can be read as long as nothing of it is compacted. */
+  #sourceOf({ sources }: Reading, name: PartitionName): Source {
+    return (
+      sources.get(name) ?? {
+        node: this.#self,
+        files: [],
+        end: 0,
+        compactedEnd: 0,
+        knownStart: 0,
+        cleanEnd: 0,
+      }
+    )
+  }
+
+  /** It lacks the partitions of deleted topics. */
+  async #describe(
+    { increment, hold, nodes }: Reading,
+    names: readonly PartitionName[],
+    timeoutMs: number,
+    keysPlace?: string,
+  ): Promise<ReadonlyMap<PartitionName, Described>> {
+    const question = { from: formatId(this.#self), increment, hold: hold.id, keysPlace }
+    const described = new Map<PartitionName, Described>()
+    for (const { pause, partitions } of await this.#source.partitions(names, question, timeoutMs)) {
+      const node = BigInt(`0x${pause.node}`)
+      nodes.add(node)
+      for (const saved of partitions) described.set(saved.row.name, { ...saved, node })
+    }
+    return described
   }
 
   /** Returns the numbers of the groups that are read, when these have leaders. */
@@ -283,14 +353,19 @@ export class TopicBackups {
     return numbers
   }
 
-  async #rows(reading: Reading, leftMs: () => number, cutKeys?: CutKeys): Promise<readonly BackupRow[]> {
-    const { catalog, drainOutbox, producerId } = this.#options
-    const from = formatId(this.#self)
-    const { offline } = reading
+  async #rows(
+    reading: Reading,
+    leftMs: () => number,
+    { cutKeys, isSave }: { readonly cutKeys: CutKeys | undefined; readonly isSave: boolean },
+  ): Promise<readonly BackupRow[]> {
+    const { catalog, drainOutbox, producerId, table } = this.#options
+    const { offline, increment, hold } = reading
     const numbers = await this.#awaitGroups(reading, leftMs)
-    const paused = reading.increment === undefined ? numbers : []
-    const pauses = await Promise.all(paused.map((number) => this.#source.pause(number, { from }, leftMs())))
-    for (const { node } of pauses) reading.nodes.add(BigInt(`0x${node}`))
+    await hold.place(numbers, 'keep', leftMs())
+    const before =
+      increment === undefined
+        ? await this.#describe(reading, onlineNames(table.topics, offline), leftMs())
+        : undefined
     const hasGroups = numbers.length + offline.length > 0
     const { moment, keysPlace } = await this.#takeMoment(hasGroups, leftMs, { cutKeys, offline })
     await drainOutbox(leftMs(), offline)
@@ -298,7 +373,7 @@ export class TopicBackups {
     const head = this.#headRow(moment.undecided, hasIds ? await producerId(leftMs()) : 0)
     // The transactions of the moment may have used topics that were created just before.
     await catalog.confirm(leftMs())
-    const { used, rows } = await this.#topicRows(reading, pauses, leftMs, keysPlace)
+    const { used, rows } = await this.#topicRows(reading, leftMs, { keysPlace, before, isSave })
     // After the partitions, so that each group is beyond all epochs and transactions in them.
     const positions = [...new Set([...this.#onlineNumbers(reading), ...used])].map(
       async (number): Promise<BackupRow> => ({
@@ -335,10 +410,9 @@ export class TopicBackups {
 
   /** The rows of the partitions and of the catalog, and the groups that they name. */
   async #topicRows(
-    { increment, offline, nodes, sources }: Reading,
-    pauses: readonly Pause[],
+    reading: Reading,
     leftMs: () => number,
-    keysPlace?: string,
+    { keysPlace, before, isSave = false }: RowOptions,
   ): Promise<{ readonly used: ReadonlySet<number>; readonly rows: readonly BackupRow[] }> {
     const { catalog, table } = this.#options
     const { topics } = table
@@ -349,40 +423,26 @@ export class TopicBackups {
         'this version cannot read all topics: save them from a newer member',
       )
     const settings = savedPrefixes.flatMap((prefix) => catalog.entries(prefix))
-    const described = new Map<PartitionName, SavedPartition & { readonly pause: Pause }>()
-    const question = { from: formatId(this.#self), increment, keysPlace }
-    for (const { pause, partitions } of await this.#source.partitions(
-      topics.flatMap((topic) => namesOf(topic).filter((_, at) => !offline.includes(groupOf(topic, at)))),
-      question,
-      leftMs(),
-    ))
-      for (const saved of partitions) described.set(saved.row.name, { ...saved, pause })
+    const { offline, sources } = reading
+    const described = await this.#describe(reading, onlineNames(topics, offline), leftMs(), keysPlace)
     // The partitions of a deleted topic look empty.
     await catalog.confirm(leftMs())
     const rows: BackupRow[] = []
     const entries: SavedEntry[] = []
     const used = new Set<number>()
-    const wasPaused = new Set(pauses.map(({ node, sinceMs }) => `${node} ${sinceMs}`))
     for (const topic of topics.filter(({ id }) => table.topicById(id) !== undefined)) {
       const partitions = namesOf(topic).map((name, at) => {
         if (offline.includes(groupOf(topic, at))) return groupOf(topic, at)
-        const { row, shares = [], files = [], pause } = described.get(name) ?? {}
-        const isSafe =
-          increment !== undefined ||
-          row?.compactedEnd === 0 ||
-          wasPaused.has(`${pause?.node} ${pause?.sinceMs}`)
-        if (row === undefined || pause === undefined || !isSafe)
-          throw new QuorateError(
-            'leader-changed',
-            `${topic.name} has got another leader while the backup began`,
-          )
-        rows.push(
-          { ...row, isCompacted: row.isCompacted || hasPolicy(topic.configuration, 'compact') },
-          ...shares,
-        )
-        const node = BigInt(`0x${pause.node}`)
-        sources.set(name, { node, files })
-        nodes.add(node)
+        const [saved, earlier] = [described.get(name), before?.get(name)]
+        const compactableEnd = earlier?.bounds?.compactableEnd ?? earlier?.row.compactedEnd ?? 0
+        if (saved === undefined || (before !== undefined && saved.row.compactedEnd > compactableEnd))
+          throw new QuorateError('leader-changed', `${topic.name} has changed while the backup began`)
+        const { row, shares, node, files, bounds } = saved
+        const isCompacted = row.isCompacted || hasPolicy(topic.configuration, 'compact')
+        const compactedEnd = isSave && isCompacted ? compactableEnd : row.compactedEnd
+        rows.push({ ...row, isCompacted, compactedEnd }, ...shares)
+        const { knownStart = 0, cleanEnd = 0 } = bounds ?? {}
+        sources.set(name, { node, files, end: row.end, compactedEnd, knownStart, cleanEnd })
         used.add(row.eventGroup)
         return row.eventGroup
       })
@@ -409,8 +469,15 @@ export class TopicBackups {
   }
 }
 
-function newReading(increment: string | undefined, offline: readonly number[]): Reading {
-  return { increment, offline, nodes: new Set(), sources: new Map() }
+/**
+ * Whether the records of another replica can follow those that were read. If it lacks a tombstone, these must not have the value
+ * that the tombstone deleted.
+ */
+function canTakeOver(source: Source, { row, files, bounds }: Described): boolean {
+  if (files.every((file) => source.files.includes(file))) return true
+  return (
+    bounds !== undefined && row.compactedEnd <= source.compactedEnd && bounds.tombstonesEnd <= source.cleanEnd
+  )
 }
 
 /** Repeats `attempt` while leaders change. */
@@ -435,6 +502,10 @@ function* withEntries(rows: readonly BackupRow[], entries: readonly SavedEntry[]
   yield* rows
   for (const { name, value } of entries)
     yield { kind: 'catalog', name, value: (value && utf8Decode(value)) ?? '' }
+}
+
+function onlineNames(topics: readonly Topic[], offline: readonly number[]): PartitionName[] {
+  return topics.flatMap((topic) => namesOf(topic).filter((_, at) => !offline.includes(groupOf(topic, at))))
 }
 
 function namesOf(topic: Topic): PartitionName[] {

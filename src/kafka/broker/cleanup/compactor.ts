@@ -7,8 +7,7 @@ import {
   PartitionCompaction,
   planCompaction,
 } from '../../segments/index.ts'
-import type { EventLog, PartitionName } from '../../state/index.ts'
-import type { IncrementHolds } from '../backups/index.ts'
+import type { EventLog, PartitionName, Segment } from '../../state/index.ts'
 import type { BindingSettings, LoggedSettings } from '../changes/index.ts'
 import type { Topic } from '../contract/index.ts'
 import { compactionSettingsOf, hasPolicy } from '../metadata/index.ts'
@@ -21,11 +20,11 @@ export interface CompactorOptions {
   readonly logger: Logger
   readonly compression: RecordCompression
   readonly dataDirectory: string
-  readonly holds: IncrementHolds
   groups(): Iterable<PartitionGroup>
   readonly settings: Pick<LoggedSettings, 'bind'>
   /** Only a hint for where there is work. */
   topicById(id: string): Topic | undefined
+  isDiskShort(): boolean
   isStopped(): boolean
 }
 
@@ -57,10 +56,17 @@ export class Compactor {
   /** Partitions that wait after an error, with the monotonic time until when. */
   readonly #waiting = new Map<PartitionName, number>()
   readonly #pace: CompactionPace
+  /** The group that was compacted last. */
+  #current: PartitionGroup | undefined
 
   constructor(options: CompactorOptions) {
     this.#options = options
-    this.#pace = new CompactionPace(options.time, options.isStopped)
+    this.#pace = new CompactionPace(
+      options.time,
+      () =>
+        options.isStopped() ||
+        (this.#current !== undefined && this.#compactableBeforeMs(this.#current) === 0),
+    )
   }
 
   /** Compacts what is due now. */
@@ -77,7 +83,7 @@ export class Compactor {
         }
       } catch (error) {
         if (!isQuorateError(error)) throw error
-        // The partition or a segment was deleted or given away, or the node stops.
+        // The partition or a segment was deleted or given away, a backup begins, or the node stops.
         if (['offset-out-of-range', 'not-leader', 'stopped'].includes(error.code)) continue
         this.#postpone(candidate.partition, { cause: error.message })
       }
@@ -114,13 +120,21 @@ export class Compactor {
   }
 
   #plan({ group, partition, topic }: Omit<Candidate, 'dirtyRatio'>): CompactionPlan {
-    const end = Math.max(this.#options.holds.compactableEnd(partition), group.files.compactedEnd(partition))
+    const beforeMs = this.#compactableBeforeMs(group)
+    const compactedEnd = beforeMs === 0 ? 0 : group.files.compactedEnd(partition)
+    const isHeld = ({ appendedMs, endOffset }: Segment): boolean =>
+      appendedMs >= beforeMs && endOffset > compactedEnd
     return planCompaction(
       group.partition(partition),
-      (segment) => (segment.endOffset > end ? undefined : group.files.closedSegment(partition, segment)),
+      (segment) => (isHeld(segment) ? undefined : group.files.closedSegment(partition, segment)),
       compactionSettingsOf(topic.configuration),
       this.#options.time.wallMs(),
     )
+  }
+
+  /** 0: nothing is compacted. A short disk counts more than a backup, which notices what it has lost. */
+  #compactableBeforeMs({ log }: PartitionGroup): number {
+    return this.#options.isDiskShort() ? Number.POSITIVE_INFINITY : log.holds.compactableBeforeMs
   }
 
   /** Returns false if nothing is due. */
@@ -134,12 +148,14 @@ export class Compactor {
       return group.log
     }
     const plan = this.#plan(candidate)
-    if (!plan.isDue) return false
+    // The values in held segments would outlive their tombstones, and a start refuses such files.
+    if (!plan.isDue || log().holds.recordsOf(partition)?.segments[0] !== undefined) return false
     const needed = freeShareMin * Math.max(...plan.segments.map(({ bytes }) => bytes), 0)
     if (needed > (await disk.freeBytes(dataDirectory))) {
       this.#postpone(partition, { cause: `the disk does not have ${needed} free bytes` })
       return false
     }
+    this.#current = group
     const startMs = time.monotonicMs()
     const tools = {
       ...this.#options,

@@ -81,6 +81,8 @@ type CallName =
   | 'pause'
   | 'partitionRows'
   | 'position'
+  | 'backupHold'
+  | 'freeHeld'
   | 'learn'
   | 'shortage'
 

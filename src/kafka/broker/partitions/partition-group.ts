@@ -36,6 +36,7 @@ import {
   type FileChanges,
   type PartitionName,
   type PartitionState,
+  type Segment,
   type SpareSlabs,
   slotCount,
 } from '../../state/index.ts'
@@ -113,7 +114,7 @@ export class PartitionGroup {
     this.#files = files
     const source = {
       appliedIndex: () => log.appliedIndex,
-      segments: (partition: PartitionName) => this.partition(partition).segments,
+      segments: (partition: PartitionName) => this.storedSegments(partition),
       files,
     }
     group.setRpcHandler((request) => servePart(request, source))
@@ -287,7 +288,13 @@ export class PartitionGroup {
     return this.#log.partition(name) ?? emptyPartition
   }
 
-  /** The same, with the sizes and timestamps that compaction has left. */
+  /** With those that holds keep. Error: that of `requireOwn`. */
+  storedSegments(name: PartitionName): readonly Segment[] {
+    this.requireOwn(name)
+    return this.#log.storedSegments(name)
+  }
+
+  /** Like `partition`, with the sizes and timestamps that compaction has left. */
   compactedPartition(name: PartitionName): PartitionState {
     const state = this.partition(name)
     if (this.#files.compactedEnd(name) === 0) return state
@@ -313,16 +320,15 @@ export class PartitionGroup {
     return await reading.finally(() => this.requireOwn(name))
   }
 
-  /** Reads records that may be deleted. Undefined if no pin has them. Error `data-damaged`, and that of `requireOwn`. */
-  async readPinned(
+  /** Reads records that may be deleted. Undefined if no hold has them. Error `data-damaged`, and that of `requireOwn`. */
+  async readHeld(
     name: PartitionName,
     offset: number,
     bytesMax: number,
   ): Promise<readonly Uint8Array[] | undefined> {
-    const pin = this.#log.pins.get(name)
-    if (pin === undefined || offset < pin.startOffset) return undefined
-    const isRemoved = offset < (pin.segments.at(-1)?.endOffset ?? 0)
-    const { segments } = isRemoved ? pin : this.partition(name)
+    const held = this.#log.holds.recordsOf(name)
+    if (held === undefined || offset < held.startOffset) return undefined
+    const segments = this.storedSegments(name)
     try {
       return (
         this.#readRecent(name, offset, bytesMax) ?? (await this.#files.read(name, segments, offset, bytesMax))
@@ -389,7 +395,7 @@ export class PartitionGroup {
         cause,
       })
     }
-    return this.#log.partition(name)?.segments.some((segment) => segment.baseOffset === baseOffset) === true
+    return this.#log.storedSegments(name).some((segment) => segment.baseOffset === baseOffset)
   }
 
   // ---- partition files for other members --------------------------------------------------------------------------
@@ -446,9 +452,7 @@ export class PartitionGroup {
     await read((chunk) => restore.write(chunk))
     restore.finish()
     this.#fetchedIndex = received.appliedIndex
-    const wanted = new Map(
-      Array.from(received.partitions(), (name) => [name, received.partition(name)?.segments ?? []]),
-    )
+    const wanted = new Map(Array.from(received.partitions(), (name) => [name, received.storedSegments(name)]))
     const startMs = time.monotonicMs()
     await fetchPartitions(
       {
@@ -456,7 +460,7 @@ export class PartitionGroup {
         disk,
         directory,
         present: (partition, { baseOffset }) => {
-          const own = this.partition(partition).segments.find((segment) => segment.baseOffset === baseOffset)
+          const own = this.storedSegments(partition).find((segment) => segment.baseOffset === baseOffset)
           return own === undefined ? { bytes: 0, cleanEnd: 0 } : this.#files.present(partition, own)
         },
         askLeader: async (request) => {

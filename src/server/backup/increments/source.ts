@@ -3,7 +3,7 @@ import { ByteWriter, formatId, present } from '../../../base/util/index.ts'
 import type { Catalog } from '../../../cluster/catalog/index.ts'
 import type { ConsistentCore } from '../../../etcd/mvcc/index.ts'
 import type { BackupRow } from '../../../kafka/backup/index.ts'
-import type { OpenTopics, TopicBroker } from '../../../kafka/broker/index.ts'
+import type { BackupHold, Increment, OpenTopics, TopicBroker } from '../../../kafka/broker/index.ts'
 import type { UpdateFollower } from '../../../redis-leaderless/backup/index.ts'
 import { termsAhead } from '../../../replication/groups/index.ts'
 import type { Databases } from '../../redis/index.ts'
@@ -48,6 +48,8 @@ interface IncrementSourceOptions {
 
 const partBytes = 512 * 1024
 const openMsMax = 10_000
+/** A cluster has one continuous backup. Its next source takes the hold over, on any voter. */
+const holdId = 'continuous'
 
 /**
  * Reads increments on a voter, one at a time. It remembers what it has sent, so a caller that has failed to save an increment
@@ -56,6 +58,7 @@ const openMsMax = 10_000
 export class IncrementSource {
   readonly #options: IncrementSourceOptions
   readonly #follower: UpdateFollower
+  readonly #hold: BackupHold
   #rows: RowSet | undefined
   /** The last increment had records. It may have all markers of a transaction that it takes for undecided. */
   #isUnsettled = false
@@ -63,6 +66,7 @@ export class IncrementSource {
   constructor(options: IncrementSourceOptions) {
     this.#options = options
     this.#follower = options.databases.replica.follow()
+    this.#hold = options.backups.newHold(holdId)
   }
 
   /** It has all writes that were acknowledged before the call. Errors: those of `topicChanges` and `redisChanges`. */
@@ -96,6 +100,7 @@ export class IncrementSource {
 
   close(): void {
     this.#follower.close()
+    this.#hold.leave()
   }
 
   async *#frames({ after, hasAllRows }: IncrementRequest): Frames<Cursor> {
@@ -105,8 +110,8 @@ export class IncrementSource {
     this.#rows = undefined
     if (known === undefined) yield frameOf('reset', '')
     const redisSources = { ...this.#options, follower: this.#follower }
-    const id = formatId(randomU64(entropy))
-    const { rows: beginning, close } = await backups.beginIncrement(id, openMsMax)
+    const increment = { id: formatId(randomU64(entropy)), hold: this.#hold }
+    const { rows: beginning, close } = await backups.beginIncrement(increment, openMsMax)
     const { appliedTerm: term } = core
     try {
       if (after === undefined)
@@ -118,7 +123,7 @@ export class IncrementSource {
         }
       // A forced new cluster skips many terms. It may have lost saved writes, and given their positions to others.
       const saved = term - after.term < termsAhead / 2 ? after : undefined
-      const { revision, partitions } = yield* this.#keysAndTopics({ id, beginning }, saved, rows)
+      const { revision, partitions } = yield* this.#keysAndTopics({ increment, beginning }, saved, rows)
       const redis = yield* redisChanges(redisSources, saved?.redis ?? {}, rows)
       this.#rows = rows
       this.#isUnsettled = Object.entries(partitions).some(([name, end]) => end !== saved?.partitions[name])
@@ -130,7 +135,7 @@ export class IncrementSource {
 
   /** Both moments are fixed before anything is sent, because the replicas remember only their last deliveries. */
   async *#keysAndTopics(
-    { id, beginning }: { readonly id: string; readonly beginning: readonly BackupRow[] },
+    { increment, beginning }: { readonly increment: Increment; readonly beginning: readonly BackupRow[] },
     saved: Cursor | undefined,
     rows: RowSet,
   ): Frames<Pick<Cursor, 'revision' | 'partitions'>> {
@@ -144,7 +149,7 @@ export class IncrementSource {
       return open.keys.place
     }
     try {
-      open.topics = await backups.openIncrement(id, openMsMax, cut)
+      open.topics = await backups.openIncrement(increment, openMsMax, cut)
       if (needsCompacted(open.topics, ends)) {
         open.topics.close()
         open.topics = await backups.openIncrement(undefined, openMsMax, cut)

@@ -1,0 +1,136 @@
+import { type Logger, sleep, type Time, type Timer } from '../../../base/io/index.ts'
+import { isQuorateError } from '../../../base/util/index.ts'
+import type { ClusterVersion } from '../../../cluster/nodes/index.ts'
+import { holdsClusterVersion } from '../../state/index.ts'
+import { hasPolicy, isNeverCleaned, type TopicTable } from '../metadata/index.ts'
+import type { HoldQuestion, ReplicaHolds } from './replica-holds.ts'
+
+export interface BackupHoldOptions {
+  readonly time: Time
+  readonly logger: Logger
+  readonly table: Pick<TopicTable, 'topics' | 'groups'>
+  readonly clusterVersion: Pick<ClusterVersion, 'has' | 'reach'>
+  readonly holds: Pick<ReplicaHolds, 'ask'>
+}
+
+const renewalMs = 60_000
+/** Enough for an election. A group whose disks are full commits nothing, and must still be saved. */
+const askMsMax = 4_000
+const retryMs = 50
+/** A leader may hear of a new cluster version a moment later. */
+const retriedCodes = ['leader-changed', 'not-leader', 'cluster-version-too-low']
+
+/**
+ * The hold of one backup in all partition groups, renewed until it is closed.
+ *
+ * A backup never trusts it: each read checks that it gets what the backup needs. So a group that does not take the hold fails
+ * nothing. The replica that is read then keeps a local one.
+ */
+export class BackupHold {
+  readonly id: string
+  readonly #options: BackupHoldOptions
+  /** The topics that each group has got since `beginRound`. */
+  readonly #placed = new Map<number, string>()
+  #timer: Timer | undefined
+  #isClosed = false
+
+  constructor(options: BackupHoldOptions, id: string) {
+    this.#options = options
+    this.id = id
+  }
+
+  /** The next `place` asks each group again. */
+  beginRound(): void {
+    this.#placed.clear()
+  }
+
+  /** Resolves when each of these groups has the hold, or has failed to take it. */
+  async place(numbers: readonly number[], step: 'keep' | 'advance', timeoutMs: number): Promise<void> {
+    if (!(await this.#canReplicate()) || this.#isClosed) return
+    this.#timer ??= this.#renewLater()
+    const kept = this.#keptTopics()
+    const placing = numbers.map(async (number) => {
+      const topics = kept.get(number) ?? []
+      if (this.#placed.get(number) === topics.join()) return
+      await this.#ask(number, { id: this.id, step, topics }, Math.min(timeoutMs / 2, askMsMax))
+      this.#placed.set(number, topics.join())
+    })
+    await Promise.all(placing)
+  }
+
+  /** Releases it in the background. Where that fails, it expires. */
+  close(): void {
+    if (!this.#isClosed && this.#timer !== undefined) this.#tellAll('release')
+    this.leave()
+  }
+
+  /** It stays until it expires, for another holder of the same id. */
+  leave(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  async #ask(number: number, question: HoldQuestion, timeoutMs: number): Promise<void> {
+    const { time, holds, logger } = this.#options
+    for (const untilMs = time.monotonicMs() + timeoutMs; ; await sleep(time, retryMs)) {
+      const leftMs = Math.max(1, untilMs - time.monotonicMs())
+      try {
+        return await holds.ask(number, question, leftMs)
+      } catch (error) {
+        if (!isQuorateError(error)) throw error
+        if (retriedCodes.includes(error.code) && leftMs > retryMs) continue
+        return logger.log('debug', 'backup-hold-not-placed', { group: number, cause: error.message })
+      }
+    }
+  }
+
+  /** A higher cluster version ends the way back to an older release, so only topics that need a hold raise it. */
+  async #canReplicate(): Promise<boolean> {
+    const { clusterVersion, table } = this.#options
+    if (clusterVersion.has(holdsClusterVersion)) return true
+    const isNeeded = table.topics.some(
+      ({ configuration }) => isNeverCleaned(configuration) || hasPolicy(configuration, 'compact'),
+    )
+    try {
+      return isNeeded && (await clusterVersion.reach(holdsClusterVersion))
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return false
+    }
+  }
+
+  #renewLater(): Timer {
+    return this.#options.time.startTimer(renewalMs, () => {
+      this.#timer = this.#renewLater()
+      this.#tellAll('renew')
+    })
+  }
+
+  /** Also the children of splits, which have inherited the hold. */
+  #tellAll(step: HoldQuestion['step']): void {
+    const { table, holds } = this.#options
+    const kept = this.#keptTopics()
+    for (const { number } of table.groups) {
+      holds
+        .ask(number, { id: this.id, step, topics: kept.get(number) ?? [] }, askMsMax)
+        .catch((error: unknown) => {
+          if (!isQuorateError(error)) throw error
+        })
+    }
+  }
+
+  /** By group. A topic with retention would lose its records anyway, and could fill the disk with them. */
+  #keptTopics(): ReadonlyMap<number, readonly string[]> {
+    const kept = new Map<number, string[]>()
+    for (const { id, partitions, configuration } of this.#options.table.topics) {
+      if (!isNeverCleaned(configuration)) continue
+      for (const number of new Set(partitions)) {
+        const topics = kept.get(number) ?? []
+        topics.push(id)
+        kept.set(number, topics)
+      }
+    }
+    for (const topics of kept.values()) topics.sort()
+    return kept
+  }
+}
