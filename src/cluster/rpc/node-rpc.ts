@@ -39,6 +39,7 @@ export const rpcKinds = {
   processReport: 46,
   replicaCheck: 47,
   clusterVersion: 48,
+  contacts: 52,
 } as const
 export type RpcKind = (typeof rpcKinds)[keyof typeof rpcKinds]
 

@@ -13,7 +13,7 @@ import type {
   SnapshotSource,
   StateMachine,
 } from './contract/index.ts'
-import type { MeasuredDisk, ShortNodes, Transfers } from './host/index.ts'
+import type { MeasuredDisk, SickNodes, Transfers } from './host/index.ts'
 import type { CatalogedGroups, WantedVoters } from './membership/index.ts'
 import type { Peers } from './peers/index.ts'
 import type { NodeDamage } from './recovery/index.ts'
@@ -27,7 +27,14 @@ export interface QuorateNode<Result> {
   /** For the connections to nodes outside group 0. */
   readonly peers: Pick<
     Peers,
-    'outside' | 'reach' | 'reportedPeers' | 'seekMembers' | 'admitWith' | 'directoryOf' | 'onConnected'
+    | 'outside'
+    | 'reach'
+    | 'reportedPeers'
+    | 'seekMembers'
+    | 'admitWith'
+    | 'directoryOf'
+    | 'onConnected'
+    | 'isInContact'
   >
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView
@@ -94,8 +101,8 @@ export interface QuorateNode<Result> {
   readonly isDiskFull: boolean
   /** Called every few seconds. The node returns the space that deleted data has left, and sooner if the disk is short. */
   diskMeasured(disk: MeasuredDisk): void
-  /** The groups that this node leads move from these nodes to others, and not back, until the next call. */
-  avoidAsLeaders(nodes: ShortNodes): void
+  /** The groups that this node leads move to nodes that are less sick, and none moves to a sick one, until the next call. */
+  avoidAsLeaders(nodes: SickNodes): void
   /**
    * Resolves when the cluster version is at least `version`. From then on, older builds refuse to start. Errors:
    * `cluster-version-too-low`, which names the members with an older build; those of a change of members.

@@ -43,7 +43,7 @@ import {
   storedGroups,
   writeIdentity,
 } from './directory/index.ts'
-import { GroupHost, groupLogger, type MeasuredDisk, type ShortNodes } from './host/index.ts'
+import { GroupHost, groupLogger, type MeasuredDisk, type SickNodes } from './host/index.ts'
 import {
   type CatalogedGroups,
   configurationOf,
@@ -262,8 +262,8 @@ class RunningNode<Result> implements QuorateNode<Result> {
     return this.#host.disk.measured?.isShort === true
   }
 
-  avoidAsLeaders(nodes: ShortNodes): void {
-    this.#host.shortNodes = nodes
+  avoidAsLeaders(nodes: SickNodes): void {
+    this.#host.sickNodes = nodes
   }
 
   fail(error: unknown): void {

@@ -68,7 +68,7 @@ class Member {
       refuseKeys: (isRefused) => {
         this.areKeysRefused = isRefused
       },
-      avoidAsLeaders: () => undefined,
+      reportShort: () => undefined,
       quorums: () => this.quorums,
       redisMembers: () => members,
       gossip: {

@@ -26,7 +26,6 @@ import {
   type Quorum,
 } from './cluster-rules.ts'
 import type { DiskGauge, MemoryGauge, MemoryUse } from './gauge-contract.ts'
-import { ShortNodes } from './short-nodes.ts'
 
 export interface MeasuredBudgetOptions {
   readonly memory: MemoryGauge
@@ -44,7 +43,8 @@ export interface BudgetCluster {
   redisMembers(): readonly NodeId[]
   /** Returns the space of deleted data and of the log to the file system. */
   diskMeasured: QuorateNode<unknown>['diskMeasured']
-  avoidAsLeaders: QuorateNode<unknown>['avoidAsLeaders']
+  /** Says for which of its own resources this node refuses producers. Redis writes stop under every leader, or not at all. */
+  reportShort(resources: readonly Shortage['resource'][]): void
   /** Says whether writes that add keys are refused. Undefined on a data member, which has no keys. */
   readonly refuseKeys?: ((isRefused: boolean) => void) | undefined
 }
@@ -81,7 +81,6 @@ export class MeasuredBudget implements NodeBudget {
   /** For the own disk, and for the other nodes. */
   #ofCheck = noShortages
   #shortages = noShortages
-  readonly #shortNodes = new ShortNodes()
   #announced = ''
   /** When each shortage that the log has reported was last seen. */
   readonly #logged = new Map<string, number>()
@@ -187,8 +186,9 @@ export class MeasuredBudget implements NodeBudget {
     const own = strictest(this.#ofMemory, ofDisk)
     this.#announce(cluster, encodeRefusals({ ...own, etcd: measured.etcd }))
     this.#log(own)
-    const nodes = [...live.set(self, own)].map(([id, shortages]) => ({ id, shortages }))
-    cluster.avoidAsLeaders(this.#shortNodes.update(nodes, this.#options.time.monotonicMs()))
+    cluster.reportShort(
+      [this.#ofMemory, ofDisk].flatMap(({ kafka }) => (kafka?.isRefused ? kafka.resource : [])),
+    )
     this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check(cluster))
   }
 

@@ -37,8 +37,8 @@ export function clusterShortages(live: LiveNodes, quorums: readonly Quorum[]): S
  *
  * - Keys: none, because locks and leases must go on.
  * - Producers: all. They follow the leaders of their partitions to other nodes.
- * - Redis clients stay where they are connected. So they are served while most of `redisMembers` have room even for producers. When
- *   all disks fill alike, the others have announced that level long before this node reaches the next one.
+ * - Redis clients stay where they are connected. So they are served while most of `redisMembers` have room even for producers.
+ *   When all disks fill alike, the others have announced that level long before this node reaches the next one.
  */
 export function ownDiskShortages(
   own: Shortages,

@@ -40,6 +40,8 @@ export interface CheckedReplica {
   readonly isSettled: boolean
   /** It has just applied all that was committed, and its disk and log allow it to vote. */
   readonly isCurrent: boolean
+  /** Why its node hands over, or why a role process of that node cannot serve. Absent: it is well. */
+  readonly sickness?: string | undefined
 }
 
 export interface Advertised {

@@ -3,7 +3,7 @@ import test from 'node:test'
 import type { CheckedNode, CheckedReplica, NodeFacts } from './contract.ts'
 import { obstaclesToStop } from './stop-rules.ts'
 
-/** A group is the ids of its voters, such as `n1/kafka` for a role process. `-` means behind, and `?` unsettled. */
+/** A group is the ids of its voters, such as `n1/kafka` for a role process. `-` means behind, `?` unsettled, `!` sick. */
 function nodesWith(groups: readonly string[]): CheckedNode[] {
   const nodeOf = (id: string): string => id.slice(0, 2)
   const replicas = groups.flatMap((text, group) => {
@@ -15,6 +15,7 @@ function nodesWith(groups: readonly string[]): CheckedNode[] {
         voters,
         isCurrent: !id.endsWith('-'),
         isSettled: !id.includes('?'),
+        sickness: id.endsWith('!') ? 'disk-space' : undefined,
       }),
     )
   })
@@ -45,6 +46,9 @@ const cases: readonly (readonly [claim: string, groups: readonly string[], obsta
     ['n1 n2 n3', 'n1 n2 n3-', 'n1 d1 n3-'],
     `2 groups ${lacksN3}`,
   ],
+  ['a sick node is no reserve', ['n1 n2 n3!'], 'group 0 would depend on a sick node (n3: disk-space)'],
+  ['the sick node can stop', ['n1! n2 n3']],
+  ['so can any node if the majority is sick already', ['n1 n2! n3!', 'n1! n2! n3!']],
   ['a group on other nodes does not matter', ['n1 n2 n3', 'd1 d2 d3-']],
   ['all processes of a node stop together', ['n1 n1/kafka n2 n3'], tooFew],
   ['a change of voters ends first', ['n1 n2? n3 n4'], 'group 0 must first finish a change of replicas'],

@@ -1,4 +1,4 @@
-// Whether every Raft group keeps its majority when a node stops.
+// Whether every Raft group keeps its majority when a node stops, and does not come to depend on a sick node.
 import type { CheckedReplica, Checkup, Finding } from './contract.ts'
 
 interface Quorum {
@@ -6,6 +6,8 @@ interface Quorum {
   readonly voters: CheckedReplica['voters']
   /** The voters that could form a majority now. */
   readonly current: CheckedReplica['voters']
+  /** Those of them that are sick. */
+  readonly sick: readonly { readonly node: string; readonly sickness: string }[]
   readonly isSettled: boolean
 }
 
@@ -47,15 +49,26 @@ export function* aboutStops({ nodes }: Checkup): Iterable<Finding> {
     }
 }
 
-function obstacleIn({ voters, current, isSettled }: Quorum, name: string): string | undefined {
+function obstacleIn(quorum: Quorum, name: string): string | undefined {
+  const { voters, current, isSettled } = quorum
   if (voters.every(({ node }) => node !== name)) return undefined
   // A joint configuration needs two majorities, and `voters` does not tell them apart.
   if (!isSettled) return 'must first finish a change of replicas'
   if (current.length < majorityOf(voters)) return 'cannot confirm a majority now'
-  if (current.filter(({ node }) => node !== name).length >= majorityOf(voters)) return undefined
+  if (current.filter(({ node }) => node !== name).length >= majorityOf(voters))
+    return neededSick(quorum, name)
   const missing = voters.filter((voter) => !current.includes(voter)).map(({ node }) => node)
   const cause = missing.length === 0 ? 'too few replicas' : `down or behind: ${missing.sort().join(', ')}`
   return `would lose the majority (${cause})`
+}
+
+/** If the majority needs a sick node already, a restart makes nothing worse, and may be the cure. */
+function neededSick({ voters, current, sick }: Quorum, name: string): string | undefined {
+  const well = current.filter(({ node }) => sick.every((other) => other.node !== node))
+  const left = well.filter(({ node }) => node !== name)
+  if (well.length < majorityOf(voters) || left.length >= majorityOf(voters)) return undefined
+  const causes = new Set(sick.map(({ node, sickness }) => `${node}: ${sickness}`))
+  return `would depend on a sick node (${[...causes].sort().join('; ')})`
 }
 
 /** One for each replica that knows its group best, because two of them can differ while the voters change. */
@@ -71,6 +84,10 @@ function quorumsOf(nodes: Checkup['nodes']): Quorum[] {
       voters,
       isSettled,
       current: voters.filter((voter) => current.some(({ id }) => id === voter.id)),
+      sick: voters.flatMap(({ id, node }) => {
+        const sickness = current.find((replica) => replica.id === id)?.sickness
+        return sickness === undefined ? [] : { node, sickness }
+      }),
     }))
   })
 }

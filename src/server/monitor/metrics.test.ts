@@ -73,6 +73,7 @@ const status: ServerStatus = {
     disk: undefined,
     shortages: { redis: undefined, kafka: undefined, etcd: undefined },
   },
+  sickness: [],
   uptimeSeconds: 1,
   members: {
     coordinator: 0xb2n,

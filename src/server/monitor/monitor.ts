@@ -8,7 +8,7 @@ import { parseAddress } from '../../replication/groups/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
 import { type DirectReport, directReportOf, etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { backupFamilies } from './backup-metrics.ts'
-import { budgetFamilies } from './budget-metrics.ts'
+import { budgetFamilies, sicknessFamily } from './budget-metrics.ts'
 import { damageFamilies, damageOf, damageProblems } from './damage.ts'
 import { History } from './history.ts'
 import { readingOf } from './history-reading.ts'
@@ -112,6 +112,7 @@ export class ServerMonitor implements StatusSource {
       loopLagMs: this.#lag.read(),
       memory: { residentBytes: rss, heapUsedBytes: heapUsed },
       budget: this.#parts.budget.status(),
+      sickness: wired.sickness.causes,
       uptimeSeconds: (platform.time.monotonicMs() - this.#startedMs) / 1_000,
       members: membersViewOf(cluster.gossip, cluster.nodes),
     }
@@ -180,6 +181,7 @@ export class ServerMonitor implements StatusSource {
         memberAt: (address) => this.#memberAt(address),
       }),
       ...budgetFamilies(status.budget),
+      sicknessFamily(status.sickness),
       ...damageFamilies(damageOf(wired)),
       ...backupFamilies(wired),
       ...placementFamilies(wired),

@@ -28,7 +28,10 @@ export function serveReplicaChecks(wired: WiredNode): void {
     const checks = [...first, ...wired.cluster.replicas.all].map(({ number, group }) =>
       check(wired, number, group),
     )
-    return utf8Encode(JSON.stringify({ replicas: await Promise.all(checks) } satisfies Response))
+    const [ofProcesses, checked] = await Promise.all([wired.processes.check(), Promise.all(checks)])
+    const sickness = ofProcesses ?? (wired.sickness.causes.join(', ') || undefined)
+    const replicas = checked.map((replica) => ({ ...replica, sickness }))
+    return utf8Encode(JSON.stringify({ replicas } satisfies Response))
   })
 }
 

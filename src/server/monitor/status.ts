@@ -4,6 +4,7 @@ import type { ScrubStatus } from '../../replication/scrub/index.ts'
 import type { LogGauges } from '../../replication/wal/index.ts'
 import type { BudgetStatus } from '../budget/index.ts'
 import type { DatabasesStatus } from '../redis/index.ts'
+import type { SickCause } from '../sickness/index.ts'
 import type { LoopLag } from './loop-lag.ts'
 import type { TopicCounts } from './topic-measures.ts'
 
@@ -50,6 +51,8 @@ export interface ServerStatus {
   readonly loopLagMs: LoopLag
   readonly memory: { readonly residentBytes: number; readonly heapUsedBytes: number }
   readonly budget: BudgetStatus
+  /** Why this node gives up its leaderships, if others are well. */
+  readonly sickness: readonly SickCause[]
   readonly uptimeSeconds: number
   /** How this member sees all others. */
   readonly members: MembersView

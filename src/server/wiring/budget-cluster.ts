@@ -21,7 +21,9 @@ export function budgetClusterOf(wired: WiredNode): BudgetCluster {
     },
     redisMembers: () => nodes.membersWith('redis'),
     diskMeasured: (disk) => node.diskMeasured(disk),
-    avoidAsLeaders: (avoided) => node.avoidAsLeaders(avoided),
+    reportShort(resources) {
+      wired.sickness.shortages = resources.map((resource) => (resource === 'disk' ? 'disk-space' : resource))
+    },
     refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
   }
 }

@@ -5,6 +5,7 @@ import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../
 import { HealthState } from '../../net/grpc/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
 import type { Databases } from '../redis/index.ts'
+import type { Sickness } from '../sickness/index.ts'
 import { type Condition, canStoreWrites, conditionOf } from './condition.ts'
 import type { CoreHealth } from './core-health.ts'
 import type { ProcessHealth } from './process-health.ts'
@@ -17,6 +18,7 @@ const refreshMs = 500
 const settleMs = 2_000
 
 const notServingText = 'the server is starting or stopping'
+const slowDiskText = 'the disk is much slower than those of the other members'
 
 /** Reads a single key, which normally does not exist. Its only purpose is to find out whether reads work. */
 const probeRange = { ...plainRange({ key: Uint8Array.of(0), rangeEnd: emptyBytes }), keysOnly: true }
@@ -43,14 +45,15 @@ interface ProbedDataNode {
   isCoreFull(): Promise<boolean>
 }
 
-export interface MemberHealthOptions {
+interface MemberHealthOptions {
   readonly group: Group<Applied>
   readonly core: Pick<ConsistentCore, 'range'>
   readonly time: Time
   readonly quota: StoreQuota
   readonly processes?: ProcessHealth
-  /** On a data node, whose group 0 is private. `isolation` says why it cannot serve Kafka and Redis clients. */
-  readonly dataNode?: { readonly core: CoreHealth; isolation(): string | undefined } | undefined
+  readonly sickness: Pick<Sickness, 'check' | 'isolation' | 'isSlowerThanOthers'>
+  /** On a data node, whose group 0 is private. */
+  readonly dataNode?: CoreHealth | undefined
   /** Records the time in which the leader responded. */
   roundTrip?(leader: NodeId, seconds: number): void
 }
@@ -76,10 +79,10 @@ export class MemberHealth implements ProbedMember {
 
   constructor(options: MemberHealthOptions) {
     this.#options = options
-    const { group, time, dataNode } = options
+    const { group, time, dataNode, sickness } = options
     this.dataNode = dataNode && {
-      checkPeers: () => (this.#isServing ? dataNode.isolation() : notServingText),
-      isCoreFull: () => dataNode.core.isFull(),
+      checkPeers: () => (this.#isServing ? sickness.isolation.problem : notServingText),
+      isCoreFull: () => dataNode.isFull(),
     }
     this.alarms = new ClusterAlarms({ group, time, own: () => this.#ownAlarms() })
     this.grpc.set('', 'not-serving')
@@ -100,9 +103,10 @@ export class MemberHealth implements ProbedMember {
   }
 
   condition(): Condition {
-    const { group, dataNode } = this.#options
+    const { group, dataNode, sickness } = this.#options
     const own = conditionOf(group.status(), group.members(), this.alarms.list(), group.nodeId)
-    return dataNode === undefined ? own : { ...own, hasLeader: dataNode.core.hasLeader }
+    const diskProblem = own.diskProblem ?? (sickness.isSlowerThanOthers ? slowDiskText : undefined)
+    return { ...own, hasLeader: (dataNode ?? own).hasLeader, diskProblem }
   }
 
   get processes(): ProbedMember['processes'] {
@@ -119,7 +123,7 @@ export class MemberHealth implements ProbedMember {
     if (!this.#isServing) return notServingText
     try {
       this.#options.core.range(probeRange).next()
-      return this.#options.dataNode?.core.checkSerializableRead()
+      return this.#options.dataNode?.checkSerializableRead()
     } catch (error) {
       return toGrpcError(error, 'read').message
     }
@@ -162,7 +166,7 @@ export class MemberHealth implements ProbedMember {
     const { group, dataNode } = this.#options
     const failure = this.checkSerializableRead()
     if (failure !== undefined) return failure
-    if (dataNode !== undefined) return dataNode.core.checkLinearizableRead(readTimeoutMs)
+    if (dataNode !== undefined) return dataNode.checkLinearizableRead(readTimeoutMs)
     return group.readBarrier({ timeoutMs: readTimeoutMs }).then(
       () => undefined,
       (error: unknown) => toGrpcError(error, 'read').message,
@@ -177,6 +181,7 @@ export class MemberHealth implements ProbedMember {
 
   #refresh(): void {
     this.#options.quota.measure()
+    this.#options.sickness.check()
     this.#updateGrpc()
     void this.#exchangeAlarms()
     this.#timer = this.#options.time.startTimer(refreshMs, () => this.#refresh())

@@ -29,6 +29,7 @@ import { IncrementSource } from '../backup/increments/index.ts'
 import { BackupSchedule, type RunBackup } from '../backup/schedule/index.ts'
 import { checkRedisMode, type Databases, hasOldLog, type ServedRedis, serveRedis } from '../redis/index.ts'
 import { modeRecordName } from '../redis-mode/index.ts'
+import { Sickness } from '../sickness/index.ts'
 import { compactAutomatically } from './auto-compaction.ts'
 import type { NodeConfig, NodePlatform } from './contract.ts'
 import { CoreHealth, serveCoreSpace } from './core-health.ts'
@@ -38,7 +39,7 @@ import { type GroupZero, openGroupZero } from './group-zero.ts'
 import { awaitInitialRoot } from './initial-root.ts'
 import { kafkaAccess, type ServedKafka, serveKafka } from './kafka.ts'
 import { awaitKnownUsers } from './known-users.ts'
-import { MemberHealth, type MemberHealthOptions } from './member-health.ts'
+import { MemberHealth } from './member-health.ts'
 import { migrateTargets } from './migrate-targets.ts'
 import type { Parts } from './parts.ts'
 import { openPlacementControl } from './placement.ts'
@@ -91,6 +92,7 @@ export class WiredNode implements GroupZero {
   readonly access: NodeAccess
   readonly broker: TopicBroker
   readonly quota: StoreQuota
+  readonly sickness: Sickness
   readonly health: MemberHealth
   readonly processes: ProcessHealth
   readonly scrubber: Scrubber
@@ -207,9 +209,11 @@ export class WiredNode implements GroupZero {
     })
     this.processes = processes
     this.cluster.nodes.beforeProcesses = () => processes.requireRelease()
-    this.health = parts.add(
-      new MemberHealth({ ...common, processes, quota: this.quota, dataNode: dataNodeHealthOf(this) }),
-    )
+    const sickness = new Sickness({ ...platform, node, cluster: this.cluster })
+    this.sickness = sickness
+    const { coreCalls } = this.cluster
+    const dataNode = coreCalls && new CoreHealth(coreCalls)
+    this.health = parts.add(new MemberHealth({ ...common, processes, sickness, quota: this.quota, dataNode }))
     if (!this.isDataMember) serveCoreSpace(this.cluster.rpc, () => this.health.isClusterFull)
     this.transact = recordTransactions({ ...common, outbox: this.broker.outbox, quota: this.quota })
     parts.add(compactAutomatically(config.compaction, groupZero, platform))
@@ -344,20 +348,6 @@ export class WiredNode implements GroupZero {
     if (this.redis === undefined) throw startingError()
     return this.redis.backUp(acceptsImage)
   }
-}
-
-function dataNodeHealthOf(wired: WiredNode): MemberHealthOptions['dataNode'] {
-  const { coreCalls } = wired.cluster
-  return coreCalls && { core: new CoreHealth(coreCalls), isolation: () => isolationOf(wired) }
-}
-
-/** Why a data node cannot serve Kafka and Redis clients. They need no core, but the other replicas of its groups. */
-function isolationOf({ node, cluster }: WiredNode): string | undefined {
-  if (cluster.coreCalls?.isLost !== true) return undefined
-  const others = cluster.nodes.all().filter(({ id, roles }) => id !== node.group.nodeId && roles.length > 0)
-  return others.some(({ id }) => node.unreachableMs(id) === 0)
-    ? undefined
-    : 'this data node reaches no other node'
 }
 
 function startingError(): QuorateError {

@@ -52,8 +52,12 @@ export interface MeasuredDisk {
   readonly peersWithoutRoom: readonly NodeId[]
 }
 
-/** The nodes that refuse the writes of each protocol for lack of memory or disk space. */
-export type ShortNodes = Readonly<Partial<Record<Protocol, ReadonlySet<NodeId>>>>
+/** How much worse than a healthy node each one would lead. 0: no worse. */
+export interface SickNodes {
+  /** This node hands over to one with a lower severity. */
+  readonly ownSeverity: number
+  severityOf(id: NodeId): number
+}
 
 /** Less growth of the log is not worth further snapshots. */
 const shortenedBytesMin = 1024 * 1024
@@ -75,7 +79,7 @@ export class GroupHost {
   isOldCopy = false
   /** `memoryShareOf` the groups beside group 0. */
   memoryShare = 1
-  shortNodes: ShortNodes = {}
+  sickNodes: SickNodes = { ownSeverity: 0, severityOf: () => 0 }
   /** How often the groups were asked to release their log. */
   shortenings = 0
   /** Called before the groups get their ticks. */

@@ -4,7 +4,7 @@ import { DiskWatch } from './disk-watch.ts'
 
 test('a disk is reported as hung after an election timeout, and its end with what the others have stored', () => {
   const reports: unknown[] = []
-  const raft = { commitIndex: 7, durableIndex: 5, progress: () => new Map() }
+  const raft = { commitIndex: 7, durableIndex: 5, lastIndex: 7, progress: () => new Map() }
   const storage = { ticksUnderWay: 0 }
   const disk = {
     reportHung: (_group: number, isHung: boolean, facts: Readonly<Record<string, number>>) =>
@@ -19,4 +19,26 @@ test('a disk is reported as hung after an election timeout, and its end with wha
   storage.ticksUnderWay = 0
   watch.tick()
   assert.deepEqual(reports, [{ isHung: false, stored: 7, durableIndex: 7 }])
+})
+
+test('beside disks that are slow too, a disk must hang for several times as long as they take', () => {
+  const raft = { commitIndex: 5, durableIndex: 5, lastIndex: 6, progress: () => new Map() }
+  const storage = { ticksUnderWay: 1 }
+  let isHung = false
+  const disk = {
+    reportHung: (_group: number, isReported: boolean) => {
+      isHung = isReported
+    },
+  }
+  const watch = new DiskWatch({ group: 0, raft, storage, limits: { electionTicks: 10 }, disk })
+  for (; !isHung && storage.ticksUnderWay < 200; storage.ticksUnderWay++) {
+    if (storage.ticksUnderWay > 20) raft.commitIndex = 6
+    watch.tick()
+  }
+  assert.equal(storage.ticksUnderWay, 107)
+
+  // The others are fast now, but its own last write was not.
+  Object.assign(raft, { commitIndex: 7, durableIndex: 6, lastIndex: 7 })
+  for (storage.ticksUnderWay = 0; storage.ticksUnderWay < 200; storage.ticksUnderWay++) watch.tick()
+  assert.equal(isHung, false)
 })

@@ -5,21 +5,32 @@ import type { StorageQueue } from './storage-queue.ts'
 
 export interface DiskWatchOptions {
   readonly group: number
-  readonly raft: Pick<RaftView, 'commitIndex' | 'durableIndex' | 'progress'>
+  readonly raft: Pick<RaftView, 'commitIndex' | 'durableIndex' | 'lastIndex' | 'progress'>
   readonly storage: Pick<StorageQueue, 'ticksUnderWay'>
   readonly limits: Pick<GroupLimits, 'electionTicks'>
   readonly disk: Pick<DiskCondition, 'reportHung'>
 }
 
+/** Disks that are alike finish the same write at different times, the more so the slower they are. */
+const slownessFactor = 4
+
 /**
  * Reports a disk that hangs for an election timeout while another member has already stored the same entries. Such a
- * node cannot acknowledge anything, and as leader it would delay every client. If the other disks are as slow, a new leader would
- * not help, so nothing is reported.
+ * node cannot acknowledge anything, and as leader it would delay every client.
+ *
+ * If the other disks are slow too, a new leader would not help. So this one must then be behind for several times as long as they
+ * take. The same holds after a slow write of its own: `server/sickness` compares slow disks, by what all nodes tell.
  */
 export class DiskWatch {
   readonly #options: DiskWatchOptions
   #ticksBehind = 0
   #isBehind = false
+  /** The newest entry that has been timed. */
+  #timed = { index: 0, ticks: 0, isStored: true }
+  /** How long the fastest member took for the last timed entry that it has stored. */
+  #fastestTicks = 0
+  /** How long its own last write took, and the current one so far. */
+  readonly #own = { durableIndex: 0, lastTicks: 0, ticks: 0 }
 
   constructor(options: DiskWatchOptions) {
     this.#options = options
@@ -28,13 +39,35 @@ export class DiskWatch {
   tick(): void {
     const { group, raft, storage, limits, disk } = this.#options
     const { durableIndex } = raft
+    this.#timeFastest()
+    this.#timeOwn()
+    const usualTicks = Math.max(1, this.#fastestTicks, this.#own.lastTicks)
     // An idle disk is the usual case, and needs no look at the other members.
     const isWaiting = storage.ticksUnderWay > 0 && newestStored(raft) > durableIndex
     this.#ticksBehind = isWaiting ? Math.min(this.#ticksBehind + 1, storage.ticksUnderWay) : 0
-    const isBehind = this.#ticksBehind >= limits.electionTicks
+    const isBehind = this.#ticksBehind >= limits.electionTicks + slownessFactor * (usualTicks - 1)
     if (isBehind === this.#isBehind) return
     this.#isBehind = isBehind
     disk.reportHung(group, isBehind, { stored: newestStored(raft), durableIndex })
+  }
+
+  #timeOwn(): void {
+    const { raft, storage } = this.#options
+    const own = this.#own
+    if (raft.durableIndex !== own.durableIndex) own.lastTicks = own.ticks
+    own.durableIndex = raft.durableIndex
+    own.ticks = storage.ticksUnderWay
+  }
+
+  #timeFastest(): void {
+    const { raft } = this.#options
+    const { index, isStored } = this.#timed
+    if (isStored && raft.lastIndex === index) return
+    if (isStored || raft.lastIndex < index) this.#timed = { index: raft.lastIndex, ticks: 0, isStored: false }
+    else this.#timed.ticks++
+    if (Math.max(newestStored(raft), raft.durableIndex) < this.#timed.index) return
+    this.#timed.isStored = true
+    this.#fastestTicks = this.#timed.ticks
   }
 }
 

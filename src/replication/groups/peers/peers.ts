@@ -304,6 +304,11 @@ export class Peers {
     return this.#channels.get(id)?.messagesVersion ?? 0
   }
 
+  /** Whether both connections with this peer are open, so that a request gets its response. */
+  isInContact(id: NodeId): boolean {
+    return this.#channels.get(id)?.isOpen === true && this.#listener?.isConnected(id) === true
+  }
+
   /** Closes all outgoing connections. */
   disconnect(): void {
     this.#isClosed = true

@@ -40,7 +40,7 @@ export interface GroupBasics {
     | 'appliedBytes'
     | 'snapshotCost'
     | 'isOldCopy'
-    | 'shortNodes'
+    | 'sickNodes'
   >
   readonly peers: Pick<Peers, 'send' | 'hasChannel' | 'messagesVersion'>
   /** Group 0 borrows the endpoint of the node, because their RPCs have the same group number in frames. */

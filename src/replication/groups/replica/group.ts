@@ -122,7 +122,7 @@ export class ReplicatedGroup<Result> implements Group<Result>, HostedGroup {
     this.#leadership = new LeadershipTransfer({
       ...context,
       waiters: this.#appliedWaiters,
-      isShort: (id) => context.host.shortNodes[context.machine.protocol ?? 'etcd']?.has(id) === true,
+      sickNodes: () => context.host.sickNodes,
     })
     const parts = { members: this.#state.members, changes: this.changes, leadership: this.#leadership }
     this.votes = new ReplicaChanges({ ...context, ...parts, group: this, rpc })

@@ -12,7 +12,7 @@ function leaderWith(
   more: Partial<LeadershipTransferOptions> = {},
 ): {
   readonly attempts: string[]
-  tick(preferred: NodeId, count: number): void
+  tick(preferred: NodeId, count: number, leaving?: NodeId): void
 } {
   const attempts: string[] = []
   let ticks = 0
@@ -22,20 +22,24 @@ function leaderWith(
     lastIndex: 100,
     commitIndex: 90,
     progress: () => new Map([...matches].map(([id, match]) => [id, { match, silentTicks: 0 }])),
-    transferLeadership: (to: NodeId) => attempts.push(`${to} at ${ticks / timeoutTicks}`),
+    transferLeadership: (to: NodeId) => ({ ok: attempts.push(`${to} at ${ticks / timeoutTicks}`) > 0 }),
   }
   const options = {
     raft,
     group: 2,
     limits: defaultGroupLimits,
-    isShort: () => false,
+    sickNodes: () => ({ ownSeverity: 0, severityOf: () => 0 }),
     ...more,
   } as unknown as LeadershipTransferOptions
   const transfer = new LeadershipTransfer(options)
-  const tick = (preferred: NodeId, count: number): void => {
+  const tick = (preferred: NodeId, count: number, leaving?: NodeId): void => {
     for (let i = 0; i < count; i++) {
       ticks++
-      transfer.tickTowards(preferred)
+      if (leaving === undefined) transfer.tickTowards(preferred)
+      transfer.tickSick(
+        raft.configuration.voters.filter((id) => id !== leaving),
+        preferred,
+      )
     }
   }
   return { attempts, tick }
@@ -67,27 +71,47 @@ test('a node that cannot keep the leadership gets it ever more rarely, and that 
   assert.equal(leader.attempts.at(-1), '3 at 32')
 })
 
-for (const [name, { short, preferred, behind = [], unserving = [], group = 2 }, expected] of [
-  ['a short leader hands over', { short: [1n], preferred: 1n }, ['2 at 2']],
-  ['its next group goes to the next node', { short: [1n], preferred: 1n, group: 3 }, ['3 at 2']],
-  ['the preferred node comes first', { short: [1n], preferred: 3n }, ['3 at 2']],
-  ['another short node is passed over', { short: [1n, 2n], preferred: 2n }, ['3 at 2']],
-  ['so is one that is behind', { short: [1n], preferred: 2n, behind: [2n] }, ['3 at 2']],
-  ['and one without clients', { short: [1n], preferred: 1n, unserving: [2n] }, ['3 at 2']],
-  ['a short node does not get its group back', { short: [2n], preferred: 2n }, []],
-  ['among short nodes, the preferred leader stays', { short: [1n, 2n, 3n], preferred: 1n }, []],
-] as [
-  string,
-  { short: NodeId[]; preferred: NodeId; behind?: NodeId[]; unserving?: NodeId[]; group?: number },
-  string[],
-][]) {
-  test(`shortages: ${name}`, () => {
-    const leader = leaderWith(new Map([2n, 3n].map((id) => [id, behind.includes(id) ? 0 : 90])), {
-      group,
-      isShort: (id) => short.includes(id),
-      canServe: (id) => !unserving.includes(id),
-    })
-    leader.tick(preferred, 3 * timeoutTicks)
-    assert.deepEqual(leader.attempts, expected)
-  })
+interface SickCase {
+  /** Of the nodes 1, 2 and 3. */
+  readonly severities: readonly number[]
+  /** Default: 1, the leader. */
+  readonly preferred?: NodeId
+  readonly behind?: NodeId
+  readonly unserving?: NodeId
+  readonly leaving?: NodeId
+  readonly group?: number
 }
+
+const sickCases: readonly (readonly [claim: string, given: SickCase, attempts: readonly string[]])[] = [
+  ['a sick leader hands over, and tries ever more rarely', { severities: [1, 0, 0] }, ['2 at 2', '2 at 6']],
+  ['its next group goes to the next node', { severities: [1, 0, 0], group: 3 }, ['3 at 2', '3 at 6']],
+  ['the preferred node comes first', { severities: [1, 0, 0], preferred: 3n }, ['3 at 2', '3 at 6']],
+  ['another sick node is passed over', { severities: [2, 1, 0], preferred: 2n }, ['3 at 2', '3 at 6']],
+  ['so is one that is behind', { severities: [1, 0, 0], behind: 2n }, ['3 at 2', '3 at 6']],
+  ['and one without clients', { severities: [1, 0, 0], unserving: 2n }, ['3 at 2', '3 at 6']],
+  ['and one that leaves the group', { severities: [1, 0, 0], leaving: 2n }, ['3 at 2', '3 at 6']],
+  ['a node that is less sick will do', { severities: [2, 2, 1] }, ['3 at 2', '3 at 6']],
+  ['a sick node does not get its group back', { severities: [0, 1, 0], preferred: 2n }, []],
+  [
+    'unless the leader has no clients',
+    { severities: [0, 1, 0], preferred: 2n, unserving: 1n },
+    ['2 at 2', '2 at 6'],
+  ],
+  ['among nodes that are alike, nothing moves', { severities: [1, 1, 1], preferred: 2n }, []],
+]
+
+for (const [
+  claim,
+  { severities, preferred = 1n, behind, unserving, leaving, group = 2 },
+  expected,
+] of sickCases)
+  test(`sickness: ${claim}`, () => {
+    const severityOf = (id: NodeId): number => severities[Number(id) - 1] ?? 0
+    const leader = leaderWith(new Map([2n, 3n].map((id) => [id, id === behind ? 0 : 90])), {
+      group,
+      sickNodes: () => ({ ownSeverity: severityOf(1n), severityOf }),
+      canServe: (id) => id !== unserving,
+    })
+    leader.tick(preferred, 7 * timeoutTicks, leaving)
+    assert.deepEqual([...new Set(leader.attempts)], expected)
+  })

@@ -3,6 +3,7 @@ import { formatId, type NodeId, noNode, QuorateError } from '../../../base/util/
 import type { RaftNode } from '../../raft/index.ts'
 import type { AppliedWaiters } from '../calls/index.ts'
 import { type CallOptions, type GroupLimits, notLeaderError } from '../contract/index.ts'
+import type { SickNodes } from '../host/index.ts'
 
 export interface LeadershipTransferOptions {
   readonly group: number
@@ -11,15 +12,14 @@ export interface LeadershipTransferOptions {
   readonly logger: Logger
   readonly limits: GroupLimits
   readonly waiters: AppliedWaiters
-  /** Whether that node refuses the writes of the group for lack of memory or disk space. */
-  isShort(id: NodeId): boolean
+  sickNodes(): SickNodes
   /** Whether clients could use that node as the leader. Default: yes. */
   readonly canServe?: ((id: NodeId) => boolean) | undefined
   /** Runs `action` in the next turn of the group. */
   event(action: () => void): void
 }
 
-/** Pause between two attempts to reach the preferred leader, in election timeouts: the first and the longest one. */
+/** Pause between two attempts to move the leadership, in election timeouts: the first and the longest one. */
 const pauseMin = 2
 const pauseMax = 64
 /** A leader that leaves the group waits this many election timeouts for its successor. */
@@ -29,14 +29,16 @@ const leavingTimeouts = 2
  * Moves the leadership to another node: on request, before this node stops, and to the preferred leader of a group, so that the
  * leaders of many groups are spread over the nodes.
  *
- * A node that is short of memory or disk space would refuse writes that the others have room for. So it gives the leadership to
- * one of them, and does not get it back from there. While all are short, the preferred leader stays.
+ * A sick node would refuse or delay writes that the others could take. So it gives the leadership to one that is less sick, and
+ * does not get it back before it is well. While all are alike, nothing moves.
  */
 export class LeadershipTransfer {
   readonly #options: LeadershipTransferOptions
   #preferred: NodeId | undefined
   #pause = pauseMin
+  #sickPause = pauseMin
   #ticks = 0
+  #sickTicks = 0
   #leavingTicks = 0
 
   constructor(options: LeadershipTransferOptions) {
@@ -71,7 +73,26 @@ export class LeadershipTransfer {
 
   leaderChanged(): void {
     this.#ticks = 0
+    this.#sickTicks = 0
     this.#leavingTicks = 0
+  }
+
+  /**
+   * Moves the leadership to one of `staying` if this node is sicker. Called with every tick on the settled leader, also while the
+   * voters change: the sickness may be what keeps that from ending.
+   */
+  tickSick(staying: readonly NodeId[], preferred: NodeId | undefined): void {
+    const { raft, limits, sickNodes } = this.#options
+    this.#sickTicks++
+    if (sickNodes().ownSeverity === 0) {
+      this.#sickPause = pauseMin
+      return
+    }
+    if (this.#sickTicks < this.#sickPause * limits.electionTicks) return
+    const successor = this.#healthiest(staying, preferred)
+    if (successor === undefined || !raft.transferLeadership(successor).ok) return
+    this.#sickTicks = 0
+    this.#sickPause = Math.min(2 * this.#sickPause, pauseMax)
   }
 
   /**
@@ -79,19 +100,12 @@ export class LeadershipTransfer {
    * with each attempt, so a node that cannot keep the leadership, for example because its disk is full, gets it ever more rarely.
    */
   tickTowards(preferred: NodeId | undefined): void {
-    const { raft, limits, isShort } = this.#options
+    const { raft, limits, sickNodes, canServe } = this.#options
     this.#ticks++
     if (preferred !== this.#preferred) this.#pause = pauseMin
     this.#preferred = preferred
-    const successor = isShort(raft.id) ? this.#successorWithRoom(preferred) : undefined
-    if (successor !== undefined) {
-      if (this.#ticks < pauseMin * limits.electionTicks) return
-      this.#ticks = 0
-      raft.transferLeadership(successor)
-      return
-    }
     if (preferred === undefined || preferred === raft.id) return
-    if (isShort(preferred) && !isShort(raft.id)) return
+    if (sickNodes().severityOf(preferred) > 0 && canServe?.(raft.id) !== false) return
     if (this.#ticks < this.#pause * limits.electionTicks || !this.#isReady(preferred)) return
     this.#ticks = 0
     this.#pause = Math.min(2 * this.#pause, pauseMax)
@@ -111,11 +125,15 @@ export class LeadershipTransfer {
   }
 
   /** The number of the group chooses among equals, so that they share the groups of this node. */
-  #successorWithRoom(preferred: NodeId | undefined): NodeId | undefined {
-    const { raft, group, isShort, canServe } = this.#options
-    const fit = raft.configuration.voters.filter(
-      (id) => !isShort(id) && canServe?.(id) !== false && this.#isReady(id),
+  #healthiest(staying: readonly NodeId[], preferred: NodeId | undefined): NodeId | undefined {
+    const { raft, group, sickNodes, canServe } = this.#options
+    const { ownSeverity, severityOf } = sickNodes()
+    const better = raft.configuration.voters.filter(
+      (id) =>
+        staying.includes(id) && severityOf(id) < ownSeverity && canServe?.(id) !== false && this.#isReady(id),
     )
+    const least = Math.min(...better.map(severityOf))
+    const fit = better.filter((id) => severityOf(id) === least)
     return fit.find((id) => id === preferred) ?? fit[group % fit.length]
   }
 

@@ -63,7 +63,7 @@ export class ReplicaChanges implements GroupVotes {
 
   /** Makes one change towards the wanted replicas, then moves the leadership. */
   #lead(): void {
-    const { raft, limits, participants, placement } = this.#options
+    const { raft, limits, participants, placement, leadership, preferredLeader } = this.#options
     if (this.#term !== raft.term) {
       this.#term = raft.term
       this.#commitIndexes = []
@@ -75,6 +75,7 @@ export class ReplicaChanges implements GroupVotes {
     const followed = placed === undefined ? participants?.() : undefined
     if (placed !== undefined) this.#move(placed)
     else if (followed !== undefined) this.#follow(followed)
+    leadership.tickSick((placed ?? followed ?? raft.configuration).voters, preferredLeader())
   }
 
   #move(wanted: WantedVoters): void {

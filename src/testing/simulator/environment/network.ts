@@ -42,6 +42,8 @@ interface PortOwner {
 }
 
 export class SimulatedNetwork {
+  /** A firewall, which drops the attempts to connect that it does not admit. Open connections stay. */
+  admits: (from: string, to: Address) => boolean = () => true
   readonly #scheduler: Scheduler
   readonly #random: SeededRandom
   readonly #hosts = new Map<string, Host>()
@@ -200,6 +202,7 @@ export class SimulatedNetwork {
         }
         const isReachable =
           to.hasPower &&
+          this.admits(from.name, address) &&
           !this.#link(from.name, to.name).isBlocked &&
           !this.#link(to.name, from.name).isBlocked
         if (!isReachable) {

@@ -1,0 +1,92 @@
+import { ByteReader, ByteWriter, emptyBytes, isQuorateError, type NodeId } from '../../base/util/index.ts'
+import type { CoreCalls } from '../../cluster/feed/index.ts'
+import type { ClusterNode, NodeTable } from '../../cluster/nodes/index.ts'
+import { type NodeRpc, requestOf, rpcKinds } from '../../cluster/rpc/index.ts'
+
+export interface IsolationOptions {
+  readonly self: NodeId
+  readonly nodes: Pick<NodeTable, 'all' | 'get'>
+  readonly rpc: Pick<NodeRpc, 'call' | 'handle'>
+  /** Only a data node or a role process has them. A voter proves its contact with a linearizable read. */
+  readonly coreCalls: Pick<CoreCalls, 'isLost'> | undefined
+  /** Both have a connection to the other. A firewall often blocks only one direction. */
+  isInContact(id: NodeId): boolean
+}
+
+const responseMsMax = 1_000
+const idBytes = 8
+
+/**
+ * Whether a data node or a role process is cut off: it reaches no other member's replicas of one of its roles.
+ *
+ * If those members are down, the node is the best that clients have. So it asks a witness whether they run: its main process, or
+ * else a voter. The request of that RPC is empty, and its response has the `u64` ids of the witness's contacts.
+ */
+export class Isolation {
+  readonly #options: IsolationOptions
+  /** Undefined until the witness has been asked about the current loss of contact. */
+  #witnessed: ReadonlySet<NodeId> | undefined
+  #isAsking = false
+
+  constructor(options: IsolationOptions) {
+    this.#options = options
+    const { rpc, nodes, isInContact } = options
+    rpc.handle(rpcKinds.contacts, () => {
+      const contacts = nodes.all().filter(({ id }) => isInContact(id))
+      const writer = new ByteWriter(idBytes * contacts.length)
+      for (const { id } of contacts) writer.u64(id)
+      return writer.copy()
+    })
+  }
+
+  /** Why the node cannot serve Kafka and Redis clients. They need no core, but the other replicas of its groups. */
+  get problem(): string | undefined {
+    const { self, nodes, coreCalls, isInContact } = this.#options
+    const reachesNone = (): boolean =>
+      !nodes.all().some(({ id, roles }) => roles.length > 0 && isInContact(id))
+    if (coreCalls?.isLost === true && reachesNone()) return 'this data node reaches no other node'
+    const running = this.#unreached().filter(({ id, partOf }) => this.#witnessed?.has(partOf ?? id) !== false)
+    if (running.length === 0) return undefined
+    const names = running.map(({ name }) => name).sort()
+    return `it is cut off from ${names.join(', ')}: open their peer ports, and ${nodes.get(self)?.peerUrls.join(', ')}`
+  }
+
+  /** Called twice a second. */
+  check(): void {
+    if (this.#unreached().length === 0) this.#witnessed = undefined
+    else if (!this.#isAsking) void this.#askWitness()
+  }
+
+  /** For each of its roles in which it reaches no process of another member: all those processes. */
+  #unreached(): readonly ClusterNode[] {
+    const { self, nodes, coreCalls, isInContact } = this.#options
+    const own = nodes.get(self)
+    if (own === undefined || coreCalls === undefined) return []
+    const others = nodes.all().filter(({ id, partOf }) => (partOf ?? id) !== (own.partOf ?? self))
+    const unreached = (own.isRetired ? own.roles : own.heldRoles).flatMap((role) => {
+      const holders = others.filter(({ heldRoles }) => heldRoles.includes(role))
+      return holders.some(({ id }) => isInContact(id)) ? [] : holders
+    })
+    return [...new Set(unreached)]
+  }
+
+  async #askWitness(): Promise<void> {
+    const { self, nodes, rpc, isInContact } = this.#options
+    const witness =
+      nodes.get(self)?.partOf ?? nodes.all().find(({ id, role }) => role === 'voter' && isInContact(id))?.id
+    const contacts = new Set<NodeId>()
+    this.#isAsking = true
+    try {
+      const request = requestOf(rpcKinds.contacts, emptyBytes)
+      const bytes =
+        witness === undefined ? emptyBytes : await rpc.call(witness, request, { timeoutMs: responseMsMax })
+      const reader = new ByteReader(bytes)
+      for (let left = bytes.length; left > 0; left -= idBytes) contacts.add(reader.u64())
+    } catch (error) {
+      // It is down, or has an older build.
+      if (!isQuorateError(error)) throw error
+    }
+    this.#isAsking = false
+    this.#witnessed = contacts
+  }
+}

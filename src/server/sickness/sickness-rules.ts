@@ -1,0 +1,54 @@
+// The causes of sickness, and when each one counts.
+
+export const sickCauses = ['disk-space', 'memory', 'slow-disk', 'cut-off'] as const
+export type SickCause = (typeof sickCauses)[number]
+
+interface Traits {
+  /** A short node still serves most clients well, so it takes over from one that serves none well. */
+  readonly severity: number
+  /** By then, the other nodes have announced the cause if they have it too. */
+  readonly settleMs: number
+  /** The node announces it this much longer. A cause at its limit comes and goes, and the groups must not follow it. */
+  readonly heldMs: number
+}
+
+const traits: Readonly<Record<SickCause, Traits>> = {
+  'disk-space': { severity: 1, settleMs: 2_000, heldMs: 30_000 },
+  memory: { severity: 1, settleMs: 2_000, heldMs: 30_000 },
+  // Among slow disks, a needless election could take very long.
+  'slow-disk': { severity: 2, settleMs: 4_000, heldMs: 30_000 },
+  // The processes of a cluster that starts are cut off until the others run.
+  'cut-off': { severity: 2, settleMs: 10_000, heldMs: 0 },
+}
+
+/** The history of the causes of one node. */
+export class Episodes {
+  readonly #byCause = new Map<SickCause, { readonly beganMs: number; readonly lastMs: number }>()
+
+  /** What the node tells the others. */
+  get announced(): readonly SickCause[] {
+    return sickCauses.filter((cause) => this.#byCause.has(cause))
+  }
+
+  /** Takes the causes that the node has now. Returns those of them that have settled. */
+  update(found: readonly SickCause[], nowMs: number): readonly SickCause[] {
+    for (const [cause, { lastMs }] of this.#byCause)
+      if (!found.includes(cause) && nowMs - lastMs >= traits[cause].heldMs) this.#byCause.delete(cause)
+    return found.filter((cause) => {
+      const beganMs = this.#byCause.get(cause)?.beganMs ?? nowMs
+      this.#byCause.set(cause, { beganMs, lastMs: nowMs })
+      return nowMs - beganMs >= traits[cause].settleMs
+    })
+  }
+}
+
+/** 0: well. */
+export function severityOf(causes: readonly SickCause[]): number {
+  return Math.max(0, ...causes.map((cause) => traits[cause].severity))
+}
+
+/** Reads a gossip entry, such as `disk-space,slow-disk`. It ignores the causes of later versions. */
+export function decodeCauses(text: string): readonly SickCause[] {
+  const parts = text.split(',')
+  return sickCauses.filter((cause) => parts.includes(cause))
+}

@@ -1,0 +1,107 @@
+import type { Logger, Time } from '../../base/io/index.ts'
+import type { NodeId } from '../../base/util/index.ts'
+import type { Cluster } from '../../cluster/nodes/index.ts'
+import type { QuorateNode } from '../../replication/groups/index.ts'
+import { Isolation } from './isolation.ts'
+import { decodeCauses, Episodes, type SickCause, severityOf } from './sickness-rules.ts'
+import { SlowDisk } from './slow-disk.ts'
+
+interface SicknessOptions {
+  readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'peers' | 'avoidAsLeaders'>
+  readonly cluster: Pick<Cluster, 'gossip' | 'nodes' | 'rpc' | 'coreCalls'>
+  readonly time: Time
+  readonly logger: Logger
+}
+
+const gossipKey = 'sick'
+
+/** Whether this node is sick, and which others are. */
+export class Sickness {
+  readonly isolation: Isolation
+  /** What the budget has found. */
+  shortages: readonly SickCause[] = []
+  /** Why this node hands over, if another is less sick. */
+  causes: readonly SickCause[] = []
+  readonly #options: SicknessOptions
+  readonly #self: NodeId
+  readonly #disk: SlowDisk
+  readonly #episodes = new Episodes()
+  /** What the processes of each live member have announced. */
+  #byMember: ReadonlyMap<NodeId, readonly SickCause[]> = new Map()
+  readonly #logged = new Set<SickCause>()
+
+  constructor(options: SicknessOptions) {
+    const { node, cluster } = options
+    this.#options = options
+    this.#self = node.group.nodeId
+    this.#disk = new SlowDisk(node.log)
+    this.isolation = new Isolation({
+      ...cluster,
+      self: this.#self,
+      isInContact: (id) => node.peers.isInContact(id),
+    })
+  }
+
+  /** Its disk is slow, and the other members serve the same clients without waiting for it. That cannot hold for all at once. */
+  get isSlowerThanOthers(): boolean {
+    if (!this.causes.includes('slow-disk')) return false
+    const { nodes } = this.#options.cluster
+    const { role, roles = [] } = nodes.get(this.#self) ?? {}
+    const voters = nodes.all().flatMap((node) => (node.role === 'voter' ? node.id : []))
+    const alike = [...(role === 'voter' ? [voters] : []), ...roles.map((own) => nodes.membersWith(own))]
+    const isFast = (id: NodeId): boolean => this.#byMember.get(id)?.includes('slow-disk') === false
+    return alike.length > 0 && alike.every((members) => 2 * members.filter(isFast).length > members.length)
+  }
+
+  /** Called twice a second. */
+  check(): void {
+    const { node, cluster, time } = this.#options
+    const { gossip, nodes } = cluster
+    const self = this.#self
+    const announced = new Map([...gossip.heard(gossipKey)].map(([id, text]) => [id, decodeCauses(text)]))
+    this.causes = this.#episodes.update(this.#findCauses(announced), time.monotonicMs())
+    const own = this.#episodes.announced
+    if (own.join() !== (gossip.told(gossipKey) ?? '')) gossip.tell(gossipKey, own.join())
+    this.#log(own)
+
+    const byMember = new Map<NodeId, readonly SickCause[]>()
+    for (const [id, causes] of announced.set(self, own)) {
+      const member = nodes.memberOf(id)
+      byMember.set(member, [...(byMember.get(member) ?? []), ...causes])
+    }
+    this.#byMember = byMember
+    node.avoidAsLeaders({
+      ownSeverity: severityOf(this.causes),
+      severityOf: (id) => severityOf(byMember.get(nodes.memberOf(id)) ?? []),
+    })
+  }
+
+  #findCauses(announced: ReadonlyMap<NodeId, readonly SickCause[]>): readonly SickCause[] {
+    this.#disk.check()
+    this.isolation.check()
+    // A main process keeps the groups that cannot move into such a role process, at ports that were meant for minutes.
+    const [, ...roleProcesses] = this.#options.cluster.nodes.processesOf(this.#self)
+    const isCutOff =
+      this.isolation.problem !== undefined ||
+      roleProcesses.some((id) => announced.get(id)?.includes('cut-off'))
+    return [
+      ...this.shortages,
+      ...(this.#disk.isSlow ? (['slow-disk'] as const) : []),
+      ...(isCutOff ? (['cut-off'] as const) : []),
+    ]
+  }
+
+  /** One line when a cause has settled, and one when the node may lead again. */
+  #log(announced: readonly SickCause[]): void {
+    const { logger } = this.#options
+    for (const cause of this.causes) {
+      if (!this.#logged.has(cause)) logger.log('warn', 'node-sick', { cause })
+      this.#logged.add(cause)
+    }
+    for (const cause of this.#logged) {
+      if (announced.includes(cause)) continue
+      this.#logged.delete(cause)
+      logger.log('info', 'sickness-over', { cause })
+    }
+  }
+}
