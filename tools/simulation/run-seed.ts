@@ -14,6 +14,7 @@ import {
   tellStory,
   type Violation,
   withImpatientClients,
+  withSickNodes,
 } from '../../src/testing/simulator/index.ts'
 import type { RunPlan } from './plan.ts'
 import { serverOf } from './servers.ts'
@@ -22,6 +23,8 @@ import { serverOf } from './servers.ts'
 const reduceEffort = 40
 /** One of so many seeds has impatient clients. */
 const impatientEvery = 8
+/** One of so many has sick nodes. */
+const sickEvery = 32
 
 /** The result of a seed, as plain data that can be sent between threads. */
 export interface SeedReport {
@@ -74,6 +77,8 @@ function drawnFor(seed: number, change: Partial<SimulationOptions>): SimulationO
     : drawOptions(seed, redisClients, consistentRedis)
   // Whoever sets further options gets the run that these describe.
   const isFree = Object.keys(change).every((name) => name === 'dataNodes')
+  if (change.sickNodes ?? (isFree && !dataNodes && seed % sickEvery === sickEvery - 2))
+    return withSickNodes(seed)
   const isImpatient = change.impatient ?? (isFree && seed % impatientEvery === impatientEvery - 1)
   return isImpatient ? withImpatientClients(drawn, seed) : drawn
 }
@@ -127,11 +132,12 @@ async function explain(result: SimulationResult, startServer: StartServer, plan:
 
 /** Returns the options that differ from those that the seed draws. */
 export function changesOf(seed: number, options: SimulationOptions): Partial<SimulationOptions> {
-  const { dataNodes = 0, impatient = false } = options
+  const { dataNodes = 0, impatient = false, sickNodes = false } = options
   const drawn: Partial<Record<string, unknown>> = {
-    ...drawnFor(seed, { dataNodes, impatient }),
+    ...drawnFor(seed, { dataNodes, impatient, sickNodes }),
     dataNodes: 0,
     impatient: false,
+    sickNodes: false,
   }
   const changed = Object.entries(options).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(drawn[name]),

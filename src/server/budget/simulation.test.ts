@@ -6,21 +6,16 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import type { StoryNode } from '../../../test/support/wired-cluster.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
+import type { MachineResources as Gauge } from '../../testing/simulator/cluster/index.ts'
 import type { ServerAnswer, ServerRequest } from '../../testing/simulator/index.ts'
 import { EtcdClient } from '../../testing/simulator/quorate/etcd-client.ts'
+import { machineBudget } from '../../testing/simulator/quorate/machine-budget.ts'
 import { budgetClusterOf, etcdServicesOf } from '../wiring/index.ts'
-import { MeasuredBudget } from './budget.ts'
-
-interface Gauge {
-  readonly memoryShare: number
-  /** Free disk space, as a multiple of the reserve. */
-  readonly freeReserves: number
-}
+import type { MeasuredBudget } from './budget.ts'
 
 /** The commands that write a key. */
 type RedisWrite = (key: string) => readonly string[]
 
-const gibibyte = 1024 ** 3
 const ample: Gauge = { memoryShare: 0.1, freeReserves: 10 }
 const noMemory: Gauge = { ...ample, memoryShare: 1 }
 const noDisk: Gauge = { ...ample, freeReserves: 0.4 }
@@ -65,25 +60,7 @@ class Run {
     const { cluster } = this
     const budgets = new Map<StoryNode, MeasuredBudget>()
     cluster.createBudget = (node, time) => {
-      const gauge = (): Gauge => this.#gauges.get(node) ?? ample
-      const budget = new MeasuredBudget({
-        time,
-        logger: silentLogger,
-        disk: async () => {
-          const freeBytes = gauge().freeReserves * gibibyte
-          return { freeBytes, reserveBytes: gibibyte, volumeFreeBytes: freeBytes }
-        },
-        memory: {
-          bytesMax: gibibyte,
-          measure: () => ({
-            usedBytes: gauge().memoryShare * gibibyte,
-            share: gauge().memoryShare,
-            heapShare: 0,
-          }),
-          collect: async () => undefined,
-          stop: () => undefined,
-        },
-      })
+      const budget = machineBudget(() => this.#gauges.get(node) ?? ample, time, silentLogger)
       budgets.set(node, budget)
       return budget
     }

@@ -34,7 +34,7 @@
  * smaller, and `story` tells it. `marks` has the rare states that runs must reach.
  *
  * Two simulations live elsewhere. test/simulation/sdk runs the SDK's producer, consumer and job worker behind broker-relay.ts,
- * which delays responses and repeats stale ones. server/budget/simulation.test.ts moves the gauges of memory and disk.
+ * which delays responses and repeats stale ones. server/budget/simulation.test.ts checks each refusal of a budget.
  *
  * Sources: FoundationDB's and TigerBeetle's simulators (the idea), etcd's robustness tests (what to check of watches and
  * revisions), Wing and Gong 1993 and Lowe 2017 (linearizability by search), "All File Systems Are Not Created Equal"
@@ -155,6 +155,7 @@ export {
   type UnaryCall,
   type WatchListener,
   withImpatientClients,
+  withSickNodes,
 } from './cluster/index.ts'
 export {
   createSimulatedDisk,

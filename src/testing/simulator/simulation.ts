@@ -36,6 +36,7 @@ import {
   Operator,
   PlacementOperator,
   RedisLoad,
+  SickLoad,
   SimulatedClient,
   SimulatedWatcher,
   TopicLoad,
@@ -181,6 +182,7 @@ class Run {
     }
     if (options.impatient)
       this.#workloads.push(new ImpatientLoad(this.#cluster, seed, this.#recorder.calls, journal))
+    if (options.sickNodes) this.#workloads.push(new SickLoad(this.#cluster, seed, journal))
     if (placed !== undefined)
       this.#workloads.push(new PlacementOperator(this.#cluster, placed, this.#random.fork()))
     if (topics !== undefined && createWorkload !== undefined)

@@ -35,6 +35,7 @@ export {
   type ShareBeginning,
 } from './check-group-changes.ts'
 export { checkGroupMembers } from './check-group-members.ts'
+export { checkHandover, type SeenLeader, type SickSpell } from './check-handover.ts'
 export {
   checkProduceOutcomes,
   checkWrittenKey,

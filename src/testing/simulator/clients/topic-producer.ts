@@ -40,6 +40,7 @@ export const passingCodes: ReadonlySet<number> = new Set([
   errorCodes.notLeaderOrFollower,
   errorCodes.requestTimedOut,
   errorCodes.kafkaStorageError,
+  errorCodes.notEnoughReplicas,
 ])
 
 interface Outgoing {

@@ -56,7 +56,6 @@ const expiryShare = 0.8
 /** After these codes, clients retry a request, perhaps to another server. */
 const repeatedCodes: ReadonlySet<number> = new Set([
   ...passingCodes,
-  errorCodes.notEnoughReplicas,
   errorCodes.notCoordinator,
   errorCodes.coordinatorNotAvailable,
   errorCodes.coordinatorLoadInProgress,

@@ -18,7 +18,7 @@ import { maybeChanceOf } from './maybe-chances.ts'
 import { MoreGroups } from './more-groups.ts'
 import { type SimulationOptions, withoutConflicts } from './options.ts'
 import { PlacedServers } from './placed-servers.ts'
-import type { ServerMember, StartServer } from './server-interface.ts'
+import type { MachineResources, ServerMember, StartServer } from './server-interface.ts'
 import { damageEvents, TopicServers, topicFiles } from './topic-servers.ts'
 
 /** Extra machines for members that join later. */
@@ -45,6 +45,8 @@ export class SimulatedCluster {
   readonly shared: RedisServers | undefined
   /** Undefined if this run has no data nodes. */
   readonly placed: PlacedServers | undefined
+  /** By the name of the machine. Undefined if the servers of this run have no budgets. */
+  readonly resources: ReadonlyMap<string, MachineResources> | undefined
   /** How often each mark was reached: log events of the servers, and rare states that the clients met. */
   readonly marks: Map<string, number> = new Map()
   /** Nodes that were left out in a way that gossip must notice. */
@@ -117,6 +119,9 @@ export class SimulatedCluster {
       const whole = { isDamaged: false, isLost: false, isLeftOut: false }
       return { name, machine, life: undefined, ...whole, version, lives: 0, membership }
     })
+    this.resources = options.sickNodes
+      ? new Map(this.nodes.map(({ name }) => [name, { memoryShare: 0, freeReserves: 10 }]))
+      : undefined
     this.#observeAll()
     scheduler.afterEach(() => this.#checkMoved())
   }
@@ -166,6 +171,7 @@ export class SimulatedCluster {
       topics: runsOtherCluster(node) ? undefined : this.topics,
       shared: runsOtherCluster(node) ? undefined : this.shared,
       placed: this.placed,
+      resources: this.resources?.get(node.name),
       showRaft: (raft: RaftView) => {
         life.raft = raft
       },

@@ -38,6 +38,7 @@ export {
   optionNames,
   type SimulationOptions,
   withImpatientClients,
+  withSickNodes,
 } from './options.ts'
 export { PlacedServers } from './placed-servers.ts'
 export { isCalm, type RedisExtra } from './redis-extras.ts'
@@ -49,6 +50,7 @@ export {
   type KeepAliveListener,
   type LeaseAnswer,
   type ListedMember,
+  type MachineResources,
   type MembersRequest,
   type NodeStatus,
   type RequestStamp,

@@ -105,6 +105,8 @@ export interface SimulationOptions {
   readonly lockClients?: number
   /** Clients give up while nodes hang. `withImpatientClients` has the other options for them. Default: false. */
   readonly impatient?: boolean
+  /** Nodes are short of disk space or memory, or have slow disks. `withSickNodes` has the other options. Default: false. */
+  readonly sickNodes?: boolean
   /** Switch access control on, and change permissions. Excludes `groups`. Default: false. */
   readonly users?: boolean
   /** Wait until the gossip of the healed cluster agrees. The nodes gossip in every run. Default: false. */
@@ -125,6 +127,7 @@ export const optionNames: readonly (keyof SimulationOptions)[] = [
     'dataNodes',
     'lockClients',
     'impatient',
+    'sickNodes',
     'users',
     'checksGossip',
     'checksExpiry',
@@ -149,6 +152,7 @@ const consistentStream = 0xc3f24
 const clusterStream = 0xc1a57e
 const lockStream = 0x10c5
 const impatientStream = 0x1a9a7
+const sickStream = 0x51c
 const placementStream = 0x91ace
 const usersStream = 0xacce55
 const expiryStream = 0xe8954
@@ -170,6 +174,7 @@ export function drawOptions(seed: number, redisClients?: number, isConsistent?: 
     dataMembers,
     dataNodes: 0,
     impatient: false,
+    sickNodes: false,
     lockClients: hasRedis || run.partitions ? 0 : drawLockClients(seed),
     users,
     checksGossip,
@@ -249,6 +254,33 @@ export function withImpatientClients(drawn: SimulationOptions, seed: number): Si
     dataMembers: 0,
     chaosMs: Math.max(run.chaosMs, 14_000),
     tuning: { ...slowed(run.tuning, 50), snapshotEntries: Math.max(run.tuning.snapshotEntries, 100) },
+  }
+}
+
+/** A run with `SickLoad`, a topic and a consistent database. Sickness has fixed times, so the timeouts are the usual ones. */
+export function withSickNodes(seed: number): SimulationOptions {
+  const random = new SeededRandom(seed ^ sickStream)
+  const run = withTopic(drawOptions(seed, 1, true), 2)
+  const queues = { queueMax: 16_384, inflightMax: 64, appendBytesMax: 65_536 }
+  return {
+    ...run,
+    sickNodes: true,
+    nodes: random.pick([3, 3, 3, 5]),
+    clients: 1,
+    thinkMs: 500,
+    faults: random.chance(0.25) ? ['crash', 'kill', 'pause', 'partition'] : [],
+    faultEveryMs: 4_000,
+    chaosMs: 28_000,
+    maybe: [],
+    redisExtras: [],
+    rot: false,
+    members: false,
+    healsMajority: false,
+    users: false,
+    dataMembers: 0,
+    checksGossip: false,
+    checksExpiry: false,
+    tuning: { ...run.tuning, ...queues, heartbeatMs: 100, electionMs: 1_000, snapshotEntries: 100 },
   }
 }
 

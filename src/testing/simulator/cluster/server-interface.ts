@@ -30,6 +30,14 @@ export interface ServerMember {
   readonly port: number
 }
 
+/** What the gauges of a machine show. */
+export interface MachineResources {
+  /** The part of the memory budget that is in use. */
+  memoryShare: number
+  /** Free disk space, as a multiple of the reserve. */
+  freeReserves: number
+}
+
 export interface ServerSetup {
   readonly name: string
   /** The address of this server, under which its peers reach it. */
@@ -60,6 +68,8 @@ export interface ServerSetup {
   readonly shared?: object | undefined
   /** `PlacedServers`: a data member of this run joins with roles, and holds groups. */
   readonly placed?: object | undefined
+  /** Undefined: the server has no budget. */
+  readonly resources?: Readonly<MachineResources> | undefined
   /** A server that takes part in raft before its start resolves must call this, or the checker misses its commits. */
   showRaft?(raft: RaftView): void
 }
@@ -242,6 +252,8 @@ export interface UnaryCall {
 }
 
 export interface SimulatedServer {
+  /** The groups that it leads, with group 0. `isSpread`: the group has a preferred leader. */
+  ledGroups?(): readonly { readonly group: number; readonly term: number; readonly isSpread: boolean }[]
   /**
    * Rejects with a `ServerRefusal` or a `QuorateError`. A deterministic code, `not-leader`, `no-leader` or `overloaded` means
    * that the call had no effect. After any other code, a write may have happened.

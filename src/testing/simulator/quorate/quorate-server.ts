@@ -2,7 +2,7 @@ import { sleep } from '../../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import { membersViewOf } from '../../../cluster/nodes/index.ts'
 import { type Member, parseAddress } from '../../../replication/groups/index.ts'
-import { etcdServicesOf, Parts, WiredNode } from '../../../server/wiring/index.ts'
+import { budgetClusterOf, etcdServicesOf, Parts, WiredNode } from '../../../server/wiring/index.ts'
 import { RedisServers } from '../clients/index.ts'
 import {
   type CallTerms,
@@ -23,6 +23,7 @@ import {
   type WatchListener,
 } from '../cluster/index.ts'
 import { EtcdClient } from './etcd-client.ts'
+import { machineBudget } from './machine-budget.ts'
 import { configOf, platformOf } from './quorate-setup.ts'
 
 /** Terms for callers that give none. */
@@ -39,7 +40,10 @@ export const startQuorate: StartServer = async (setup) => {
   const parts = new Parts()
   const stopped = Promise.withResolvers<unknown>()
   try {
-    const wired = await WiredNode.open(configOf(setup), platformOf(setup, stopped.resolve), parts)
+    const { resources, world, logger } = setup
+    const budget = resources && parts.add(machineBudget(() => resources, world.time, logger))
+    const wired = await WiredNode.open(configOf(setup), platformOf(setup, stopped.resolve, budget), parts)
+    if (budget !== undefined) await budget.start(budgetClusterOf(wired))
     return new QuorateUnderSimulation(wired, setup, { parts, stopped: stopped.promise })
   } catch (error) {
     if (!isQuorateError(error, 'stopped')) throw error
@@ -107,6 +111,13 @@ class QuorateUnderSimulation implements SimulatedServer {
 
   unary(call: UnaryCall, terms: CallTerms): Promise<Uint8Array> {
     return this.#client.unary(call, terms)
+  }
+
+  ledGroups(): ReturnType<NonNullable<SimulatedServer['ledGroups']>> {
+    const first = { number: 0, role: 'etcd', group: this.#node.group }
+    return [first, ...this.#wired.cluster.replicas.all]
+      .filter(({ group }) => group.isSettledLeader)
+      .map(({ number, role, group }) => ({ group: number, term: group.term, isSpread: role === 'kafka' }))
   }
 
   viewMembers(): GossipView {

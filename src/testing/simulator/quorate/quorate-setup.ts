@@ -1,5 +1,5 @@
 /** The configuration and the platform of a simulated node. Limits are small, so that a run of a few seconds reaches them. */
-import type { Logger } from '../../../base/io/index.ts'
+import type { Logger, NodeBudget } from '../../../base/io/index.ts'
 import { bytesFromLatin1, crc32c, QuorateError } from '../../../base/util/index.ts'
 import {
   type ConsistentCore,
@@ -81,7 +81,11 @@ export function configOf(setup: ServerSetup): NodeConfig {
   }
 }
 
-export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): NodePlatform {
+export function platformOf(
+  setup: ServerSetup,
+  failed: NodePlatform['failed'],
+  budget?: NodeBudget,
+): NodePlatform {
   const { world, logger, topics } = setup
   // The digest only names scripts.
   const sha1 = (bytes: string): string => crc32c(bytesFromLatin1(bytes)).toString(16).padStart(40, '0')
@@ -92,7 +96,8 @@ export function platformOf(setup: ServerSetup, failed: NodePlatform['failed']): 
     build: simulatedBuild,
     kafkaNetwork: world.network,
     compression: noCompression,
-    redis: { ...world, logger, sha1 },
+    budget,
+    redis: { ...world, logger, sha1, ...(budget && { budget }) },
     openBackend: (directory) => openStore(setup, directory),
     createAuthenticator: ({ users }) => plainAuthenticator(users),
     overrides: {

@@ -1,0 +1,55 @@
+import type { Violation } from './history.ts'
+
+export const handoverPromises = {
+  handsOver: 'a sick node gives up its leaderships',
+  rests: 'leaderships do not move back and forth',
+  returns: 'a cured node leads again',
+} as const
+
+/** A time in which nodes were sick, and nothing else was wrong. So every healthy voter could keep up. */
+export interface SickSpell {
+  readonly cause: string
+  /** Undefined: all nodes alike. */
+  readonly node: string | undefined
+  readonly fromAt: number
+  readonly untilAt: number
+  /** From `fromAt` on, the node may lead this long. */
+  readonly handoverMsMax: number
+  /** From `untilAt` on, it may take this long to get its groups back. */
+  readonly returnMsMax: number
+  /** Of each group. */
+  readonly electionsMax: { readonly during: number; readonly after: number }
+}
+
+/** The leader of a group at one moment. */
+export interface SeenLeader {
+  readonly at: number
+  readonly group: number
+  readonly node: string
+  readonly term: number
+  /** The group has a preferred leader, and so returns to it. */
+  readonly isSpread: boolean
+}
+
+/** `seen` is in the order of time. It begins with the leaders before the spell, and lasts until they could have returned. */
+export function checkHandover(spell: SickSpell, seen: readonly SeenLeader[]): Violation[] {
+  const { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax } = spell
+  const about = `${cause} at ${node ?? 'all nodes'} from ${fromAt.toFixed(0)} until ${untilAt.toFixed(0)}`
+  const violations: Violation[] = []
+  for (const [group, leaders] of Map.groupBy(seen, (leader) => leader.group)) {
+    const report = (promise: string, facts: string): void =>
+      void violations.push({ promise, facts: `${about}: group ${group} ${facts}` })
+    const own = leaders.filter((leader) => leader.node === node)
+    const late = own.find(({ at }) => at > fromAt + handoverMsMax && at <= untilAt)
+    if (late !== undefined) report(handoverPromises.handsOver, `is led there at ${late.at.toFixed(0)}`)
+    const termAt = (moment: number): number => leaders.findLast(({ at }) => at <= moment)?.term ?? 0
+    const during = termAt(untilAt) - termAt(fromAt)
+    const after = termAt(Number.POSITIVE_INFINITY) - termAt(untilAt)
+    if (during > electionsMax.during || after > electionsMax.after)
+      report(handoverPromises.rests, `has had ${during} elections, and ${after} afterwards`)
+    const isDue = own.some(({ at, isSpread }) => at <= fromAt && isSpread)
+    if (isDue && !own.some(({ at }) => at > untilAt && at <= untilAt + returnMsMax))
+      report(handoverPromises.returns, `is not back after ${returnMsMax} ms`)
+  }
+  return violations
+}

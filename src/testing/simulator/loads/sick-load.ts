@@ -1,0 +1,107 @@
+import { present, SeededRandom } from '../../../base/util/index.ts'
+import { checkHandover, type SeenLeader, type SickSpell, type Violation } from '../checkers/index.ts'
+import type { ClusterNode, Journal, SimulatedCluster } from '../cluster/index.ts'
+
+const sickStream = 0x51c4
+/** By then, the groups are at their preferred leaders. */
+const calmMs = 8_000
+const lookMs = 250
+/** Thirty seconds in which a node still announces its sickness, and time to notice the cure and to tell the others. */
+const returnMsMax = 45_000
+/** The nodes of a cluster that is sick as a whole do not fall ill at the same instant. */
+const staggerMsMax = 300
+/** A shortage may end for a while, and come again. */
+const respite = { afterMs: 7_000, ms: 8_000 }
+
+const causes = ['short disk', 'short memory', 'slow disk', 'stalled disk'] as const
+type Cause = (typeof causes)[number]
+
+/** Below an election timeout, a disk never counts as hung. */
+const syncsMs = { 'slow disk': [600, 900], 'stalled disk': [1_500, 3_000] } as const
+
+/**
+ * Makes one node sick, or all alike, and cures them when the faults end. The other loads check that nothing is lost meanwhile.
+ * The bounds for the leaderships are checked only in runs without other faults.
+ */
+export class SickLoad {
+  readonly #cluster: SimulatedCluster
+  readonly #random: SeededRandom
+  readonly #journal: Journal | undefined
+  readonly #seen: SeenLeader[] = []
+  #spell: SickSpell | undefined
+  #running: Promise<void> = Promise.resolve()
+
+  constructor(cluster: SimulatedCluster, seed: number, journal: Journal | undefined) {
+    this.#cluster = cluster
+    this.#random = new SeededRandom(seed ^ sickStream)
+    this.#journal = journal
+  }
+
+  get violations(): readonly Violation[] {
+    return this.#spell === undefined ? [] : checkHandover(this.#spell, this.#seen)
+  }
+
+  start(): void {
+    if (this.#cluster.options.chaosMs > calmMs) this.#running = this.#run()
+  }
+
+  finish(): Promise<void> {
+    return this.#running
+  }
+
+  async #run(): Promise<void> {
+    const { scheduler, options, nodes } = this.#cluster
+    const random = this.#random
+    const cause = random.pick(causes)
+    const isShortage = cause === 'short disk' || cause === 'short memory'
+    const areAllSick = random.chance(0.4)
+    await scheduler.wait(calmMs)
+    this.#look()
+    const node = areAllSick
+      ? undefined
+      : random.pick(this.#seen.length > 0 ? this.#seen.map((one) => one.node) : ['n1'])
+    const [fromAt, untilAt] = [scheduler.now, options.chaosMs]
+    const hasRespite = isShortage && random.chance(0.5) && fromAt + respite.afterMs + respite.ms < untilAt
+    for (const sick of nodes.filter(({ name }) => name === (node ?? name))) {
+      const beginMs = areAllSick ? staggerMsMax * random.unit() : 0
+      const changesMs = hasRespite ? [0, respite.afterMs, respite.afterMs + respite.ms] : [0]
+      for (const [count, ms] of changesMs.entries())
+        scheduler.after(beginMs + ms, () => this.#set(sick, cause, count % 2 === 0))
+      scheduler.after(untilAt - fromAt, () => this.#set(sick, cause, false))
+    }
+    this.#cluster.mark(`${cause} at ${areAllSick ? 'all nodes' : 'one node'}${hasRespite ? ', twice' : ''}`)
+    if (options.faults.length > 0) return
+    // The first and the last slow write can look like a hung disk, which moves a leadership away and back.
+    const hung = cause === 'stalled disk' ? 2 : 0
+    const electionsMax = areAllSick ? { during: 0, after: hung } : { during: 1 + hung, after: 1 }
+    const handoverMsMax = isShortage ? 4_000 : 10_000
+    while (scheduler.now < untilAt + returnMsMax) {
+      await scheduler.wait(lookMs)
+      this.#look()
+    }
+    this.#spell = { cause, node, fromAt, untilAt, handoverMsMax, returnMsMax, electionsMax }
+  }
+
+  #set({ name, machine }: ClusterNode, cause: Cause, isSick: boolean): void {
+    const { scheduler, resources } = this.#cluster
+    const random = this.#random
+    this.#journal?.fault(scheduler.now, `${isSick ? '' : 'end of '}${cause} ${name}`)
+    const own = present(resources?.get(name), 'a run with sick nodes has budgets')
+    if (cause === 'short memory') own.memoryShare = isSick ? 0.97 : 0
+    else if (cause === 'short disk') own.freeReserves = isSick ? random.pick([0.45, 0.9]) : 10
+    // `heal` of the cluster ends it.
+    else if (isSick) {
+      const [least, most] = syncsMs[cause]
+      machine.disk.setLatency((_operation, _bytes, isDurable) =>
+        isDurable ? random.between(least, most) : 0.05,
+      )
+    }
+  }
+
+  #look(): void {
+    const { scheduler, nodes } = this.#cluster
+    for (const { name, life } of nodes)
+      for (const { group, term, isSpread } of life?.server?.ledGroups?.() ?? [])
+        this.#seen.push({ at: scheduler.now, group, node: name, term, isSpread })
+  }
+}
