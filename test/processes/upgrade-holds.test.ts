@@ -42,9 +42,16 @@ test('a backup gets deleted records while 245cfcbf is upgraded, and afterwards a
   const [admin, producer] = [kafka.admin(), kafka.producer()]
   t.after(() => Promise.all([admin.disconnect(), producer.disconnect()]))
   await Promise.all([admin.connect(), producer.connect()])
+  const ids = await eventually('all brokers', async () => {
+    const { brokers } = await admin.describeCluster()
+    return brokers.length === servers.length ? brokers.map(({ nodeId }) => nodeId) : undefined
+  })
   const create = (topic: string, name: string, value: string) => ({
     topic,
-    numPartitions: partitions.length,
+    replicaAssignment: partitions.map((at) => ({
+      partition: at,
+      replicas: [...ids.slice(at), ...ids.slice(0, at)],
+    })),
     configEntries: [{ name, value }],
   })
   await admin.createTopics({
