@@ -9,6 +9,7 @@ import { PendingChanges } from './file-changes.ts'
 import { type HoldRequest, Holds, heldCountMax, holdMs, holdsMax } from './holds.ts'
 import { Partition } from './partition.ts'
 import { PartitionTransactions } from './partition-transactions.ts'
+import { newHead, SnapshotEncoder } from './snapshot.ts'
 
 const minuteMs = 60_000
 const topics = ['queue']
@@ -171,7 +172,7 @@ test('the number of holds and of their segments is limited', () => {
   )
 })
 
-test('a hold keeps the aborted transactions of its records', () => {
+test('a hold keeps the aborted transactions of its records, also in a snapshot', () => {
   const [holds, changes, partition] = [
     new Holds(),
     new PendingChanges(new Map()),
@@ -184,7 +185,13 @@ test('a hold keeps the aborted transactions of its records', () => {
   partition.transactions.restore({ open: new Map(), ended: new Map(), forgotten: 0, aborted })
   holds.place({ id: 'save', topics, sinceMs: 0, compactableBeforeMs: 0 }, holdMs, changes)
   holds.trim(partition, 5, changes)
-  assert.deepEqual(holds.recordsOf('queue-0'), { startOffset: 0, segments: [], aborted: aborted.slice(0, 1) })
+  const chunk = new SnapshotEncoder(1, newHead(), holds.rows(() => true).values()).next()
+  const { log } = Group.from([present(chunk, 'the snapshot is small')])
+  assert.deepEqual(log.holds.recordsOf('queue-0'), {
+    startOffset: 0,
+    segments: [],
+    aborted: aborted.slice(0, 1),
+  })
 })
 
 test('the commands of holds have their documented bytes, and need cluster version 6', () => {

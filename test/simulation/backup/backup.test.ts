@@ -216,7 +216,13 @@ test('topics are compacted behind the backup, and an idle cluster only reads bac
     return request()
   }
   const stored = new Map(run.cluster.objects.objects)
+  const groups = [...run.cluster.wired('n1').broker.partitionGroups]
+  const indexes = groups.map(({ log }) => log.appliedIndex)
   await run.pass(70_000)
+  for (const [i, { log }] of groups.entries()) {
+    assert.deepEqual([...log.holds.all.keys()], ['continuous'])
+    assert.ok(log.appliedIndex <= (indexes[i] ?? 0) + 2, 'the hold of an idle group needs at most a renewal')
+  }
   assert.deepEqual(run.cluster.objects.objects, stored)
   assert.ok(requestCount <= 3 * Math.ceil(70_000 / (6 * periodMs)), `${requestCount} requests`)
   assert.ok((run.cluster.wired('n1').backupSchedule?.status().ageMs ?? Infinity) < 2 * periodMs)

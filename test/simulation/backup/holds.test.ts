@@ -186,6 +186,42 @@ for (const seed of seeds) {
     await cluster.until(() => run.compactionCount > compactionCount, 'compaction goes on')
   })
 
+  test(`a base goes on while retention deletes its records, seed ${seed}`, async (t) => {
+    if (isLeftOut(t)) return
+    const run = await Run.start({ 'retention.bytes': '300', 'segment.ms': '1000' }, seed)
+    const { cluster, backups, written } = run
+    await run.write('a=0', 'a=1', 'a=2', 'a=3')
+    // Topics like this one get a hold only if another one has raised the cluster version.
+    const other = { name: 'queue', partitions: 1, configuration: queue }
+    await cluster.complete(cluster.wired('n1').broker.createTopic(other, timeoutMs))
+    const { end } = run.rowIn((await cluster.complete(backups.open(timeoutMs))).rows)
+    await run.write('a=4', 'a=5', 'a=6')
+    await run.inject(run.random.pick(faults))
+    await cluster.until(() => run.storedCount === 3 * 5, 'each replica has five segments')
+    const part = await cluster.complete(backups.read(run.name, { offset: 0, end, bytesMax: 1_000 }))
+    assert.equal(part?.start, 2)
+    assert.deepEqual([...(await run.read(backups, 2, end)).values()], [written[2]])
+  })
+
+  test(`an increment gets the records that are deleted under it, and the next one frees them, seed ${seed}`, async (t) => {
+    if (isLeftOut(t)) return
+    const run = await Run.start(queue, seed)
+    const { cluster, backups } = run
+    const hold = backups.newHold('series')
+    for (const fault of shuffled(run.random)) {
+      const increment = { id: fault, hold }
+      await run.write(`${fault}=1`)
+      const beginning = await cluster.complete(backups.beginIncrement(increment, timeoutMs))
+      await cluster.until(() => run.storedCount === 3, 'only the new record is stored')
+      await run.deleteAll()
+      await run.inject(fault)
+      const topics = await cluster.complete(backups.openIncrement(increment, timeoutMs, async () => ''))
+      const { start, end } = run.rowIn(withBeginning(beginning.rows, topics.rows))
+      assert.deepEqual([...(await run.read(topics, start, end)).values()], [`${fault}=1`])
+      for (const { close } of [beginning, topics]) close()
+    }
+  })
+
   test(`compaction stays behind a series of increments on every replica, seed ${seed}`, async (t) => {
     if (isLeftOut(t)) return
     const run = await Run.start(compacted, seed)

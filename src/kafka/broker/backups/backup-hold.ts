@@ -16,6 +16,8 @@ export interface BackupHoldOptions {
 const renewalMs = 60_000
 /** Enough for an election. A group whose disks are full commits nothing, and must still be saved. */
 const askMsMax = 4_000
+/** Nothing waits for a renewal or a release. */
+const tellMsMax = 30_000
 const retryMs = 50
 /** A leader may hear of a new cluster version a moment later. */
 const retriedCodes = ['leader-changed', 'not-leader', 'cluster-version-too-low']
@@ -112,7 +114,7 @@ export class BackupHold {
     const kept = this.#keptTopics()
     for (const { number } of table.groups) {
       holds
-        .ask(number, { id: this.id, step, topics: kept.get(number) ?? [] }, askMsMax)
+        .ask(number, { id: this.id, step, topics: kept.get(number) ?? [] }, tellMsMax)
         .catch((error: unknown) => {
           if (!isQuorateError(error)) throw error
         })

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { isLeftOut } from '../../../../test/support/slow.ts'
 import { TopicMachines, timeoutMs } from '../../../../test/support/topic-machines.ts'
-import { present } from '../../../base/util/index.ts'
+import { present, utf8Encode } from '../../../base/util/index.ts'
 import { ClusterVersion } from '../../../cluster/nodes/cluster-version.ts'
-import { readBatchHeader } from '../../codec/index.ts'
+import { readBatchHeader, writeBatch } from '../../codec/index.ts'
 import { partitionName } from '../index.ts'
 
 const minuteMs = 60_000
@@ -154,6 +154,37 @@ for (const kind of ['replicated', 'local']) {
       assert.ok(machines.events.some((event) => event.endsWith('backup-hold-broken')))
     })
   }
+}
+
+for (const reason of ['has grown by more than is free', 'is on a short disk']) {
+  test(`a topic is compacted under a backup if it ${reason}, and the backup fails`, async (t) => {
+    if (isLeftOut(t)) return
+    const machines = new TopicMachines(['n1'])
+    await machines.start()
+    const broker = machines.brokerOf('n1')
+    const configuration = { 'cleanup.policy': 'compact', 'segment.ms': '1000' }
+    const topic = await machines.run(() =>
+      broker.createTopic({ name: 'state', partitions: 1, configuration }, timeoutMs),
+    )
+    const batch = writeBatch([{ key: utf8Encode('a'), value: new Uint8Array(100_000) }], { timestamp: 1_000 })
+    const append = async (): Promise<void> => {
+      await machines.run(() => broker.append([{ topic, partition: 0, batch }], timeoutMs))
+      await machines.scheduler.run(2_000)
+    }
+    await append()
+    await machines.run(() => broker.backups.open(timeoutMs))
+    for (let i = 0; i < 10; i++) await append()
+    assert.ok(!machines.events.includes('n1 partition-compacted'))
+    const disk = machines.diskOf('n1')
+    if (reason === 'is on a short disk') machines.nodeOf('n1').diskMeasured(shortDisk)
+    else disk.setFaults({ bytesMax: disk.usedBytes + 600_000 })
+    await machines.until(() => machines.events.includes('n1 partition-compacted'), 'the topic is compacted')
+    const range = { offset: 0, end: 1, bytesMax: 1_000 }
+    await assert.rejects(
+      machines.run(() => broker.backups.read(partitionName(topic, 0), range)),
+      /compacted during the save/,
+    )
+  })
 }
 
 test('a member whose disk is full has the leader break the holds', async (t) => {
