@@ -257,6 +257,11 @@ test('a node that is short hands over within five seconds, and leads again when 
   run.set(preferred, noMemory)
   await cluster.pass(5_000)
   assert.equal(await run.produce(), 'none')
+  const former = present(
+    cluster.ids.find((id) => cluster.nodeOf(id) === preferred),
+    'it is a broker',
+  )
+  assert.equal(await cluster.produceAt(former, 'events', 0, '[k=late]'), 'notLeaderOrFollower')
   const { kafka: successor } = await run.leaders()
   for (const gauge of [ample, noDisk, ample]) {
     run.set(preferred, gauge)

@@ -1,6 +1,7 @@
 import type { Shortage } from '../../../base/io/index.ts'
-import type { ProduceRequest, ProduceResponse } from '../../codec/index.ts'
-import { refusal } from '../requests/index.ts'
+import { groupOf, type Topic } from '../../broker/index.ts'
+import { errorCodes, type ProduceRequest, type ProduceResponse } from '../../codec/index.ts'
+import { type Failure, failureOf, refusal } from '../requests/index.ts'
 import type { Call, Handler } from './call.ts'
 
 /** About 10 MB in a second for each connection. */
@@ -16,9 +17,12 @@ const refusals = {
   memory: refusal('notEnoughReplicas', 'the memory of this node is nearly full'),
 } as const
 
+export type FailureOfPartition = (topic: string, partition: number) => Failure
+
 /** Slows producers down while memory or disk space is short, and refuses them at the limit. */
 export function withinBudget(
-  handler: Handler<ProduceRequest, ProduceResponse>,
+  refuse: (call: Call, request: ProduceRequest, failureAt: FailureOfPartition) => ProduceResponse | undefined,
+  handler: Pick<Handler<ProduceRequest, ProduceResponse>, 'handle'>,
 ): Handler<ProduceRequest, ProduceResponse> {
   const handleInShortage = async (
     call: Call,
@@ -28,7 +32,7 @@ export function withinBudget(
     const throttleTimeMs = isRefused ? refusedPauseMs : throttleMsOf(request)
     call.pause(throttleTimeMs)
     const response = isRefused
-      ? await handler.fail(request, refusals[resource], call)
+      ? refuse(call, request, refusalsAt(call, refusals[resource]))
       : await handler.handle(call, request)
     return response && { ...response, throttleTimeMs }
   }
@@ -39,7 +43,29 @@ export function withinBudget(
         ? handler.handle(call, request)
         : handleInShortage(call, request, shortage)
     },
-    fail: (request, failure, call) => handler.fail(request, failure, call),
+    fail: (request, failure, call) => refuse(call, request, () => failure),
+  }
+}
+
+/** A short node hands its partitions over. Only NOT_LEADER_OR_FOLLOWER makes every client look for the new leader. */
+function refusalsAt({ broker }: Call, ofShortage: Failure): FailureOfPartition {
+  const byGroup = new Map<number, Failure>()
+  const find = (topic: Topic, partition: number): Failure => {
+    try {
+      broker.partition(topic, partition)
+      return ofShortage
+    } catch (error) {
+      const failure = failureOf(error, true)
+      return failure.errorCode === errorCodes.notLeaderOrFollower ? failure : ofShortage
+    }
+  }
+  return (name, partition) => {
+    const topic = broker.topic(name)
+    if (topic?.partitions[partition] === undefined) return ofShortage
+    const group = groupOf(topic, partition)
+    const failure = byGroup.get(group) ?? find(topic, partition)
+    byGroup.set(group, failure)
+    return failure
   }
 }
 

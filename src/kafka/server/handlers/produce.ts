@@ -21,7 +21,7 @@ import {
 import { type Call, type Handler, timeoutOf } from './call.ts'
 import { endpointsOf, leaderHint, unknownTopic } from './partitions.ts'
 import { type AcceptedBatch, ProduceCheck, type RefusedBatch } from './produce-check.ts'
-import { withinBudget } from './produce-shortage.ts'
+import { type FailureOfPartition, withinBudget } from './produce-shortage.ts'
 
 /** The broker makes one command of batches that have at most this size together. */
 const partBytesMax = 1024 * 1024
@@ -49,7 +49,7 @@ const joinAttemptMs = 2_000
  * response, and then an error ends the connection, as in Kafka. Otherwise the client would continue to send to a node that does
  * not lead.
  */
-export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
+export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget(refuseAll, {
   async handle(call, request) {
     const { acks } = request
     const refused =
@@ -72,14 +72,19 @@ export const produce: Handler<ProduceRequest, ProduceResponse> = withinBudget({
         for (const { index } of partitionData) outcomes.push(failed(index, refused))
     return responseWith(call, request, outcomes)
   },
-  fail(request, failure, call) {
-    const outcomes = request.topicData.flatMap(({ partitionData }) =>
-      partitionData.map(({ index }) => failed(index, failure)),
-    )
-    noteRefusals(call, request, outcomes)
-    return responseWith(call, request, outcomes)
-  },
 })
+
+function refuseAll(
+  call: Call,
+  request: ProduceRequest,
+  failureAt: FailureOfPartition,
+): ProduceResponse | undefined {
+  const outcomes = request.topicData.flatMap(({ name, partitionData }) =>
+    partitionData.map(({ index }) => failed(index, failureAt(name, index))),
+  )
+  noteRefusals(call, request, outcomes)
+  return responseWith(call, request, outcomes)
+}
 
 /** Notes the batches of a transaction that were refused without an append. The next request must not have started. */
 function noteRefusals(
