@@ -21,6 +21,48 @@ groups:
           description: >-
             Check that the nodes run, that Prometheus reaches their --listen-metrics-urls, and that the name of the job contains
             "quorate".
+      - alert: QuorateNodeNotScraped
+        expr: |-
+          count by (job) (count by (job, member) (quorate_member_state{state="alive"}))
+          - count by (job) (up{job=~".*quorate.*"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The job {{ $labels.job }} lacks {{ $value }} of its nodes."
+          description: >-
+            No alert tells what fails there. Add each node of "quorate members" to the targets. Delete this rule if some members
+            are embedded in programs, and have no port for metrics.
+      - alert: QuorateNodeNotReady
+        expr: quorate_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} fails the check {{ $labels.check }} of /readyz."
+          description: >-
+            "quorate doctor" has the reason, and docs/operate/monitoring.md the remedy. Restart no other node meanwhile.
+      - alert: QuorateNodeSick
+        expr: max by (job, instance, cause) (quorate_node_sick) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} gives up its leaderships, because of {{ $labels.cause }}."
+          description: >-
+            The others do its work. Restart none of them meanwhile. docs/operate/monitoring.md explains each cause.
+      - alert: QuorateNodeRestarts
+        expr: changes(process_start_time_seconds{job=~".*quorate.*", process=""}[30m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has started {{ $value }} times in half an hour."
+          description: >-
+            The last line of each log has the cause. Without one, the node was killed: look at its memory limit and its probes.
+      - alert: QuorateProcessRestarts
+        expr: increase(quorate_process_restarts_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'Restarts of the process {{ $labels.process }} of {{ $labels.instance }} in the last hour: {{ $value | printf "%.0f" }}.'
+          description: >-
+            Its clients lose their connections each time. Read the log before process-ended. After SIGKILL, look for
+            process-stuck, and for a lack of memory.
       - alert: QuorateProcessDown
         expr: quorate_process_up == 0
         for: 1m
@@ -39,6 +81,33 @@ groups:
           description: >-
             Find it with "quorate members". Start it, or check the network and the certificate of its peer port. Replace it if
             its disk is lost: docs/operate/members.md.
+      - alert: QuoratePeerUnreachable
+        expr: max by (job, instance, peer) (quorate_peer_unreachable_seconds) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to {{ $labels.peer }}."
+          description: >-
+            One more failure can stop groups that seem to have all replicas. "quorate doctor" names the address and the error.
+            Open that port to all nodes.
+      - alert: QuorateClockWrong
+        expr: abs(quorate_clock_seconds - timestamp(quorate_clock_seconds)) > 2
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}."
+          description: >-
+            TTLs, tokens and the times of backups are off by as much. Synchronise the clocks of all machines, also that of
+            Prometheus, for example with chrony.
+      - alert: QuorateMixedReleases
+        expr: max by (job) (quorate_member_releases) > 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} run {{ $value }} releases."
+          description: >-
+            New features and some fixes wait for the last node. "quorate doctor" names them. Finish the upgrade:
+            docs/operate/upgrade.md.
       - alert: QuorateShortOfCpu
         expr: quorate_loop_lag_seconds_max > 0.25
         for: 10m
@@ -103,7 +172,7 @@ groups:
           description: >-
             Writes of all three protocols wait for this disk. Move other programs off it, or use a faster one.
       - alert: QuorateDiskDamagesFiles
-        expr: increase(quorate_scrub_damaged_files_total[1h]) > 0
+        expr: increase(quorate_scrub_damaged_files_total[1h]) > 0 or increase(quorate_topic_damaged_segments_total[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has found damaged files."
@@ -237,6 +306,15 @@ groups:
           description: >-
             "quorate group describe" shows its members. Start or add consumers before the retention deletes unread records, or
             delete the group if nobody needs it.
+      - alert: QuorateTransactionStuck
+        expr: max by (job, topic) (quorate_topic_transaction_age_seconds{topic!=""}) > 60
+        for: 9m
+        labels: { severity: warning }
+        annotations:
+          summary: "A transaction has blocked consumers of committed records in {{ $labels.topic }} for {{ $value | humanizeDuration }}."
+          description: >-
+            "quorate doctor" names it. Restart its producer with the same transactional.id, which aborts it, and lower its
+            transaction.timeout.ms.
       - alert: QuorateUnreadRecordsDropped
         expr: sum by (job, topic) (increase(quorate_topic_dropped_records_total{topic!=""}[10m])) > 0
         labels: { severity: warning }
@@ -274,15 +352,13 @@ groups:
           description: >-
             They are in the topic {{ $labels.program }}.dead, with the cause in the header stream.error.
       - alert: QuorateWebhookFails
-        expr: |-
-          sum by (job, webhook) (rate(quorate_webhook_failures_total[10m])) > 0
-          and sum by (job, webhook) (rate(quorate_webhook_deliveries_total[10m])) == 0
-        for: 5m
+        expr: max by (job, webhook) (quorate_webhook_failing) == 1
+        for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The webhook {{ $labels.webhook }} delivers nothing."
+          summary: "The webhook {{ $labels.webhook }} keeps failing."
           description: >-
-            The log of the nodes has the error. Repair the endpoint; then "quorate webhook replay" sends the dead letters again.
+            "quorate doctor" has the error. Repair the endpoint; then "quorate webhook replay" sends the dead letters again.
 
   - name: quorate-redis
     rules:
@@ -354,6 +430,22 @@ groups:
           description: >-
             Replace the files now: afterwards no client or member can connect. If you have replaced them, look for
             tls-files-not-renewed in the log.
+      - alert: QuorateTlsFilesUnusable
+        expr: quorate_tls_files_unusable == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its renewed TLS files."
+          description: >-
+            It keeps the earlier ones, and would not start again. "quorate doctor" names the file and the cause.
+      - alert: QuorateProviderUnreachable
+        expr: max by (job, instance) (quorate_oidc_fetch_failing) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch the keys of the identity provider."
+          description: >-
+            It will refuse tokens after a restart, or when the provider has a new key. "quorate doctor" has the error.
       - alert: QuorateAccessControlOff
         expr: min by (job) (quorate_access_control_enabled) == 0
         for: 10m

@@ -20,11 +20,11 @@ const sections: readonly (readonly [title: string, names: RegExp])[] = [
   ['Topics and Kafka clients', /^kafka_|^quorate_(topic|share|webhook|schema|jobs|stream)/],
   ['Redis data and clients', /redis_/],
   ['Disk and log', /disk|wal|scrub|^quorate_(backup|unrepaired|incomplete|low_water|durable)/],
-  ['Members and placement', /^etcd_|^quorate_(member|coordinator|term|groups|node|move)/],
+  ['Members and placement', /^etcd_|^quorate_(member|peer|ready|coordinator|term|groups|node|move)/],
   ['Process and security', /./],
 ]
-/** It has no labels, and its first sample comes only after a whole scrub. */
-const lateMetric = 'quorate_scrub_last_pass_timestamp_seconds'
+/** Their first samples need a whole scrub, and a closed port. */
+const lateMetrics = ['quorate_scrub_last_pass_timestamp_seconds', 'quorate_peer_unreachable_seconds']
 
 test('the manual lists every metric with its type, its labels and its meaning', {
   skip: process.platform !== 'linux' && 'some metrics need /proc',
@@ -44,9 +44,11 @@ test('the manual lists every metric with its type, its labels and its meaning', 
   await fetch(`http://${cluster.node(0).endpoint}/schema-registry/subjects`)
   await fetch(`http://${cluster.node(0).endpoint}/readyz`)
   await fillStore()
-  await untilSampled(cluster.nodes, [lateMetric, 'etcd_network_peer_sent_failures_total'])
+  await untilSampled(cluster.nodes, [...lateMetrics, 'etcd_network_peer_sent_failures_total'])
   await cluster.node(2).end('SIGKILL')
-  await untilSampled(cluster.nodes.slice(0, 2), [lateMetric])
+  await untilSampled(cluster.nodes.slice(0, 2), lateMetrics)
+  metrics.get('quorate_peer_unreachable_seconds')?.labels.add('peer')
+  metrics.get('quorate_topic_transaction_age_seconds')?.labels.add('topic')
   assertGenerated('docs/reference/metrics.md', referenceOf([...metrics.values()]))
 })
 

@@ -27,6 +27,7 @@ const greetings: Readonly<Record<Advertised['protocol'], Greeting>> = {
   },
   Redis: redis,
   'Redis Cluster': redis,
+  'Redis Sentinel': redis,
   // Any status will do: the registry may want a login.
   'Schema registry': {
     request: Buffer.from('OPTIONS / HTTP/1.0\r\n\r\n'),

@@ -96,7 +96,7 @@ test('the doctor checks voters and data nodes from one address, also while nodes
     return report.triedAddresses === 16 && report.checkedNodes.length === 4 ? report : undefined
   })
   const others = shown(report.findings).filter(
-    (line) => !/clocks|redis-one-copy|group-|replicas-|last-majority/.test(line),
+    (line) => !/clocks|redis-one-copy|group-|replicas-|last-majority|not-ready d1/.test(line),
   )
   assert.deepEqual(others, [
     'error address-unreachable n3',
@@ -143,6 +143,33 @@ test('the doctor checks voters and data nodes from one address, also while nodes
     'no leader',
     async () => shown((await askAt('n1')).findings).includes('error no-leader') || undefined,
   )
+})
+
+test('the doctor names a cut in one direction and a closed Sentinel port, and takes neither for a lost node', async (t) => {
+  if (isLeftOut(t)) return
+  const [closed, ...ports] = (await freePorts(13)).map(at)
+  const voters = [0, 1, 2].map((index) => `n${index + 1}=http://${ports[4 * index]}`)
+  const own = [[`--peer-dial=n3=${closed}`], [], [`--advertise-redis-sentinel-url=${closed}`]]
+  const starts = own.map((flags, index) => {
+    const [peer, client, redis, sentinel] = ports.slice(4 * index)
+    return start(t, [
+      ...[`--name=n${index + 1}`, `--initial-cluster=${voters}`, `--listen-peer-urls=http://${peer}`],
+      ...[`--listen-client-urls=http://${client}`, '--listen-kafka-urls=', `--listen-redis-urls=${redis}`],
+      `--listen-redis-sentinel-urls=${sentinel}`,
+      ...flags,
+    ])
+  })
+  await Promise.all(starts)
+  const text = await eventually(
+    'a check of all nodes',
+    async () => {
+      const report = await diagnose(new KeyArguments([`--endpoints=${ports[1]}`, '--timeout=60'], {}))
+      return report.checkedNodes.length === 3 ? reportLines(report).join('\n') : undefined
+    },
+    60_000,
+  )
+  assert.match(text, /^error address-unreachable: \w+\n {2}Redis Sentinel clients are told .*ECONNREFUSED/m)
+  assert.match(text, /^error peer-unreachable: n1\n {2}The node cannot connect to \w+ at .*ECONNREFUSED/m)
 })
 
 test('the doctor reads the certificates of a node, and verifies those at its addresses', async (t) => {

@@ -113,12 +113,15 @@ Usage:
   quorate doctor
 
 It changes nothing. It needs one node that responds, and the role root while there is access control. It checks:
-  security     listeners that other machines reach without TLS, a login or a peer certificate; certificates that end in 30 days
+  security     listeners that other machines reach without TLS, a login or a peer certificate; certificates that end in 30 days;
+               renewed TLS files that do not load; an identity provider that does not respond
   failures     nodes that are down, missing replicas, too few or an even number of voters, a majority on one host or in one zone
-  disks        alarms, little space, data in memory or inside a container, more than 1 % of the syncs above 32 ms
+  service      /readyz, nodes and role processes that cannot connect to each other, restarts of processes, lack of memory, the
+               backup, failing webhooks, Kafka transactions that stay open, metrics that nobody reads
+  disks        alarms, little space, damaged files, data in memory or inside a container, syncs that often take over 32 ms
   settings     different releases or timeouts; clocks that differ by more than a second, or by more than --clock-error
   Redis        inexact commands in the always-writable database, and writes that have one copy when they are acknowledged
-  addresses    it greets each address that the nodes advertise for etcd, Kafka and Redis, so run it where your clients run
+  addresses    it greets each address that etcd, Kafka, Redis and Sentinel clients can be sent to, so run it where they run
 
 An error fails now or is open to anybody, a warning is a risk, and a note may be intended. The exit code is 1 after an error or a
 warning. --json prints one object with isHealthy and findings, each with level, check, nodes, problem and remedy.

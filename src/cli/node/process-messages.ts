@@ -1,6 +1,6 @@
 /** What the supervisor of `--processes` and its children tell each other, over Node's IPC channel. */
 import type { NodeId } from '../../base/util/index.ts'
-import type { FlagValues, NodeProcesses, StopStep } from '../../server/main/index.ts'
+import type { FlagValues, NodeProcesses, ProcessRestarts, StopStep } from '../../server/main/index.ts'
 
 /** The command of a child. Its name follows, so that `ps` shows it. */
 export const childCommand = 'supervised-process'
@@ -11,6 +11,7 @@ export const reportMs = 250
 export interface StartMessage extends Omit<NodeProcesses, 'config'> {
   readonly kind: 'start'
   readonly flags: FlagValues
+  readonly restarts: readonly ProcessRestarts[]
 }
 
 /** The child echoes it as the acknowledgement of the step. */
@@ -19,7 +20,11 @@ interface StepMessage {
   readonly step: StopStep
 }
 
-export type ToChild = StartMessage | StepMessage | { readonly kind: 'memory'; readonly otherBytes: number }
+export type ToChild =
+  | StartMessage
+  | StepMessage
+  | { readonly kind: 'restarts'; readonly restarts: readonly ProcessRestarts[] }
+  | { readonly kind: 'memory'; readonly otherBytes: number }
 
 /** What the main process knows of its member. It tells nothing while the cluster does not list the member. */
 export interface MemberMessage {

@@ -14,6 +14,7 @@ import {
   type FlagValues,
   mainProcessName,
   type PlannedProcess,
+  type ProcessRestarts,
   planProcesses,
   processDirectory,
   processListenersOf,
@@ -77,10 +78,11 @@ export async function superviseProcesses(options: SupervisorOptions): Promise<st
 
 class Supervisor {
   readonly #options: SupervisorOptions
-  readonly #start: StartMessage
+  readonly #start: Omit<StartMessage, 'restarts'>
   /** The role processes that had data at the start. */
   readonly #stored: readonly string[]
   readonly #children = new Map<string, Child>()
+  readonly #restarts = new Map<string, ProcessRestarts>()
   readonly #ready = Promise.withResolvers<string>()
   #main: Extract<FromChild, { kind: 'serving' }> | undefined
   /** Changes of directories happen one after the other. */
@@ -88,7 +90,7 @@ class Supervisor {
   #isReady = false
   #isStopping = false
 
-  constructor(options: SupervisorOptions, start: StartMessage, stored: readonly string[]) {
+  constructor(options: SupervisorOptions, start: Omit<StartMessage, 'restarts'>, stored: readonly string[]) {
     this.#options = options
     this.#start = start
     this.#stored = stored
@@ -114,7 +116,7 @@ class Supervisor {
           logger.log('error', 'process-not-started', { name, cause: error.message }),
         )
         spawned.on('message', (message: FromChild) => this.#hear(child, message))
-        process.send(this.#start)
+        process.send({ ...this.#start, restarts: [...this.#restarts.values()] })
       },
       ended: (end) => this.#ended(child, end),
     })
@@ -189,6 +191,7 @@ class Supervisor {
         : !isRestartable(code) && !this.#isReady
     if (isFatal && !isExpected) void this.#stop(code ?? exitCode.failed)
     if (this.#isStopping) return false
+    if (code !== exitCode.removed) this.#countRestart(name, `it ${how}`)
     const level = code === exitCode.removed ? 'info' : 'error'
     this.#options.environment.logger.log(level, 'process-ended', {
       name,
@@ -196,6 +199,15 @@ class Supervisor {
       restartInMs: backoffMs,
     })
     return true
+  }
+
+  /** The main process reports them. */
+  #countRestart(process: string, cause: string): void {
+    const count = (this.#restarts.get(process)?.count ?? 0) + 1
+    this.#restarts.set(process, { process, count, lastMs: Date.now(), cause })
+    this.#children
+      .get(mainProcessName)
+      ?.process.send({ kind: 'restarts', restarts: [...this.#restarts.values()] })
   }
 
   #tick(): void {

@@ -33,12 +33,18 @@ export async function runSupervisedProcess(name: string): Promise<void> {
   process.off('disconnect', abandoned)
 
   let otherBytes = 0
+  let { restarts } = start
   process.on('message', (message: ToChild) => {
     if (message.kind === 'memory') otherBytes = message.otherBytes
+    else if (message.kind === 'restarts') restarts = message.restarts
   })
   setInterval(() => tell({ kind: 'memory', bytes: processMemoryBytes() }), reportMs)
   const sharedMemory = { processCount: 1 + start.plan.processes.length, otherBytes: () => otherBytes }
-  const server = await runServer(config, { ...createEnvironment(config, name), sharedMemory })
+  const server = await runServer(config, {
+    ...createEnvironment(config, name),
+    sharedMemory,
+    restarts: () => restarts,
+  })
   process.on('message', (message: ToChild) => {
     if (message.kind !== 'prepare-stop') return
     const answer = (): void => tell(message)

@@ -45,7 +45,7 @@ test('keys follow the provider at a bounded rate, and stay while it fails', asyn
   time.advance(3_000)
   await Promise.all(many)
   assert.deepEqual(keys.current, { keys: [{ kid: '2' }] })
-  time.advance(300_000)
+  time.advance(60_000)
   await keys.refresh()
 
   const failures: readonly (readonly [RequestListener, RegExp])[] = [

@@ -20,8 +20,8 @@ export interface KeySet {
   readonly keys: readonly PublishedKey[]
 }
 
-/** A key that the provider has withdrawn is accepted for at most this time, if the provider responds. */
-const refreshMs = 300_000
+/** A key that the provider has withdrawn is accepted for at most this time, and its outage stays unnoticed as long. */
+const refreshMs = 60_000
 /** Anybody can cause a fetch with an invented key id. */
 const pauseMs = 3_000
 const retryMs = 10_000

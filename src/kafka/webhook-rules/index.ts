@@ -28,7 +28,7 @@ export {
 } from './event.ts'
 export { type IpNetwork, parseIpAddress, parseIpNetwork } from './ip-address.ts'
 export { type Progress, progressText, readProgress } from './progress.ts'
-export { nextStep, type Outcome } from './retry-rules.ts'
+export { nextStep, type Outcome, problemOf } from './retry-rules.ts'
 export {
   deadLetterTopic,
   readWebhook,

@@ -32,13 +32,17 @@ export function nextStep(
 ): NextStep {
   const status = 'status' in response ? response.status : undefined
   if (status !== undefined && status >= 200 && status < 300) return { kind: 'done' }
-  const problem = 'problem' in response ? response.problem : `the answer was ${response.status}`
+  const problem = problemOf(response)
   if (status === 410) return { kind: 'stop', problem }
   if (attempts >= attemptsMax) return { kind: 'giveUp', problem }
   const backoff = backoffMs({ firstMs, maxMs, jitter: { min: 0.5, max: 1 } }, attempts - 1, random)
   const wanted = 'status' in response ? retryAfterMs(response.retryAfter ?? '', nowMs) : 0
   const delayMs = Math.max(Math.round(backoff), Math.min(wanted, maxMs))
   return { kind: 'retry', delayMs, problem }
+}
+
+export function problemOf(failure: Outcome): string {
+  return 'problem' in failure ? failure.problem : `the answer was ${failure.status}`
 }
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']

@@ -67,4 +67,6 @@ export interface WebhookCounts {
   /** Attempts, also those that were retried with success. */
   failed: number
   deadLetters: number
+  /** Why the last attempt has failed. Undefined after a success. */
+  problem?: string | undefined
 }

@@ -15,6 +15,7 @@ import {
   eventFromDeadLetter,
   eventFromRecord,
   type Outcome,
+  problemOf,
   readProgress,
   type Webhook,
   type WebhookEvent,
@@ -107,6 +108,7 @@ export class Delivery {
       } catch (error) {
         if (this.#isStopped) break
         const cause = error instanceof Error ? error.message : String(error)
+        this.#counts.problem = cause
         logger.log('warn', 'webhook-interrupted', { webhook: webhook.name, cause })
         await within(time, retryMs, this.#stopping.promise)
       }
@@ -180,12 +182,15 @@ export class Delivery {
       },
       changed,
     }
+    // The partitions that failed may belong to another node now.
+    this.#counts.problem = undefined
     return partitions.map(({ topic, partition }, i) => {
       const last = committed.find((each) => each.topic === topic && each.partition === partition)
       const offset = Math.max(last?.offset ?? 0, starts[i] ?? 0)
       const before = readProgress(last?.metadata ?? '') ?? { attempts: 0, problem: '' }
       // The problem of an earlier refusal may have passed.
       const progress = before.attempts > 0 && problem === '' ? before : { attempts: before.attempts, problem }
+      if (progress.problem !== '') this.#counts.problem = progress.problem
       const end = ends === undefined ? Number.POSITIVE_INFINITY : (ends[partition] ?? 0)
       return new Lane(parts, { partition, offset, end, progress })
     })
@@ -213,6 +218,7 @@ export class Delivery {
       const isDelivered = 'status' in response && response.status >= 200 && response.status < 300
       if (isDelivered) this.#counts.delivered++
       else this.#counts.failed++
+      this.#counts.problem = isDelivered ? undefined : problemOf(response)
       return response
     } finally {
       this.#slots.release(webhook.name)

@@ -274,6 +274,24 @@ suite('webhooks', { concurrency: true }, () => {
     assert.equal(cluster.broker.topic('a.dead-letters'), undefined)
   })
 
+  test('a webhook has a problem from a failed attempt until a success or a pause', async (t) => {
+    const cluster = await startCluster(t)
+    const { endpoints, broker } = cluster
+    await cluster.createTopic(1)
+    await cluster.createWebhook('a', 'https://a.example/')
+    const node = cluster.startNode()
+    const before: unknown[] = []
+    endpoints.response = ({ body }, earlier) => {
+      before.push(node.problems.get('a'))
+      return body === 'a0' && earlier > 0 ? 200 : 500
+    }
+    await cluster.produce('a0', 'a1')
+    await endpoints.until((received) => received.length >= 4)
+    assert.deepEqual(before.slice(0, 4), [undefined, 'the answer was 500', undefined, 'the answer was 500'])
+    await broker.configureGroup('a', (configuration) => ({ ...configuration, 'webhook.state': 'paused' }))
+    assert.equal(node.problems.size, 0)
+  })
+
   test('an endpoint that answers with 410 gets no more events', async (t) => {
     const cluster = await startCluster(t)
     const { endpoints, broker } = cluster
@@ -281,9 +299,10 @@ suite('webhooks', { concurrency: true }, () => {
     await cluster.createWebhook('a', 'https://a.example/')
     endpoints.response = () => 410
     const configured = new Promise<void>((resolve) => broker.onConfigured(resolve))
-    cluster.startNode()
+    const node = cluster.startNode()
     await cluster.produce('a0', 'a1')
     await configured
+    assert.match(node.problems.get('a') ?? '', /has stopped, because the answer was 410/)
     assert.equal(broker.groupConfiguration('a')['webhook.state'], 'gone')
     assert.deepEqual(endpoints.bodies(), ['a0'])
   })

@@ -27,6 +27,8 @@ export class Webhooks {
   /** Why the owners may not run them, by consumer group, as of the last update. */
   #forbidden: ReadonlyMap<string, string> = new Map()
   #timer: Timer | undefined
+  /** By the name of each webhook that is not paused: why no node delivers for it, if that is so. */
+  #obstacles = new Map<string, string | undefined>()
   #isStopped = false
   #wasFull = false
 
@@ -38,6 +40,13 @@ export class Webhooks {
   /** By name, for all webhooks that this node has delivered for. */
   get counts(): ReadonlyMap<string, Readonly<WebhookCounts>> {
     return this.#counts
+  }
+
+  /** By the name of each webhook that should deliver: why it does not, as far as this node knows. Undefined: it does. */
+  get problems(): ReadonlyMap<string, string | undefined> {
+    return new Map(
+      [...this.#obstacles].map(([name, obstacle]) => [name, obstacle ?? this.#counts.get(name)?.problem]),
+    )
   }
 
   /** Starts, restarts and stops deliveries as the configurations say. Call it after one has changed. */
@@ -89,6 +98,7 @@ export class Webhooks {
     if (isFull && !this.#wasFull) logger.log('warn', 'webhooks-too-many', { served: webhookCountMax })
     this.#wasFull = isFull
     const forbidden = new Map<string, string>()
+    this.#obstacles = new Map()
     for (const { replayEnds, ...rest } of webhooks.slice(0, webhookCountMax)) {
       // A replay does not interrupt the other delivery.
       const webhook = { ...rest, replayEnds: [] }
@@ -99,8 +109,11 @@ export class Webhooks {
         if (cause === undefined) plans.push({ group, webhook, topic: name, ...topic, ends })
         else forbidden.set(group, cause)
       }
+      if (webhook.state === 'gone')
+        this.#obstacles.set(webhook.name, 'it has stopped, because the answer was 410')
       if (webhook.state !== 'running') continue
       add(webhook.name, webhook.topic, undefined)
+      this.#obstacles.set(webhook.name, forbidden.get(webhook.name))
       const deadLetters = deadLetterTopic(webhook.name)
       if (replayEnds.length > 0) add(deadLetters, deadLetters, replayEnds)
     }

@@ -35,6 +35,7 @@ export interface QuorateNode<Result> {
     | 'directoryOf'
     | 'onConnected'
     | 'isInContact'
+    | 'unreached'
   >
   /** The live state of raft in group 0, for metrics and tests. */
   readonly raft: RaftView

@@ -11,6 +11,7 @@ const flags: Readonly<Record<Advertised['protocol'], string>> = {
   Kafka: '--listen-kafka-urls and --advertise-kafka-urls',
   Redis: '--listen-redis-urls and --advertise-redis-urls',
   'Redis Cluster': '--listen-redis-cluster-urls and --advertise-redis-cluster-url',
+  'Redis Sentinel': '--listen-redis-sentinel-urls and --advertise-redis-sentinel-url',
   'Schema registry': '--listen-schema-registry-urls and --advertise-schema-registry-url',
 }
 
@@ -20,8 +21,10 @@ export function planAddresses(
   isNear: boolean,
 ): { readonly findings: readonly Finding[]; readonly attempts: readonly AddressCheck[] } {
   const { nodes } = checkup
-  const all = nodes.flatMap(({ name, advertised, facts }) =>
-    facts === 'silent' ? [] : advertised.map((address) => ({ ...address, node: name })),
+  const all = nodes.flatMap(({ name, advertised, sentinel, facts }) =>
+    facts === 'silent'
+      ? []
+      : advertised.concat(sentinel ?? []).map((address) => ({ ...address, node: name })),
   )
   const isOneMachine =
     isOnLoopback(checkup) || new Set(nodes.map(({ host }) => (isLoopback(host) ? '' : host))).size === 1
@@ -58,12 +61,15 @@ export function planAddresses(
 }
 
 export function unreachableFinding(address: AddressCheck, cause: string): Finding {
+  const { port, process, isSecure } = address
+  const owner = process === undefined ? '' : `, which the process ${process} has (docs/operate/processes.md)`
+  const tls = isSecure ? ' Check the names in the certificate, and --ca-file.' : ''
   return {
     level: 'error',
     check: 'address-unreachable',
     nodes: [address.node],
     problem: `${address.protocol} clients are told ${addressText(address)}, which fails from here: ${cause}.`,
-    remedy: `${remedyFor(address)} Check the firewall${address.isSecure ? ', the names in the certificate, and --ca-file' : ''}.`,
+    remedy: `${remedyFor(address)} Let clients through to port ${port}${owner}.${tls}`,
   }
 }
 

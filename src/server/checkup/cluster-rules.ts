@@ -28,13 +28,14 @@ function* aboutLiveness({ nodes, hasLeader }: Checkup): Iterable<Finding> {
       problem: 'The voters have no leader, so keys, topics and users cannot be changed.',
       remedy: 'Start a majority of the voters. If their disks are lost, see docs/operate/recovery.md.',
     }
-  for (const { name } of nodes.filter(({ facts }) => facts === 'silent'))
+  for (const { name, peerUrls = ['its peer URL'] } of nodes.filter(({ facts }) => facts === 'silent'))
     yield {
       level: 'warning',
       check: 'node-down',
       nodes: [name],
-      problem: 'The node does not answer at its peer URL, and was not checked.',
-      remedy: 'Start it again. If it is lost for good, run "quorate members remove NAME".',
+      problem: `The node does not answer at ${peerUrls.join(', ')}, and was not checked.`,
+      remedy:
+        'Start it again, or open that port to the other nodes. If it is lost for good, run "quorate members remove NAME".',
     }
   for (const { name } of nodes.filter(({ facts }) => facts === 'old'))
     yield {
@@ -131,7 +132,12 @@ function* aboutDomains(checkup: Checkup): Iterable<Finding> {
 
 function* aboutVersions({ nodes }: Checkup): Iterable<Finding> {
   const known = nodes.filter(({ version, facts }) => version !== '' && facts !== 'silent')
-  const kinds = kindsOf(known.map(({ name, version }) => [name, version]))
+  const kinds = kindsOf(
+    known.map(({ name, version, commit }) => [
+      name,
+      commit === undefined ? version : `${version} (${commit})`,
+    ]),
+  )
   if (kinds !== undefined)
     yield {
       level: 'warning',

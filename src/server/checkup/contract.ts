@@ -20,7 +20,12 @@ export interface CheckedNode {
   readonly zone: string
   /** The release of Quorate. Empty: unknown. */
   readonly version: string
+  /** Undefined: unknown. */
+  readonly commit?: string | undefined
+  readonly peerUrls?: readonly string[]
   readonly advertised: readonly Advertised[]
+  /** Not among `advertised`, where the command of an older release would fail at its protocol. */
+  readonly sentinel?: Advertised | undefined
   /** `old`: its release does not tell them, or it is still starting. */
   readonly facts: NodeFacts | 'silent' | 'old'
   /** Undefined if it, or the responding voter, does not tell them. */
@@ -45,13 +50,15 @@ export interface CheckedReplica {
 }
 
 export interface Advertised {
-  readonly protocol: 'etcd' | 'Kafka' | 'Redis' | 'Redis Cluster' | 'Schema registry'
+  readonly protocol: 'etcd' | 'Kafka' | 'Redis' | 'Redis Cluster' | 'Redis Sentinel' | 'Schema registry'
   readonly host: string
   readonly port: number
   readonly isSecure: boolean
+  /** With `--processes`: the one that serves it. */
+  readonly process?: string | undefined
 }
 
-/** What a node tells about itself. */
+/** What a node tells about itself. Older releases lack most optional fields. */
 export interface NodeFacts {
   readonly wallMs: number
   /** Without Unix sockets and the listeners for metrics. */
@@ -83,10 +90,50 @@ export interface NodeFacts {
   }
   /** The durable writes to the log since the start. Those at place n took up to 2^n ms, and the last ones any time. */
   readonly syncCounts: readonly number[]
+  /** The same for the last 30 to 60 seconds, or for as much longer as a hundred writes took. */
+  readonly recentSyncCounts?: readonly number[]
   /** Only while it has keys in an always-writable database. */
   readonly alwaysWritable?: { readonly isAcknowledgedAlone: boolean }
   /** Which inexact Redis commands its clients have used, and the risk. */
   readonly inexactUses: readonly string[]
+  /** The lines of /readyz that fail, except that for learners. */
+  readonly failedChecks?: readonly string[]
+  /** The nodes and role processes that run, and to which it cannot connect. */
+  readonly unreached?: readonly {
+    readonly name: string
+    readonly urls: readonly string[]
+    readonly cause: string
+  }[]
+  /** Why it gives up its leaderships: causes of `server/sickness`. */
+  readonly sickness?: readonly string[]
+  readonly restarts?: readonly ProcessRestarts[]
+  /** Only while it refuses writes for lack of memory: the part of the budget that is in use. */
+  readonly refusingMemoryShare?: number | undefined
+  /** Those that it has found since its start. */
+  readonly damagedFiles?: number
+  /** Why renewed TLS files are not in use. */
+  readonly tlsProblem?: string | undefined
+  /** Why the last fetch of the identity provider's keys has failed. */
+  readonly providerProblem?: string | undefined
+  readonly failingWebhooks?: readonly { readonly name: string; readonly problem: string }[]
+  /** The oldest Kafka transactions that it coordinates. */
+  readonly transactions?: readonly OpenTransaction[]
+  /** Since the last request for /metrics, or its start. Only with --listen-metrics-urls. */
+  readonly unscrapedMs?: number | undefined
+}
+
+/** How often the supervisor of `--processes` has started a process again. `lastMs` and `cause` are about its last end. */
+export interface ProcessRestarts {
+  readonly process: string
+  readonly count: number
+  readonly lastMs: number
+  readonly cause: string
+}
+
+export interface OpenTransaction {
+  readonly transactionalId: string
+  readonly topics: readonly string[]
+  readonly ageMs: number
 }
 
 export interface Listener {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Advertised, CheckedNode, Checkup, Listener, NodeFacts } from './contract.ts'
-import { findingsOf, planAddresses } from './index.ts'
+import { factsOfProcesses, findingsOf, planAddresses } from './index.ts'
 
 type GroupView = Checkup['placement']['groups'][number]
 
@@ -259,6 +259,90 @@ const cases: readonly (readonly [claim: string, given: Case, findings: string, t
     /2 %/,
   ],
   ['a few slow syncs at the start say nothing', { n1: { with: { syncCounts: [50, 0, 0, 0, 0, 0, 9] } } }, ''],
+  [
+    'a disk that has just become slow is not excused by its past',
+    { n1: { with: { syncCounts: [1e6, 0, 0, 0, 0, 0, 11], recentSyncCounts: [89, 0, 0, 0, 0, 0, 11] } } },
+    'warning slow-disk n1',
+    /11 %/,
+  ],
+  [
+    'a fast disk may have a few slow syncs',
+    { n1: { with: { syncCounts: [1e6, 0, 0, 0, 0, 0, 10], recentSyncCounts: [90, 0, 0, 0, 0, 0, 10] } } },
+    '',
+  ],
+  [
+    'a disk that was slow has recovered',
+    { n1: { with: { syncCounts: [100, 0, 0, 0, 0, 0, 100], recentSyncCounts: [100] } } },
+    '',
+  ],
+  [
+    'writes are refused for lack of memory',
+    { n1: { with: { refusingMemoryShare: 0.8 } } },
+    'error memory n1',
+    /80 %/,
+  ],
+  ['files were damaged', { n1: { with: { damagedFiles: 1 } } }, 'note damaged-files n1'],
+  [
+    'renewed TLS files are not in use',
+    { n1: { with: { tlsProblem: 'no PEM' } } },
+    'warning tls-files n1',
+    /no PEM/,
+  ],
+
+  [
+    'a node is not ready',
+    { n1: { with: { failedChecks: ['disk failed'] } } },
+    'warning not-ready n1',
+    /disk failed/,
+  ],
+  [
+    'without a leader, none is',
+    { all: { with: { failedChecks: ['x'] } }, hasLeader: false },
+    'error no-leader',
+  ],
+  [
+    'nodes cannot connect to a role process',
+    { all: { with: { unreached: [{ name: 'n3/kafka-1', urls: ['https://n3:2480'], cause: 'refused' }] } } },
+    'error peer-unreachable n1,n2,n3',
+    /n3\/kafka-1 at https:\/\/n3:2480.*refused/,
+  ],
+  [
+    'a restart of a process shows for an hour',
+    {
+      all: { with: { restarts: [{ process: 'main', count: 2, lastMs: -3_599_999, cause: 'it exited' }] } },
+      n1: { with: { wallMs: 1, certificates: [] } },
+    },
+    'warning process-restarts n2,n3',
+    /main was restarted 2 times/,
+  ],
+  [
+    'the identity provider is gone',
+    { n1: { with: { providerProblem: 'status 503' } } },
+    'warning oidc-provider n1',
+  ],
+  [
+    'a webhook fails',
+    { n1: { with: { failingWebhooks: [{ name: 'mail', problem: 'x' }] } } },
+    'warning webhook n1',
+  ],
+  [
+    'a long transaction may be intended, up to ten minutes',
+    {
+      n1: {
+        with: {
+          transactions: [600_001, 60_001, 60_000].map((ageMs) => ({
+            transactionalId: 'a',
+            topics: ['b'],
+            ageMs,
+          })),
+        },
+      },
+    },
+    'warning transaction n1; note transaction n1',
+  ],
+  ['a node is sick', { n1: { with: { sickness: ['slow-disk'] } } }, 'warning sick n1', /slow-disk/],
+  ['nobody reads the metrics', { n1: { with: { unscrapedMs: 90_001 } } }, 'note not-scraped n1'],
+  ['two releases have one version', { all: { commit: 'a' }, n1: { commit: 'b' } }, 'warning mixed-versions'],
 
   ['a clock is ahead', { n2: ahead(1_002) }, 'warning clocks n2,n1', /at least 1001 ms/],
   ['a slow response is no offset', { n2: ahead(-3_000, 2_000) }, ''],
@@ -304,6 +388,23 @@ for (const [claim, given, expected, text] of cases)
     )
     if (text !== undefined) assert.match(findings.map(({ problem }) => problem).join(), text)
   })
+
+test('what only a role process knows is a finding of its node', () => {
+  const part: NodeFacts = {
+    ...soundFacts,
+    recentSyncCounts: [0, 0, 0, 0, 0, 0, 100],
+    damagedFiles: 1,
+    providerProblem: 'x',
+    unreached: [{ name: 'n2', urls: [], cause: 'x' }],
+    failingWebhooks: [{ name: 'mail', problem: 'x' }],
+    transactions: [{ transactionalId: 'a', topics: [], ageMs: 1e6 }],
+  }
+  const findings = findingsOf(checkupOf({ n1: { with: factsOfProcesses(soundFacts, [part]) } }), [])
+  assert.equal(
+    findings.map(({ check }) => check).join(' '),
+    'peer-unreachable slow-disk oidc-provider webhook transaction damaged-files',
+  )
+})
 
 test('a loopback address is tried only on the machine of the cluster', () => {
   const attempts = (isNear: boolean): number =>

@@ -1,6 +1,7 @@
 import { clusterFindings } from './cluster-rules.ts'
 import type { Checkup, Finding } from './contract.ts'
 import { nodeFindings } from './node-rules.ts'
+import { serviceFindings } from './service-rules.ts'
 
 const levels: readonly Finding['level'][] = ['error', 'warning', 'note']
 
@@ -8,7 +9,7 @@ const levels: readonly Finding['level'][] = ['error', 'warning', 'note']
 export function findingsOf(checkup: Checkup, others: readonly Finding[]): Finding[] {
   const all = [
     ...clusterFindings(checkup),
-    ...checkup.nodes.flatMap((node) => nodeFindings(node, checkup)),
+    ...checkup.nodes.flatMap((node) => [...nodeFindings(node, checkup), ...serviceFindings(node, checkup)]),
     ...others,
   ]
   const merged = new Map<string, Finding>()

@@ -1,4 +1,4 @@
-// The rules that look at one node.
+// The rules about the settings and the resources of one node.
 import type { CheckedNode, Checkup, Finding, NodeFacts } from './contract.ts'
 import { isLoopback, isOnLoopback } from './hosts.ts'
 import { isKeyHistoryLarge, keyHistoryRemedy } from './key-history.ts'
@@ -7,9 +7,11 @@ type Own = Omit<Finding, 'nodes'>
 
 const dayMs = 86_400_000
 const certificateDaysMin = 30
-/** One write in a hundred may take longer. Fewer writes than that say nothing. */
 const syncMsMax = 32
-const syncCountMin = 100
+/** The writes that may take longer: for good, and for a minute. */
+const slowShareMax = { lasting: 0.01, recent: 0.1 }
+/** Fewer writes say nothing. */
+export const syncCountMin = 100
 const freeShareMin = 0.1
 const quotaShareMax = 0.8
 /** A backup is overdue at this age, as for the alert QuorateBackupOld. */
@@ -24,6 +26,8 @@ export function nodeFindings({ name, facts }: CheckedNode, checkup: Checkup): Fi
     ...aboutHealth(facts),
     ...aboutFileSystem(facts, checkup),
     ...aboutSpace(facts),
+    ...aboutMemory(facts),
+    ...aboutDamage(facts),
     ...aboutKeyHistory(facts),
     ...aboutSyncs(facts),
     ...aboutBackups(facts),
@@ -90,7 +94,14 @@ function* aboutListeners({ listeners }: NodeFacts, { hasUsers }: Checkup): Itera
     }
 }
 
-function* aboutCertificates({ certificates, wallMs }: NodeFacts): Iterable<Own> {
+function* aboutCertificates({ certificates, wallMs, tlsProblem }: NodeFacts): Iterable<Own> {
+  if (tlsProblem !== undefined)
+    yield {
+      level: 'warning',
+      check: 'tls-files',
+      problem: `The node uses its earlier TLS files, and would not start with the present ones: ${tlsProblem}.`,
+      remedy: 'Correct the files before the next restart. The node reads them again by itself.',
+    }
   for (const { flag, endMs } of certificates) {
     const days = Math.floor((endMs - wallMs) / dayMs)
     if (days >= certificateDaysMin) continue
@@ -176,6 +187,27 @@ function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Ow
     }
 }
 
+function* aboutMemory({ refusingMemoryShare: share }: NodeFacts): Iterable<Own> {
+  if (share === undefined) return
+  yield {
+    level: 'error',
+    check: 'memory',
+    problem: `Writes are refused: the node uses ${Math.floor(100 * share)} % of its memory budget.`,
+    remedy: 'Delete Redis keys, set maxmemory with an eviction policy, or raise --memory-budget.',
+  }
+}
+
+function* aboutDamage({ damagedFiles = 0 }: NodeFacts): Iterable<Own> {
+  if (damagedFiles === 0) return
+  yield {
+    level: 'note',
+    check: 'damaged-files',
+    problem: `The node has found damaged files since its start: ${damagedFiles}.`,
+    remedy:
+      'It repairs them from other replicas. Check the kernel log, and replace the disk if it happens again.',
+  }
+}
+
 function* aboutKeyHistory({ keyHistory, store: { usedBytes }, budget }: NodeFacts): Iterable<Own> {
   const freeBytes = budget?.freeBytes ?? Number.POSITIVE_INFINITY
   if (keyHistory === undefined || !isKeyHistoryLarge(keyHistory, { usedBytes, freeBytes })) return
@@ -187,14 +219,13 @@ function* aboutKeyHistory({ keyHistory, store: { usedBytes }, budget }: NodeFact
   }
 }
 
-function* aboutSyncs({ syncCounts }: NodeFacts): Iterable<Own> {
-  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0)
-  const [all, slow] = [sum(syncCounts), sum(syncCounts.slice(Math.log2(syncMsMax) + 1))]
-  if (all < syncCountMin || 100 * slow <= all) return
+function* aboutSyncs({ syncCounts, recentSyncCounts = syncCounts }: NodeFacts): Iterable<Own> {
+  const [lasting, recent] = [slowShareOf(syncCounts), slowShareOf(recentSyncCounts)]
+  if (recent <= (lasting > slowShareMax.lasting ? slowShareMax.lasting : slowShareMax.recent)) return
   yield {
     level: 'warning',
     check: 'slow-disk',
-    problem: `${Math.ceil((100 * slow) / all)} % of the log writes since the start took more than ${syncMsMax} ms.`,
+    problem: `${Math.round(100 * recent)} % of the recent log writes took more than ${syncMsMax} ms.`,
     remedy: 'Give the node an SSD of its own, and enough CPU. Every write waits for such a sync.',
   }
 }
@@ -215,6 +246,11 @@ function* aboutRedis({ inexactUses, alwaysWritable }: NodeFacts, { nodes }: Chec
         'Redis database 0 acknowledges a write when one node has it, so a lost disk takes the last ones.',
       remedy: 'Unless it is a cache, set --redis-write-copies quorum or --redis-mode consistent.',
     }
+}
+
+function slowShareOf(counts: readonly number[]): number {
+  const sum = (some: readonly number[]): number => some.reduce((total, count) => total + count, 0)
+  return sum(counts) < syncCountMin ? 0 : sum(counts.slice(Math.log2(syncMsMax) + 1)) / sum(counts)
 }
 
 function sizeText(bytes: number): string {

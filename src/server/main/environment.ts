@@ -16,6 +16,7 @@ import {
 import { formatId, type NodeId, QuorateError } from '../../base/util/index.ts'
 import { openLmdbStore } from '../../replication/lmdb/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
+import type { ProcessRestarts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { SharedMemory } from '../gauges/index.ts'
 
@@ -37,6 +38,8 @@ export interface ServerEnvironment {
   readonly budget?: NodeBudget | undefined
   /** Default: this process has the memory budget to itself. */
   readonly sharedMemory?: SharedMemory | undefined
+  /** The processes of this node that its supervisor has restarted. Default: none. */
+  restarts?(): readonly ProcessRestarts[]
   /** Gives the listeners for etcd clients their ports. Default: from the system. */
   readonly listenAt?: ListenAt | undefined
   lock(directory: string, options: LockOptions): Promise<DirectoryLock>

@@ -16,6 +16,7 @@
  */
 export { describeEntry } from '../../etcd/server/index.ts'
 export { urlOf } from '../../replication/groups/index.ts'
+export type { ProcessRestarts } from '../checkup/index.ts'
 export {
   clientCommands,
   configFromFlags,

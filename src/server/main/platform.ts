@@ -5,7 +5,13 @@ import { createAuthenticator, ProviderKeys, ProviderVerifier } from '../../clust
 import type { ServerConfig } from '../config/index.ts'
 import { readTokenKeys } from '../config/index.ts'
 import { type Instruments, instrumented } from '../monitor/index.ts'
-import { certificateEndsOf, createTlsServer, peerNetwork, secureNetwork } from '../tls/index.ts'
+import {
+  certificateEndsOf,
+  createTlsServer,
+  peerNetwork,
+  renewalProblemOf,
+  secureNetwork,
+} from '../tls/index.ts'
 import type { NodePlatform, Parts } from '../wiring/index.ts'
 import { NodeEndpointClient } from './endpoint-client.ts'
 import type { ServerEnvironment } from './environment.ts'
@@ -76,6 +82,8 @@ export async function createPlatform(
       ...(await certificateEndsOf(tls, config.tls)),
       ...(await certificateEndsOf(peerTls, config.peerTls)),
     ],
+    tlsProblem: async () => (await renewalProblemOf(tls)) ?? (await renewalProblemOf(peerTls)),
+    provider: oidc?.keys,
     httpGet: (...request) => httpGet(tls, ...request),
     roundTrip: (leader, seconds) => instruments.roundTrip(leader, seconds),
   }

@@ -171,7 +171,7 @@ async function open(
   await budget.start(budgetClusterOf(wired))
   const diskFacts = { space: () => budget.status().disk, isDiskFull: () => node.isDiskFull }
   parts.add(new Ballast({ ...environment, ...diskFacts, dataDirectory: config.dataDirectory }))
-  const monitor = parts.add(new ServerMonitor({ wired, instruments, budget }))
+  const monitor = parts.add(new ServerMonitor({ wired, instruments, budget, restarts: environment.restarts }))
   parts.add(watchKeyHistory(monitor, environment))
   await ports.release('listen-metrics-urls')
   await listen(config.metricsAddresses, createHttpHandler(monitor, true))

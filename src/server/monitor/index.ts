@@ -4,14 +4,15 @@
  *
  * Files in reading order:
  * - `monitor`, `status`, `status-http`, `probes`, `http-listener`: the data, its HTTP routes, and their ports.
- * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `library-metrics`, `placement-metrics`, `damage`: the metric
- *   families, in the format of `metric-text`.
- * - `instruments`, `loop-lag`, `operation-counts`, `topic-measures`, `slow-calls`: measurements.
+ * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `library-metrics`, `placement-metrics`, `health-metrics`,
+ *   `damage`: the metric families, in the format of `metric-text`.
+ * - `instruments`, `loop-lag`, `recent-syncs`, `operation-counts`, `open-transactions`, `topic-measures`, `slow-calls`:
+ *   measurements.
  * - `member-reports`: the RPC with which the web console collects the status of all members.
  * - `process-reports`: the RPC with which a main process collects the metrics and the status of its role processes.
  * - `history`, `history-reading`, `history-reports`: the last hour of each node, for the charts of the web console.
- * - `checkups`, `node-facts`, `replica-checks`: the facts of all nodes, for `quorate doctor`. `key-history-watch`: one of its
- *   findings, for the log.
+ * - `checkups`, `process-checks`, `node-facts`, `replica-checks`: the facts of all nodes, for `quorate doctor`.
+ *   `key-history-watch`: one of its findings, for the log.
  */
 export { serveCheckups } from './checkups.ts'
 export { HistoryReports } from './history-reports.ts'

@@ -6,10 +6,12 @@ import { everyKey, plainRange } from '../../etcd/mvcc/index.ts'
 import { CallCounts } from '../../net/grpc/index.ts'
 import { parseAddress } from '../../replication/groups/index.ts'
 import type { MeasuredBudget } from '../budget/index.ts'
+import type { ProcessRestarts } from '../checkup/index.ts'
 import { type DirectReport, directReportOf, etcdVersion, type WiredNode } from '../wiring/index.ts'
 import { backupFamilies } from './backup-metrics.ts'
 import { budgetFamilies, sicknessFamily } from './budget-metrics.ts'
 import { damageFamilies, damageOf, damageProblems } from './damage.ts'
+import { clockFamily, peerFamilies, readinessFamily, readinessOf, restartFamily } from './health-metrics.ts'
 import { History } from './history.ts'
 import { readingOf } from './history-reading.ts'
 import { addressText, type Instruments } from './instruments.ts'
@@ -17,17 +19,19 @@ import { libraryFamilies } from './library-metrics.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { type Family, metricText, withoutNames } from './metric-text.ts'
 import { nodeFamilies } from './metrics.ts'
+import { openTransactionsOf } from './open-transactions.ts'
 import { OperationCounts } from './operation-counts.ts'
 import { placementFamilies } from './placement-metrics.ts'
 import { ProbeCounts } from './probes.ts'
 import { ProcessReports } from './process-reports.ts'
+import { RecentSyncs } from './recent-syncs.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
 import { schemaFamilies } from './schema-metrics.ts'
 import { securityFamilies } from './security-metrics.ts'
 import type { ServerStatus } from './status.ts'
 import { plain, type StatusSource } from './status-http.ts'
 import { TopicMeasures } from './topic-measures.ts'
-import { topicFamilies, webhookFamilies } from './topic-metrics.ts'
+import { topicFamilies, transactionFamily, webhookFamilies, webhookProblemFamily } from './topic-metrics.ts'
 
 const coreLostWarning =
   'the core of the cluster is not available: etcd calls and changes of topics, users and placement fail'
@@ -36,6 +40,7 @@ export interface MonitoredParts {
   readonly wired: WiredNode
   readonly instruments: Instruments
   readonly budget: Pick<MeasuredBudget, 'status'>
+  readonly restarts?: (() => readonly ProcessRestarts[]) | undefined
 }
 
 /** Collects the status, the metrics and the health of a running server. Reading them does not change them. */
@@ -46,12 +51,14 @@ export class ServerMonitor implements StatusSource {
   /** The replies of the schema registry, by their HTTP status. */
   readonly schemaReplies: Map<number, number> = new Map()
   readonly history: History
+  readonly syncs: RecentSyncs
   readonly #parts: MonitoredParts
   readonly #topics: TopicMeasures
   readonly #operations: OperationCounts
   readonly #processes: ProcessReports
   readonly #lag: LoopLagWindow
   readonly #startedMs: number
+  #scrapedMs: number
   #placement: Promise<PlacementView> | undefined
 
   constructor(parts: MonitoredParts) {
@@ -69,7 +76,18 @@ export class ServerMonitor implements StatusSource {
     })
     this.#lag = new LoopLagWindow(time)
     this.history = new History(time, () => readingOf(wired, this.calls))
+    this.syncs = new RecentSyncs(time, () => wired.node.log.gauges.writeTimes.counts)
     this.#startedMs = time.monotonicMs()
+    this.#scrapedMs = this.#startedMs
+  }
+
+  /** Since the last request for the metrics, or the start. */
+  get unscrapedMs(): number {
+    return this.#parts.wired.platform.time.monotonicMs() - this.#scrapedMs
+  }
+
+  get restarts(): readonly ProcessRestarts[] {
+    return this.#parts.restarts?.() ?? []
   }
 
   status(): ServerStatus {
@@ -135,13 +153,25 @@ export class ServerMonitor implements StatusSource {
   }
 
   async metrics(isForOperators: boolean): Promise<string> {
-    return metricText(
-      await this.#processes.withProcesses(await this.#families(isForOperators), isForOperators),
-    )
+    const { platform, processes } = this.#parts.wired
+    this.#scrapedMs = platform.time.monotonicMs()
+    // First, because Prometheus compares it with the start of its request.
+    const clock = clockFamily(platform.time.wallMs())
+    const [families, readiness] = await Promise.all([
+      this.#families(isForOperators).then((own) => this.#processes.withProcesses(own, isForOperators)),
+      readinessOf(this.health),
+    ])
+    return metricText([
+      ...families,
+      clock,
+      readinessFamily(readiness),
+      restartFamily(processes.all, this.restarts),
+    ])
   }
 
   stop(): void {
     this.#lag.stop()
+    this.syncs.stop()
     this.history.stop()
   }
 
@@ -164,7 +194,9 @@ export class ServerMonitor implements StatusSource {
     const ofTopics = [
       ...topicFamilies(measured),
       ...libraryFamilies(measured),
+      transactionFamily(openTransactionsOf(wired)),
       ...webhookFamilies(webhooks?.counts ?? new Map()),
+      webhookProblemFamily(webhooks?.problems() ?? new Map()),
     ]
     const ofSecurity = await securityFamilies(wired)
     const status = this.status()
@@ -185,6 +217,7 @@ export class ServerMonitor implements StatusSource {
       ...damageFamilies(damageOf(wired)),
       ...backupFamilies(wired),
       ...placementFamilies(wired),
+      ...peerFamilies(wired, status.members),
       ...schemaFamilies(wired.catalog, this.schemaReplies),
       ...ofSecurity,
       ...(wired.access.control.isEnabled && !isForOperators ? withoutNames(ofTopics) : ofTopics),

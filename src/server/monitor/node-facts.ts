@@ -5,7 +5,9 @@ import { storedBytesMax, usageOf } from '../../schemas/registry-usage/index.ts'
 import type { Listener, NodeFacts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { founderWarningOf, type WiredNode } from '../wiring/index.ts'
-import type { ServerStatus } from './status.ts'
+import { readinessOf } from './health-metrics.ts'
+import type { ServerMonitor } from './monitor.ts'
+import { openTransactionsOf } from './open-transactions.ts'
 
 /** By the magic numbers of statfs(2) on Linux: tmpfs, ramfs and overlayfs. */
 const fileSystems = new Map<number, NodeFacts['fileSystem']>([
@@ -14,17 +16,25 @@ const fileSystems = new Map<number, NodeFacts['fileSystem']>([
   [0x794c_7630, 'overlay'],
 ])
 
+const transactionCountMax = 10
+
 export async function nodeFactsOf(
   config: ServerConfig,
   wired: WiredNode,
-  status: ServerStatus,
-  keyCount: number | undefined,
+  monitor: ServerMonitor,
 ): Promise<NodeFacts> {
+  // The main process checks its role processes.
+  const readiness = config.roleProcess === undefined ? await readinessOf(wired.health) : []
+  const [status, keyCount] = [monitor.status(), monitor.keyCount()]
   const { group, store, budget, log, redis, redisDatabases: databases } = status
   const { revision, compactRevision } = status.core
   // A node in memory has no such directory.
   const volume = await statfs(config.dataDirectory).catch(() => undefined)
   const certificates = (await wired.platform.certificateEnds?.()) ?? []
+  const tlsProblem = await wired.platform.tlsProblem?.()
+  const isRefusing = Object.values(budget.shortages).some(
+    (one) => one?.resource === 'memory' && one.isRefused,
+  )
   const hasAlwaysWritableKeys = databases?.mode === 'always-writable' && (redis?.keys ?? 0) > 0
   return {
     wallMs: wired.platform.time.wallMs(),
@@ -46,6 +56,7 @@ export async function nodeFactsOf(
     schemas: { usedBytes: usageOf(wired.catalog).bytes, quotaBytes: storedBytesMax },
     ...(wired.backupSchedule && { backup: wired.backupSchedule.status() }),
     syncCounts: log.writeTimes.counts,
+    recentSyncCounts: monitor.syncs.read(),
     ...(hasAlwaysWritableKeys && {
       alwaysWritable: { isAcknowledgedAlone: ['one', 1].includes(config.redisCopies.writes) },
     }),
@@ -53,6 +64,19 @@ export async function nodeFactsOf(
     inexactUses: (wired.redis?.warnings ?? [])
       .filter((warning) => warning !== databases?.conversion)
       .map((warning) => warning.replace(/: [^:]*$/, '')),
+    failedChecks: readiness.flatMap(({ failure }) => failure ?? []),
+    sickness: status.sickness,
+    restarts: monitor.restarts,
+    refusingMemoryShare: isRefusing ? budget.memory.share : undefined,
+    // The scrub finds the same files of partitions as a read does.
+    damagedFiles: Math.max(status.scrub?.damagedFiles ?? 0, status.topics.damagedSegments),
+    tlsProblem,
+    providerProblem: wired.platform.provider?.problem,
+    failingWebhooks: [...(wired.served?.webhooks?.problems() ?? [])].flatMap(([name, problem]) =>
+      problem === undefined ? [] : [{ name, problem }],
+    ),
+    transactions: openTransactionsOf(wired).slice(0, transactionCountMax),
+    unscrapedMs: config.metricsAddresses.length === 0 ? undefined : monitor.unscrapedMs,
   }
 }
 

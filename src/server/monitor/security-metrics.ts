@@ -9,6 +9,16 @@ export async function securityFamilies({ platform, access }: WiredNode): Promise
       'When a certificate in use expires, by the flag of its file.',
       ends.map(({ flag, endMs }) => ({ labels: { flag }, value: endMs / 1_000 })),
     ),
+    gauge(
+      'quorate_tls_files_unusable',
+      'Whether renewed TLS files cannot be used, so that the earlier ones stay.',
+      Number((await platform.tlsProblem?.()) !== undefined),
+    ),
+    gauge(
+      'quorate_oidc_fetch_failing',
+      "Whether the last fetch of the identity provider's keys has failed.",
+      Number(platform.provider?.problem !== undefined),
+    ),
     gauge('quorate_access_control_enabled', 'Whether clients need a user.', Number(access.control.isEnabled)),
   ]
 }

@@ -2,6 +2,7 @@ import type { TrafficCounts } from '../../kafka/broker/index.ts'
 import { errorCodes } from '../../kafka/codec/index.ts'
 import type { ShareWork } from '../../kafka/server/index.ts'
 import type { WebhookCounts } from '../../kafka/webhooks/index.ts'
+import type { OpenTransaction } from '../checkup/index.ts'
 import type { Family, Labels, Sample } from './metric-text.ts'
 import type { ConsumerLag, MeasuredTopics, PartitionOffsets } from './topic-measures.ts'
 
@@ -205,6 +206,32 @@ export function gauge(name: string, help: string, samples: readonly Sample[]): F
 
 export function counter(name: string, help: string, samples: readonly Sample[]): Family {
   return { name, help, type: 'counter', samples }
+}
+
+/** `transactions` begins with the oldest. */
+export function transactionFamily(transactions: readonly OpenTransaction[]): Family {
+  const ages = new Map<string, number>()
+  for (const { topics, ageMs } of transactions)
+    for (const topic of topics) if (!ages.has(topic)) ages.set(topic, ageMs)
+  return gauge(
+    'quorate_topic_transaction_age_seconds',
+    'Age of the oldest unfinished transaction that this member coordinates. Consumers of committed records wait for it.',
+    [
+      { labels: {}, value: (transactions[0]?.ageMs ?? 0) / 1_000 },
+      ...bounded([...ages]).map(([topic, ageMs]) => ({ labels: { topic }, value: ageMs / 1_000 })),
+    ],
+  )
+}
+
+export function webhookProblemFamily(problems: ReadonlyMap<string, string | undefined>): Family {
+  return gauge(
+    'quorate_webhook_failing',
+    'Whether the last attempt of this member has failed, or the webhook has stopped by itself.',
+    [...problems].map(([webhook, problem]) => ({
+      labels: { webhook },
+      value: Number(problem !== undefined),
+    })),
+  )
 }
 
 /** The lag of a webhook is that of its consumer group. */

@@ -5,5 +5,5 @@
  * `expiry`.
  */
 export { certificateEndsOf } from './expiry.ts'
-export { createTlsServer } from './tls.ts'
+export { createTlsServer, renewalProblemOf } from './tls.ts'
 export { peerNetwork, secureNetwork } from './tls-networks.ts'

@@ -18,7 +18,7 @@ import {
 import { configFromFlags, parseFlags } from '../config/index.ts'
 import type { TlsConfig } from '../config/tls-config.ts'
 import { revokedSerials } from './revocation-list.ts'
-import { createTlsServer } from './tls.ts'
+import { createTlsServer, renewalProblemOf } from './tls.ts'
 import { secureNetwork } from './tls-networks.ts'
 
 const hourMs = 3_600_000
@@ -160,6 +160,22 @@ test('new connections use renewed files as soon as they fit together', async (t)
   })
   replace(files.key, renewed.key)
   await until(async () => (await nameServed()) === 'new')
+})
+
+test('a renewed file that cannot be used is a problem until the old one is back', async (t) => {
+  const files = createFiles(t, create({ name: 'old' }))
+  const server = await createTlsServer(configOf(files), recordingLogger())
+  let nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  const nextProblem = (): Promise<string | undefined> => {
+    nowMs += 2_000
+    return renewalProblemOf(server)
+  }
+  renameSync(files.certificate, `${files.certificate}.old`)
+  writeFileSync(files.certificate, 'half')
+  assert.match((await nextProblem()) ?? '', /has no certificate in PEM format/)
+  renameSync(`${files.certificate}.old`, files.certificate)
+  assert.equal(await nextProblem(), undefined)
 })
 
 test('revoked certificates and those for another host are refused', async (t) => {

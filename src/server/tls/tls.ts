@@ -18,6 +18,8 @@ const dayMs = 86_400_000
 /** A certificate and its key in PEM. */
 type Pair = Pick<TlsSettings, 'certificate' | 'key'>
 
+const sources = new WeakMap<TlsServer, TlsSource>()
+
 /**
  * Serves TLS with the files in `config`, and with what replaces them later. Error `flag-invalid`: a file cannot be used. The
  * message names it and the cause.
@@ -28,16 +30,25 @@ export async function createTlsServer(config: TlsConfig, logger: Logger): Promis
   // A member with a wrong certificate tries again and again.
   const clock = { monotonicMs: () => performance.now() }
   const serverLogger = config.isForMembers ? withoutRepeats(logger, clock) : logger
-  return new TlsServer({ settings, renew: () => source.renew(), logger: serverLogger })
+  const server = new TlsServer({ settings, renew: () => source.renew(), logger: serverLogger })
+  sources.set(server, source)
+  return server
+}
+
+/** Why the server still uses older files than those on the disk. Undefined: it does not. */
+export async function renewalProblemOf(server: TlsServer | undefined): Promise<string | undefined> {
+  await server?.currentSettings()
+  return server && sources.get(server)?.problem
 }
 
 /** Reads the settings from files, again when these change. */
 class TlsSource {
+  /** Why the present files cannot be used. */
+  problem: string | undefined
   readonly #config: TlsConfig
   readonly #logger: Logger
   /** Describes the files that were last read. */
   #versions = ''
-  #lastError = ''
   /** The certificate that the server created itself. */
   #created: (Pair & { readonly renewMs: number }) | undefined
 
@@ -85,17 +96,21 @@ class TlsSource {
   /** Undefined: nothing has changed, or the new files cannot be used yet. */
   async renew(): Promise<TlsSettings | undefined> {
     const isDue = this.#created !== undefined && Date.now() > this.#created.renewMs
-    if (!isDue && (await this.#currentVersions()) === this.#versions) return undefined
+    if (!isDue && (await this.#currentVersions()) === this.#versions) {
+      // The old files may have been put back.
+      this.problem = undefined
+      return undefined
+    }
     try {
       const settings = await this.read()
-      this.#lastError = ''
+      this.problem = undefined
       this.#logger.log('info', 'tls-files-renewed')
       return settings
     } catch (error) {
       // Files may be replaced one after the other. Until they fit together, the old ones are used.
       const message = messageOf(error)
-      if (message !== this.#lastError) this.#logger.log('warn', 'tls-files-not-renewed', { error: message })
-      this.#lastError = message
+      if (message !== this.problem) this.#logger.log('warn', 'tls-files-not-renewed', { error: message })
+      this.problem = message
       return undefined
     }
   }

@@ -151,6 +151,10 @@ export interface NodePlatform extends GroupZeroPlatform {
   }): Authenticator
   /** When the certificates in use expire, by the flags of their files. Default: there are none. */
   certificateEnds?(): Promise<readonly { readonly flag: string; readonly endMs: number }[]>
+  /** Why renewed certificates, keys or authorities are not in use. Default: they are. */
+  tlsProblem?(): Promise<string | undefined>
+  /** `problem`: why the last fetch of its keys has failed. Default: there is no identity provider. */
+  readonly provider?: { readonly problem: string | undefined } | undefined
   /** Resolves with the body of a short response with the status 200, and otherwise with undefined. Default: it always fails. */
   httpGet?(clientUrl: string, path: string, timeoutMs: number): Promise<string | undefined>
   /** Records the time in which the leader responded to an RPC. */

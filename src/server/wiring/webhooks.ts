@@ -8,6 +8,7 @@ const configureTimeoutMs = 10_000
 
 export interface ServedWebhooks {
   readonly counts: ReadonlyMap<string, Readonly<WebhookCounts>>
+  problems(): Webhooks['problems']
   stop(): Promise<void>
 }
 
@@ -36,6 +37,7 @@ export function serveWebhooks(
   const stopListening = broker.onConfigured(() => webhooks.update())
   return {
     counts: webhooks.counts,
+    problems: () => webhooks.problems,
     async stop() {
       stopListening()
       await webhooks.stop()

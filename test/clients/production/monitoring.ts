@@ -6,26 +6,34 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { stringify } from 'yaml'
-import {
-  eventually,
-  type ProcessCluster,
-  Program,
-  planCluster,
-  temporaryDirectory,
-} from '../../processes/harness.ts'
+import { eventually, planCluster, temporaryDirectory } from '../../processes/harness.ts'
 import { scrape, startMonitoredCluster } from '../../processes/monitored-cluster.ts'
 import { serveAllProtocols } from '../../processes/released.ts'
-import { freePorts, freeStep } from '../../support/ports.ts'
-import { folder, missingFor, panelQueries, read, ruleQueries, rules } from './promql.ts'
-
-type Query = (expression: string) => Promise<{ metric: Record<string, string>; value: [number, string] }[]>
+import { freeStep } from '../../support/ports.ts'
+import { Prometheus } from '../../support/prometheus.ts'
+import { folder, missingFor, panelQueries, ruleQueries, rules } from './promql.ts'
 
 const deadlineMs = 120_000
 const host = '127.0.0.1'
 
-/** For each alert that the cluster below does not raise: series, a sample each minute, for which it fires after two hours. */
+/** For each alert that the cluster below does not raise: series, a sample each minute, for which it fires after seven hours. */
 const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   ProcessDown: { 'quorate_process_up process="kafka-1"': '0+0' },
+  NodeNotScraped: {
+    'quorate_member_state state="alive",member="a"': '1+0',
+    'quorate_member_state state="alive",member="b"': '1+0',
+    up: '1+0',
+  },
+  NodeNotReady: { 'quorate_ready check="disk"': '0+0' },
+  NodeSick: { 'quorate_node_sick cause="memory"': '1+0' },
+  NodeRestarts: { process_start_time_seconds: '0+60' },
+  ProcessRestarts: { 'quorate_process_restarts_total process="redis-1"': '0+1' },
+  PeerUnreachable: { 'quorate_peer_unreachable_seconds peer="n2"': '5+60' },
+  ClockWrong: { quorate_clock_seconds: '3+60' },
+  MixedReleases: { quorate_member_releases: '2+0' },
+  TransactionStuck: { 'quorate_topic_transaction_age_seconds topic="a"': '0+60' },
+  TlsFilesUnusable: { quorate_tls_files_unusable: '1+0' },
+  ProviderUnreachable: { quorate_oidc_fetch_failing: '1+0' },
   ShortOfCpu: { quorate_loop_lag_seconds_max: '0.5+0' },
   ShortOfMemory: { quorate_memory_budget_used_ratio: '0.7+0', redis_evicted_keys_total: '5+0' },
   ShortOfFiles: { process_open_fds: '900+0', process_max_fds: '1000+0' },
@@ -62,7 +70,7 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   DeadJobs: { quorate_jobs_dead_letters: '1+0' },
   StreamRecordsLate: { quorate_stream_late_records_total: '0+1' },
   StreamDeadLetters: { quorate_stream_dead_letters_total: '0+1' },
-  WebhookFails: { quorate_webhook_failures_total: '0+1', quorate_webhook_deliveries_total: '3+0' },
+  WebhookFails: { quorate_webhook_failing: '1+0' },
   RedisNearMaxmemory: { redis_memory_used_bytes: '95+0', redis_memory_max_bytes: '100+0' },
   RedisClientsTurnedAway: { redis_rejected_connections_total: '0+1', redis_evicted_clients_total: '0+0' },
   BackupOld: { quorate_backup_age_seconds: '10+60' },
@@ -86,6 +94,7 @@ const ofSlowMachines = [
   'KafkaRequestsFail',
   'EtcdCallsFail',
   'BackupOld',
+  'ClockWrong',
 ]
 
 test('promtool accepts the rules, and each fires for its cause', (t) => {
@@ -96,12 +105,12 @@ test('promtool accepts the rules, and each fires for its cause', (t) => {
   const input_series = Object.entries(causes).flatMap(([name, series]) =>
     Object.entries(series).map(([selector, values]) => {
       const [metric, labels = ''] = selector.split(' ')
-      return { series: `${metric}{job="quorate-${name}",instance="n1",${labels}}`, values: `${values}x120` }
+      return { series: `${metric}{job="quorate-${name}",instance="n1",${labels}}`, values: `${values}x420` }
     }),
   )
   const promql_expr_test = Object.keys(causes).map((name) => ({
     expr: `count(ALERTS{alertname="Quorate${name}",alertstate="firing",job="quorate-${name}"})`,
-    eval_time: '2h',
+    eval_time: '7h',
     exp_samples: [{ labels: '{}', value: 1 }],
   }))
   const tests = [{ interval: '1m', input_series, promql_expr_test }]
@@ -125,9 +134,10 @@ async function metricsOfRoleProcesses(t: TestContext): Promise<string> {
 
 test('the dashboard shows a real cluster, and alerts fire when it fails', async (t) => {
   const { cluster, load, fillStore } = await startMonitoredCluster(t)
-  const query = await startPrometheus(t, cluster)
+  const targets = cluster.nodes.map(({ metricsPort }) => `${host}:${metricsPort}`)
+  const prometheus = await Prometheus.start(t, { targets, scrapeSeconds: 5, delay: '2s' })
   const firing = async (): Promise<string[]> => {
-    const alerts = await query('count by (alertname) (ALERTS{alertstate="firing"})')
+    const alerts = await prometheus.query('count by (alertname) (ALERTS{alertstate="firing"})')
     return alerts.map(({ metric }) => metric.alertname?.replace('Quorate', '') ?? '').sort()
   }
   const until = (what: string, check: () => Promise<void>) =>
@@ -145,7 +155,7 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
     await load()
     for (const { title, expression } of panelQueries)
       assert.ok(
-        (await query(expression)).some(({ value }) => Number.isFinite(Number(value[1]))),
+        (await prometheus.query(expression)).some(({ value }) => Number.isFinite(Number(value[1]))),
         `${title}: ${expression}`,
       )
   })
@@ -158,7 +168,10 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
 
   await fillStore()
   await expectAlerts(raised.atQuota)
-  const metrics = (await scrape(cluster.nodes)) + (await metricsOfRoleProcesses(t))
+  // These need a closed port and an open transaction, as in test/quiet-failures.
+  const ofFailures =
+    'quorate_peer_unreachable_seconds{peer="a"} 5\nquorate_topic_transaction_age_seconds{topic="a"} 5\n'
+  const metrics = (await scrape(cluster.nodes)) + (await metricsOfRoleProcesses(t)) + ofFailures
   assert.deepEqual(
     [...ruleQueries, ...panelQueries].flatMap((each) => missingFor(each, metrics)),
     [],
@@ -179,37 +192,3 @@ test('the dashboard shows a real cluster, and alerts fire when it fails', async 
   await cluster.node(2).end('SIGKILL')
   await expectAlerts(raised.withAllDown)
 })
-
-/** With the files as they are, but for the addresses and the waiting times. */
-async function startPrometheus(t: TestContext, cluster: ProcessCluster): Promise<Query> {
-  const directory = temporaryDirectory(t)
-  const config = read('prometheus.yaml')
-    .replace('15s', '1s')
-    .replace(
-      /10\.0\.0\.(\d):2381/g,
-      (_, number: string) => `${host}:${cluster.node(Number(number) - 1).metricsPort}`,
-    )
-  writeFileSync(join(directory, 'prometheus.yaml'), `${config}global: { evaluation_interval: 1s }\n`)
-  writeFileSync(join(directory, 'alerts.yaml'), read('alerts.yaml').replace(/ for: \w+/g, ' for: 2s'))
-  const address = `${host}:${(await freePorts(1))[0]}`
-  const flags = [
-    `--config.file=${directory}/prometheus.yaml`,
-    `--storage.tsdb.path=${directory}/data`,
-    `--web.listen-address=${address}`,
-  ]
-  const prometheus = new Program(['prometheus', ...flags], { environment: process.env })
-  t.after(() => prometheus.kill())
-  await prometheus.printed('ready to receive web requests')
-  t.after(() =>
-    assert.doesNotMatch(prometheus.stderr, /Evaluating rule failed|Expanding alert template failed/),
-  )
-  return async (query) => {
-    const response = await fetch(`http://${address}/api/v1/query?${new URLSearchParams({ query })}`)
-    const { data, error } = (await response.json()) as {
-      data?: { result: Awaited<ReturnType<Query>> }
-      error?: string
-    }
-    assert.ok(data, `${query}: ${error}`)
-    return data.result
-  }
-}

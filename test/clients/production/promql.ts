@@ -22,7 +22,7 @@ export interface Query {
 }
 
 export const folder: string = join(import.meta.dirname, '../../../packaging/monitoring')
-export const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
+const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
 
 export const rules: readonly Rule[] = (
   parse(read('alerts.yaml')) as { groups: { rules: Rule[] }[] }
@@ -54,7 +54,10 @@ export function missingFor({ title, expression, template }: Query, metrics: stri
     labelsByName.set(name, new Set([...known, ...groupsOf(pairs, /(\w+)="/g)]))
   }
   const grouping = / by \(([^)]*)\) /g
-  const bare = expression.replace(/"[^"]*"|\[\w+\]|offset \w+/g, '').replace(grouping, '')
+  const bare = expression
+    .replace(/"[^"]*"|\[\w+\]|offset \w+/g, '')
+    .replace(grouping, ' ')
+    .replace(/ on \([^)]*\)/g, '')
   const selectors = [...bare.matchAll(/\b(?!(?:and|or|unless)\b)([a-z]\w*)\b(?!\()(\{[^}]*\})?/g)]
   const missing = selectors.flatMap(([, name = '', matchers = '']) => {
     const labels = labelsByName.get(name)

@@ -89,6 +89,8 @@ const helloResponseBytesMax = 64 * 1024
  */
 export class PeerChannel {
   readonly notices: CommitNotices
+  /** Why the last connection or attempt has ended. */
+  lastFailure = 'no attempt has ended yet'
   readonly #options: PeerChannelOptions
   readonly #maybe: Maybe | undefined
   #control = new RingQueue<Uint8Array>(queueFramesMax)
@@ -336,6 +338,7 @@ export class PeerChannel {
 
   #lost(reason: string): void {
     const wasOpen = this.#isOpen
+    this.lastFailure = reason
     this.#drop(reason)
     if (this.#isClosed) return
     if (!wasOpen) {

@@ -67,6 +67,13 @@ export interface MemberSource {
   readBarrier(options: CallOptions): Promise<void>
 }
 
+interface UnreachedPeer {
+  readonly id: NodeId
+  readonly ms: number
+  readonly urls: readonly string[]
+  readonly cause: string
+}
+
 export interface PeersOptions {
   readonly node: Pick<
     NodeOptions<unknown>,
@@ -297,6 +304,13 @@ export class Peers {
 
   unreachableMs(id: NodeId): number {
     return this.#channels.get(id)?.unreachableMs ?? 0
+  }
+
+  /** The peers that this node has tried to reach for at least this long. */
+  unreached(msMin: number): UnreachedPeer[] {
+    return [...this.#channels].flatMap(([id, { unreachableMs: ms, lastFailure: cause }]) =>
+      ms < msMin ? [] : [{ id, ms, cause, urls: this.#addressesOf(id).map(urlOf) }],
+    )
   }
 
   /** Newest version of the messages that this peer understands; 0 while that is unknown. */
