@@ -24,6 +24,7 @@ class Run {
   /** All records by offset, as `KEY=VALUE`. A tombstone has only its key. */
   readonly written: string[] = []
   compactionCount = 0
+  installCount = 0
   readonly #partition: number
 
   static async start(configuration: TopicConfiguration, seed: number): Promise<Run> {
@@ -36,6 +37,7 @@ class Run {
     this.#partition = cluster.farPartition
     cluster.logged = (_, event) => {
       if (event === 'partition-compacted') this.compactionCount++
+      if (event === 'partition-files-received') this.installCount++
     }
   }
 
@@ -49,6 +51,13 @@ class Run {
 
   get name(): string {
     return partitionName(this.cluster.topic, this.#partition)
+  }
+
+  /** From then on, a restart begins at a snapshot, and a new replica gets one. */
+  async shortenLogs(): Promise<void> {
+    for (const node of this.cluster.nodes)
+      node.configure = (config) => ({ ...config, snapshotLogBytesMin: 0 })
+    await this.inject('restart')
   }
 
   /** Each record gets a segment. */
@@ -134,12 +143,14 @@ for (const seed of seeds) {
     if (isLeftOut(t)) return
     const run = await Run.start(queue, seed)
     const { cluster, backups, written } = run
+    await run.shortenLogs()
     await run.write('a=0')
     const first = await cluster.complete(backups.open(timeoutMs))
     for (const fault of shuffled(run.random)) {
       await run.deleteAll()
       await run.write(`${fault}=1`)
       await run.inject(fault)
+      assert.equal(run.storedCount, 3 * written.length, `after a ${fault}, each replica has all segments`)
     }
     const last = await cluster.complete(backups.open(timeoutMs))
     const { start, end } = run.rowIn(withBeginning([...first.rows], [...last.rows]))
@@ -150,6 +161,7 @@ for (const seed of seeds) {
       saved.push(...(await run.read(backups, offset, end)).values())
     }
     assert.deepEqual(saved, written)
+    assert.ok(run.installCount > 0, 'a replica has got a snapshot')
     for (const { close } of [first, last]) close()
     await cluster.until(() => run.storedCount === 0, 'the files go')
   })
@@ -172,8 +184,13 @@ for (const seed of seeds) {
     const saved = await run.read(backups, 0, end)
     assert.deepEqual([...saved.values()], ['a=1'])
     const { compactionCount } = run
-    const plan = ['move' as const, ...shuffled(run.random)]
-    for (let offset = 1; offset < end; offset++) {
+    cluster.crash(cluster.named('d4'))
+    for (const [at, text] of await run.read(backups, 1, end)) saved.set(at, text)
+    assert.ok(!saved.has(1), 'the next replica has compacted')
+    await cluster.startAll()
+    await cluster.untilPlaced()
+    const plan = shuffled(run.random)
+    for (let offset = 2; offset < end; offset++) {
       await run.write(`${run.random.pick(['a', 'c', 'd'])}=late`)
       const fault = plan.shift()
       if (fault !== undefined) await run.inject(fault)
@@ -208,6 +225,7 @@ for (const seed of seeds) {
     const run = await Run.start(queue, seed)
     const { cluster, backups } = run
     const hold = backups.newHold('series')
+    await run.shortenLogs()
     for (const fault of shuffled(run.random)) {
       const increment = { id: fault, hold }
       await run.write(`${fault}=1`)
