@@ -23,7 +23,7 @@ export type Address = {
   readonly socketPath?: string
   /** The connection uses TLS. The simulated network has none and ignores this. */
   readonly isSecure?: true
-  /** A listener with TLS also accepts connections without it. */
+  /** A listener accepts connections with and without TLS. */
   readonly isTlsOptional?: true
   /** With TLS: the host that the certificate of the other side must be valid for. Default: `host`. */
   readonly certificateHost?: string

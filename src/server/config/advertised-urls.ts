@@ -62,6 +62,20 @@ export function placeOf({ isSecure: _, ...place }: Address): string {
   return urlOf(place)
 }
 
+/**
+ * Makes one listener of an address that is there with and without TLS, so that a switch to TLS needs no further port. It keeps the
+ * other properties of the first, whose scheme the node tells its clients and uses itself.
+ */
+export function withSharedPorts<Place extends Address>(addresses: readonly Place[]): Place[] {
+  return addresses.flatMap((address, at) => {
+    const twinAt = addresses.findIndex(
+      (other) => other.isSecure !== address.isSecure && placeOf(other) === placeOf(address),
+    )
+    if (twinAt === -1 || wantsFreePort(address)) return [address]
+    return twinAt < at ? [] : [{ ...address, isTlsOptional: true }]
+  })
+}
+
 /** Port 0 stands for a free port, except for a Unix socket. */
 export function wantsFreePort({ port, socketPath }: Address): boolean {
   return port === 0 && socketPath === undefined

@@ -23,7 +23,7 @@ import { choice, clientUrls, duration, milliseconds, number, size, timerMsMax } 
 import { type FlagValues, invalid, listOf } from './flags.ts'
 import { readWhole } from './go-values.ts'
 import { withJoinDefaults } from './join-defaults.ts'
-import { kafkaAddresses, kafkaSettings } from './kafka-config.ts'
+import { kafkaAddresses, kafkaListeners, kafkaSettings } from './kafka-config.ts'
 import { dialAddresses, initialCluster, joinedMembers, ownPeerUrls, peerListeners } from './peer-config.ts'
 import { placementSettingsOf } from './placement-flags.ts'
 import { type ProcessFlags, processFlagsOf } from './process-flags.ts'
@@ -124,18 +124,12 @@ export function configFromFlags(flags: FlagValues): ServerConfig {
   )
   const joinAddresses = joinedMembers(values, peerUrls, description.roles !== undefined)
   const kafkaListen =
-    joinAddresses.length > 0 && description.roles === undefined
-      ? []
-      : kafkaAddresses(values, 'listen-kafka-urls')
+    joinAddresses.length > 0 && description.roles === undefined ? [] : kafkaListeners(values)
   const kafka = advertisedClientUrls(
     [...kafkaAddresses(values, 'advertise-kafka-urls'), ...kafkaListen].slice(0, 1),
     peerUrls.map(parseAddress),
     networkInterfaces(),
   )
-  if (new Set(kafkaListen.map(({ isSecure }) => isSecure)).size > 1) {
-    const text = 'all URLs must begin with ssl:// or none, because clients get only one address of a member'
-    throw invalid(values, 'listen-kafka-urls', text)
-  }
   const redis = redisConfigOf(values, peerUrls)
   const redisAddress = advertisedRedis(
     [...redisAddresses(values, 'advertise-redis-urls'), ...redis.redisAddresses],

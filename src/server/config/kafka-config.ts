@@ -1,6 +1,7 @@
 /** The flags for Kafka clients. */
 import type { BrokerSettings } from '../../kafka/server/index.ts'
 import type { KafkaAddress } from '../wiring/index.ts'
+import { placeOf, withSharedPorts } from './advertised-urls.ts'
 import { address, duration, number, timerMsMax } from './flag-readers.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 
@@ -21,6 +22,23 @@ export function kafkaAddresses(values: FlagValues, name: FlagName): KafkaAddress
       ...(/ssl$/i.test(scheme) && { isSecure: true as const }),
       ...(/^sasl_/i.test(scheme) && { isLoginRequired: true as const }),
     }
+  })
+}
+
+/** Error `flag-invalid`. */
+export function kafkaListeners(values: FlagValues): KafkaAddress[] {
+  const all = kafkaAddresses(values, 'listen-kafka-urls')
+  const listeners = withSharedPorts(all)
+  if (new Set(listeners.map(({ isSecure }) => isSecure)).size > 1) {
+    const text = 'all URLs must begin with ssl:// or none, because clients get only one address of a member'
+    throw invalid(values, 'listen-kafka-urls', `${text}. One port can have both`)
+  }
+  const isOpen = (listener: KafkaAddress): boolean =>
+    all.some((url) => !url.isLoginRequired && placeOf(url) === placeOf(listener))
+  // A shared port must let in the clients of both URLs.
+  return listeners.map((listener) => {
+    const { isLoginRequired: _, ...open } = listener
+    return listener.isTlsOptional && isOpen(listener) ? open : listener
   })
 }
 

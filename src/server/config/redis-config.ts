@@ -6,7 +6,7 @@ import { parseAddress } from '../../replication/groups/index.ts'
 import type { AdvertisedPort, SentinelConfig } from '../redis/index.ts'
 import { redisModes } from '../redis-mode/index.ts'
 import { isWildcard, type NodeConfig } from '../wiring/index.ts'
-import { type ClientAddress, reachableHost } from './advertised-urls.ts'
+import { type ClientAddress, reachableHost, withSharedPorts } from './advertised-urls.ts'
 import { address, choice, duration } from './flag-readers.ts'
 import { type FlagName, type FlagValues, invalid, listOf } from './flags.ts'
 import { redisSettingsOf } from './redis-settings.ts'
@@ -38,7 +38,7 @@ export function withSentinelDefault(values: FlagValues): FlagValues {
 export function redisConfigOf(values: FlagValues, peerUrls: readonly string[]): RedisConfig {
   const redisCluster = redisClusterOf(values, peerUrls)
   return {
-    redisAddresses: redisAddresses(values, 'listen-redis-urls'),
+    redisAddresses: withSharedPorts(redisAddresses(values, 'listen-redis-urls')),
     ...(redisCluster && { redisCluster }),
     redisMode: values['redis-mode'] === '' ? undefined : choice(values, 'redis-mode', redisModes),
     redisSettings: redisSettingsOf(values),
@@ -91,7 +91,10 @@ function portOf(
   advertise: FlagName,
   ownHost: () => string,
 ): AdvertisedPort | undefined {
-  const [addresses, wanted] = [redisAddresses(values, listen), redisAddresses(values, advertise)]
+  const [addresses, wanted] = [
+    withSharedPorts(redisAddresses(values, listen)),
+    redisAddresses(values, advertise),
+  ]
   const [first] = addresses
   if (wanted.length > (first === undefined ? 0 : 1))
     throw invalid(values, advertise, `must be one URL, and needs --${listen}`)

@@ -137,7 +137,7 @@ function needsTls(
   prefix: '' | 'peer-',
 ): boolean {
   for (const [flag, addresses = []] of Object.entries(places)) {
-    const secure = addresses.find(({ isSecure }) => isSecure)
+    const secure = addresses.find(({ isSecure, isTlsOptional }) => isSecure || isTlsOptional)
     if (secure === undefined) continue
     if (hasCertificate) return true
     const text = `"${secure.host}:${secure.port}" needs a certificate for TLS: set --${prefix}cert-file and --${prefix}key-file`

@@ -1,5 +1,6 @@
 import { createHash, createHmac } from 'node:crypto'
 import { getHeapStatistics } from 'node:v8'
+import type { Network } from '../../base/io/index.ts'
 import type { TlsServer } from '../../base/platform/index.ts'
 import { createAuthenticator, ProviderKeys, ProviderVerifier } from '../../cluster/authenticator/index.ts'
 import type { ServerConfig } from '../config/index.ts'
@@ -42,15 +43,13 @@ export async function createPlatform(
     keys: parts.add(new ProviderKeys({ ...config.oidc, time, logger })),
   }
   const secured = tls && secureNetwork(tls, logger)
-  // All Kafka addresses of a node have TLS, or none.
-  const isKafkaSecure = config.kafkaAddresses.some(({ isSecure }) => isSecure)
   const peers = ports.forPeers(peerNetwork(network, peerTls, logger))
   return {
     ...instrumented({ ...environment, network: peers }, instruments),
     build: ownBuild(),
     arePeersChecked: arePeersChecked(config),
     beforeJoining: () => ports.reserve(config),
-    kafkaNetwork: (isKafkaSecure && secured) || network,
+    kafkaNetwork: kafkaNetworkOf(config, network, secured ?? network),
     compression: recordCompression,
     redis: {
       network: redisNetwork,
@@ -86,6 +85,15 @@ export async function createPlatform(
     provider: oidc?.keys,
     httpGet: (...request) => httpGet(tls, ...request),
     roundTrip: (leader, seconds) => instruments.roundTrip(leader, seconds),
+  }
+}
+
+/** The node reaches other brokers with the scheme of its own addresses, which all have the same. */
+function kafkaNetworkOf({ kafkaAddresses }: ServerConfig, plain: Network, secure: Network): Network {
+  const own = kafkaAddresses.some(({ isSecure }) => isSecure) ? secure : plain
+  return {
+    listen: (address, onConnection) => (address.isTlsOptional ? secure : own).listen(address, onConnection),
+    connect: (address, timeoutMs) => own.connect(address, timeoutMs),
   }
 }
 

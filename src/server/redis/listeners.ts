@@ -29,7 +29,7 @@ export async function listen(
     try {
       const listener = await server.listen(
         address,
-        address.isSecure && secureNetwork ? secureNetwork : network,
+        (address.isSecure || address.isTlsOptional) && secureNetwork ? secureNetwork : network,
       )
       listening.push({ ...listener.address, ...(address.isSecure && { isSecure: true }) })
     } catch (error) {

@@ -2,13 +2,22 @@ import type { Logger, Network } from '../../base/io/index.ts'
 import { createNodeNetwork, type TlsServer } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 
-/** A network for Kafka clients. Webhooks connect to other members in the same way. */
+/** A network with TLS, which a listener can make optional. Webhooks connect to other members in the same way. */
 export function secureNetwork(tls: TlsServer, logger: Logger): Network {
-  return createNodeNetwork({
+  const secure = createNodeNetwork({
     logger,
     acceptTls: (socket, onSecure) => tls.accept(socket, onSecure),
     connectTls: (options, host) => tls.connect(options, host),
   })
+  const either = createNodeNetwork({
+    logger,
+    acceptTls: (socket, onReady) => tls.acceptWithOrWithoutTls(socket, onReady),
+  })
+  return {
+    listen: (address, onConnection) =>
+      (address.isTlsOptional ? either : secure).listen(address, onConnection),
+    connect: (address, timeoutMs) => secure.connect(address, timeoutMs),
+  }
 }
 
 /** The network for members. It uses TLS for addresses that ask for it, and `plain` for all others. */
@@ -24,13 +33,9 @@ export function peerNetwork(plain: Network, tls: TlsServer | undefined, logger: 
     }
   }
   const secure = secureNetwork(tls, logger)
-  const either = createNodeNetwork({
-    logger,
-    acceptTls: (socket, onReady) => tls.acceptWithOrWithoutTls(socket, onReady),
-  })
   return {
     listen(address, onConnection) {
-      const network = address.isTlsOptional ? either : address.isSecure ? secure : plain
+      const network = address.isTlsOptional || address.isSecure ? secure : plain
       return network.listen(address, onConnection)
     },
     connect: (address, timeoutMs) => (address.isSecure ? secure : plain).connect(address, timeoutMs),
