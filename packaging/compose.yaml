@@ -6,6 +6,7 @@ x-member: &member
   image: quorate # from the Containerfile
   pull_policy: never
   restart: unless-stopped
+  stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

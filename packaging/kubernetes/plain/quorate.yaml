@@ -59,7 +59,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 330 # the wait of preStop, and the stop itself
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -121,15 +121,20 @@ spec:
             - { name: kafka-moving, containerPort: 9192 }
             - { name: redis, containerPort: 6379 }
             - { name: sentinel, containerPort: 26379 }
+          lifecycle:
+            preStop: # In a rollout or a drain, the pod before can be ready and still be copying topics.
+              httpGet: { path: "/can-stop?wait=5m", port: metrics }
           startupProbe: # a start reads the whole state before the port opens
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 5
             failureThreshold: 120
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30 # a node that hangs cannot answer preStop
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5

@@ -7,7 +7,6 @@ metadata:
 spec:
   template:
     spec:
-      terminationGracePeriodSeconds: 330
       containers:
         - name: quorate
           env: # The first two must stay in front, because the others contain them.
@@ -34,15 +33,6 @@ spec:
               value: rediss://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:6379
             # Kafka and Redis get a process each. More processes need more ports: see docs/operate/processes.md.
             - { name: QUORATE_PROCESSES, value: "kafka=1,redis=1" }
-          lifecycle:
-            preStop: # The pod before can be ready, and still be copying topics.
-              exec:
-                command:
-                  - sh
-                  - -c
-                  - >-
-                    quorate members can-stop "$POD_NAME" --wait 5m --endpoints "$ETCD_ADVERTISE_CLIENT_URLS"
-                    --ca-file /etc/quorate/tls/ca.crt --user root --password-file /etc/quorate/root/password
           resources: # 512 MiB and the memory for key names and Redis data
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 2Gi }

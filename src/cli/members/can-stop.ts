@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { printMessage } from '../../base/terminal/index.ts'
 import { isQuorateError } from '../../base/util/index.ts'
-import { obstaclesToStop } from '../../server/checkup/index.ts'
+import { obstaclesToStop, verdictOnStop } from '../../server/checkup/index.ts'
 import { exitCode } from '../exit-codes.ts'
 import { askCluster } from '../inspect/doctor.ts'
 import { invalid } from '../shared/client-arguments.ts'
@@ -15,21 +16,27 @@ export async function runCanStop(args: KeyArguments): Promise<void> {
   const obstacles = await awaitNoObstacles(args, name)
   const canStop = obstacles.length === 0
   if (args.isJson) printJson({ name, canStop, obstacles })
-  else if (canStop) printLine(`${name} can stop: every group keeps its majority`)
-  else for (const obstacle of obstacles) printLine(`keep ${name} running: ${obstacle}`)
+  else for (const line of verdictOnStop(name, obstacles)) printLine(line)
   if (!canStop) process.exitCode = exitCode.failed
 }
 
 /** Returns those that are left after --wait. */
 async function awaitNoObstacles(args: KeyArguments, name: string): Promise<readonly string[]> {
   const endMs = performance.now() + (args.durationMs('wait', 0) ?? 0)
+  let shown = ''
+  const showWait = (cause: string): void => {
+    if (process.stderr.isTTY && cause !== shown) printMessage(`waiting: ${cause}\n`)
+    shown = cause
+  }
   for (; ; await sleep(pollMs)) {
     try {
       const obstacles = await obstaclesNow(args, name)
       if (obstacles.length === 0 || performance.now() >= endMs) return obstacles
+      showWait(obstacles.join('; '))
     } catch (error) {
       // The endpoint may be the node that was restarted last.
       if (!isQuorateError(error, 'connection-lost') || performance.now() >= endMs) throw error
+      showWait(error.message)
     }
   }
 }

@@ -30,6 +30,12 @@ export function obstaclesToStop({ nodes }: Pick<Checkup, 'nodes'>, name: string)
   })
 }
 
+/** One line for each obstacle, or one that allows the stop. */
+export function verdictOnStop(name: string, obstacles: readonly string[]): string[] {
+  if (obstacles.length === 0) return [`${name} can stop: every group keeps its majority`]
+  return obstacles.map((obstacle) => `keep ${name} running: ${obstacle}`)
+}
+
 /** Other rules report groups that have too few voters, or no majority. */
 export function* aboutStops({ nodes }: Checkup): Iterable<Finding> {
   if (untoldNames(nodes).length > 0) return

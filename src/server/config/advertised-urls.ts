@@ -63,8 +63,8 @@ export function placeOf({ isSecure: _, ...place }: Address): string {
 }
 
 /**
- * Makes one listener of an address that is there with and without TLS, so that a switch to TLS needs no further port. It keeps the
- * other properties of the first, whose scheme the node tells its clients and uses itself.
+ * Makes one listener of an address that is there with and without TLS, so that a switch to TLS needs no further port. It keeps
+ * the other properties of the first, whose scheme the node tells its clients and uses itself.
  */
 export function withSharedPorts<Place extends Address>(addresses: readonly Place[]): Place[] {
   return addresses.flatMap((address, at) => {

@@ -11,6 +11,7 @@ import {
 import { askAboutLeases } from '../../etcd/server/index.ts'
 import { createHealthServices, GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import { createGrpcServer, defaultLimits, type GrpcServer } from '../../net/grpc-server/index.ts'
+import type { Checkup } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { type ClientAddress, parseClientUrl, placeOf, wantsFreePort } from '../config/index.ts'
 import {
@@ -42,6 +43,7 @@ const leaseTimeoutMs = 1_000
 export interface ClientServer {
   readonly grpc: GrpcServer
   readonly gateway: Gateway | undefined
+  checkUp(): Promise<Checkup>
   /** Serves the web console, and everything else with `other`. */
   withConsole(other: HttpHandler, options: { readonly isReadOnly: boolean }): HttpHandler
   /** From then on, the web console shows topics. */
@@ -83,8 +85,9 @@ export function createClientServer(
     time,
   })
   rpc.handle(rpcKinds.report, (request) => histories.respond(request) ?? reports.respond())
+  const checkUp = serveCheckups(config, wired, monitor)
   const all = new Map([
-    ...etcdServicesOf(wired, downloadsOf(wired), serveCheckups(config, wired, monitor)),
+    ...etcdServicesOf(wired, downloadsOf(wired), checkUp),
     ...createHealthServices(wired.health.grpc),
     ...createReflectionServices(),
   ])
@@ -154,7 +157,7 @@ export function createClientServer(
   const addRoutes: ClientServer['addRoutes'] = (routes) => {
     routeOf = (path) => routes.get(path)
   }
-  return { grpc, gateway, withConsole, showTopics, addRoutes }
+  return { grpc, gateway, checkUp, withConsole, showTopics, addRoutes }
 }
 
 async function starting(): Promise<never> {

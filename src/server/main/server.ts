@@ -1,5 +1,5 @@
 import type { Address, Logger } from '../../base/io/index.ts'
-import { isQuorateError, type QuorateError } from '../../base/util/index.ts'
+import { formatId, isQuorateError, type QuorateError } from '../../base/util/index.ts'
 import type { Catalog } from '../../cluster/catalog/index.ts'
 import type { ClusterVersion, NodeTable } from '../../cluster/nodes/index.ts'
 import { createClientHandler } from '../../etcd/gateway/index.ts'
@@ -21,6 +21,7 @@ import {
   listenHttp,
   ServerMonitor,
   watchKeyHistory,
+  withStopProbe,
 } from '../monitor/index.ts'
 import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
@@ -34,7 +35,7 @@ import {
 } from '../wiring/index.ts'
 import { backUpInProcess, scratchName } from './backup-process.ts'
 import { Ballast } from './ballast.ts'
-import { createClientServer, listenForClients } from './client-server.ts'
+import { type ClientServer, createClientServer, listenForClients } from './client-server.ts'
 import { topicsForConsole } from './console-topics.ts'
 import { createEnvironment, type ServerEnvironment } from './environment.ts'
 import { topicsOverHttp } from './http-topics.ts'
@@ -174,7 +175,14 @@ async function open(
   const monitor = parts.add(new ServerMonitor({ wired, instruments, budget, restarts: environment.restarts }))
   parts.add(watchKeyHistory(monitor, environment))
   await ports.release('listen-metrics-urls')
-  await listen(config.metricsAddresses, createHttpHandler(monitor, true))
+  let checkUp: ClientServer['checkUp'] | undefined
+  const { nodeId } = node.group
+  const forOperators = withStopProbe(createHttpHandler(monitor, true), {
+    time: environment.time,
+    name: () => wired.cluster.nodes.get(nodeId)?.name || formatId(nodeId),
+    checkUp: () => checkUp?.(),
+  })
+  await listen(config.metricsAddresses, forOperators)
   const status = createHttpHandler(monitor, false)
   // Probes are served from here on, the API when the node is ready.
   let http = status
@@ -184,6 +192,7 @@ async function open(
   const schemaRegistry = parts.addFront(new SchemaRegistry(config, { wired, monitor, budget }))
   const others = schemaRegistry.before(status)
   const clients = createClientServer(config, environment, { wired, monitor }, others)
+  checkUp = clients.checkUp
   await ports.release('listen-client-urls')
   const clientAddresses = await listenForClients(clients.grpc, config.clientAddresses, tls, parts)
   parts.addFront({ stop: () => clients.gateway?.close() })

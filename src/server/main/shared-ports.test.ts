@@ -18,7 +18,11 @@ const host = '127.0.0.1'
 async function ping(network: Network, port: number): Promise<string> {
   const connection = await network.connect({ host, port }, 30_000)
   const reply = new Promise<string>((resolve) =>
-    connection.setHandlers({ onData: (bytes) => resolve(Buffer.from(bytes).toString()), onDrain() {}, onClose: resolve }),
+    connection.setHandlers({
+      onData: (bytes) => resolve(Buffer.from(bytes).toString()),
+      onDrain() {},
+      onClose: resolve,
+    }),
   )
   connection.write(utf8Encode('PING\r\n'))
   return await reply.finally(() => connection.destroy())

@@ -110,7 +110,7 @@ test('two members that have lost their disks found no second cluster while the t
   assert.deepEqual([story.outcomes.get('n1'), story.outcomes.get('n2')], ['waits', 'waits'])
 })
 
-test('a member that has lost its disk is refused, and joins with the same flags and directory when it is added again', async () => {
+test('a member that has lost its disk is refused, and joins with the same flags and directory once it is added', async () => {
   const story = await running()
   const id = present(story.node(2).wired, 'n3 runs').node.group.nodeId
   const empty = story.wipe(story.node(2))

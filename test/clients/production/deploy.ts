@@ -1,7 +1,7 @@
 // Follows docs/operate/deploy.md in each of its three ways, with the commands of the page and the files of the built package:
 //   node --test --test-force-exit test/clients/production/deploy.ts
-// Needs root, etcdctl, kcat, redis-cli, kubectl and docker-compose. The last two only render the files; `launches.ts` then does
-// the work of systemd, Docker and the kubelet.
+// Needs root, curl, etcdctl, kcat, redis-cli, kubectl and docker-compose. The last two only render the files; `launches.ts` then
+// does the work of systemd, Docker and the kubelet.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -104,17 +104,34 @@ test('Kubernetes', async (t) => {
     const host = i === 0 ? 'quorate.data.svc' : `${name}.quorate-members.data.svc`
     members.push({ machine, launch: await podOf(machine, manifests, name), address: [host, ...usualPorts] })
   }
-  const { machine: pod, launch } = members[0] as Member
-  await serveWithOneDown(members, operator, async (script) => {
+  const { machine: pod } = members[0] as Member
+  const administer = async (script: string): Promise<string> => {
     const output = await pod.run(`kubectl() { shift 6; command "$@"; }
       ${commands.slice(commands.indexOf('quorate() {'))}\n${script}`)
     writeFileSync(join(operator.root, 'home/shop-password'), await pod.run('cat shop-password'))
     return output
-  })
+  }
+  const programs = await serveWithOneDown(members, operator, administer)
   const [container] =
     manifests.find(({ kind }) => kind === 'StatefulSet')?.spec.template.spec.containers ?? []
-  const hook = pod.start({ ...launch, command: container?.lifecycle.preStop.exec.command ?? [] })
-  await hook.printed('quorate-0 can stop', startDeadlineMs)
+  const hook = container?.lifecycle.preStop.httpGet
+  const port = container?.ports.find(({ name }) => name === hook?.port)?.containerPort
+  const preStop = () => operator.run(`curl -sS 'http://${pod.address}:${port}${hook?.path}'`)
+  assert.match(await preStop(), /^quorate-0 can stop/)
+
+  // A pod loses its volume, and is replaced without a change of the manifests. Meanwhile the others must not stop.
+  const lost = members[1] as Member
+  programs[1]?.kill()
+  await programs[1]?.ended(startDeadlineMs)
+  await lost.machine.run(`find ${lost.launch.directory} -mindepth 1 -delete`)
+  const refused = lost.machine.start(lost.launch)
+  assert.equal((await refused.ended(startDeadlineMs)).code, 3)
+  const url = `http://${pod.address}:${port}/can-stop`
+  assert.match(await operator.run(`curl -sS ${url}`), /^keep quorate-0 running/)
+  for (const [, command] of refused.stderr.matchAll(/"(quorate members .*?)"/g))
+    await administer(`${command}`)
+  await lost.machine.start(lost.launch).printed('ready to serve client requests', startDeadlineMs)
+  await administer('quorate members can-stop quorate-0 --wait 2m')
 })
 
 /** Starts the members, adds the user of the page, and uses all three protocols, also while the last member is down. */

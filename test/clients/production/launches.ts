@@ -32,7 +32,10 @@ interface PodSpec {
   readonly containers: readonly {
     readonly command: readonly string[]
     readonly env: readonly Variable[]
-    readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: readonly string[] } } }
+    readonly lifecycle: {
+      readonly preStop: { readonly httpGet: { readonly path: string; readonly port: string } }
+    }
+    readonly ports: readonly { readonly name: string; readonly containerPort: number }[]
     readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[]
   }[]
 }

@@ -32,7 +32,7 @@ const logEveryMs = 10_000
 
 /**
  * Resolves with what a running cluster knows of this node, or with undefined if the cluster `planned` may be founded. Without
- * `planned`, this node is no initial member, and can only join. Errors: `handshake-refused` if a running cluster does not have this
+ * `planned`, this node is no initial member, and can only join. Errors: `handshake-refused` if a running cluster lacks this
  * node; `no-leader` after ten minutes; `address-in-use`, `address-invalid`.
  */
 export async function findCluster(
