@@ -19,6 +19,8 @@ export class WiredHost {
   readonly name: string
   /** By name, the main process too. Each has a directory. */
   readonly processes: Map<string, StoryNode> = new Map()
+  /** From its next start on. */
+  cores = 2
   /** Undefined while the host is down. */
   #node: NodeProcesses | undefined
   readonly #cluster: WiredHosts
@@ -67,7 +69,7 @@ export class WiredHost {
       memberFlags: this.#memberFlags,
       flags: [...this.#flags, ...flags, `--processes=${processes}`],
     })
-    const machine = { cores: 2, stored: [...this.processes.keys()] }
+    const machine = { cores: this.cores, stored: [...this.processes.keys()] }
     const plan = planProcesses(config, present(config.processFlags, 'the flag is set'), machine)
     this.#node = { config, plan, secret: `the secret of ${this.name}`.padEnd(16) }
   }
