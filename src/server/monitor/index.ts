@@ -3,7 +3,7 @@
  * Reading a report changes nothing.
  *
  * Files in reading order:
- * - `monitor`, `status`, `status-http`, `probes`, `http-listener`: the data, its HTTP routes, and their ports.
+ * - `monitor`, `status`, `status-http`, `probes`, `stop-probe`, `http-listener`: the data, its HTTP routes, and their ports.
  * - `metrics`, `budget-metrics`, `redis-metrics`, `topic-metrics`, `library-metrics`, `placement-metrics`, `health-metrics`,
  *   `damage`: the metric families, in the format of `metric-text`.
  * - `instruments`, `loop-lag`, `recent-syncs`, `operation-counts`, `open-transactions`, `topic-measures`, `slow-calls`:
