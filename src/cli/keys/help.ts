@@ -92,7 +92,7 @@ Flags of add-voter:
 
 Flags of can-stop:
   --wait DURATION
-        Ask again for so long, until the node can stop
+        Ask again for so long, until the node can stop. Run it before every restart of a node
 
 Flags of drain:
   --no-wait
