@@ -1,12 +1,12 @@
 // Fills the disk of a running node. The node keeps running, loses no acknowledged write, and recovers when there is space.
 import assert from 'node:assert/strict'
-import { rmSync, statfsSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { rmSync, statfsSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
 import type { Answer } from '../support/grpc-client.ts'
 import { bytes, prefixRange } from '../support/keys.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { mountSmallDisk, startFiller } from '../support/small-disk.ts'
+import { fillDisk, mountSmallDisk, startFiller } from '../support/small-disk.ts'
 import { eventually, planCluster } from './harness.ts'
 import { Writers } from './writers.ts'
 
@@ -30,8 +30,8 @@ test('a leader with a full disk hands over its leadership, and accepts writes ag
     await leader.call('moveLeader', { targetID: BigInt(`0x${memberId}`) })
     return undefined
   })
-  const ballast = join(small.directory, 'ballast')
-  fill(ballast)
+  const filler = join(small.directory, 'filler')
+  fillDisk(filler)
   await small.program.printed('"event":"disk-full"')
   const others = cluster.nodes.filter((node) => node !== small)
   await eventually('other leader', async () => ((await cluster.leader()) === small ? undefined : true))
@@ -39,7 +39,7 @@ test('a leader with a full disk hands over its leadership, and accepts writes ag
   const read = await small.call('range', { key: bytes('w/0/0'), serializable: true })
   assert.equal(read.code, 0, read.text)
   assert.equal(small.program.exit, undefined, 'it runs')
-  rmSync(ballast)
+  rmSync(filler)
   await small.program.printed('"event":"disk-has-space"')
   await writers.more(50)
   await writers.stop()
@@ -60,8 +60,8 @@ test('a node detects a full disk that affects only its store, rejects writes, an
   assert.equal((await put(0)).code, 0)
   // A fully compacted store gets one write however short the disk is. It is more than the store has reserved.
   await node.must('compact', { revision: 2 })
-  const ballast = join(node.directory, 'ballast')
-  fill(ballast)
+  const filler = join(node.directory, 'filler')
+  fillDisk(filler)
   assert.equal((await put(1, 400_000)).code, 0)
   const written = 2
   await node.program.printed('"event":"disk-full"')
@@ -69,7 +69,7 @@ test('a node detects a full disk that affects only its store, rejects writes, an
   assert.match((await node.http('/health')).text, /ALARM NOSPACE/)
   assert.equal((await node.call('range', { key: bytes(`key/${written - 1}`), serializable: true })).code, 0)
   assert.ok(!node.program.stderr.includes('Write error'), 'the storage library never failed on the full disk')
-  rmSync(ballast)
+  rmSync(filler)
   await node.program.printed('"event":"disk-has-space"')
   await eventually('accepted write', async () => ((await put(written)).code === 0 ? true : undefined))
   await eventually('health', async () => ((await node.http('/health')).code === 200 ? true : undefined))
@@ -89,7 +89,7 @@ test('a node survives a disk that fills up and empties repeatedly, and loses no 
   const node = cluster.node(0)
   symlinkSync(disk, node.directory)
   await cluster.start()
-  const filler = await startFiller(join(node.directory, 'ballast'))
+  const filler = await startFiller(join(node.directory, 'filler'))
   const writeCount = 100
   try {
     for (let i = 0; i < writeCount; i++) {
@@ -103,7 +103,7 @@ test('a node survives a disk that fills up and empties repeatedly, and loses no 
     await filler.end()
   }
   assert.equal(node.program.exit, undefined, 'it runs')
-  rmSync(join(node.directory, 'ballast'))
+  rmSync(join(node.directory, 'filler'))
   await node.end('SIGKILL')
   node.start()
   await node.ready()
@@ -158,21 +158,3 @@ test('when the history of keys has filled the disk, a compaction alone brings th
   const { count } = await node.must('range', { key: bytes('state'), revision: revision + 3 })
   assert.equal(Number(count), 1)
 })
-
-/** Writes to a file until the disk is full. */
-function fill(path: string): void {
-  try {
-    for (const size of [1024 * 1024, 4096]) {
-      for (let left = mountBytes / size; left > 0; left--) {
-        try {
-          writeFileSync(path, new Uint8Array(size), { flag: 'a' })
-        } catch (error) {
-          if (size === 4096) throw error
-          break
-        }
-      }
-    }
-  } catch (error) {
-    assert.equal((error as NodeJS.ErrnoException).code, 'ENOSPC')
-  }
-}

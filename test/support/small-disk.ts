@@ -1,7 +1,7 @@
 // A real file system that can be filled: a small one in memory, if this process may mount it.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmdirSync } from 'node:fs'
+import { mkdtempSync, rmdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -21,6 +21,17 @@ export function mountSmallDisk(t: TestContext, sizeBytes: number): string | unde
     rmdirSync(disk)
   })
   return disk
+}
+
+/** Writes to a file until the disk is full. */
+export function fillDisk(path: string): void {
+  for (const size of [1024 * 1024, 4096]) {
+    try {
+      for (;;) writeFileSync(path, new Uint8Array(size), { flag: 'a' })
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
+    }
+  }
 }
 
 const filler = `

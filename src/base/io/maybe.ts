@@ -29,6 +29,8 @@ export const maybePlaces = [
   'snapshot-gone',
   /** A part of a snapshot is shorter than it could be. */
   'snapshot-part-short',
+  /** A follower frees the files that its leader has deleted, although its disk has room. */
+  'discard-deleted',
   /** A batch of entries to apply ends after the first. */
   'apply-slice-short',
   /** Other work runs before the next turn of the group. */

@@ -67,6 +67,16 @@ test('the next segment is preallocated before it is needed', async () => {
   assert.equal(disk.openFiles, 0)
 })
 
+test('a segment takes at most a quarter of the free space', async () => {
+  const mebibyte = 1024 * 1024
+  const disk = await createDisk()
+  const log = await open(disk, 64 * mebibyte)
+  disk.setFaults({ bytesMax: disk.usedBytes + 9 * mebibyte })
+  await log.roll(preamble, 100)
+  assert.equal(log.newest.size, 2 * mebibyte)
+  await log.close()
+})
+
 test('segments start small and grow up to the limit, also after a reopen', async () => {
   const disk = await createDisk()
   const mebibyte = 1024 * 1024

@@ -118,6 +118,22 @@ test('a request for the log waits until snapshots are smaller than the log', asy
   assert.ok(node.log.gauges.bytes < 200_000, `the log has ${node.log.gauges.bytes} bytes`)
 })
 
+test('a follower releases the log of a quiet group without a new entry', async () => {
+  const cluster = new WiredCluster(3)
+  await cluster.startAll()
+  for (let round = 0; round < valueCount; round++) await keyHistory.fill(cluster, round)
+  await keyHistory.remove(cluster)
+  await cluster.scheduler.run(2_000)
+  const nodes = cluster.nodes.map((member) => wiredOf(member).node)
+  const follower = present(
+    nodes.find(({ group }) => !group.isSettledLeader),
+    'there are followers',
+  )
+  follower.shortenLog()
+  await cluster.scheduler.run(12_000)
+  assert.ok(follower.log.gauges.bytes < 200_000, `the log has ${follower.log.gauges.bytes} bytes`)
+})
+
 test('a short disk gets back the free pages of the store, and a restart finds the keys', async () => {
   const cluster = new WiredCluster(1)
   await cluster.startAll()

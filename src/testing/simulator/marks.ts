@@ -20,6 +20,10 @@ const logMarks: readonly Mark[] = [
   { name: 'segment-removal-failed', meaning: 'an obsolete segment could not be removed' },
   { name: 'disk-full', meaning: 'a full disk rejected writes' },
   { name: 'disk-has-space', meaning: 'a full disk accepted writes again' },
+  {
+    name: 'deleted-records-discarded',
+    meaning: 'a follower freed records before it had applied their deletion',
+  },
   { name: 'disk-hung', meaning: 'a disk did not finish a write that the other members had stored' },
   { name: 'disk-answers', meaning: 'a hung disk worked again' },
   { name: 'write-lost', meaning: 'an acknowledged write never reached the medium' },

@@ -1,4 +1,4 @@
-import type { Protocol, Time } from '../../../base/io/index.ts'
+import type { Maybe, Protocol, Time } from '../../../base/io/index.ts'
 import { isQuorateError } from '../../../base/util/index.ts'
 import { type AppendRequest, hasQuorum, type RaftNode } from '../../raft/index.ts'
 import type { GroupFiles } from '../contract/index.ts'
@@ -8,6 +8,7 @@ export interface SpaceWatchOptions {
   readonly group: number
   readonly protocol: Protocol
   readonly time: Time
+  readonly maybe?: Maybe | undefined
   readonly raft: Pick<RaftNode, 'configuration' | 'lastIndex' | 'role'>
   readonly disk: Pick<DiskCondition, 'isFull' | 'measured' | 'reportOutOfSpace' | 'recentWrites'>
   readonly files: Pick<GroupFiles<unknown>, 'discardDeleted'> | undefined
@@ -71,10 +72,10 @@ export class SpaceWatch {
   }
 
   tick(): void {
-    const { group, disk, raft, time } = this.#options
+    const { group, disk, raft, time, files, maybe } = this.#options
     disk.reportOutOfSpace(group, this.isOutOfSpace)
-    if (!this.isFull || raft.role === 'leader' || time.monotonicMs() < this.#nextDiscardMs) return
-    this.#discarding = this.#discard()
+    if (files === undefined || raft.role === 'leader' || time.monotonicMs() < this.#nextDiscardMs) return
+    if (this.isFull || maybe?.('discard-deleted')) this.#discarding = this.#discard()
   }
 
   /** Resolves when no file is being changed. */

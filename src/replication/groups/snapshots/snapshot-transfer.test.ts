@@ -193,6 +193,8 @@ test('the log after a delivered snapshot is needed until the peer has caught up,
   assert.equal(needs(150, 0), false)
   await deliver()
   nodes.nowMs += 59_999
+  // A peer that cannot install the snapshot gains no time by fetching it again.
+  await deliver()
   assert.equal(needs(150, 0), true)
   nodes.nowMs += 1
   assert.equal(needs(150, 0), false)

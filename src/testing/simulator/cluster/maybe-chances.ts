@@ -7,6 +7,7 @@ const maybeChances: Partial<Record<MaybePlace, number>> = {
   'peer-message-lost': 0.01,
   'inbox-full': 0.01,
   'snapshot-gone': 0.5,
+  'discard-deleted': 0.1,
   'snapshot-part-short': 0.5,
   snapshot: 0.05,
 }
