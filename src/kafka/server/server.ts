@@ -53,6 +53,7 @@ export interface KafkaServerOptions {
   readonly limits?: Partial<KafkaLimits>
   /** Default: no limit. */
   readonly budget?: NodeBudget | undefined
+  readonly isCutOff?: Services['isCutOff']
   /** Default: those of Kafka. */
   readonly settings?: BrokerSettings | undefined
   /** Needed to copy dead letters of share groups whose records are compressed. */
@@ -95,6 +96,7 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
     access,
     limits,
     budget,
+    isCutOff: options.isCutOff,
     fetchMemory: new FetchMemory(budget),
     settings,
     groups,

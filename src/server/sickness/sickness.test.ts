@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
-import { WiredHosts } from '../../../test/support/wired-hosts.ts'
+import { kafkaPort, WiredHosts } from '../../../test/support/wired-hosts.ts'
 import { present } from '../../base/util/index.ts'
+import { KafkaClient } from '../../kafka/client/index.ts'
 import { type CheckedNode, obstaclesToStop } from '../checkup/index.ts'
 import { chosenChecks, ProbeCounts, runChecks } from '../monitor/probes.ts'
 import { replicasOf, serveReplicaChecks } from '../monitor/replica-checks.ts'
@@ -128,12 +129,22 @@ test('a node whose new role processes are behind a firewall is never ready, hand
   assert.match(await unready(cluster, third.main), /kafka-1: it is cut off from n1, n2: open .*n3:\d+/)
   assert.deepEqual([third.main.sickness.causes, ledGroups(third.main)], [['cut-off'], []])
   assert.equal(await unready(cluster, first.main), '')
+  const brokers = [{ host: 'n3', port: kafkaPort }]
+  const client = new KafkaClient({
+    ...cluster.createMachine('client').boot(),
+    brokers,
+    clientId: 'test',
+    timeoutMs: 5_000,
+  })
+  const described = (): Promise<unknown> => cluster.scheduler.complete(client.topics(['orders']))
+  await assert.rejects(described(), 'its broker keeps no client')
 
   cluster.network.admits = () => true
   await cluster.settled()
   await cluster.scheduler.run(5_000)
   assert.equal(await unready(cluster, third.main), '')
   assert.equal(await obstacles(cluster, first.main, 'n1'), '')
+  await described()
 })
 
 test('a data node is cut off if the other holders of its role run, and not if they are down', async () => {

@@ -42,6 +42,11 @@ export class Sickness {
     })
   }
 
+  /** This very process has been cut off for some seconds. */
+  get isIsolated(): boolean {
+    return this.causes.includes('cut-off') && this.isolation.problem !== undefined
+  }
+
   /** Its disk is slow, and the other members serve the same clients without waiting for it. That cannot hold for all at once. */
   get isSlowerThanOthers(): boolean {
     if (!this.causes.includes('slow-disk')) return false

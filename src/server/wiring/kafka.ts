@@ -11,6 +11,7 @@ import {
   type KafkaCounts,
   type KafkaServer,
 } from '../../kafka/server/index.ts'
+import type { Sickness } from '../sickness/index.ts'
 import type { KafkaAddress, NodeConfig, NodePlatform } from './contract.ts'
 import { type LocalRoute, openLocalRoute } from './local-route.ts'
 import { type OwnBroker, ownBroker } from './own-broker.ts'
@@ -37,7 +38,13 @@ export async function serveKafka(
     broker,
     access,
     cluster,
-  }: { readonly broker: TopicBroker; readonly access: KafkaAccess; readonly cluster: Cluster },
+    sickness,
+  }: {
+    readonly broker: TopicBroker
+    readonly access: KafkaAccess
+    readonly cluster: Cluster
+    readonly sickness: Sickness
+  },
 ): Promise<ServedKafka> {
   const { logger, kafkaNetwork: network, overrides } = platform
   const server = createKafkaServer({
@@ -46,6 +53,8 @@ export async function serveKafka(
     network,
     broker,
     access,
+    isCutOff: () =>
+      sickness.isIsolated && ![...cluster.replicas.all].some(({ group }) => group.isSettledLeader),
     settings: config.kafkaSettings,
     limits: overrides?.kafkaLimits ?? {},
   })

@@ -259,7 +259,9 @@ export class WiredNode implements GroupZero {
     const { config, platform, node, catalog, cluster, access, broker, health } = this
     const { parts } = this
     const topics = { broker, access: kafkaAccess(access, catalog, config, platform) }
-    const kafka = parts.addFront(await serveKafka(config, platform, { ...topics, cluster }))
+    const kafka = parts.addFront(
+      await serveKafka(config, platform, { ...topics, cluster, sickness: this.sickness }),
+    )
     const targetRule = migrateTargets(config.webhookNetworks, platform.webhooks?.openEndpoints)
     const environment = { ...platform.redis, targetRule }
     const redis = parts.add(

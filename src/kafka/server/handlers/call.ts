@@ -23,6 +23,8 @@ export interface Services {
   readonly quotas: ClientQuotas
   readonly shares: ShareHost
   readonly backlogs: BacklogGate
+  /** This node leads no partition, and cannot learn the leaders from the other nodes, which run. Default: false. */
+  readonly isCutOff?: (() => boolean) | undefined
   /** Logs an error that no handler expects. */
   reportBug(error: unknown): void
 }

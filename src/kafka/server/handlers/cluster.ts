@@ -36,6 +36,11 @@ export const metadata: Handler<MetadataRequest, MetadataResponse> = {
     // After an old leader and a new one in quick succession, a consumer of librdkafka may stay with the wrong node for ever
     // (confluentinc/librdkafka, pull request 5593).
     await call.awaitTurn()
+    // A client that hears of no leader asks again on the same connection, for as long as that is open.
+    if (call.isCutOff?.() === true) {
+      call.endConnection('this node is cut off, so the client must ask another broker')
+      return undefined
+    }
     // A node that has just started may not be among the brokers yet. Some clients give up when they see that.
     await broker.registered(registerTimeoutMs)
     // In version 0, an empty list means all topics.
