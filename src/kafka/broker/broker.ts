@@ -264,7 +264,9 @@ export class TopicBroker implements Broker {
       if (this.#isStopped) return
       if (!Outbox.owns(names)) this.#catalogChanged()
       this.outbox.changed(names)
-      if (deletesTopic(names)) this.#cleanup.topicDeleted()
+      if (!deletesTopic(names)) return
+      this.#cleanup.topicDeleted()
+      this.traffic.keep((name) => this.topic(name) !== undefined)
     })
     this.#catalogChanged()
   }

@@ -99,7 +99,7 @@ export class TopicMeasures {
   async read(): Promise<MeasuredTopics> {
     const topics = this.#broker.topics()
     const { traffic } = this.#broker
-    traffic.keep(topics)
+    traffic.keep((name) => this.#broker.topic(name) !== undefined)
     const offsets = await this.#readOffsets(topics)
     const shares = (await this.#kafka()?.measureShares()) ?? { lags: [], work: [] }
     const lags = [...(await this.#readLags(topics)), ...shares.lags]

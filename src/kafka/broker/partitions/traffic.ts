@@ -49,10 +49,9 @@ export class Traffic {
   }
 
   /** Forgets the topics that do not exist any more. */
-  keep(topics: readonly Topic[]): void {
-    const names = new Set(topics.map(({ name }) => name))
+  keep(exists: (name: string) => boolean): void {
     for (const [name, { recordsIn, bytesOut }] of this.#topics) {
-      if (names.has(name)) continue
+      if (exists(name)) continue
       this.#topics.delete(name)
       this.#forgotten.recordsIn += recordsIn
       this.#forgotten.bytesOut += bytesOut

@@ -111,3 +111,12 @@ test('after two weeks of brief clients, a node remembers the groups and transact
   const producers = logs.flatMap((log) => [...log.partitions()].flatMap((name) => log.producers(name)))
   assert.equal(new Set(producers.map(({ id }) => id)).size, 1)
 })
+
+test('a node forgets the traffic of a deleted topic, although nobody reads its metrics', async () => {
+  const story = await Story.begin()
+  await story.cluster.produce('orders', 0, 'first')
+  await story.useTopic('gone')
+  const { traffic } = story.broker
+  assert.deepEqual([...traffic.topics.keys()], ['orders'])
+  assert.equal(traffic.total().recordsIn, 2)
+})
