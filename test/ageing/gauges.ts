@@ -58,6 +58,12 @@ export function readVolume({ name, volume, dataDirectory }: AgeingNode, withPart
   return { subject: name, measure: 'disk', value: (blocks - bfree) * bsize, ...(parts && { parts }) }
 }
 
+/** It scrapes all metrics, as Prometheus would, because they keep state of their own. */
+export async function readBackupAge(node: AgeingNode): Promise<Reading[]> {
+  const seconds = /^quorate_backup_age_seconds (.*)$/m.exec((await node.get('/metrics')).text)?.[1]
+  return seconds === undefined ? [] : [{ subject: 'backup', measure: 'age', value: 1_000 * Number(seconds) }]
+}
+
 export async function readStore(client: S3Client): Promise<Reading> {
   const parts = { objects: 0 }
   let value = 0

@@ -37,23 +37,23 @@ export function keyWorkload(access: Access, retentionSeconds: number): Workload 
 
   return {
     activities: [
-      { name: 'keys', stepsPerSecond: 6, share: 0.15, step: overwrite },
+      { name: 'keys', stepsPerSecond: 3, share: 0.09, step: overwrite },
       {
         name: 'locks',
-        stepsPerSecond: 2,
+        stepsPerSecond: 1,
         share: 0,
         step: (number) => client.withLock(`shop/locks/${number}`, async () => undefined),
       },
       {
         name: 'sessions',
-        stepsPerSecond: 3,
+        stepsPerSecond: 1,
         share: 0.01,
         step: (number, value) =>
           client.put(`shop/sessions/${number}`, value, { ttlSeconds: retentionSeconds }),
       },
       {
         name: 'brief etcd clients',
-        stepsPerSecond: 0.5,
+        stepsPerSecond: 0.3,
         share: 0,
         step: (number) => withClient(access, number, (brief) => visit(brief, number)),
       },

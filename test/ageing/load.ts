@@ -26,7 +26,8 @@ export interface Workload {
   readonly activities: readonly Activity[]
   /** By the name of their activity. */
   readonly deliveries: Readonly<Record<string, Deliveries>>
-  /** Ends the clients, and keeps retentions from deleting what `losses` reads. */
+  /** Keeps retentions from deleting what `losses` reads. */
+  keep?(): Promise<void>
   close(): Promise<void>
   /** The acknowledged writes that a cluster lacks. */
   losses(access: Access): Promise<string[]>
@@ -35,7 +36,7 @@ export interface Workload {
 /** Steps whose numbers differ by a multiple of this never overlap. */
 const laneCount = 4
 /** A multiple of `laneCount`, so the writes of a register keep their order. */
-export const registerCount = 40
+export const registerCount = 20
 const padding = randomBytes(1024 * 1024).toString('base64')
 
 export function numberIn(value: string): number {
@@ -58,8 +59,9 @@ export class Load {
         if (Math.max(dueMs, nowMs) >= durationMs) return
         if (dueMs > nowMs) await sleep(dueMs - nowMs)
         try {
-          await step(number, `${number} ${padding.slice(0, valueBytes)}`)
-          this.writtenBytes += valueBytes
+          const value = `${number} ${padding.slice(0, valueBytes)}`
+          await step(number, value)
+          if (share > 0) this.writtenBytes += value.length
           this.#steps.set(name, (this.#steps.get(name) ?? 0) + 1)
         } catch (error) {
           this.noteError(name, error)

@@ -16,6 +16,8 @@ const repository = join(import.meta.dirname, '../..')
 const hosts = nodeNames.map((_, i) => `10.0.0.${i + 1}`)
 /** The default on the machine of 2 GiB that the recipe asks for. */
 const memoryBudget = '1536MiB'
+/** On a large machine, V8 would let it grow by 150 MiB in each process, in steps at any time of the run. */
+const youngGeneration = '--max-semi-space-size=8'
 const deadlineMs = 180_000
 export const backupPrefix = 'ageing'
 
@@ -119,8 +121,8 @@ export class AgeingNode {
   /** Resolves when it is ready. */
   async start(): Promise<void> {
     const { program, directory } = this.#installation
-    const probe = `--expose-gc --require ${directory}/package/test/ageing/probe.cjs`
-    const variables = { ...this.#variables, NODE_OPTIONS: `${probe} ${this.#variables.NODE_OPTIONS ?? ''}` }
+    const options = `${youngGeneration} --expose-gc --require ${directory}/package/test/ageing/probe.cjs`
+    const variables = { ...this.#variables, NODE_OPTIONS: `${options} ${this.#variables.NODE_OPTIONS ?? ''}` }
     const settings = Object.entries(variables).map((pair) => pair.join('='))
     this.#program = new Program(['env', '-i', ...settings, program], { logPath: this.#logPath })
     const isOver = async (): Promise<true | undefined> =>
@@ -139,6 +141,14 @@ export class AgeingNode {
   async get(path: string): Promise<{ readonly ok: boolean; readonly text: string }> {
     const response = await fetch(`http://${this.host}:2381${path}`, { signal: AbortSignal.timeout(30_000) })
     return { ok: response.ok, text: await response.text() }
+  }
+
+  /** The first log line of each event that would call for an operator. */
+  troubles(): string[] {
+    const lines = readFileSync(this.#logPath, 'utf8').split('\n')
+    const bad = lines.filter((line) => /"level":"error"|"event":"(disk|memory)-short"/.test(line))
+    const byEvent = Map.groupBy(bad, (line) => /"event":"(.*?)"/.exec(line)?.[1])
+    return Array.from(byEvent.values(), ([first = '']) => `${this.name} logged ${first.slice(0, 300)}`)
   }
 
   /** Replaces the data of the stopped node with the newest state of the backup, as a cluster of one. */

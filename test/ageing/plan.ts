@@ -5,6 +5,8 @@ export interface Plan {
   readonly volumeBytes: number
   /** How often the clients write the size of a volume. */
   readonly turnovers: number
+  /** The most that the last quarter may have of anything, over the second. */
+  readonly growthMax: number
   /** The nodes that are restarted in turn. */
   readonly restarted: readonly string[]
   /** Replace those of the recipe and of the plan. */
@@ -15,8 +17,10 @@ export const nodeNames: readonly string[] = ['n1', 'n2', 'n3']
 
 /** The clients write this much more than the plan demands, because some writes fail during restarts. */
 const paceMargin = 1.05
-/** The clients write this part of a volume within one retention. Logs and snapshots take as much again. */
-const retainedShare = 0.25
+/** The clients write this part of a volume within one retention. Logs and snapshots take more than as much again. */
+const retainedShare = 0.18
+const roundsMax = 960
+const roundMsMin = 1_250
 const restartsMax = 32
 const restartEveryMsMin = 25_000
 
@@ -27,6 +31,11 @@ export function bytesPerSecondOf({ durationMs, volumeBytes, turnovers }: Plan): 
 /** Of key history, topics, sessions and the cache. */
 export function retentionSecondsOf(plan: Plan): number {
   return Math.ceil((retainedShare * plan.volumeBytes) / bytesPerSecondOf(plan))
+}
+
+/** How often everything is measured. */
+export function roundMsOf({ durationMs }: Plan): number {
+  return Math.max(durationMs / roundsMax, roundMsMin)
 }
 
 export function restartEveryMsOf({ durationMs }: Plan): number {

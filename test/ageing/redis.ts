@@ -98,10 +98,10 @@ export function redisWorkload(
 
   return {
     activities: [
-      { name: 'Redis keys', stepsPerSecond: 2, share: 0.01, step: overwrite },
-      { name: 'cache', stepsPerSecond: 6, share: 0.06, step: cache },
-      { name: 'Redis queue', stepsPerSecond: 2, share: 0.01, step: addJob },
-      { name: 'brief Redis clients', stepsPerSecond: 1, share: 0, step: visit },
+      { name: 'Redis keys', stepsPerSecond: 1, share: 0.01, step: overwrite },
+      { name: 'cache', stepsPerSecond: 3, share: 0.05, step: cache },
+      { name: 'Redis queue', stepsPerSecond: 1, share: 0.01, step: addJob },
+      { name: 'brief Redis clients', stepsPerSecond: 0.5, share: 0, step: visit },
     ],
     deliveries: { 'Redis queue': deliveries },
     async close() {

@@ -8,11 +8,18 @@ import { messageOf } from '../../src/base/util/index.ts'
 import { runSeaweed } from '../clients/backup/seaweed.ts'
 import { eventually } from '../processes/harness.ts'
 import { s3Environment } from '../support/s3-environment.ts'
-import { processesOf, type Reading, readProcesses, readStore, readVolume } from './gauges.ts'
+import { processesOf, type Reading, readBackupAge, readProcesses, readStore, readVolume } from './gauges.ts'
 import { keyWorkload } from './keys.ts'
 import { type Access, Load } from './load.ts'
 import { AgeingNode, Installation } from './nodes.ts'
-import { bytesPerSecondOf, nodeNames, type Plan, restartEveryMsOf, retentionSecondsOf } from './plan.ts'
+import {
+  bytesPerSecondOf,
+  nodeNames,
+  type Plan,
+  restartEveryMsOf,
+  retentionSecondsOf,
+  roundMsOf,
+} from './plan.ts'
 import { redisWorkload } from './redis.ts'
 import { topicWorkload } from './topics.ts'
 import { judge, type Measure, type Sample } from './verdict.ts'
@@ -26,7 +33,6 @@ export interface Order {
   readonly redisClients: string
 }
 
-const roundCount = 240
 /** In one of this many rounds the processes collect their garbage, and the run prints its progress. */
 const collectionEvery = 10
 const deliveryMsMax = 90_000
@@ -65,19 +71,25 @@ async function age(): Promise<void> {
   const lasting = nodes.filter(({ name }) => !plan.restarted.includes(name))
   const processes = () => lasting.map((node) => processesOf(node).own)
   const atFirst = processes()
-  await Promise.all([
-    load.run(activities, bytesPerSecondOf(plan), plan.durationMs),
-    observe(),
-    restartInTurn(),
-  ])
+  await Promise.all([runLoad(), observe(), restartInTurn()])
   if (!isDeepStrictEqual(processes(), atFirst)) violations.push('a process has ended by itself: see the logs')
+  violations.push(...nodes.flatMap((node) => node.troubles()))
+}
+
+async function runLoad(): Promise<void> {
+  await load.run(activities, bytesPerSecondOf(plan), plan.durationMs)
+  for (const workload of workloads) await workload.keep?.()
 }
 
 async function observe(): Promise<void> {
-  const roundMs = plan.durationMs / roundCount
+  const roundMs = roundMsOf(plan)
   let nextCollection = collectionEvery / 2
   // A slow round makes the next ones fall out.
-  for (let round = 0; round < roundCount; round = Math.max(round + 1, Math.floor(elapsedMs() / roundMs))) {
+  for (
+    let round = 0;
+    (round + 1) * roundMs <= plan.durationMs;
+    round = Math.max(round + 1, Math.floor(elapsedMs() / roundMs))
+  ) {
     await until((round + 0.5) * roundMs)
     const collects = round >= nextCollection
     if (collects) nextCollection += collectionEvery
@@ -89,8 +101,8 @@ async function observe(): Promise<void> {
       record(readVolume(node, collects))
       record(...(await readProcesses(node.name, own, collects && !plan.restarted.includes(node.name))))
       record(...(await readProcesses('backup', backup, collects)))
-      // Metrics keep state of their own, so they are scraped as in production.
-      if (collects) await node.get('/metrics').catch((error: unknown) => load.noteError('metrics', error))
+      // A node that restarts does not answer.
+      if (collects) record(...(await readBackupAge(node).catch(() => [])))
     }
     record(await readStore(seaweed.client))
     if (collects) printProgress()
@@ -142,7 +154,7 @@ function noteLosses(introduction: string, losses: readonly string[]): void {
 
 function conclude(): number {
   const { writtenBytes } = load
-  const verdict = judge(plan, { samples, writtenBytes, activities: activities.map(({ name }) => name) })
+  const verdict = judge(plan, { samples, writtenBytes, activities })
   for (const [kind, count] of load.errors) console.log(`${count} times ${kind}`)
   console.log(['the second quarter, the last one, and their ratio:', ...verdict.table].join('\n'))
   violations.push(...verdict.violations)

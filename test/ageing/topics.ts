@@ -99,25 +99,25 @@ export async function topicWorkload(access: Access, retentionSeconds: number, lo
 
   return {
     activities: [
-      { name: 'plain topic', stepsPerSecond: 8, share: 0.7, step: append },
-      { name: 'compacted topic', stepsPerSecond: 3, share: 0.04, step: reprice },
-      { name: 'jobs', stepsPerSecond: 2, share: 0.02, step: addJob },
+      { name: 'plain topic', stepsPerSecond: 4, share: 0.78, step: append },
+      { name: 'compacted topic', stepsPerSecond: 1, share: 0.03, step: reprice },
+      { name: 'jobs', stepsPerSecond: 1, share: 0.02, step: addJob },
       {
         name: 'brief Kafka clients',
-        stepsPerSecond: 0.4,
+        stepsPerSecond: 0.25,
         share: 0,
         step: (number) => withClient(access, number, (brief) => visit(brief, number)),
       },
       {
         name: 'brief topics',
-        stepsPerSecond: 0.25,
+        stepsPerSecond: 0.2,
         share: 0,
         step: (number) => withClient(access, number, (brief) => useOnce(brief, number)),
       },
     ],
     deliveries,
+    keep: () => configureTopic(admin, names.events, new Map([['retention.ms', '-1']])),
     async close() {
-      await configureTopic(admin, names.events, new Map([['retention.ms', '-1']]))
       consumer.stop()
       await Promise.all([consuming, worker.stop()])
       admin.close()

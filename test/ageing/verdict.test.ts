@@ -5,13 +5,25 @@ import type { Plan } from './plan.ts'
 import { judge, type Measure, type Sample } from './verdict.ts'
 
 const mebibyte = 1024 * 1024
-const plan: Plan = { durationMs: 4_000, volumeBytes: 100, turnovers: 20, restarted: ['n3'], variables: {} }
-const units: Partial<Record<Measure, number>> = { 'open files': 1, steps: 1, 'restart time': 1_000 }
+const plan: Plan = {
+  durationMs: 4_000,
+  volumeBytes: 100,
+  turnovers: 20,
+  growthMax: 1.1,
+  restarted: ['n3'],
+  variables: {},
+}
+const units: Partial<Record<Measure, number>> = {
+  'open files': 1,
+  steps: 1,
+  'restart time': 1_000,
+  age: 1_000,
+}
 const ofProcesses = ['resident memory', 'live memory', 'open files']
 const steady = [
   ...['n1', 'n2', 'n3'].flatMap((node) => [...ofProcesses, 'disk'].map((measure) => `${node}: ${measure}`)),
   ...[...ofProcesses, 'store'].map((measure) => `backup: ${measure}`),
-  ...['n3: restart time', 'locks: steps'],
+  ...['n3: restart time', 'backup: age', 'locks: steps'],
 ].map((name) => [name, '10 | 10 | 10 | 10'])
 
 /** Each series has its values by quarters. Those that are not named are steady. */
@@ -28,7 +40,8 @@ function violationsOf(series: Record<string, string>, writtenBytes = 2_000): rea
       })),
     )
   })
-  return judge(plan, { samples, writtenBytes, activities: ['locks'] }).violations
+  return judge(plan, { samples, writtenBytes, activities: [{ name: 'locks', stepsPerSecond: 10 }] })
+    .violations
 }
 
 const cases: Record<string, readonly [series: Record<string, string>, ...violations: string[]]> = {
@@ -36,6 +49,7 @@ const cases: Record<string, readonly [series: Record<string, string>, ...violati
   'the first quarter may fill caches': [{ 'n1: resident memory': '1 5 | 10 | 10 | 10' }],
   'a tenth more passes': [{ 'n1: disk': '10 | 10 | 10 | 11' }],
   'a log that grows and is released passes': [{ 'n1: disk': '5 15 | 5 15 5 15 | 5 15 | 15 5 15 5' }],
+  'memory that requests hold for a moment passes': [{ 'backup: live memory': '10 | 10 10 | 10 | 80 10' }],
   'a disk that grows fails, also on a restarted node': [
     { 'n3: disk': '10 | 20 | 30 | 40' },
     'n3: disk went from 20.0 MiB to 40.0 MiB, 2.00 times',
@@ -61,13 +75,16 @@ const cases: Record<string, readonly [series: Record<string, string>, ...violati
     'n3: restart time: the second or the last quarter has no sample',
   ],
   'a load that slows down fails': [
-    { 'locks: steps': '10 | 10 10 | 10 | 10 5' },
-    'locks: steps went from 20.0 to 15.0, 0.75 times',
+    { 'locks: steps': '10 | 5 5 | 10 | 4 3' },
+    'locks: 7 of 10 steps succeeded in quarter 4',
   ],
   'a load that never works fails': [
     { 'locks: steps': '0 | 0 | 0 | 0' },
-    'locks: steps went from 0.0 to 0.0, NaN times',
+    'locks: 0 of 10 steps succeeded in quarter 2',
+    'locks: 0 of 10 steps succeeded in quarter 4',
   ],
+  'a backup that stands still fails': [{ 'backup: age': '5 | 5 | 40 80 | 5' }, 'backup: it was 80 s behind'],
+  'a backup without an age fails': [{ 'backup: age': '5 | | |' }, 'backup: no node told its age'],
 }
 
 for (const [name, [series, ...violations]] of Object.entries(cases))

@@ -16,7 +16,7 @@ export interface Observations {
   readonly samples: readonly Sample[]
   /** The values and records of acknowledged writes. */
   readonly writtenBytes: number
-  readonly activities: readonly string[]
+  readonly activities: readonly { readonly name: string; readonly stepsPerSecond: number }[]
 }
 
 export interface Verdict {
@@ -35,6 +35,8 @@ export type Measure =
   | 'restart time'
   /** The objects of the backup. */
   | 'store'
+  /** The span of the writes that the backup may lack. */
+  | 'age'
   /** Since the start of the processes. It is not judged. */
   | 'CPU time'
   /** The steps of an activity that have succeeded since the sample before. */
@@ -46,60 +48,82 @@ interface Rule {
   summarize(values: readonly number[]): number
 }
 
-const growthMax = 1.1
-/** A load that slows down would hide growth. */
-const paceMin = 0.9
+type Growing = Exclude<Measure, 'age' | 'steps' | 'CPU time'>
+
+/** Of the planned steps. A load that fails or slows down would hide growth. */
+const stepsShareMin = 0.75
+/** A backup that stands still would not grow either. */
+const backupAgeMsMax = 60_000
 const mebibyte = 1024 * 1024
 const bytes: Rule = { unit: 'MiB', perUnit: mebibyte, summarize: mean }
-const count: Rule = { unit: '', perUnit: 1, summarize: mean }
-/** Other work on the machine only ever adds time, so the fastest restart says most about the node. */
-const time: Rule = { unit: 's', perUnit: 1_000, summarize: (values) => Math.min(...values) }
 
-const measures: Readonly<Record<Measure, Rule>> = {
+/** Requests under way only add memory, and other work on the machine only adds time. So the least of these values counts. */
+const rules: Readonly<Record<Growing, Rule>> = {
   'resident memory': bytes,
-  'live memory': bytes,
+  'live memory': { ...bytes, summarize: least },
   disk: bytes,
-  'open files': count,
-  'restart time': time,
+  'open files': { unit: '', perUnit: 1, summarize: mean },
+  'restart time': { unit: 's', perUnit: 1_000, summarize: least },
   store: bytes,
-  'CPU time': time,
-  steps: { ...count, summarize: sum },
 }
 
-const ofProcesses: readonly Measure[] = ['resident memory', 'live memory', 'open files']
+const ofProcesses: readonly Growing[] = ['resident memory', 'live memory', 'open files']
 
-export function judge(plan: Plan, { samples, writtenBytes, activities }: Observations): Verdict {
+export function judge(plan: Plan, observations: Observations): Verdict {
   const table: string[] = []
   const violations: string[] = []
-  const compare = (subject: string, measure: Measure, isRight: (ratio: number) => boolean): void => {
+  for (const [subject, measure] of judgedSeries(plan)) {
     const name = `${subject}: ${measure}`
-    const series = samples.filter((sample) => sample.subject === subject && sample.measure === measure)
-    const [second, last] = [2, 4].map((quarter) => valuesIn(series, quarter, plan.durationMs))
+    const [second, last] = [2, 4].map((quarter) =>
+      valuesOf(plan, observations, { subject, measure }, quarter),
+    )
     if (!second?.length || !last?.length) {
       violations.push(`${name}: the second or the last quarter has no sample`)
-      return
+      continue
     }
-    const { unit, perUnit, summarize } = measures[measure]
-    const [before, after] = [summarize(second), summarize(last)]
+    const { unit, perUnit, summarize } = rules[measure]
     const figure = (value: number): string => `${(value / perUnit).toFixed(1)} ${unit}`.trim()
-    const ratio = after / before
-    const columns = [figure(before), figure(after), ratio.toFixed(2)]
-    table.push(name.padEnd(32) + columns.map((text) => text.padStart(12)).join(''))
-    if (!isRight(ratio))
-      violations.push(`${name} went from ${figure(before)} to ${figure(after)}, ${ratio.toFixed(2)} times`)
+    const [before, after] = [summarize(second), summarize(last)]
+    const ratio = (after / before).toFixed(2)
+    table.push(
+      name.padEnd(26) + [figure(before), figure(after), ratio].map((text) => text.padStart(12)).join(''),
+    )
+    if (after / before > plan.growthMax)
+      violations.push(`${name} went from ${figure(before)} to ${figure(after)}, ${ratio} times`)
   }
-  for (const [subject, measure] of judgedSeries(plan))
-    compare(subject, measure, (ratio) => ratio <= growthMax)
-  for (const name of activities) compare(name, 'steps', (ratio) => ratio >= paceMin && Number.isFinite(ratio))
-  const turnovers = writtenBytes / plan.volumeBytes
+  return {
+    table,
+    violations: [...violations, ...missedWork(plan, observations), ...staleBackup(plan, observations)],
+  }
+}
+
+function missedWork(plan: Plan, observations: Observations): string[] {
+  const violations: string[] = []
+  for (const { name, stepsPerSecond } of observations.activities) {
+    const planned = Math.round((stepsPerSecond * plan.durationMs) / 4 / 1_000)
+    for (const quarter of [2, 4]) {
+      const steps = sum(valuesOf(plan, observations, { subject: name, measure: 'steps' }, quarter))
+      if (steps < stepsShareMin * planned)
+        violations.push(`${name}: ${steps} of ${planned} steps succeeded in quarter ${quarter}`)
+    }
+  }
+  const turnovers = observations.writtenBytes / plan.volumeBytes
   if (turnovers < plan.turnovers)
     violations.push(`the clients wrote ${turnovers.toFixed(1)} times a volume, not ${plan.turnovers} times`)
-  return { table, violations }
+  return violations
+}
+
+function staleBackup(plan: Plan, observations: Observations): string[] {
+  const series = { subject: 'backup', measure: 'age' } as const
+  const agesMs = [2, 3, 4].flatMap((quarter) => valuesOf(plan, observations, series, quarter))
+  if (agesMs.length === 0) return ['backup: no node told its age']
+  const ageMs = Math.max(...agesMs)
+  return ageMs > backupAgeMsMax ? [`backup: it was ${Math.round(ageMs / 1_000)} s behind`] : []
 }
 
 /** A restart hides a leak, so the processes of restarted nodes are not judged. The process of the backup can move. */
-function judgedSeries({ restarted }: Plan): (readonly [string, Measure])[] {
-  const ofNode = (name: string): Measure[] => [
+function judgedSeries({ restarted }: Plan): (readonly [string, Growing])[] {
+  const ofNode = (name: string): Growing[] => [
     ...(restarted.includes(name) ? (['restart time'] as const) : ofProcesses),
     'disk',
   ]
@@ -109,8 +133,20 @@ function judgedSeries({ restarted }: Plan): (readonly [string, Measure])[] {
   ]
 }
 
-function valuesIn(series: readonly Sample[], quarter: number, durationMs: number): number[] {
-  return series.filter(({ atMs }) => Math.ceil((4 * atMs) / durationMs) === quarter).map(({ value }) => value)
+function valuesOf(
+  { durationMs }: Plan,
+  { samples }: Observations,
+  { subject, measure }: Pick<Sample, 'subject' | 'measure'>,
+  quarter: number,
+): number[] {
+  return samples
+    .filter((sample) => sample.subject === subject && sample.measure === measure)
+    .filter(({ atMs }) => Math.ceil((4 * atMs) / durationMs) === quarter)
+    .map(({ value }) => value)
+}
+
+function least(values: readonly number[]): number {
+  return Math.min(...values)
 }
 
 function sum(values: readonly number[]): number {
