@@ -5,7 +5,7 @@ import { CountingWorker } from '../../../../test/support/kafka/counting-worker.t
 import { WiredBrokers } from '../../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../../test/support/slow.ts'
 import { present } from '../../../base/util/index.ts'
-import type { Broker } from '../../broker/index.ts'
+import type { TopicBroker } from '../../broker/index.ts'
 import { commitOffsets, deleteTopic, GroupMember, KafkaClient, listGroups } from '../../client/index.ts'
 
 /** The group clock counts no longer step, and a coordinator looks for expired groups this often. */
@@ -29,7 +29,7 @@ class Story {
     this.client = new KafkaClient({ ...world, clientId: 'test', brokers, timeoutMs: 60_000 })
   }
 
-  get broker(): Broker {
+  get broker(): TopicBroker {
     return present(this.cluster.nodeOf(1).wired, 'the node runs').broker
   }
 
