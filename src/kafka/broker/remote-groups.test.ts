@@ -226,7 +226,9 @@ test('a backup stops compaction on all replicas, survives the loss of one, and f
   assert.equal(await read(partition), 1)
   cluster.crash(cluster.named('d4'))
   assert.equal(await read(other), 1)
+  const { now } = cluster.scheduler
   assert.equal(await read(partition), 1)
+  assert.ok(cluster.scheduler.now - now < 100, 'only one partition waits for the lost node')
   close()
   cluster.crash(cluster.named('d3'))
   await assert.rejects(cluster.complete(backups.open(5_000)), (error) => isQuorateError(error))

@@ -1,6 +1,7 @@
 // Clients delete records while a backup is open, on simulated machines.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
+import { recordFrom } from '../../../../test/support/broker/compacted-partition.ts'
 import { isLeftOut } from '../../../../test/support/slow.ts'
 import { TopicMachines, timeoutMs } from '../../../../test/support/topic-machines.ts'
 import { present, utf8Encode } from '../../../base/util/index.ts'
@@ -186,6 +187,30 @@ for (const reason of ['has grown by more than is free', 'is on a short disk']) {
     )
   })
 }
+
+test('a later save does not hide from an earlier one that its tombstones are gone', async (t) => {
+  if (isLeftOut(t)) return
+  const machines = new TopicMachines(['n1'])
+  await machines.start()
+  const broker = machines.brokerOf('n1')
+  const configuration = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'delete.retention.ms': '0' }
+  const topic = await machines.run(() =>
+    broker.createTopic({ name: 'state', partitions: 1, configuration }, timeoutMs),
+  )
+  for (const text of ['a=1', 'a', 'b=1']) {
+    const batch = writeBatch([recordFrom(text)], { timestamp: 1_000 })
+    await machines.run(() => broker.append([{ topic, partition: 0, batch }], timeoutMs))
+    await machines.scheduler.run(1_500)
+  }
+  const read = (offset: number) =>
+    machines.run(() => broker.backups.read(partitionName(topic, 0), { offset, end: 3, bytesMax: 1 }))
+  await machines.run(() => broker.backups.open(timeoutMs))
+  await read(0)
+  machines.nodeOf('n1').diskMeasured(shortDisk)
+  await machines.scheduler.run(30_000)
+  await machines.run(() => broker.backups.open(timeoutMs))
+  await assert.rejects(read(1), /compacted during the save/)
+})
 
 test('a member whose disk is full has the leader break the holds', async (t) => {
   if (isLeftOut(t)) return

@@ -210,7 +210,13 @@ export class TopicBackups {
 
   #newReading(increment: Increment | undefined, offline: readonly number[]): Reading {
     const hold = increment?.hold ?? this.newHold()
-    return { increment: increment?.id, hold, offline, nodes: new Set(), sources: new Map() }
+    return {
+      increment: increment?.id,
+      hold,
+      offline,
+      nodes: new Set(),
+      sources: new Map(),
+    }
   }
 
   async #open(reading: Reading, timeoutMs: number, describe: Describe): Promise<OpenTopics> {
@@ -230,7 +236,7 @@ export class TopicBackups {
     prolong()
     try {
       const rows = await retried(time, timeoutMs, (leftMs) => describe(reading, leftMs))
-      const read: OpenTopics['read'] = (name, range) => this.#read(reading, name, range)
+      const read: OpenTopics['read'] = (name, range) => this.#read([reading], name, range)
       const offline = reading.offline.map((number) => offlineGroupOf(rows, number, moments.slotsIn(number)))
       return { rows, registry: catalog.entries(registryPrefix), offline, read, close }
     } catch (error) {
@@ -244,15 +250,20 @@ export class TopicBackups {
    * If `start` is after `offset`, the batches begin there. Errors: those of `BackupSource.read`; `conflict` if a hold was lost.
    */
   read(name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
-    // A request does not name its save. Saves that were told the same end need the same records.
-    const save = [...this.#saves].findLast(({ sources }) => sources.get(name)?.end === range.end)
-    return this.#read(save ?? this.#newReading(undefined, []), name, range)
+    // A request does not name its save, so it must suit each one that was told this end.
+    const saves = [...this.#saves].filter(({ sources }) => sources.get(name)?.end === range.end)
+    return this.#read(saves, name, range)
   }
 
-  async #read(reading: Reading, name: PartitionName, range: BackupRange): Promise<BackupPart | undefined> {
-    const part = await this.#readRetained(reading, name, range)
+  /** The first of the readings is the oldest, and so allows the least compaction. */
+  async #read(
+    readings: readonly Reading[],
+    name: PartitionName,
+    range: BackupRange,
+  ): Promise<BackupPart | undefined> {
+    const part = await this.#readRetained(readings[0] ?? this.#newReading(undefined, []), name, range)
     if (part === undefined) return undefined
-    const start = Math.max(part.start, reading.sources.get(name)?.knownStart ?? 0)
+    const start = Math.max(part.start, ...readings.map((reading) => this.#sourceOf(reading, name).knownStart))
     const topic = this.#options.table.topicById(topicIdOf(name))
     if (topic === undefined || !isNeverCleaned(topic.configuration)) return { ...part, start }
     if (start <= range.offset) return { ...part, start: 0 }
@@ -291,9 +302,9 @@ export class TopicBackups {
         if (!isQuorateError(error, ...changeCodes)) throw error
         await catalog.confirm(confirmTimeoutMs)
         if (groups.groupOf(name) === undefined) return undefined
+        if (untilMs !== undefined) await sleep(time, retryMs)
         untilMs ??= time.monotonicMs() + failoverMs
         if (time.monotonicMs() >= untilMs) throw error
-        await sleep(time, retryMs)
         await this.#changeSource(reading, name, range.offset)
       }
     }
