@@ -20,7 +20,7 @@ export interface HeldRow {
   snapshot: number
 }
 
-export interface HeldRecords {
+interface HeldRecords {
   /** All records and aborted transactions from here on are known. */
   readonly startOffset: number
   readonly segments: readonly Segment[]

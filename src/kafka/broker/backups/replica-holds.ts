@@ -6,7 +6,7 @@ import { topicIdOf } from '../contract/index.ts'
 import { hasPolicy, isNeverCleaned, type TopicTable } from '../metadata/index.ts'
 import type { Ask, GroupAccess, Replica } from '../partitions/index.ts'
 
-export interface ReplicaHoldsOptions {
+interface ReplicaHoldsOptions {
   readonly time: Pick<Time, 'monotonicMs'>
   readonly disk: Pick<Disk, 'freeBytes'>
   readonly logger: Logger
