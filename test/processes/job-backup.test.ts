@@ -17,9 +17,11 @@ const commandMs = 120_000
 const interruptions: Readonly<Record<string, Interruption>> = {
   'after the keys are saved': (source, meanwhile) => ({
     ...source,
-    async *keys() {
-      yield* source.keys()
-      await meanwhile()
+    async *cut() {
+      for await (const part of source.cut?.() ?? []) {
+        if (part.rows.length > 0) await meanwhile()
+        yield part
+      }
     },
   }),
   'before the records are saved': (source, meanwhile) => ({

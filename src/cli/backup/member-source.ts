@@ -13,7 +13,7 @@ import {
   plainRangeRequest,
 } from '../../etcd/codec/index.ts'
 import type { MemberClient } from '../../sdk/client/index.ts'
-import type { ClusterSource, SavedCluster } from '../../server/backup/files/index.ts'
+import type { ClusterSource, CutPart, SavedCluster } from '../../server/backup/files/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 import { callMember, connectMember, endpointsOf } from '../shared/member-flags.ts'
 
@@ -24,16 +24,21 @@ export async function findCluster(args: ClientArguments): Promise<SavedCluster> 
   return { source: connectingSource(() => connectMember(args, { address })), cluster, beganMs }
 }
 
-export function sourceOf(client: Pick<MemberClient, 'responses'>): ClusterSource {
+export function sourceOf(client: Pick<MemberClient, 'responses'>): Required<ClusterSource> {
+  async function* open(cutsKeys: boolean): AsyncGenerator<CutPart, void, void> {
+    const request = encodeOpenBackupRequest({ cutsKeys })
+    for await (const message of client.responses('/quorate.Backup/Open', request, true))
+      yield decodeOpenBackupResponse(message)
+  }
   return {
     async *keys() {
       for await (const message of client.responses('/etcdserverpb.Maintenance/Snapshot', emptyBytes))
         yield decodeSnapshotResponse(message).blob
     },
     async *open() {
-      for await (const message of client.responses('/quorate.Backup/Open', encodeOpenBackupRequest({}), true))
-        yield decodeOpenBackupResponse(message).rows
+      for await (const { rows } of open(false)) yield rows
     },
+    cut: () => open(true),
     async *read(partition, offset, end) {
       const request = encodeReadBackupRequest({ partition, offset, end })
       for await (const message of client.responses('/quorate.Backup/Read', request))
@@ -54,7 +59,7 @@ export function sourceOf(client: Pick<MemberClient, 'responses'>): ClusterSource
 function connectingSource(connect: () => MemberClient): ClusterSource {
   let newest: MemberClient | undefined
   async function* part<Item>(
-    read: (source: ClusterSource) => AsyncIterable<Item>,
+    read: (source: Required<ClusterSource>) => AsyncIterable<Item>,
   ): AsyncGenerator<Item, void, void> {
     const client = connect()
     newest = client
@@ -69,6 +74,7 @@ function connectingSource(connect: () => MemberClient): ClusterSource {
   return {
     keys: () => part((source) => source.keys()),
     open: () => part((source) => source.open()),
+    cut: () => part((source) => source.cut()),
     read: (...range) => readLoggedIn(present(newest, 'the topics are open'), range),
     redis: () => part((source) => source.redis()),
   }

@@ -5,12 +5,15 @@ import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { backupStatus } from '../../etcd/backup/index.ts'
 import { type BackupRow, withOpenTopics } from '../../kafka/backup/index.ts'
 import {
+  type ClusterSource,
   checkTopicDirectory,
   hasManifest,
   passwordWarning,
   saveSnapshot,
   saveTopicDirectory,
+  uncutWarning,
   withBackup,
+  withCut,
 } from '../../server/backup/files/index.ts'
 import { restoreMember } from '../../server/backup/restore/index.ts'
 import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
@@ -19,6 +22,7 @@ import { ClientArguments, connectionFlags, withoutEtcdctl } from '../shared/clie
 import { connectMember, endpointsOf, findEndpoint } from '../shared/member-flags.ts'
 import { printJson, printTable } from '../shared/output.ts'
 import { sourceOf } from './member-source.ts'
+import { warn } from './open-backup.ts'
 import { memberArguments, restoreByFlags, restoreFlags } from './restore-flags.ts'
 
 const text = { type: 'string' } as const
@@ -51,15 +55,14 @@ async function runSave(args: ClientArguments): Promise<void> {
   })
   const client = connectMember(args, { address })
   try {
-    const source = sourceOf(client)
+    const member = sourceOf(client)
     const lines: string[] = []
-    const save = (beginning?: readonly BackupRow[]): Promise<unknown> =>
+    const save = (source: ClusterSource, beginning?: readonly BackupRow[]): Promise<unknown> =>
       saveSnapshot(source, path, async (partPath) => {
         const { revision, totalSize, warning } = await withBackup(partPath, 'required', (backup) => ({
           ...backupStatus(backup),
           warning: passwordWarning(backup),
         }))
-        // The topics come later than the keys. So they have all records that were published together with these keys.
         const saved =
           topics === undefined ? noTopics : await saveTopicDirectory(source, topics, { beginning, revision })
         // etcd has no view of its members, and no data but keys.
@@ -70,7 +73,12 @@ async function runSave(args: ClientArguments): Promise<void> {
         )
         if (warning !== undefined) lines.push(warning)
       })
-    await (topics === undefined ? save() : withOpenTopics(source, save))
+    const saveCut = (beginning: readonly BackupRow[]): Promise<unknown> =>
+      withCut(member, (source, revision) => {
+        if (revision === undefined) warn(uncutWarning)
+        return save(source, beginning)
+      })
+    await (topics === undefined ? save(member) : withOpenTopics(member, saveCut))
     print(`${lines.join('\n')}\n`)
   } finally {
     client.close()

@@ -238,22 +238,28 @@ export function writeStoredRecord(to: MessageWriter, message: StoredRecord): voi
   to.u32(0x8, message.partition)
 }
 
-/** OpenBackupRequest {  } */
-export type OpenBackupRequest = object
+/** OpenBackupRequest { cutsKeys bool=1 } */
+export interface OpenBackupRequest {
+  readonly cutsKeys: boolean
+}
 
 export function decodeOpenBackupRequest(bytes: Uint8Array): OpenBackupRequest {
   return readOpenBackupRequest(new MessageReader(bytes))
 }
-const fieldsOfOpenBackupRequest: readonly number[] = []
+const fieldsOfOpenBackupRequest: readonly number[] = [1]
 export function readOpenBackupRequest(reader: MessageReader): OpenBackupRequest {
+  let cutsKeys: boolean = false
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
+      case 0x8:
+        cutsKeys = reader.bool()
+        break
       default:
         reader.skip(tag, fieldsOfOpenBackupRequest)
     }
   }
-  return {}
+  return { cutsKeys }
 }
 
 export function encodeOpenBackupRequest(message: OpenBackupRequest): Uint8Array {
@@ -261,30 +267,42 @@ export function encodeOpenBackupRequest(message: OpenBackupRequest): Uint8Array 
   writeOpenBackupRequest(writer, message)
   return writer.finish()
 }
-export function writeOpenBackupRequest(_to: MessageWriter, _message: OpenBackupRequest): void {}
+export function writeOpenBackupRequest(to: MessageWriter, message: OpenBackupRequest): void {
+  to.bool(0x8, message.cutsKeys)
+}
 
-/** OpenBackupResponse { rows bytes=1 } */
+/** OpenBackupResponse { rows bytes=1, keys bytes=2, revision count=3 } */
 export interface OpenBackupResponse {
   readonly rows: Uint8Array
+  readonly keys: Uint8Array
+  readonly revision: number
 }
 
 export function decodeOpenBackupResponse(bytes: Uint8Array): OpenBackupResponse {
   return readOpenBackupResponse(new MessageReader(bytes))
 }
-const fieldsOfOpenBackupResponse: readonly number[] = [1]
+const fieldsOfOpenBackupResponse: readonly number[] = [1, 2, 3]
 export function readOpenBackupResponse(reader: MessageReader): OpenBackupResponse {
   let rows: Uint8Array = emptyBytes
+  let keys: Uint8Array = emptyBytes
+  let revision: number = 0
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
       case 0xa:
         rows = reader.byteString()
         break
+      case 0x12:
+        keys = reader.byteString()
+        break
+      case 0x18:
+        revision = reader.count()
+        break
       default:
         reader.skip(tag, fieldsOfOpenBackupResponse)
     }
   }
-  return { rows }
+  return { rows, keys, revision }
 }
 
 export function encodeOpenBackupResponse(message: OpenBackupResponse): Uint8Array {
@@ -293,6 +311,8 @@ export function encodeOpenBackupResponse(message: OpenBackupResponse): Uint8Arra
   return writer.finish()
 }
 export function writeOpenBackupResponse(to: MessageWriter, message: OpenBackupResponse): void {
+  to.count(0x18, message.revision)
+  to.byteString(0x12, message.keys)
   to.byteString(0xa, message.rows)
 }
 

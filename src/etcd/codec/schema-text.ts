@@ -183,8 +183,9 @@ message TransactResponse
 message StoredRecord
   uint32 partition 1; int64 offset 2
 message OpenBackupRequest
+  bool cuts_keys 1
 message OpenBackupResponse
-  bytes rows 1
+  bytes rows 1; bytes keys 2; int64 revision 3
 message ReadBackupRequest
   string partition 1; int64 offset 2; int64 end 3
 message ReadBackupResponse

@@ -1,4 +1,4 @@
-import { concatBytes, QuorateError } from '../../base/util/index.ts'
+import { concatBytes, emptyBytes, QuorateError } from '../../base/util/index.ts'
 import type { GrpcCall, GrpcMethod } from '../../net/grpc/index.ts'
 import {
   decodeOpenBackupRequest,
@@ -13,8 +13,9 @@ import {
 import type { LeaderMonitor } from './leader-monitor.ts'
 import { requireRoot, rootCheck } from './method-rules.ts'
 import { localRules, streaming, unary, waitOptions, writeRules } from './methods.ts'
-import type { EtcdNode } from './node.ts'
+import type { EtcdNode, OpenBackup } from './node.ts'
 import { type ResponseStream, serverStreaming } from './response-stream.ts'
+import { blobsOf } from './snapshot-stream.ts'
 
 const messageBytes = 512 * 1024
 
@@ -45,16 +46,25 @@ function topicsOf({ topicBackups }: EtcdNode): Topics {
 
 /** Sends the state, and holds it until the client ends the call. */
 async function open(node: EtcdNode, request: Uint8Array, responses: ResponseStream): Promise<void> {
-  decodeOpenBackupRequest(request)
+  const { cutsKeys } = decodeOpenBackupRequest(request)
   await requireRoot(node, responses.call)
   const checkRoot = rootCheck(node, responses.call)
-  const { lines: state, close } = await topicsOf(node).open(waitOptions(node, responses.call).timeoutMs)
+  const topics = topicsOf(node)
+  const { timeoutMs } = waitOptions(node, responses.call)
+  const {
+    lines: state,
+    keys,
+    close,
+  } = await (cutsKeys ? topics.cut(timeoutMs, () => !responses.isClosed) : topics.open(timeoutMs))
   try {
+    if (keys !== undefined) await sendKeys(node, keys, responses, checkRoot)
     let lines: Uint8Array[] = []
     let bytes = 0
     const send = async (): Promise<void> => {
       checkRoot()
-      await responses.send(encodeOpenBackupResponse({ rows: concatBytes(lines) }))
+      await responses.send(
+        encodeOpenBackupResponse({ rows: concatBytes(lines), keys: emptyBytes, revision: 0 }),
+      )
       lines = []
       bytes = 0
       await node.time.yieldTurn()
@@ -69,6 +79,23 @@ async function open(node: EtcdNode, request: Uint8Array, responses: ResponseStre
     if (!responses.isClosed) await new Promise<void>((resolve) => responses.whenClosed(resolve))
   } finally {
     close()
+  }
+}
+
+async function sendKeys(
+  node: EtcdNode,
+  { download, revision }: NonNullable<OpenBackup['keys']>,
+  responses: ResponseStream,
+  checkRoot: () => void,
+): Promise<void> {
+  try {
+    for await (const { blob } of blobsOf(node, download)) {
+      if (responses.isClosed) return
+      checkRoot()
+      await responses.send(encodeOpenBackupResponse({ rows: emptyBytes, keys: blob, revision }))
+    }
+  } finally {
+    download.close()
   }
 }
 

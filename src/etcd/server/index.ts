@@ -68,6 +68,7 @@ export {
   type MaintenanceHooks,
   type MembersView,
   type NodeAccess,
+  type OpenBackup,
   type SnapshotDownload,
   type TransactRecords,
 } from './node.ts'

@@ -114,9 +114,18 @@ export interface AttachedRecord {
   readonly timestamp?: number
 }
 
+/** The state of all topics, as lines of the backup. Their records stay readable until `close`. */
+export interface OpenBackup {
+  readonly lines: Iterable<Uint8Array>
+  /** The keys that belong to that state, if the cluster can cut them. The caller must close the download. */
+  readonly keys?: { readonly download: SnapshotDownload; readonly revision: number }
+  close(): void
+}
+
 interface TopicBackupSource {
-  /** The state of all topics, as lines of the backup. Their records stay readable until `close`. */
-  open(timeoutMs: number): Promise<{ readonly lines: Iterable<Uint8Array>; close(): void }>
+  open(timeoutMs: number): Promise<OpenBackup>
+  /** Like `open`, with the keys. Ends with an error soon after `isWanted` has become false. */
+  cut(timeoutMs: number, isWanted: () => boolean): Promise<OpenBackup>
   /** Undefined: the topic was deleted. Error `offset-out-of-range`: old records were deleted meanwhile. */
   read(
     partition: string,

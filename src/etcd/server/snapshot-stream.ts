@@ -62,17 +62,28 @@ async function sendAll(
 ): Promise<void> {
   const download = await node.maintenance.openSnapshot(() => !isClosed())
   try {
-    const sha256 = node.maintenance.createSha256()
-    const total = Math.ceil(download.sizeBytes / alignment) * alignment
-    for (let position = 0; position < total && !isClosed(); position += blobSize) {
-      const blob = await readPadded(download, position, Math.min(blobSize, total - position))
-      sha256.update(blob)
-      await send(messageOf(node, blob, total - position - blob.length))
+    for await (const { blob, remainingBytes } of blobsOf(node, download)) {
+      if (isClosed()) return
+      await send(messageOf(node, blob, remainingBytes))
     }
-    await send(messageOf(node, sha256.digest(), 0))
   } finally {
     download.close()
   }
+}
+
+/** The last blob is the checksum. */
+export async function* blobsOf(
+  node: EtcdNode,
+  download: SnapshotDownload,
+): AsyncGenerator<{ readonly blob: Uint8Array; readonly remainingBytes: number }, void, void> {
+  const sha256 = node.maintenance.createSha256()
+  const total = Math.ceil(download.sizeBytes / alignment) * alignment
+  for (let position = 0; position < total; position += blobSize) {
+    const blob = await readPadded(download, position, Math.min(blobSize, total - position))
+    sha256.update(blob)
+    yield { blob, remainingBytes: total - position - blob.length }
+  }
+  yield { blob: sha256.digest(), remainingBytes: 0 }
 }
 
 async function readPadded(download: SnapshotDownload, position: number, size: number): Promise<Uint8Array> {

@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../../base/io/index.ts'
 import { concatBytes, crc32c, QuorateError } from '../../base/util/index.ts'
-import { batchHeaderBytes, batchSize, readBatchHeader, splitBatches } from '../codec/index.ts'
+import { batchHeaderBytes, batchSize, emptyBatch, readBatchHeader, splitBatches } from '../codec/index.ts'
 import type { BatchFile, PartitionRow } from './rows.ts'
 
 /** The content of a file, as its name gives it. */
@@ -18,6 +18,8 @@ const nameForm = /^(\d{20})-(\d+)-(\d+)-([0-9a-f]{8})\.batches$/
 /** An interrupted save loses at most this much of its work. */
 const fileBytesMax = 256 * 1024 * 1024
 const readBytes = 4 * 1024 * 1024
+/** No leader has it. So no later save keeps such a file, not even that of an older release. */
+const unsharedEpoch = 2 ** 32 - 1
 
 export function parseFileName(name: string): FileRange | undefined {
   const [, first, end, epoch, checksum = ''] = nameForm.exec(name) ?? []
@@ -43,6 +45,12 @@ export function reusableFiles(present: readonly FileRange[], partition: Partitio
   return kept
 }
 
+/** The batch without its records, at the same offsets. */
+export function blankOf(batch: Uint8Array): Uint8Array {
+  const { baseOffset, lastOffset, leaderEpoch } = readBatchHeader(batch)
+  return emptyBatch(baseOffset, lastOffset, leaderEpoch)
+}
+
 /** Writes batches into files that get their names when they are complete and durable. */
 export class BatchWriter {
   readonly #disk: Disk
@@ -54,6 +62,7 @@ export class BatchWriter {
   #first = 0
   #end = 0
   #epoch = 0
+  #isShared = true
 
   constructor(disk: Disk, directory: string) {
     this.#disk = disk
@@ -63,10 +72,7 @@ export class BatchWriter {
   /** `bytes` has whole batches. Error: `frame-malformed` if not. */
   async write(bytes: Uint8Array): Promise<void> {
     const batches = splitBatches(bytes)
-    const [first, last] = [batches[0], batches.at(-1)]
-    const isWhole = batches.reduce((sum, { length }) => sum + length, 0) === bytes.length
-    if (first === undefined || last === undefined || !isWhole)
-      throw new QuorateError('frame-malformed', 'the server has sent a part of a record batch')
+    const [first, last] = requireWhole(batches, bytes)
     if (this.#file === undefined) {
       await this.#disk.remove(this.#path)
       this.#file = await this.#disk.open(this.#path, { create: true })
@@ -79,8 +85,24 @@ export class BatchWriter {
     this.#checksum = crc32c(bytes, this.#checksum)
     const { lastOffset, leaderEpoch } = readBatchHeader(last)
     this.#end = lastOffset + 1
-    this.#epoch = leaderEpoch
+    this.#epoch = this.#isShared ? leaderEpoch : unsharedEpoch
     if (this.#bytes >= fileBytesMax) await this.finish()
+  }
+
+  /**
+   * Like `write`, but the batches with a base offset in `late` lose their records. The next backup needs these, so it must read
+   * anew from the first of them on.
+   */
+  async writeWithout(bytes: Uint8Array, late: ReadonlySet<number>): Promise<void> {
+    const isLate = (batch: Uint8Array): boolean => late.has(readBatchHeader(batch).baseOffset)
+    const batches = late.size === 0 ? [] : splitBatches(bytes)
+    const at = batches.findIndex(isLate)
+    if (at === -1) return await this.write(bytes)
+    requireWhole(batches, bytes)
+    if (at > 0) await this.write(concatBytes(batches.slice(0, at)))
+    if (this.#isShared) await this.finish()
+    this.#isShared = false
+    await this.write(concatBytes(batches.slice(at).map((batch) => (isLate(batch) ? blankOf(batch) : batch))))
   }
 
   /** Completes the last file. */
@@ -106,6 +128,14 @@ export class BatchWriter {
   get #path(): string {
     return `${this.#directory}/${unfinishedName}`
   }
+}
+
+/** Returns the first batch and the last. Error `frame-malformed`: `bytes` has something besides `batches`, or nothing. */
+function requireWhole(batches: readonly Uint8Array[], bytes: Uint8Array): readonly [Uint8Array, Uint8Array] {
+  const [first, last] = [batches[0], batches.at(-1)]
+  const isWhole = batches.reduce((sum, { length }) => sum + length, 0) === bytes.length
+  if (first !== undefined && last !== undefined && isWhole) return [first, last]
+  throw new QuorateError('frame-malformed', 'the server has sent a part of a record batch')
 }
 
 /** Reads a file in parts, and then checks its size and checksum. Errors: `data-damaged`, also if the file is missing. */

@@ -23,7 +23,12 @@ export {
   topicBackupStatus,
   writeDurably,
 } from './backup-directory.ts'
-export { BatchWriter, parseFileName, unfinishedName as unfinishedBatchesName } from './batch-files.ts'
+export {
+  BatchWriter,
+  blankOf,
+  parseFileName,
+  unfinishedName as unfinishedBatchesName,
+} from './batch-files.ts'
 export { withBeginning } from './beginning.ts'
 export { type OfflineGroup, offlineGroupOf } from './offline-groups.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'

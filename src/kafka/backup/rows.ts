@@ -81,7 +81,7 @@ export interface PartitionRow {
   readonly epochs: readonly (readonly [number, number])[]
   /** Producer id, first offset and offset of the marker. */
   readonly aborted: readonly (readonly [number, number, number])[]
-  /** Only in an increment: the base offsets of the batches whose transactions came after the saved keys. */
+  /** Not in a directory: the base offsets of the batches whose transactions came after the saved keys. */
   readonly late?: readonly number[] | undefined
   /** Only in a directory. */
   readonly files?: readonly BatchFile[]

@@ -97,7 +97,10 @@ export async function withOpenTopics<Result>(
 }
 
 /** Returns undefined if the topic was deleted meanwhile. */
-async function savePartition(options: SaveOptions, row: PartitionRow): Promise<PartitionRow | undefined> {
+async function savePartition(
+  options: SaveOptions,
+  { late, ...row }: PartitionRow,
+): Promise<PartitionRow | undefined> {
   const { disk, source, advance } = options
   const directory = `${options.directory}/${row.name}`
   const present = (await disk.exists(directory)) ? await disk.list(directory) : []
@@ -112,11 +115,12 @@ async function savePartition(options: SaveOptions, row: PartitionRow): Promise<P
   if ((files.at(-1)?.bytes ?? fileBytesMin) < fileBytesMin) files.pop()
   await disk.makeDirectory(directory)
   const writer = new BatchWriter(disk, directory)
+  const lateOffsets = new Set(late)
   let { start } = row
   let isComplete = false
   try {
     for await (const part of source.read(row.name, endOf(files.at(-1)), row.end)) {
-      if (part.batches.length > 0) await writer.write(part.batches)
+      if (part.batches.length > 0) await writer.writeWithout(part.batches, lateOffsets)
       advance(part.batches.length)
       start = Math.min(Math.max(start, part.start), row.end)
       isComplete = part.complete

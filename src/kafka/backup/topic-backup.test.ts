@@ -29,6 +29,7 @@ class Member implements BackupSource {
   start = 0
   isCompacted = false
   isDeleted = false
+  late: readonly number[] | undefined
   /** The offsets that the last save requested. */
   readonly asked: number[] = []
   #batches: Uint8Array[] = []
@@ -66,6 +67,7 @@ class Member implements BackupSource {
         isCompacted: this.isCompacted,
         epochs,
         aborted: [],
+        late: this.late,
       },
       { kind: 'catalog', name: 'topic/t', value },
     ]
@@ -89,8 +91,8 @@ class Member implements BackupSource {
 }
 
 function describe(batch: Uint8Array): string {
-  const { baseOffset, leaderEpoch } = readBatchHeader(batch)
-  return `${baseOffset}@${leaderEpoch}`
+  const { baseOffset, leaderEpoch, recordCount } = readBatchHeader(batch)
+  return recordCount === 0 ? 'blank' : `${baseOffset}@${leaderEpoch}`
 }
 
 async function save(disk: Disk, source: Member): Promise<void> {
@@ -110,6 +112,18 @@ async function contentOf(disk: Disk): Promise<string> {
         if (readBatchHeader(batch).baseOffset >= (row?.start ?? 0)) found.push(describe(batch))
   return found.join(' ')
 }
+
+test('records that came after the keys are left out, and the next save reads them again', async () => {
+  const disk = createDisk(1).mount()
+  const member = new Member()
+  member.append(8, 1_000_000)
+  member.late = [5, 7]
+  await save(disk, member)
+  assert.equal(await contentOf(disk), '0@1 1@1 2@1 3@1 4@1 blank 6@1 blank')
+  member.late = undefined
+  await save(disk, member)
+  assert.deepEqual([member.asked, await contentOf(disk)], [[5], member.content])
+})
 
 test('a later save adds what is new, and leaves out what was deleted', async () => {
   const disk = createDisk(1).mount()

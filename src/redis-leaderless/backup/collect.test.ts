@@ -3,24 +3,33 @@ import test from 'node:test'
 import type { SimulatedMember } from '../../../test/support/leaderless-cluster.ts'
 import { Member } from '../../../test/support/redis-member.ts'
 import { type ShardedCluster, startSharded } from '../../../test/support/sharded-cluster.ts'
-import { ByteReader, formatId, present, SeededRandom } from '../../base/util/index.ts'
+import { ByteReader, formatId, present, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { readUpdate } from '../../redis/crdt/index.ts'
 import { createSimulatedTime } from '../../testing/simulator/index.ts'
+import type { Members } from '../anti-entropy/index.ts'
 import { collectRedisData, type RedisSummary } from './collect.ts'
+import { type Request, readRequest } from './messages.ts'
 
-type Members = [SimulatedMember, SimulatedMember, SimulatedMember]
+type Three = [SimulatedMember, SimulatedMember, SimulatedMember]
 
 const keys = Array.from({ length: 20 }, (_, at) => `key${at}`)
 
-async function collect({
-  running,
-  clock,
-}: SimulatedMember): Promise<{ restored: Member; summary: RedisSummary }> {
+/** `before` runs before each request. */
+async function collect(
+  { running, clock }: SimulatedMember,
+  before: (request: Request, member: bigint) => Promise<unknown> = async () => undefined,
+): Promise<{ restored: Member; summary: RedisSummary }> {
   const restored = new Member()
   const { members, process } = present(running, 'it runs')
   const time = createSimulatedTime({ clock, process, random: new SeededRandom(1) })
+  const ask: Members['ask'] = async (member, request, options) => {
+    await before(readRequest(request), member)
+    return members.ask(member, request, options)
+  }
+  const asked = { self: members.self, list: () => members.list(), ask }
   let text = ''
-  for await (const { updates, summary } of collectRedisData(members, time, 7)) {
+  let scanCount = 0
+  for await (const { updates, summary } of collectRedisData(asked, time, () => ++scanCount)) {
     for (const reader = new ByteReader(updates); reader.remaining > 0; )
       restored.data.merge(readUpdate(reader))
     text = summary
@@ -36,7 +45,7 @@ async function fill({ cluster, clientAt, scheduler }: ShardedCluster): Promise<v
 
 test('a backup waits for writes that only another node has', async () => {
   const { cluster, clientAt, scheduler } = await startSharded(2, { kept: 'all' })
-  const [one, two] = cluster.members as Members
+  const [one, two] = cluster.members as Three
   cluster.cut([one], [two])
   for (const member of [one, two]) await (await clientAt(member))('INCR visits')
   // The link pauses after a failure, and the backup is faster.
@@ -50,7 +59,7 @@ test('a backup waits for writes that only another node has', async () => {
 test('a backup takes each slot from one replica, names the nodes that are down, and fails if a slot has no replica', async () => {
   const spread = await startSharded(3, { kept: 2 })
   const { cluster, scheduler } = spread
-  const [one, two, three] = cluster.members as Members
+  const [one, two, three] = cluster.members as Three
   await fill(spread)
   cluster.crash(three)
   const { restored, summary } = await scheduler.complete(collect(one))
@@ -63,12 +72,44 @@ test('a backup takes each slot from one replica, names the nodes that are down, 
   await assert.rejects(scheduler.complete(collect(one)), /no member that answers has \d+ of the 16384 slots/)
 })
 
+test('transfers at all members keep their sum in a backup, also if it reads one source for minutes', async () => {
+  const spread = await startSharded(3, { kept: 2 })
+  const { cluster, scheduler } = spread
+  const [one] = cluster.members as Three
+  const random = new SeededRandom(1)
+  const accounts = [...'abcdefgh']
+  const transfer = async ({ kind }: Request, asked: bigint): Promise<void> => {
+    if (kind === 'read' && asked !== one.id) await scheduler.wait(15_000)
+    for (const member of cluster.members) {
+      const own = accounts.filter((key) => spread.placeOf(key).replicas.includes(member))
+      const { store } = present(member.running, 'it runs')
+      store.atOnce(() => ['DECR', 'INCR'].map((command) => store.execute([command, random.pick(own)])))
+    }
+  }
+  const { restored, summary } = await scheduler.complete(collect(one, transfer), 600_000)
+  const balances = accounts.map((key) => Number(restored.reply('GET', key)))
+  assert.ok(balances.some(Boolean))
+  assert.deepEqual([balances.reduce((sum, balance) => sum + balance), summary.absentMembers], [0, []])
+})
+
+test('a source with an older release is read without a cut, and named', async () => {
+  const spread = await startSharded(2, { kept: 1 })
+  const [one, two] = spread.cluster.members as Three
+  await fill(spread)
+  const refuse = async ({ kind }: Request, asked: bigint): Promise<void> => {
+    if (asked === two.id && ['follow', 'record', 'clock'].includes(kind))
+      throw new QuorateError('format-unsupported', 'a later build knows this request')
+  }
+  const { summary } = await spread.scheduler.complete(collect(one, refuse))
+  assert.deepEqual(summary, { keyCount: keys.length, absentMembers: [formatId(two.id)] })
+})
+
 test('a new node replies LOADING and is no source until it has the data', async () => {
   const spread = await startSharded(2, { kept: 'all' })
   const { cluster, scheduler, clientAt } = spread
   await fill(spread)
   await scheduler.complete(cluster.add())
-  const [one, two, added] = cluster.members as Members
+  const [one, two, added] = cluster.members as Three
   cluster.cut([added], [one, two])
   await scheduler.run(5_000)
   const run = await clientAt(added)

@@ -1,9 +1,8 @@
-import { sleep, type Time } from '../../base/io/index.ts'
-import { emptyBytes, formatId, isQuorateError, type NodeId, QuorateError } from '../../base/util/index.ts'
-import { slotCount } from '../../redis/crdt/index.ts'
+import type { Time } from '../../base/io/index.ts'
+import { emptyBytes, formatId, type NodeId } from '../../base/util/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { type Request, readPiece, readSlots, writeRequest } from './messages.ts'
-import type { ScanKind } from './scan.ts'
+import { callAll, findSources, RemoteScan, slotsMsMax } from './remote-scan.ts'
+import { cutRound, firstRound } from './rounds.ts'
 import { deliveryMsMax } from './source.ts'
 
 export interface RedisSummary {
@@ -19,148 +18,44 @@ export interface BackupPart {
   readonly summary: string
 }
 
-type Sources = ReadonlyMap<NodeId, readonly number[]>
-
-/** A node that has not responded by then counts as down. */
-const slotsMsMax = 3_000
-const responseMsMax = 20_000
-/** A node without a Redis address starts to load the data at its first request. */
-const loadingMsMax = 10_000
-const retryMs = 500
-
 /**
  * Yields the Redis data of the cluster in parts, each fetched when the caller has taken the previous one. `members.ask` must also
- * reach this node itself. `scan` is a random number below 2^53.
+ * reach this node itself. `newScanId` returns random numbers below 2^53.
  *
  * Error `cluster-unhealthy`: some slots are on no node that responds, or a source has failed.
  */
 export async function* collectRedisData(
   members: Members,
   time: Time,
-  scan: number,
+  newScanId: () => number,
 ): AsyncGenerator<BackupPart, void, void> {
   const ids = [...new Set([members.self, ...members.list().ids])]
   const { served, sources } = await findSources(members, ids, time)
+  const present = [...served.keys()]
   const deliver = { kind: 'deliver', members: [...sources.keys()] } as const
-  const delivered = await callAll(members, [...served.keys()], deliver, deliveryMsMax + slotsMsMax)
-  let keyCount = 0
-  for (const [source, slots] of sources) {
-    const remote = new RemoteScan(members, source, { kind: 'open', scan, slots })
-    try {
-      keyCount += yield* remote.read()
-    } finally {
-      await remote.close()
-    }
-  }
-  const absentMembers = ids.filter((id) => delivered.get(id)?.[0] !== 1).map(formatId)
-  yield { updates: emptyBytes, summary: JSON.stringify({ keyCount, absentMembers } satisfies RedisSummary) }
-}
-
-/** The responses that arrive in time, in the order of `ids`. */
-export async function callAll(
-  members: Members,
-  ids: readonly NodeId[],
-  request: Request,
-  timeoutMs: number,
-): Promise<ReadonlyMap<NodeId, Uint8Array>> {
-  const bytes = writeRequest(request)
-  const responses = await Promise.all(
-    ids.map((id) => members.ask(id, bytes, { timeoutMs }).catch(ignoreRpcError)),
+  const delivered = await callAll(members, present, deliver, deliveryMsMax + slotsMsMax)
+  const clocks = await callAll(members, deliver.members, { kind: 'clock' }, slotsMsMax)
+  // These have a release that can neither follow the changes nor cut them.
+  const older = deliver.members.filter((id) => !clocks.has(id))
+  const opening = { kind: older.length > 0 ? 'open' : 'follow', scan: newScanId() } as const
+  const scans = Array.from(
+    sources,
+    ([source, slots]) => new RemoteScan(members, source, { ...opening, slots }),
   )
-  return new Map(ids.flatMap((id, at) => (responses[at] === undefined ? [] : [[id, responses[at]]])))
-}
-
-/** `served` has the slots of each node that has responded. */
-export async function findSources(
-  members: Members,
-  ids: readonly NodeId[],
-  time: Time,
-): Promise<{ readonly served: ReadonlyMap<NodeId, Uint8Array>; readonly sources: Sources }> {
-  const endMs = time.monotonicMs() + loadingMsMax
-  for (;;) {
-    const served = await callAll(members, ids, { kind: 'slots' }, slotsMsMax)
-    const { sources, missingCount } = chooseSources(served)
-    if (missingCount === 0) return { served, sources }
-    if (time.monotonicMs() >= endMs)
-      throw missingError(
-        missingCount,
-        ids.filter((id) => !served.has(id)),
-      )
-    await sleep(time, retryMs)
-  }
-}
-
-/** Each slot comes from the first node that has it. */
-function chooseSources(served: ReadonlyMap<NodeId, Uint8Array>): {
-  readonly sources: Sources
-  readonly missingCount: number
-} {
-  const taken = new Set<number>()
-  const sources = new Map<NodeId, readonly number[]>()
-  for (const [id, bits] of served) {
-    const slots = readSlots(bits).filter((slot) => !taken.has(slot))
-    for (const slot of slots) taken.add(slot)
-    if (slots.length > 0) sources.set(id, slots)
-    if (taken.size === slotCount) break
-  }
-  return { sources, missingCount: slotCount - taken.size }
-}
-
-function missingError(count: number, silent: readonly NodeId[]): QuorateError {
-  const advice =
-    silent.length === 0 ? 'try again later' : `start or upgrade ${silent.map(formatId).join(', ')}`
-  const missing = `${count} of the ${slotCount} slots of Redis data`
-  return new QuorateError('cluster-unhealthy', `no member that answers has ${missing}: ${advice}`)
-}
-
-/** A scan on its source. The caller must call `close`. */
-export class RemoteScan {
-  readonly source: NodeId
-  readonly #members: Members
-  readonly #opening: Extract<Request, { kind: ScanKind }>
-  #index = 0
-
-  constructor(members: Members, source: NodeId, opening: Extract<Request, { kind: ScanKind }>) {
-    this.source = source
-    this.#members = members
-    this.#opening = opening
-  }
-
-  /** The pieces of the next round. Returns the number of keys in the first. Error: `cluster-unhealthy`. */
-  async *read(): AsyncGenerator<BackupPart, number, void> {
-    const { scan } = this.#opening
-    if (this.#index === 0) await this.#ask(this.#opening)
-    for (;;) {
-      const { updates, keyCount, isLast } = readPiece(
-        await this.#ask({ kind: 'read', scan, index: this.#index++ }),
-      )
-      if (updates.length > 0) yield { updates, summary: '' }
-      if (isLast) return keyCount
+  let uncut: readonly NodeId[] = older
+  async function* rounds(): AsyncGenerator<Uint8Array, void, void> {
+    if (older.length > 0) for (const scan of scans) yield* scan.read()
+    else {
+      yield* firstRound(scans, time)
+      uncut = yield* cutRound(members, present, scans, newScanId())
     }
   }
-
-  async close(): Promise<void> {
-    await callAll(this.#members, [this.source], { kind: 'close', scan: this.#opening.scan }, slotsMsMax)
-  }
-
-  #ask(request: Request): Promise<Uint8Array> {
-    return askSource(this.#members, this.source, request)
-  }
-}
-
-/** Error: `cluster-unhealthy`. */
-export async function askSource(members: Members, source: NodeId, request: Request): Promise<Uint8Array> {
   try {
-    return await members.ask(source, writeRequest(request), { timeoutMs: responseMsMax })
-  } catch (error) {
-    if (!isQuorateError(error)) throw error
-    const cause = error.code === 'format-unsupported' ? 'it needs an upgrade' : error.message
-    const text = `the Redis data of member ${formatId(source)} cannot be read: ${cause}`
-    throw new QuorateError('cluster-unhealthy', text, { cause: error })
+    for await (const updates of rounds()) yield { updates, summary: '' }
+  } finally {
+    await Promise.all(scans.map((scan) => scan.close()))
   }
-}
-
-export function ignoreRpcError(error: unknown): undefined {
-  if (!isQuorateError(error)) throw error
-  return undefined
+  const keyCount = scans.reduce((sum, scan) => sum + scan.keyCount, 0)
+  const absentMembers = ids.filter((id) => delivered.get(id)?.[0] !== 1 || uncut.includes(id)).map(formatId)
+  yield { updates: emptyBytes, summary: JSON.stringify({ keyCount, absentMembers } satisfies RedisSummary) }
 }

@@ -1,8 +1,8 @@
 import { ByteReader, isQuorateError, type NodeId } from '../../base/util/index.ts'
 import type { Timestamp } from '../../redis/clocks/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { askSource, callAll, ignoreRpcError } from './collect.ts'
 import { type Request, readPiece, writeRequest } from './messages.ts'
+import { askSource, callAll, ignoreRpcError } from './remote-scan.ts'
 
 /** A member that is cut off must not hold up the backup. Its writes are in a later round. */
 const responseMsMax = 1_500

@@ -1,8 +1,8 @@
 import type { Time } from '../../base/io/index.ts'
 import { emptyBytes, formatId } from '../../base/util/index.ts'
 import type { Members } from '../anti-entropy/index.ts'
-import { findSources, RemoteScan } from './collect.ts'
-import { ConsistentCut } from './consistent-cut.ts'
+import { findSources, RemoteScan } from './remote-scan.ts'
+import { cutRound, firstRound } from './rounds.ts'
 
 /**
  * Follows the changes of the cluster for a continuous backup. There is no common log, so it keeps its scans open. The caller must
@@ -35,33 +35,13 @@ export class UpdateFollower {
       this.#scans = scans
       if (!skipsData) yield emptyBytes
       // This can take longer than the members can record.
-      yield* roundOf(scans)
+      yield* firstRound(scans, this.#time)
     }
-    if (ids.length === 1) {
-      yield* roundOf(scans)
-      return []
-    }
-    const cut = new ConsistentCut(
-      members,
-      ids,
-      scans.map(({ source }) => source),
-      this.#newScanId(),
-    )
-    try {
-      await cut.begin()
-      yield* roundOf(scans)
-      return (yield* cut.end()).map(formatId)
-    } finally {
-      cut.close()
-    }
+    return (yield* cutRound(members, ids, scans, this.#newScanId())).map(formatId)
   }
 
   close(): void {
     for (const scan of this.#scans ?? []) void scan.close()
     this.#scans = undefined
   }
-}
-
-async function* roundOf(scans: readonly RemoteScan[]): AsyncGenerator<Uint8Array, void, void> {
-  for (const scan of scans) for await (const { updates } of scan.read()) yield updates
 }

@@ -11,9 +11,10 @@
  * 3. The sources have all writes that were acknowledged before the backup began, except those of absent nodes.
  * 4. Updates keep their actors and timestamps, and merging is idempotent. So all nodes of a new cluster can restore the same
  *    pieces.
+ * 5. A backup has whole transactions, except those of absent nodes.
  *
- * Files in reading order: `pieces`, `scan`, `messages`, `source`, `collect`, `follower`, `restore`. `keys` reads the pieces
- * for a conversion to the consistent mode.
+ * Files in reading order: `pieces`, `scan`, `messages`, `source`, `remote-scan`, `rounds` with `consistent-cut` and `recording`,
+ * `collect`, `follower`, `restore`. `keys` reads the pieces for a conversion to the consistent mode.
  */
 export { type BackupPart, collectRedisData, type RedisSummary } from './collect.ts'
 export { UpdateFollower } from './follower.ts'

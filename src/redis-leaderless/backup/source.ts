@@ -96,7 +96,7 @@ export class BackupSource {
     this.#add(id, new Scan(store, slots, () => time.wallMs(), kind))
   }
 
-  /** One voter at a time needs a recording, so the oldest one is left over. */
+  /** Each backup needs one recording at a time, so the oldest one is left over. */
   #record(id: number): void {
     if (this.#scans.has(id)) return
     this.#add(id, new Recording(this.#options.store))

@@ -118,7 +118,7 @@ export class LazyReplica {
 
   /** The data of the whole cluster: see `collectRedisData`. */
   collect(): AsyncIterable<BackupPart> {
-    return collectRedisData(this.#backedUpMembers(), this.#options.time, this.#newScanId())
+    return collectRedisData(this.#backedUpMembers(), this.#options.time, () => this.#newScanId())
   }
 
   follow(): UpdateFollower {

@@ -243,7 +243,8 @@ function leasesForConsole({ node, core, platform: { time } }: WiredNode): LeaseS
 
 function downloadsOf(wired: WiredNode): SnapshotDownloads {
   return {
-    openSnapshot: (isWanted) => {
+    openSnapshot: (isWanted, cut) => {
+      if (cut !== undefined) return downloadOf(wired, isWanted, cut)
       // etcdctl cannot show this.
       const cause = 'a snapshot has keys and users; only "quorate backup save" adds topics and Redis data'
       wired.platform.logger.log('info', 'sending-snapshot', { cause })

@@ -77,17 +77,18 @@ export async function openDownload(options: {
   }
 }
 
-/** `openDownload` for the keys of a node. */
+/** `openDownload` for the keys of a node: those of `cut`, or else the present ones. */
 export function downloadOf(
   { config, node, platform: { disk, time } }: WiredNode,
   isWanted: () => boolean,
+  cut?: SnapshotSource,
 ): Promise<SnapshotDownload> {
   return openDownload({
     disk,
     time,
     directory: config.dataDirectory,
     cluster: { storageVersion, members: node.group.members() },
-    openSnapshot: () => node.openSnapshot(),
+    openSnapshot: async () => cut ?? (await node.openSnapshot()),
     isWanted,
   })
 }

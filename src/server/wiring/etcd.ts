@@ -7,20 +7,24 @@ import {
   defaultEtcdOptions,
   type EtcdNode,
   type MaintenanceHooks,
+  type SnapshotDownload,
   toGrpcError,
 } from '../../etcd/server/index.ts'
-import { encodeRows } from '../../kafka/backup/index.ts'
 import type { GrpcError, GrpcMethod, GrpcServices } from '../../net/grpc/index.ts'
 import { drain } from '../../redis-leaderless/service/index.ts'
-import { loggedEntry } from '../../replication/groups/index.ts'
+import { loggedEntry, type SnapshotSource } from '../../replication/groups/index.ts'
 import { describePart, redisGroupNumber } from '../redis/index.ts'
+import { backupCallsOf } from './backup-calls.ts'
 import { allowUndrainedRemoval } from './direct-report.ts'
 import type { WiredNode } from './node.ts'
 import { topicRestoreOf } from './topic-restore.ts'
 import { etcdVersion } from './version.ts'
 
 /** The platform's part of `etcdctl snapshot save`. */
-export type SnapshotDownloads = Pick<MaintenanceHooks, 'openSnapshot' | 'createSha256'>
+export interface SnapshotDownloads extends Pick<MaintenanceHooks, 'createSha256'> {
+  /** See `MaintenanceHooks`. A backup passes the state that it has cut, which this call ends. */
+  openSnapshot(isWanted: () => boolean, cut?: SnapshotSource): Promise<SnapshotDownload>
+}
 
 /**
  * The gRPC services of the etcd API, without a transport. Call it once. A data node forwards every call, and a data member
@@ -45,7 +49,6 @@ export function etcdServicesOf(
 function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
   const { config, platform, node, core, backend, access, quota, health, transact } = wired
   const { rpc, nodes, gossip } = wired.cluster
-  const { backups } = wired.broker
   const readerOf = (group: number) => async (first: number, end: number, bytesMax: number) =>
     (await node.log.read(group, first, end, bytesMax)).entries.map(loggedEntry)
   return {
@@ -64,15 +67,8 @@ function etcdNodeOf(wired: WiredNode, downloads: SnapshotDownloads): EtcdNode {
     quota,
     proposalFailed: () => void wired.failedProposals++,
     transact,
-    topicBackups: {
-      async open(timeoutMs) {
-        const { rows, close } = await backups.open(timeoutMs)
-        return { lines: encodeRows(rows), close }
-      },
-      read: (partition, range) => backups.read(partition, range),
-    },
+    ...backupCallsOf(wired, downloads.openSnapshot),
     restoreTopic: topicRestoreOf(wired.broker),
-    redisBackup: (acceptsImage) => wired.backUpRedis(acceptsImage),
     readLog: readerOf(0),
     redisLog: () => {
       const group = wired.redis?.consistent.group

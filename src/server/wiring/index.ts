@@ -4,7 +4,7 @@
  *
  * Invariants:
  * 1. Parts stop in the reverse order of their start: clients first, the write-ahead log last.
- * 2. Protocols meet only here. `record-transactions` joins keys and topics; `etcd` gives the backup service all three.
+ * 2. Protocols meet only here. `record-transactions` joins keys and topics; `backup-calls` gives a backup all three.
  *
  * Files in reading order:
  * - `contract`, `node`, `parts`: the inputs of a node, the steps of its start, and its stop.

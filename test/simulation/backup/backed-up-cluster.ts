@@ -10,7 +10,7 @@ import { lastOffsetOf, splitBatches } from '../../../src/kafka/codec/index.ts'
 import type { ClusterSource } from '../../../src/server/backup/files/index.ts'
 import type { Manifest } from '../../../src/server/backup/files/manifest.ts'
 import { saveInStore } from '../../../src/server/backup/files/save.ts'
-import { fetchBackup } from '../../../src/server/backup/restore/checked-backup.ts'
+import { type CheckedBackup, fetchBackup } from '../../../src/server/backup/restore/checked-backup.ts'
 import { restoreBackup } from '../../../src/server/backup/restore/restore.ts'
 import type { BackupLease } from '../../../src/server/backup/schedule/index.ts'
 import { BackupStore, backUpContinuously, type SaveRequest } from '../../../src/server/backup/store/index.ts'
@@ -67,23 +67,7 @@ export class BackedUpCluster extends ServingCluster {
   restore(atMs: number | undefined): Promise<{ restored: ServingCluster; manifest: Manifest }> {
     return withScratch(noFlags, async (scratch) => {
       const backup = await fetchBackup(this.store, atMs, scratch)
-      const restored = new ServingCluster(1)
-      const node = restored.node(0)
-      const dataDirectory = join(scratch, 'data')
-      await restoreBackup(backup, { ...configOf(node), dataDirectory })
-      const disk = node.machine.disk.mount()
-      for (const file of readdirSync(dataDirectory, { recursive: true, withFileTypes: true })) {
-        if (!file.isFile() || file.name.startsWith('lock')) continue
-        const [folder, bytes] = [
-          file.parentPath.slice(scratch.length),
-          readFileSync(join(file.parentPath, file.name)),
-        ]
-        await restored.scheduler.complete(
-          disk.makeDirectory(folder).then(() => writeDurably(disk, folder, file.name, [bytes])),
-        )
-      }
-      await restored.startAll()
-      return { restored, manifest: backup.manifest }
+      return { restored: await restoredFrom(backup), manifest: backup.manifest }
     })
   }
 
@@ -129,6 +113,29 @@ export class BackedUpCluster extends ServingCluster {
     )
     return saved.promise
   }
+}
+
+/** Starts a new cluster of one node. */
+export function restoredFrom(backup: CheckedBackup): Promise<ServingCluster> {
+  return withScratch(noFlags, async (scratch) => {
+    const restored = new ServingCluster(1)
+    const node = restored.node(0)
+    const dataDirectory = join(scratch, 'data')
+    await restoreBackup(backup, { ...configOf(node), dataDirectory })
+    const disk = node.machine.disk.mount()
+    for (const file of readdirSync(dataDirectory, { recursive: true, withFileTypes: true })) {
+      if (!file.isFile() || file.name.startsWith('lock')) continue
+      const [folder, bytes] = [
+        file.parentPath.slice(scratch.length),
+        readFileSync(join(file.parentPath, file.name)),
+      ]
+      await restored.scheduler.complete(
+        disk.makeDirectory(folder).then(() => writeDurably(disk, folder, file.name, [bytes])),
+      )
+    }
+    await restored.startAll()
+    return restored
+  })
 }
 
 /** Reads what a base needs, in its order. It pauses between the parts, so that increments overlap each of them. */

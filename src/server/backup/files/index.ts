@@ -4,10 +4,11 @@
  *
  * What a save reads of a cluster is a `ClusterSource`. A command gets it as a client, and a node from itself.
  *
- * Files in reading order: `save`, `manifest`, then `keys-part` with `snapshot-save` and `snapshot-file`, `topics-part`, and
+ * Files in reading order: `save`, `cut`, `manifest`, then `keys-part` with `snapshot-save` and `snapshot-file`, `topics-part`, and
  * `redis-part` with `piece-file`.
  */
-export type { ClusterSource } from './cluster-source.ts'
+export type { ClusterSource, CutPart } from './cluster-source.ts'
+export { uncutWarning, withCut } from './cut.ts'
 export { describeKeys, passwordWarning } from './keys-part.ts'
 export {
   contentLines,

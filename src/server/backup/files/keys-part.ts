@@ -2,9 +2,7 @@
 
 import { shownText } from '../../../base/terminal/index.ts'
 import { type Backup, backupStatus, backupUsers } from '../../../etcd/backup/index.ts'
-import type { ClusterSource } from './cluster-source.ts'
-import { type BackupFile, withBackup } from './snapshot-file.ts'
-import { saveSnapshot } from './snapshot-save.ts'
+import type { BackupFile } from './snapshot-file.ts'
 
 export interface KeysPart {
   /** Of the file without the checksum at its end, in hex. */
@@ -21,12 +19,6 @@ const shownUsersMax = 5
 export function describeKeys(backup: Backup, { sha256 }: BackupFile): KeysPart {
   const { revision, totalKey, totalSize } = backupStatus(backup)
   return { sha256, bytes: totalSize, revision, keyCount: totalKey, userCount: backupUsers(backup).length }
-}
-
-/** Errors: those of `saveSnapshot`. */
-export async function saveKeys(source: ClusterSource, path: string): Promise<KeysPart> {
-  await saveSnapshot(source, path, () => Promise.resolve())
-  return await withBackup(path, 'required', describeKeys)
 }
 
 /** Names the users who could not log in to an etcd that is restored from this file. Undefined if there are none. */

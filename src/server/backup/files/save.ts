@@ -14,7 +14,8 @@ import {
 } from '../../../kafka/backup/index.ts'
 import type { BackupStore, SaveRequest } from '../store/index.ts'
 import type { ClusterSource } from './cluster-source.ts'
-import { saveKeys } from './keys-part.ts'
+import { withCut } from './cut.ts'
+import { describeKeys, type KeysPart } from './keys-part.ts'
 import {
   format,
   hasManifest,
@@ -26,6 +27,8 @@ import {
   writeManifest,
 } from './manifest.ts'
 import { saveRedis } from './redis-part.ts'
+import { withBackup } from './snapshot-file.ts'
+import { saveSnapshot } from './snapshot-save.ts'
 import { addTopicsPart, type TopicsPart } from './topics-part.ts'
 
 export interface SavedCluster {
@@ -117,19 +120,29 @@ async function replaceBackup(saved: SavedCluster, target: Target): Promise<Manif
 }
 
 /**
- * The order matters. The keys have what share consumers wrote before their saved acknowledgements. The topics have all records
- * that were published together with the saved keys. The Redis data has what consumers wrote before the saved offsets.
+ * The order matters. The keys have what share consumers wrote before their saved acknowledgements, and the Redis data has what
+ * consumers wrote before the saved offsets. Without a cut, the topics come after the keys, and so have all records of these.
  */
 async function saveParts(
   { source }: SavedCluster,
   { disk, directory, number, before, keysPath }: Target,
 ): Promise<Manifest['parts']> {
   const paths = partPaths(directory, number)
-  const keysAndTopics = await withOpenTopics(source, async (beginning) => {
-    const keys = await saveKeys(source, keysPath)
-    const earlier = { beginning, revision: keys.revision, before }
-    return { keys, topics: await addTopicsPart(source, { disk, ...paths.topics }, earlier) }
-  })
+  const checkKeys = (): Promise<KeysPart> => withBackup(keysPath, 'required', describeKeys)
+  const keysAndTopics = await withOpenTopics(source, (beginning) =>
+    withCut(source, async (cut, cutRevision) => {
+      await saveSnapshot(cut, keysPath, () => Promise.resolve())
+      const saveTopics = (revision: number): Promise<TopicsPart> =>
+        addTopicsPart(cut, { disk, ...paths.topics }, { beginning, revision, before })
+      if (cutRevision === undefined) {
+        const keys = await checkKeys()
+        return { keys, topics: await saveTopics(keys.revision) }
+      }
+      // The check can take minutes, during which the connection of the cut would be idle.
+      const topics = { ...(await saveTopics(cutRevision)), isCut: true } as const
+      return { keys: await checkKeys(), topics }
+    }),
+  )
   const redis = await saveRedis(source.redis(), disk, paths)
   return { ...keysAndTopics, ...redis }
 }

@@ -17,7 +17,8 @@ function memberWith(directories: Record<string, string>): MemberClient {
   ])
   const client: Pick<MemberClient, 'responses'> = {
     async *responses() {
-      for (const line of rows) yield encodeOpenBackupResponse({ rows: line })
+      for (const line of rows)
+        yield encodeOpenBackupResponse({ rows: line, keys: new Uint8Array(), revision: 0 })
     },
   }
   return client as MemberClient

@@ -23,6 +23,8 @@ export interface TopicsPart extends TopicBackupStatus {
   /** The checksum of the list, which contains those of all files. */
   readonly checksum: string
   readonly directories: NonNullable<HeadRow['directories']>
+  /** The keys were cut together with the topics. */
+  readonly isCut?: true
 }
 
 interface SavedKeys {

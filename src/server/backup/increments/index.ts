@@ -18,6 +18,7 @@
  * `part-replay` is for the restore of one part.
  * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
  */
+export { cutWholeKeys, type WholeKeyCut } from './key-changes.ts'
 export { replayedKeys } from './key-replay.ts'
 export { type ReplayedPart, replayedRevision, replayedTopicId, spoolFor } from './part-replay.ts'
 export { addRedisBase, replayedRedis } from './redis-replay.ts'

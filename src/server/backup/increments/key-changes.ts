@@ -30,6 +30,17 @@ export interface KeyCut {
   close(): void
 }
 
+/** All keys, leases and users at one moment. The caller must end the snapshot. */
+export interface WholeKeyCut extends Pick<KeyCut, 'revision' | 'place'> {
+  readonly snapshot: ReturnType<ConsistentCore['openSnapshot']>
+}
+
+export function cutWholeKeys(core: ConsistentCore): WholeKeyCut {
+  // Without changes it opens no snapshot, but it fails while the state is being replaced.
+  const { revision, place } = cutKeys(core, core.revision)
+  return { revision, place, snapshot: core.openSnapshot() }
+}
+
 /** Since the revision `saved`. The caller must call `close`. */
 export function cutKeys(core: ConsistentCore, saved: number | undefined): KeyCut {
   assert(!core.isApplying, 'keys are cut between two commands')

@@ -1,7 +1,13 @@
 import type { Disk } from '../../../base/io/index.ts'
 import { concatBytes, QuorateError, utf8Decode } from '../../../base/util/index.ts'
-import { type BackupRow, BatchWriter, type PartitionRow, parseFileName } from '../../../kafka/backup/index.ts'
-import { emptyBatch, readBatchHeader, splitBatches } from '../../../kafka/codec/index.ts'
+import {
+  type BackupRow,
+  BatchWriter,
+  blankOf,
+  type PartitionRow,
+  parseFileName,
+} from '../../../kafka/backup/index.ts'
+import { readBatchHeader, splitBatches } from '../../../kafka/codec/index.ts'
 import { decodeJson } from './frames.ts'
 import { type KeysHead, keysHeadRow } from './key-changes.ts'
 import type { Replay } from './replay.ts'
@@ -98,10 +104,10 @@ function* batchesAfter(
   for (const chunk of chunks) {
     const batches: Uint8Array[] = []
     for (const batch of splitBatches(chunk)) {
-      const { baseOffset, lastOffset, leaderEpoch } = readBatchHeader(batch)
+      const { baseOffset, lastOffset } = readBatchHeader(batch)
       if (lastOffset < next) continue
       requireAllBefore(baseOffset)
-      batches.push(late.has(baseOffset) ? emptyBatch(baseOffset, lastOffset, leaderEpoch) : batch)
+      batches.push(late.has(baseOffset) ? blankOf(batch) : batch)
       next = lastOffset + 1
     }
     if (batches.length > 0) yield concatBytes(batches)

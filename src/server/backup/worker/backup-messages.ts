@@ -17,7 +17,7 @@ export interface SaveOrder
 }
 
 /** What the process can ask of the node. Each call is a stream. */
-export interface NodeCalls extends ClusterSource {
+export interface NodeCalls extends Omit<ClusterSource, 'cut'> {
   readonly increment: IncrementSource['read']
   announce(...marks: Parameters<BackupLease['announce']>): AsyncIterable<true>
   lost(problem: string): AsyncIterable<true>

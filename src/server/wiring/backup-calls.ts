@@ -1,0 +1,60 @@
+/** What the backup service gives to `quorate backup save`. */
+import { present, QuorateError } from '../../base/util/index.ts'
+import type { EtcdNode, OpenBackup, SnapshotDownload } from '../../etcd/server/index.ts'
+import { encodeRows } from '../../kafka/backup/index.ts'
+import type { SnapshotSource } from '../../replication/groups/index.ts'
+import { cutWholeKeys, type WholeKeyCut } from '../backup/increments/index.ts'
+import type { WiredNode } from './node.ts'
+
+type Download = (isWanted: () => boolean, cut: SnapshotSource) => Promise<SnapshotDownload>
+
+export function backupCallsOf(
+  wired: WiredNode,
+  download: Download,
+): Pick<EtcdNode, 'topicBackups' | 'redisBackup'> {
+  const { backups } = wired.broker
+  const open = async (timeoutMs: number): Promise<OpenBackup> => {
+    const { rows, close } = await backups.open(timeoutMs)
+    return { lines: encodeRows(rows), close }
+  }
+  return {
+    topicBackups: {
+      open,
+      cut: (timeoutMs, isWanted) =>
+        backups.canCut ? openCut(wired, download, timeoutMs, isWanted) : open(timeoutMs),
+      read: (partition, range) => backups.read(partition, range),
+    },
+    redisBackup: (acceptsImage) => wired.backUpRedis(acceptsImage),
+  }
+}
+
+/** The cut of an increment, with all keys instead of their changes. */
+async function openCut(
+  { broker, core, platform }: WiredNode,
+  download: Download,
+  timeoutMs: number,
+  isWanted: () => boolean,
+): Promise<OpenBackup> {
+  const open: { keys?: WholeKeyCut; topics?: Awaited<ReturnType<typeof broker.backups.open>> } = {}
+  const cutKeys = async (): Promise<string> => {
+    open.keys?.snapshot.done()
+    while (core.isApplying) await platform.time.yieldBulkTurn()
+    open.keys = cutWholeKeys(core)
+    return open.keys.place
+  }
+  try {
+    open.topics = await broker.backups.open(timeoutMs, { cutKeys })
+    const { snapshot, revision } = present(open.keys, 'the topics have cut the keys')
+    const next = (): Uint8Array | undefined => {
+      // A node that stops ends its calls before it closes its store.
+      if (!isWanted()) throw new QuorateError('cancelled', 'the client does not wait for its backup any more')
+      return snapshot.next()
+    }
+    const keys = { download: await download(isWanted, { ...snapshot, next }), revision }
+    return { lines: encodeRows(open.topics.rows), keys, close: open.topics.close }
+  } catch (error) {
+    open.keys?.snapshot.done()
+    open.topics?.close()
+    throw error
+  }
+}
