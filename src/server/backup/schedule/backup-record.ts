@@ -1,6 +1,7 @@
 // The catalog entry of a continuous backup, and the rules for who runs it.
 import { type BackoffPolicy, backoffMs } from '../../../base/io/index.ts'
 import { type JsonShape, parseShaped, utf8Decode, utf8Encode } from '../../../base/util/index.ts'
+import { isOwnMark, writerOf } from './marks.ts'
 
 export interface BackupRecord {
   /** When the first attempt began. */
@@ -11,7 +12,10 @@ export interface BackupRecord {
   readonly run?: { readonly id: string; readonly member: string } | undefined
   /** The last increment has one of these marks, unless another cluster has saved there. The first is known to be stored. */
   readonly timelineMarks?: readonly string[]
-  /** Those from before a loss. Their timeline can return, as when a volume is mounted late. */
+  /**
+   * The last ones of earlier writers, and those from before a loss. The store can lose the increments after them, and their
+   * timeline can return, as when a volume is mounted late.
+   */
   readonly formerMarks?: readonly string[]
   /** The last time that the store lacked a part of the backup. */
   readonly loss?: { readonly atMs: number; readonly problem: string }
@@ -80,7 +84,9 @@ export function begun(record: BackupRecord | undefined, run: Run, nowMs: number)
 export function announced(record: BackupRecord, last: string | undefined, next: string): BackupRecord {
   const [known, ...pending] = record.timelineMarks ?? []
   const kept = known === (last ?? '') ? pending.slice(-pendingMarksMax) : []
-  return { ...record, timelineMarks: [last ?? '', ...kept, next] }
+  const ofOthers = (record.timelineMarks ?? []).filter((mark) => writerOf(mark) !== writerOf(next))
+  const formerMarks = newestMarks([...(record.formerMarks ?? []), ...ofOthers])
+  return { ...record, formerMarks, timelineMarks: [last ?? '', ...kept, next] }
 }
 
 /** A timeline that ends with one of these may be continued. */
@@ -90,7 +96,7 @@ export function knownMarks({ timelineMarks = [], formerMarks = [] }: BackupRecor
 
 export function lost(record: BackupRecord, cause: string, nowMs: number): BackupRecord {
   const problem = cause.slice(0, problemLengthMax)
-  const formerMarks = [...new Set(knownMarks(record))].slice(-formerMarksMax)
+  const formerMarks = newestMarks(knownMarks(record))
   return { ...record, savedMs: undefined, formerMarks, problem, loss: { atMs: nowMs, problem } }
 }
 
@@ -133,6 +139,17 @@ export function failed(record: BackupRecord, { member }: Run, problem: string): 
     failedMembers: [...others, member].slice(-failedMembersMax),
     problem: problem.slice(0, problemLengthMax),
   }
+}
+
+/** Without those that a later one of the same writer vouches for. */
+function newestMarks(marks: readonly string[]): readonly string[] {
+  const all = [...new Set(marks)].filter((mark) => mark !== '')
+  const isSurpassed = (mark: string): boolean =>
+    isOwnMark(
+      mark,
+      all.filter((each) => each !== mark),
+    )
+  return all.filter((mark) => !isSurpassed(mark)).slice(-formerMarksMax)
 }
 
 function newRecord(nowMs: number): BackupRecord {

@@ -204,14 +204,30 @@ test('a damaged or missing object is named, and the save after a loss inherits n
   assert.deepEqual(await contentOf(store), ['2'])
 })
 
-test('a lost, damaged or newer index stops saves, and its copy replaces it', async () => {
+test('a save puts the newest copy in the place of a lost or damaged index', async () => {
+  const memory = new MemoryStore()
+  const store = new BackupStore(memory, clock)
+  for (let i = 0; i < 2; i++) await save(store)
+  memory.objects.delete('index')
+  await assert.rejects(store.index(), /index is missing. Each folder/)
+  await assert.rejects(save(store, { cluster: 'b' }), /index is missing/)
+  await save(store)
+  memory.set('index', Buffer.from('{}'))
+  await save(store)
+  assert.deepEqual(await contentOf(store), ['1', '1,2', '1,2,3', '2,3,4'])
+})
+
+test('a newer index stops saves, and so does a lost one without its newest copy', async () => {
   const memory = new MemoryStore()
   const store = new BackupStore(memory, clock)
   await save(store)
+  const damagedCopy = 'saves/0000000002-0000000000000000/index'
+  memory.set(damagedCopy, Buffer.from('{}'))
   memory.objects.delete('index')
   await assert.rejects(save(store), /index is missing. Each folder/)
   memory.set('index', Buffer.from('{}'))
   await assert.rejects(save(store), /index does not match its checksum. Each folder/)
+  memory.objects.delete(damagedCopy)
   memory.set('index', encodeChecked({ format: 2 }))
   await assert.rejects(save(store), { code: 'format-unsupported' })
   memory.set('index', await buffer(memory.download(keyOf(memory, /\/index$/))))
@@ -234,6 +250,14 @@ test('a store that ignores either condition is refused', async () => {
     await assert.rejects(save(new BackupStore(memory, clock)), /ignores conditional writes/)
     assert.equal(memory.objects.size, 0)
   }
+})
+
+test('a store that refuses the right version is refused before anything is uploaded', async () => {
+  const memory = new MemoryStore()
+  const putIf = memory.putIf.bind(memory)
+  memory.putIf = async (key, bytes, expected) => expected === undefined && (await putIf(key, bytes, expected))
+  await assert.rejects(save(new BackupStore(memory, clock)), /refuses every write with If-Match/)
+  assert.equal(memory.objects.size, 0)
 })
 
 test('encrypted backups show no content, and need their key', async () => {

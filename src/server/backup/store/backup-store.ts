@@ -61,7 +61,8 @@ const tableShape: JsonShape = [
     'range?': { pack: 'string', start: 'number', end: 'number' },
   },
 ]
-const indexRemedy = 'Each folder in saves/ has a copy of the index: put the newest one in its place'
+const indexRemedy =
+  'Each folder in saves/ has a copy of the index: put the newest one in its place, as the next save would'
 
 /** Errors of all methods: those of the store, `data-damaged`, `format-unsupported`; `flag-invalid` for a wrong key. */
 export class BackupStore {
@@ -188,7 +189,11 @@ export class BackupStore {
   }
 
   async #ownHead(cluster: string): Promise<Head> {
-    const head = (await this.#readHead()) ?? (await this.#createIndex(cluster))
+    const found = await this.#readHead().catch(async (error: unknown) => {
+      if (!isQuorateError(error, 'data-damaged') || !(await this.#repairIndex(cluster))) throw error
+      return await this.#readHead()
+    })
+    const head = found ?? (await this.#createIndex(cluster))
     if (head.index.cluster !== cluster) {
       const text = `${this.url} has the backups of the cluster ${head.index.cluster}, and this one is ${cluster}`
       throw new QuorateError('data-wrong-cluster', `${text}: use a new prefix`)
@@ -214,6 +219,24 @@ export class BackupStore {
     }
   }
 
+  /** Puts the newest copy in the place of a lost or damaged index. Returns false if this cluster has none. */
+  async #repairIndex(cluster: string): Promise<boolean> {
+    const found = await this.#store.get(indexKey, indexBytesMax)
+    if (found !== undefined && indexIn(found.bytes) !== undefined) return true
+    const copies: { readonly key: string; readonly number: number }[] = []
+    for await (const key of this.#store.list(savesPrefix))
+      if (key.endsWith(`/${indexKey}`)) copies.push({ key, number: Number(objectForm.exec(key)?.[2] ?? 0) })
+    // An older copy would turn the newest backup into garbage, and name expired ones.
+    const newest = copies.reduce((highest, { number }) => Math.max(highest, number), 1)
+    for (const { key } of copies.filter(({ number }) => number === newest)) {
+      const copy = await this.#store.get(key, indexBytesMax)
+      if (copy === undefined || indexIn(copy.bytes)?.cluster !== cluster) continue
+      await this.#store.putIf(indexKey, copy.bytes, found?.version)
+      return true
+    }
+    return false
+  }
+
   /** The result names another cluster if that was faster. */
   async #createIndex(cluster: string): Promise<Head> {
     await this.#requireConditions()
@@ -230,19 +253,22 @@ export class BackupStore {
     throw new QuorateError('unimplemented', `${this.url} does not return an object that was just written`)
   }
 
-  /** Some servers accept the conditions and ignore them. */
+  /** Some servers accept the conditions and ignore them. Others refuse even the version that they have named. */
   async #requireConditions(): Promise<void> {
     const key = `${newFolder(1)}/probe`
     const isWritten = (expected?: string): Promise<boolean> =>
       this.#store.putIf(key, Uint8Array.of(0), expected)
     await isWritten()
     const isIgnored = (await isWritten()) || (await isWritten(`"${'0'.repeat(32)}"`))
+    // A repeated request is refused too, so only the content tells.
+    await this.#store.putIf(key, Uint8Array.of(1), (await this.#store.get(key, 1))?.version)
+    const isRefused = (await this.#store.get(key, 1))?.bytes[0] === 0
     await this.#store.remove(key)
-    if (isIgnored)
-      throw new QuorateError(
-        'unimplemented',
-        `${this.url} ignores conditional writes (If-Match, If-None-Match), which backups need`,
-      )
+    if (!isIgnored && !isRefused) return
+    const fault = isIgnored
+      ? 'ignores conditional writes (If-Match, If-None-Match)'
+      : 'refuses every write with If-Match'
+    throw new QuorateError('unimplemented', `${this.url} ${fault}, which backups need`)
   }
 
   #requireKey({ keyId }: StoreIndex): void {
@@ -320,6 +346,16 @@ export class BackupStore {
 
 export function tableKeyOf({ folder }: Pick<StoredBackup, 'folder'>): string {
   return `${folder}/files`
+}
+
+/** Undefined if it is damaged. Error: `format-unsupported`. */
+function indexIn(bytes: Uint8Array): StoreIndex | undefined {
+  try {
+    return decodeIndex(bytes, indexKey)
+  } catch (error) {
+    if (!isQuorateError(error, 'data-damaged')) throw error
+    return undefined
+  }
 }
 
 function newFolder(number: number): string {

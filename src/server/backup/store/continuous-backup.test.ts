@@ -280,6 +280,47 @@ test('a damaged or missing piece is named with the last time before it, and the 
   assert.equal(await story.restore(), 15)
 })
 
+test('the next writer continues the last increment that is left, whichever newer ones are lost or damaged', async () => {
+  const cases = [
+    { lost: [4, 5, 6], damaged: [] },
+    { lost: [], damaged: [6] },
+    { lost: [3, 4], damaged: [5, 6] },
+  ]
+  for (const { lost: missing, damaged } of cases) {
+    const story = new Story()
+    await story.start()
+    await story.countTo(3)
+    await story.interrupt()
+    await story.start()
+    await story.countTo(5)
+    await story.interrupt()
+    const keyOf = (number: number): string => pieceKeys(number, number).join()
+    assert.equal(
+      [...story.objects.objects.keys()].findLast((key) => key.startsWith('timeline/')),
+      keyOf(6),
+    )
+    for (const number of missing) story.objects.objects.delete(keyOf(number))
+    for (const number of damaged) story.objects.set(keyOf(number), Uint8Array.of(1))
+    await story.start()
+    assert.deepEqual([await story.restore(), story.problems, story.readBases], [6, [], [1]])
+    assert.match(story.record.loss?.problem ?? '', /has lost|0006 is damaged/)
+  }
+})
+
+test('a store that has lost all increments gets a new base, and one that has lost its index gets the copy', async () => {
+  for (const form of [/^timeline/, /^index$/]) {
+    const story = new Story()
+    await story.start()
+    await story.countTo(2)
+    await story.interrupt()
+    for (const key of story.objects.objects.keys()) if (form.test(key)) story.objects.objects.delete(key)
+    await story.start()
+    await story.countTo(4)
+    assert.deepEqual([await story.restore(), story.problems], [4, []])
+    assert.notEqual(story.record.savedMs, undefined)
+  }
+})
+
 test('an emptied store is noticed within a minute, also while nothing changes, and gets a new base', async () => {
   for (const isIdle of [true, false]) {
     const story = new Story()

@@ -1,4 +1,5 @@
 import { messageOf, present, QuorateError } from '../../../base/util/index.ts'
+import { isOwnMark } from '../schedule/index.ts'
 import type { BackupStore, SaveRequest } from './backup-store.ts'
 import { IncrementWriter, type IncrementWriterOptions } from './increment-writer.ts'
 import { type BaseState, checkMsOf, incrementBytes, isBaseDue, periodMsMin, periodMsOf } from './pace.ts'
@@ -50,12 +51,17 @@ export async function backUpContinuously(options: ContinuousBackupOptions): Prom
   const base = (await store.claim(cluster)).backups.findLast(isBase)
   if (base === undefined && hasBackup) await lost(replacedProblem(store.url))
   const end = await store.timeline.end(base?.timeline)
-  if (end.commit !== undefined && !marks.includes(end.commit.mark)) {
+  const { commit, damage } = end
+  if (commit === undefined ? damage !== undefined && marks.length === 0 : !isOwnMark(commit.mark, marks)) {
     const owner = 'another cluster with the same id, such as a predecessor or a copy of this one'
     const text = `${store.url} has lost its newest increments, or has the backups of ${owner}`
     throw new QuorateError('data-wrong-cluster', `${text}: use a new prefix`)
   }
-  return await new ContinuousBackup(options, end).run(base)
+  // The next increment continues the last one that is left.
+  if (damage !== undefined) await lost(damage)
+  else if (commit !== undefined && !marks.includes(commit.mark))
+    await lost(`${store.url} has lost its newest increments`)
+  return await new ContinuousBackup(options, end).run(commit === undefined ? undefined : base)
 }
 
 class ContinuousBackup {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { sleep, type Time } from '../../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest } from '../increments/index.ts'
+import { markOf } from '../schedule/index.ts'
 import { type Commit, pieceBytes, type Timeline, type TimelineEnd } from './timeline.ts'
 
 export interface IncrementWriterOptions {
@@ -22,6 +23,8 @@ export class IncrementWriter {
   readonly #timeline: Timeline
   /** Rejects if the store is not the one that has the timeline. */
   readonly #requireStore: () => Promise<void>
+  readonly #id = randomBytes(8).toString('hex')
+  #markCount = 0
   #end: TimelineEnd
   /** Ahead of the commit after increments without changes. */
   #cursor: Cursor | undefined
@@ -76,7 +79,7 @@ export class IncrementWriter {
     const before = this.#end.commit
     const totalBytes = (before?.totalBytes ?? 0) + bytes
     const commit: Commit = {
-      mark: randomBytes(8).toString('hex'),
+      mark: markOf(this.#id, ++this.#markCount),
       beganMs,
       endedMs: Math.ceil(wallMs),
       stepMs,

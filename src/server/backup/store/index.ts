@@ -10,7 +10,8 @@
  * 3. A backup uses only its own objects and those that its predecessor uses, and the oldest backups expire first. So an object
  *    that has become garbage stays garbage, however late it is removed.
  * 4. Only one cluster adds backups.
- * 5. A piece is created only if its number is free, and only after the one before. So the timeline never forks.
+ * 5. A piece is created only if its number is free, and only after the one before. So the timeline never forks. After a loss of
+ *    its last pieces, it continues from an earlier increment.
  * 6. A cluster continues only after an increment whose mark it has announced. So it has had the state of that increment.
  * 7. A piece is written only where the writer has just found its base. Writes count as saved only while no loss is known.
  *

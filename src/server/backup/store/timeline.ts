@@ -19,7 +19,7 @@ import { downloadWhole } from './stored-directory.ts'
 
 /** What the last piece of an increment says about it. */
 export interface Commit {
-  /** Random. The cluster notes it before the piece is written, and so recognizes its timeline. */
+  /** The cluster notes it before the piece is written, and so recognizes its timeline. */
   readonly mark: string
   /** It has the writes that were acknowledged before `beganMs`, and none that was sent after `endedMs`. */
   readonly beganMs: number
@@ -59,6 +59,11 @@ interface Piece extends PieceHead {
   readonly frames: Uint8Array
 }
 
+interface LostPiece {
+  readonly number: number
+  readonly problem: string
+}
+
 export const timelinePrefix = 'timeline/'
 /** A piece ends with the part that fills it. */
 export const pieceBytes: number = 32 * 1024 * 1024
@@ -71,6 +76,8 @@ const prefetchedMax = 4
 /** One frame of the encryption. It has the head of a piece, unless there are thousands of partitions. */
 const startBytes = 64 * 1024
 const prefetchedHeadsMax = 16
+/** After more lost pieces than this, a writer begins anew with a base. */
+const searchedPiecesMax = 1_000
 
 /** The log of increments. Errors of all methods: those of the store, `data-damaged`, `format-unsupported`. */
 export class Timeline {
@@ -97,9 +104,28 @@ export class Timeline {
     await upload.finish()
   }
 
-  /** `link` is that of the newest base. */
-  async end(link: TimelineLink | undefined): Promise<TimelineEnd> {
+  /** `link` is that of the newest base. With `damage`, the last increment is lost, and the end is that of an earlier one. */
+  async end(link: TimelineLink | undefined): Promise<TimelineEnd & { readonly damage?: string }> {
     const last = await this.#last(link)
+    try {
+      return await this.#endAt(last)
+    } catch (error) {
+      if (!isQuorateError(error, 'data-damaged')) throw error
+      return { last, ...(await this.#lastWholeCommit(last)), damage: error.message }
+    }
+  }
+
+  async #lastWholeCommit(last: number): Promise<Omit<TimelineEnd, 'last'>> {
+    const numbers: number[] = []
+    for await (const number of this.#numbersFrom(Math.max(1, last - searchedPiecesMax))) numbers.push(number)
+    for (const number of numbers.reverse()) {
+      const commit = (await this.#read(number).catch(ignoreDamage))?.commit
+      if (commit !== undefined) return { committed: number, commit }
+    }
+    return { committed: 0, commit: undefined }
+  }
+
+  async #endAt(last: number): Promise<TimelineEnd> {
     if (last === 0) return { last, committed: 0, commit: undefined }
     const { previous, commit } = await this.#read(last)
     if (commit !== undefined) return { last, committed: last, commit }
@@ -145,8 +171,10 @@ export class Timeline {
       }
       if (first < link.first || previous !== (reached?.number ?? previous))
         throw this.#damaged(number, 'it does not continue the piece before')
-      if (reached !== undefined && number > link.exact && commit.endedMs > atMs)
+      if (number > link.exact && commit.endedMs > atMs) {
+        if (reached === undefined || reached.number < link.exact) break
         return { commit: reached.commit, isNewest: false }
+      }
       for (const earlier of spool.read(pendingSeries)) replay.add(earlier)
       replay.add(frames)
       reached = { number, commit }
@@ -180,29 +208,51 @@ export class Timeline {
     }
   }
 
-  /** Most pieces are small, so it reads more of them ahead while they are. An error says how far a restore can go. */
+  /** Leaves out lost pieces if a later increment continues from before them. An error says how far a restore can go. */
   async *#pieces(
     link: TimelineLink,
     shiftsMs: ReadonlyMap<number, number>,
   ): AsyncGenerator<Piece, void, void> {
+    let advice = ''
+    let lost: { readonly number: number; readonly error: QuorateError } | undefined
+    for await (const read of this.#readAhead(link)) {
+      if ('problem' in read) {
+        lost ??= { number: read.number, error: new QuorateError('data-damaged', read.problem + advice) }
+        continue
+      }
+      const piece = shifted(read, shiftsMs.get(read.number) ?? 0)
+      if (lost !== undefined) {
+        // It has no commit if its increment has failed, or has lost that too.
+        if (piece.first !== piece.number && piece.commit === undefined) continue
+        if (piece.first !== piece.number || piece.previous === 0 || piece.previous >= lost.number) break
+        lost = undefined
+      }
+      if (piece.commit && piece.number >= link.exact)
+        advice = `. The backup is whole up to --at ${new Date(piece.commit.endedMs).toJSON()}`
+      yield piece
+    }
+    if (lost !== undefined) throw lost.error
+  }
+
+  /** Most pieces are small, so it reads more of them ahead while they are. */
+  async *#readAhead(link: TimelineLink): AsyncGenerator<Piece | LostPiece, void, void> {
     const last = await this.#last(link)
-    const reads: Promise<Piece>[] = []
-    let [next, aheadCount, advice] = [link.first, 1, '']
+    const reads: Promise<Piece | LostPiece>[] = []
+    let [next, aheadCount] = [link.first, 1]
     for (;;) {
       while (next <= last && reads.length < aheadCount) {
-        const read = this.#read(next++).then((piece) => shifted(piece, shiftsMs.get(piece.number) ?? 0))
+        const number = next++
+        const read = this.#read(number).catch((error: unknown) => {
+          if (!isQuorateError(error, 'data-damaged')) throw error
+          return { number, problem: error.message }
+        })
         read.catch(() => undefined)
         reads.push(read)
       }
-      const piece = await reads.shift()?.catch((error: unknown) => {
-        throw isQuorateError(error, 'data-damaged')
-          ? new QuorateError(error.code, error.message + advice)
-          : error
-      })
+      const piece = await reads.shift()
       if (piece === undefined) return
-      aheadCount = Math.min(aheadCount + 1, prefetchedMax, Math.ceil(pieceBytes / piece.frames.length))
-      if (piece.commit && piece.number >= link.exact)
-        advice = `. The backup is whole up to --at ${new Date(piece.commit.endedMs).toJSON()}`
+      const bytes = 'frames' in piece ? piece.frames.length : 0
+      aheadCount = Math.min(aheadCount + 1, prefetchedMax, Math.ceil(pieceBytes / bytes))
       yield piece
     }
   }
@@ -257,6 +307,11 @@ function shifted(piece: Piece, byMs: number): Piece {
     ...piece,
     commit: commit && { ...commit, beganMs: commit.beganMs + byMs, endedMs: commit.endedMs + byMs },
   }
+}
+
+function ignoreDamage(error: unknown): undefined {
+  if (!isQuorateError(error, 'data-damaged')) throw error
+  return undefined
 }
 
 function ignoreUnreadable(error: unknown): undefined {
