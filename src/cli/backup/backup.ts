@@ -9,8 +9,9 @@ import {
   saveInStore,
   uncutWarning,
 } from '../../server/backup/files/index.ts'
+import { hasData } from '../../server/backup/increments/index.ts'
 import { ageWarning, type CheckedBackup, restoreBackup, timeText } from '../../server/backup/restore/index.ts'
-import { openBackupStore } from '../../server/backup/store/index.ts'
+import { describeOlder, openBackupStore } from '../../server/backup/store/index.ts'
 import { directoryConfigFromFlags, parseFlags } from '../../server/main/index.ts'
 import { describeMembers } from '../inspect/mixed-releases.ts'
 import { nodeArguments } from '../node/cluster.ts'
@@ -36,7 +37,7 @@ const readFlags = { ...storeFlags, at: text }
 
 const verbs: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['save', { run: runSave, flags: { ...connectionFlags, ...storeFlags, retention: text, json: isSet } }],
-  ['list', { run: runList, flags: { json: isSet } }],
+  ['list', { run: runList, flags: { 'backup-key-file': text, json: isSet } }],
   ['status', { run: runStatus, flags: { ...readFlags, json: isSet } }],
   ['verify', { run: runVerify, flags: { ...readFlags, 'root-password-file': text } }],
   ['restore-part', { run: runRestorePart, flags: { ...partFlags, ...readFlags } }],
@@ -108,24 +109,50 @@ function retentionMsOf(args: ClientArguments): number | undefined {
 async function runList(args: ClientArguments, url: string): Promise<void> {
   const store = await openBackupStore(url, undefined)
   const index = await store.index()
-  const backups = index.backups.map(({ number, beganMs, endedMs, bytes }) => ({
+  const backups = index.backups.map(({ number, beganMs, endedMs, bytes, older }) => ({
     number,
     savedAt: timeText(beganMs),
     endedAt: timeText(endedMs),
     bytes,
+    older,
   }))
-  if (args.isJson) printJson({ cluster: index.cluster, isEncrypted: index.keyId !== undefined, backups })
-  else printTable(['NUMBER', 'BEGAN', 'ENDED', 'BYTES'], backups.map(Object.values))
+  const isEncrypted = index.keyId !== undefined
+  const link = index.backups.at(-1)?.timeline
+  // The index alone must do for a list: the key may be elsewhere, and `status` reports damage.
+  const readEnd = async () =>
+    (isEncrypted ? await openBackupStore(url, keyFileOf(args)) : store).timeline.newest(link)
+  const commit = link && (await readEnd().catch(() => undefined))
+  const newest = commit?.cursor.older?.filter(hasData) ?? []
+  if (args.isJson)
+    return printJson({
+      cluster: index.cluster,
+      isEncrypted,
+      backups,
+      ...(newest.length > 0 && { older: newest }),
+    })
+  printTable(
+    ['NUMBER', 'BEGAN', 'ENDED', 'BYTES'],
+    backups.map(({ older: _, ...row }) => Object.values(row)),
+  )
+  const notes = [
+    ...backups.flatMap(({ number, older = [] }) =>
+      older.map((part) => `Backup ${number} has the offline ${describeOlder(part)}`),
+    ),
+    ...newest.map((part) => `The newest state has the offline ${describeOlder(part)}`),
+  ]
+  if (notes.length > 0) printLines(notes)
 }
 
 function runStatus(args: ClientArguments, place: string): Promise<void> {
   return withCheckedBackup(args, place, (backup) => {
     requireWhole(backup)
     const { manifest, span } = backup
-    const title = `${place} is a whole backup of cluster ${manifest.cluster} from ${manifest.savedAt}`
+    const kind = manifest.parts.older === undefined ? 'whole backup' : 'backup'
+    const title = `${place} is a ${kind} of cluster ${manifest.cluster} from ${manifest.savedAt}`
     const times = span ? [`A restore can go to any time from ${span.from} to ${span.to}`] : []
     if (args.isJson) printJson({ ...manifest, span })
     else printLines([title, ...contentLines(manifest), ...times])
+    requireOneTime(manifest)
   })
 }
 
@@ -139,12 +166,22 @@ function runVerify(args: ClientArguments, place: string): Promise<void> {
       ...contentLines(manifest),
       `A restored node has all keys and partitions. Redis keys that it has now: ${redisKeyCount}`,
     ])
+    requireOneTime(manifest)
   })
 }
 
 /** A check must fail for any damage, also if a restore gets around it. */
 function requireWhole({ detour }: CheckedBackup): void {
   if (detour !== undefined) throw new QuorateError('data-damaged', `${detour}, so a restore still works`)
+}
+
+/** Nor may it pass while the backup lacks the last writes of a group. */
+function requireOneTime({ parts: { older } }: Manifest): void {
+  if (older !== undefined)
+    throw new QuorateError(
+      'data-damaged',
+      'the backup lacks the last writes of groups that were offline. A restore still works',
+    )
 }
 
 async function runRestore(args: ClientArguments, place: string): Promise<void> {

@@ -10,7 +10,7 @@ export const backupHelp: string = `Saves everything in a cluster, and starts a n
 keys, leases, users, topics, offsets, schemas and Redis data.
 
 Usage:
-  quorate backup save PLACE [--endpoints URL]     while clients go on; it needs a majority of the members
+  quorate backup save PLACE [--endpoints URL]     while clients go on; it needs a majority of every group
   quorate backup list s3://BUCKET/PREFIX [--json] shows the times of all whole backups there
   quorate backup status PLACE [--json]            reads all files of one backup, and summarizes them
   quorate backup verify PLACE                     restores into --scratch-dir, starts a node there, and reads its data

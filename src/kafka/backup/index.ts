@@ -27,10 +27,11 @@ export {
   BatchWriter,
   blankOf,
   parseFileName,
+  readBatches,
   unfinishedName as unfinishedBatchesName,
 } from './batch-files.ts'
 export { withBeginning } from './beginning.ts'
-export { type OfflineGroup, offlineGroupOf } from './offline-groups.ts'
+export { beyondUnsavedTransactions, LastRows, type OfflineGroup, offlineGroupOf } from './offline-groups.ts'
 export { type RestoredGroup, restoredCatalog, restoreTopics } from './restore.ts'
 export {
   type BeginStep,
@@ -48,7 +49,7 @@ export {
   type TopicRestore,
   type WriteStep,
 } from './restore-steps.ts'
-export { type BackupRow, encodeRows, type HeadRow, type PartitionRow } from './rows.ts'
+export { type BackupRow, encodeRows, type HeadRow, type PartitionRow, RowReader } from './rows.ts'
 export { addTopics, type BackupSource, saveTopics, withOpenTopics } from './save.ts'
 export {
   findSavedTopic,

@@ -1,5 +1,6 @@
-/** A partition group without a majority cannot be read. A list of topics then takes its rows from an earlier list. */
-import type { BackupRow } from './rows.ts'
+/** A partition group without a majority cannot be read. A list of topics then takes its rows from earlier lists. */
+import { slotCount, slotOf } from '../state/index.ts'
+import type { BackupRow, PartitionRow } from './rows.ts'
 
 /** What a list lacks of one partition group. */
 export interface OfflineGroup {
@@ -12,31 +13,152 @@ export interface OfflineGroup {
   readonly coordinatorSlots: readonly number[]
 }
 
-/** The entry of a topic in the catalog. `partitions` has the group of each. */
-interface TopicEntry {
-  readonly id: string
-  readonly partitions: readonly number[]
+type Lacking = Pick<OfflineGroup, 'group' | 'coordinatorSlots'>
+
+/** A partition, as the entry of its topic names it. */
+interface ListedPartition {
+  readonly name: string
+  readonly topic: string
+  readonly number: number
+  readonly group: number
 }
 
 const topicPrefix = 'topic/'
+const firstGroup = 1
+/** More entries than a group can have logged after its last backup. */
+const unsavedEntriesMax = 2 ** 32
 
 export function offlineGroupOf(
   rows: readonly BackupRow[],
   group: number,
   coordinatorSlots: readonly number[],
 ): OfflineGroup {
-  const partitions: string[] = []
-  const topics: [string, number[]][] = []
-  for (const row of rows) {
-    const topic = topicIn(row)
-    const own = topic?.partitions.flatMap((number, at) => (number === group ? [at] : [])) ?? []
-    if (row.kind !== 'catalog' || own.length === 0) continue
-    for (const at of own) partitions.push(`${topic?.id}-${at}`)
-    topics.push([row.name.slice(topicPrefix.length), own])
+  const own = listedPartitions(rows).filter((partition) => partition.group === group)
+  const topics = Array.from(
+    Map.groupBy(own, ({ topic }) => topic),
+    ([topic, partitions]) => [topic, partitions.map(({ number }) => number)],
+  )
+  return {
+    group,
+    partitions: own.map(({ name }) => name),
+    topics: Object.fromEntries(topics),
+    coordinatorSlots,
   }
-  return { group, partitions, topics: Object.fromEntries(topics), coordinatorSlots }
 }
 
-function topicIn(row: BackupRow): TopicEntry | undefined {
-  return row.kind === 'catalog' && row.name.startsWith(topicPrefix) ? JSON.parse(row.value) : undefined
+/** For each partition and each slot, the rows of the last list that had it. */
+export class LastRows {
+  readonly #partitions = new Map<string, PartitionRow>()
+  /** By partition. */
+  readonly #shares = new Map<string, BackupRow[]>()
+  readonly #slots = new Map<number, readonly BackupRow[]>()
+  /** The highest of all lists. A split may have given the partitions to a group that none of them knows. */
+  readonly #highest = { producerId: 0, index: 1, term: 1 }
+
+  /** Lists are added in the order of their time. */
+  add(rows: readonly BackupRow[], offline: readonly Lacking[]): void {
+    const highest = this.#highest
+    for (const row of rows) {
+      if (row.kind === 'head') highest.producerId = Math.max(highest.producerId, row.producerId)
+      if (row.kind === 'eventGroup') {
+        highest.index = Math.max(highest.index, row.index)
+        highest.term = Math.max(highest.term, row.term)
+      }
+      if (row.kind !== 'partition') continue
+      // The keys of a later backup include those that came too late for this list.
+      this.#partitions.set(row.name, { ...row, late: undefined })
+      this.#shares.set(row.name, [])
+    }
+    for (const row of rows) if (row.kind === 'share') this.#shares.get(row.partition)?.push(row)
+    const ofConsumers = rows.filter((row) => row.kind === 'offset' || row.kind === 'group')
+    const bySlot = Map.groupBy(ofConsumers, ({ group }) => slotOf(group))
+    const lacking = slotsOf(offline)
+    for (let slot = 0; slot < slotCount; slot++)
+      if (!lacking.has(slot)) this.#slots.set(slot, bySlot.get(slot) ?? [])
+  }
+
+  /** `rows` with what they lack of the `offline` groups. `base` is older than all added lists. What none has stays empty. */
+  complete(
+    rows: readonly BackupRow[],
+    offline: readonly Lacking[],
+    base: readonly BackupRow[],
+  ): readonly BackupRow[] {
+    if (offline.length === 0) return rows
+    const oldest = new LastRows()
+    oldest.add(base, [])
+    const highestOf = (field: 'producerId' | 'index' | 'term'): number =>
+      Math.max(this.#highest[field], oldest.#highest[field])
+    const read = new Set(rows.filter((row) => row.kind === 'partition').map(({ name }) => name))
+    const listed = listedPartitions(rows)
+    const partitions = listed
+      .filter(({ name }) => !read.has(name))
+      .map(({ name, group }) => {
+        const row = this.#partitions.get(name) ?? oldest.#partitions.get(name) ?? emptyPartition(name)
+        return { ...row, eventGroup: group }
+      })
+    const shares = partitions.flatMap(({ name }) => this.#shares.get(name) ?? oldest.#shares.get(name) ?? [])
+    const existing = new Set(listed.map(({ name }) => name))
+    const ofConsumers = [...slotsOf(offline)]
+      .flatMap((slot) => this.#slots.get(slot) ?? oldest.#slots.get(slot) ?? [])
+      .filter((row) => row.kind !== 'offset' || existing.has(row.partition))
+    const positions = offline.map(
+      ({ group }): BackupRow => ({
+        kind: 'eventGroup',
+        number: group,
+        index: highestOf('index'),
+        term: highestOf('term'),
+      }),
+    )
+    const ends = new Map(partitions.map(({ name, end }) => [name, end]))
+    return [...rows, ...positions, ...partitions, ...shares, ...ofConsumers].map((row): BackupRow => {
+      if (row.kind === 'head')
+        return { ...row, producerId: Math.max(row.producerId, highestOf('producerId')) }
+      if (row.kind !== 'offset') return row
+      // Its consumer would skip the records that get these offsets after a restore.
+      const end = ends.get(row.partition) ?? row.offset
+      return row.offset > end ? { ...row, offset: end, leaderEpoch: -1 } : row
+    })
+  }
+}
+
+/**
+ * The first group numbers transactions by its log. If it is offline, other partitions have markers with numbers beyond its saved
+ * index, which the backups of a restored cluster would take for undecided. So its log continues far later.
+ */
+export function beyondUnsavedTransactions(
+  rows: readonly BackupRow[],
+  offline: readonly Lacking[],
+): readonly BackupRow[] {
+  if (!offline.some(({ group }) => group === firstGroup)) return rows
+  return rows.map((row) =>
+    row.kind === 'eventGroup' && row.number === firstGroup
+      ? { ...row, index: row.index + unsavedEntriesMax }
+      : row,
+  )
+}
+
+function slotsOf(offline: readonly Lacking[]): ReadonlySet<number> {
+  return new Set(offline.flatMap(({ coordinatorSlots }) => coordinatorSlots))
+}
+
+function listedPartitions(rows: readonly BackupRow[]): readonly ListedPartition[] {
+  return rows.flatMap((row) => {
+    if (row.kind !== 'catalog' || !row.name.startsWith(topicPrefix)) return []
+    const { id, partitions }: { id: string; partitions: readonly number[] } = JSON.parse(row.value)
+    const topic = row.name.slice(topicPrefix.length)
+    return partitions.map((group, number) => ({ name: `${id}-${number}`, topic, number, group }))
+  })
+}
+
+function emptyPartition(name: string): Omit<PartitionRow, 'eventGroup'> {
+  return {
+    kind: 'partition',
+    name,
+    start: 0,
+    end: 0,
+    compactedEnd: 0,
+    isCompacted: false,
+    epochs: [],
+    aborted: [],
+  }
 }

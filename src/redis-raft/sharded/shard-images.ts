@@ -17,6 +17,8 @@ interface ShardImagesOptions {
   readonly catalog: Catalog
   readonly placements: PlacementTable
   readonly time: Time
+  /** These shards are left out. */
+  readonly offline: readonly number[]
   groupOf(number: number): RedisGroup
 }
 
@@ -37,6 +39,10 @@ export async function* shardImages(
   while (slot < slotCount) {
     if (++attemptCount > attemptCountMax) throw unsettled()
     const { group, first, end } = await settledShard(options, slot)
+    if (options.offline.includes(group)) {
+      ;[slot, attemptCount] = [end, 0]
+      continue
+    }
     const image = options.groupOf(group).image()
     try {
       let step = await image.next()
@@ -58,12 +64,14 @@ export async function* shardImages(
 
 async function settledShard(options: ShardImagesOptions, slot: number): Promise<Shard> {
   const shardIn = (shards: readonly ShardStart[]): Shard => new SlotTable(shards).at(slot)
-  return shardIn(await settledShards(options, (shards) => [shardIn(shards)]))
+  const wanted = (shards: readonly ShardStart[]): readonly ShardStart[] =>
+    [shardIn(shards)].filter(({ group }) => !options.offline.includes(group))
+  return shardIn(await settledShards(options, wanted))
 }
 
 /** All shards, at a moment when none of the `wanted` ones is splitting. Errors: `cluster-unhealthy`, those of a read barrier. */
 export async function settledShards(
-  { catalog, placements, time }: Omit<ShardImagesOptions, 'groupOf'>,
+  { catalog, placements, time }: Omit<ShardImagesOptions, 'groupOf' | 'offline'>,
   wanted: (shards: readonly ShardStart[]) => readonly ShardStart[],
 ): Promise<readonly ShardStart[]> {
   for (

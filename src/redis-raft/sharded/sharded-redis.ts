@@ -154,15 +154,17 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     throw new QuorateError('unimplemented', 'SYNC is not allowed in cluster mode: use "quorate backup save"')
   }
 
-  /** All shards, when none is splitting: see `settledShards`. */
-  async settled(): Promise<readonly { readonly first: number; readonly group: RedisGroup }[]> {
-    const shards = await settledShards(this.#options, (all) => all)
+  /** All shards, when none is splitting that is not ignored: see `settledShards`. */
+  async settled(
+    isIgnored: (group: number) => boolean,
+  ): Promise<readonly { readonly first: number; readonly group: RedisGroup }[]> {
+    const shards = await settledShards(this.#options, (all) => all.filter(({ group }) => !isIgnored(group)))
     return shards.map(({ first, group }) => ({ first, group: this.#groupOf(group) }))
   }
 
   /** See `shardImages`. The database must exist. */
-  images(): AsyncGenerator<Uint8Array, readonly SavedShard[], void> {
-    return shardImages({ ...this.#options, groupOf: (number) => this.#groupOf(number) })
+  images(offline: readonly number[]): AsyncGenerator<Uint8Array, readonly SavedShard[], void> {
+    return shardImages({ ...this.#options, offline, groupOf: (number) => this.#groupOf(number) })
   }
 
   async #open(): Promise<Reply | undefined> {

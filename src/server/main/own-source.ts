@@ -12,9 +12,9 @@ const openMsMax = 30_000
 export function ownSource(wired: WiredNode, signal: AbortSignal): ClusterSource {
   return {
     keys: () => keysOf(wired, signal),
-    open: () => rowsOf(wired),
+    open: (offline) => rowsOf(wired, offline),
     read: (...range) => recordsOf(wired, ...range),
-    redis: () => wired.backUpRedis(true),
+    redis: (offline) => wired.backUpRedis(true, offline),
   }
 }
 
@@ -33,8 +33,11 @@ async function* keysOf(wired: WiredNode, signal: AbortSignal): AsyncGenerator<Ui
   }
 }
 
-async function* rowsOf({ broker }: WiredNode): AsyncGenerator<Uint8Array, void, void> {
-  const { rows, close } = await broker.backups.open(openMsMax)
+async function* rowsOf(
+  { broker }: WiredNode,
+  offline: readonly number[] | undefined,
+): AsyncGenerator<Uint8Array, void, void> {
+  const { rows, close } = await broker.backups.open(openMsMax, { offline })
   try {
     const lines = new ByteQueue()
     for (const line of encodeRows(rows)) {

@@ -3,7 +3,7 @@ import { type Family, gauge } from './metric-text.ts'
 
 export function backupFamilies({ backupSchedule }: WiredNode): readonly Family[] {
   if (backupSchedule === undefined) return []
-  const { ageMs, failures } = backupSchedule.status()
+  const { ageMs, failures, offlineGroups } = backupSchedule.status()
   return [
     gauge(
       'quorate_backup_age_seconds',
@@ -14,6 +14,11 @@ export function backupFamilies({ backupSchedule }: WiredNode): readonly Family[]
       'quorate_backup_failures',
       'Failed attempts in that span. At least 1 after a failed base or a recent loss.',
       failures,
+    ),
+    gauge(
+      'quorate_backup_offline_groups',
+      'Groups without a majority that the backup leaves out. Its age is then that of their data.',
+      offlineGroups,
     ),
   ]
 }

@@ -51,12 +51,13 @@ const savedEntries = [modeRecordName, settingsName]
 const nothing: BackupMessage = { updates: emptyBytes, image: emptyBytes, summary: '' }
 
 /**
- * The always-writable data of the cluster, and then images of the shards and of the consistent databases. Errors:
- * `cluster-unhealthy`, `unimplemented` for a caller that knows no images, and those of a read barrier.
+ * The always-writable data of the cluster, and then images of the shards and of the consistent databases, unless their
+ * groups are `offline`. Errors: `cluster-unhealthy`, `unimplemented` for a caller that knows no images, those of a read barrier.
  */
 export async function* backUpRedis(
   { catalog, consistent, sharded, collect }: BackupSources,
   acceptsImage: boolean,
+  offline: readonly number[],
 ): AsyncGenerator<BackupMessage, void, void> {
   const { isConsistent, confirm } = await savedMode(catalog)
   const hasDatabases = catalog.get(groupEntryName) !== undefined
@@ -73,9 +74,10 @@ export async function* backUpRedis(
   }
   summary = { ...summary, catalog: savedRedisCatalog(catalog) }
   const images = async function* (): AsyncGenerator<Uint8Array, void, void> {
-    const shards = hasShards ? yield* sharded.images() : []
+    const shards = hasShards ? yield* sharded.images(offline) : []
     await consistent.start()
-    const counts = hasDatabases ? yield* consistent.routes.image() : undefined
+    const counts =
+      hasDatabases && !offline.includes(redisGroupNumber) ? yield* consistent.routes.image() : undefined
     summary = { ...summary, image: imageSummaryOf(shards, counts, isConsistent) }
   }
   if (hasDatabases || hasShards) for await (const image of images()) yield { ...nothing, image }

@@ -197,11 +197,12 @@ export class Databases {
   }
 
   /** See `backUpRedis`. */
-  backUp(acceptsImage: boolean): AsyncIterable<BackupMessage> {
+  backUp(acceptsImage: boolean, offline: readonly number[] = []): AsyncIterable<BackupMessage> {
     const { consistent, sharded, replica } = this
     return backUpRedis(
       { ...this.#options, consistent, sharded, collect: () => replica.collect() },
       acceptsImage,
+      offline,
     )
   }
 

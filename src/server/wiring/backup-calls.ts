@@ -1,12 +1,15 @@
 /** What the backup service gives to `quorate backup save`. */
-import { present, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import type { EtcdNode, OpenBackup, SnapshotDownload } from '../../etcd/server/index.ts'
 import { encodeRows } from '../../kafka/backup/index.ts'
 import type { SnapshotSource } from '../../replication/groups/index.ts'
-import { cutWholeKeys, type WholeKeyCut } from '../backup/increments/index.ts'
+import { cutWholeKeys, silentGroups, type WholeKeyCut } from '../backup/increments/index.ts'
 import type { WiredNode } from './node.ts'
 
 type Download = (isWanted: () => boolean, cut: SnapshotSource) => Promise<SnapshotDownload>
+
+/** The save has waited for the group already. */
+const probeMs = 2_000
 
 export function backupCallsOf(
   wired: WiredNode,
@@ -17,15 +20,49 @@ export function backupCallsOf(
     const { rows, close } = await backups.open(timeoutMs)
     return { lines: encodeRows(rows), close }
   }
+  const explain = async (error: unknown): Promise<never> => {
+    throw (await offlineError(wired, error)) ?? error
+  }
   return {
     topicBackups: {
-      open,
+      open: (timeoutMs) => open(timeoutMs).catch(explain),
       cut: (timeoutMs, isWanted) =>
-        backups.canCut ? openCut(wired, download, timeoutMs, isWanted) : open(timeoutMs),
+        (backups.canCut ? openCut(wired, download, timeoutMs, isWanted) : open(timeoutMs)).catch(explain),
       read: (partition, range) => backups.read(partition, range),
     },
-    redisBackup: (acceptsImage) => wired.backUpRedis(acceptsImage),
+    async *redisBackup(acceptsImage) {
+      try {
+        yield* wired.backUpRedis(acceptsImage)
+      } catch (error) {
+        await explain(error)
+      }
+    },
   }
+}
+
+/** Undefined if `error` has another cause. A save by hand has all data or fails, because it replaces the last copy. */
+async function offlineError(
+  { catalog, broker, redis: databases, platform }: WiredNode,
+  error: unknown,
+): Promise<QuorateError | undefined> {
+  const isWait = isQuorateError(
+    error,
+    'timeout',
+    'leader-wait-timeout',
+    'revision-wait-timeout',
+    'outcome-unknown',
+    'no-leader',
+  )
+  if (!isWait || databases === undefined) return undefined
+  const groups = { catalog, backups: broker.backups, databases, time: platform.time }
+  const silent = await silentGroups(groups, probeMs)
+  if (silent.length === 0) return undefined
+  const remedy =
+    'Start their nodes, which "quorate doctor" names. A continuous backup (--backup-url) saves all other data'
+  return new QuorateError(
+    'cluster-unhealthy',
+    `nothing is saved, because these groups are offline: ${silent.join(', ')}. ${remedy}`,
+  )
 }
 
 /** The cut of an increment, with all keys instead of their changes. */

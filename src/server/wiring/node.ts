@@ -346,9 +346,9 @@ export class WiredNode implements GroupZero {
   }
 
   /** Errors: `no-leader` before the node serves, and those of `Databases.backUp`. */
-  backUpRedis(acceptsImage: boolean): ReturnType<Databases['backUp']> {
+  backUpRedis(acceptsImage: boolean, offline?: readonly number[]): ReturnType<Databases['backUp']> {
     if (this.redis === undefined) throw startingError()
-    return this.redis.backUp(acceptsImage)
+    return this.redis.backUp(acceptsImage, offline)
   }
 }
 

@@ -10,6 +10,8 @@ import { lastOffsetOf, splitBatches } from '../../../src/kafka/codec/index.ts'
 import type { ClusterSource } from '../../../src/server/backup/files/index.ts'
 import type { Manifest } from '../../../src/server/backup/files/manifest.ts'
 import { saveInStore } from '../../../src/server/backup/files/save.ts'
+import { groupsOf, type OlderPart, partitionGroupsIn } from '../../../src/server/backup/increments/index.ts'
+import { withCarriedParts } from '../../../src/server/backup/restore/carried-parts.ts'
 import { type CheckedBackup, fetchBackup } from '../../../src/server/backup/restore/checked-backup.ts'
 import { restoreBackup } from '../../../src/server/backup/restore/restore.ts'
 import type { BackupLease } from '../../../src/server/backup/schedule/index.ts'
@@ -38,7 +40,8 @@ export class BackedUpCluster extends ServingCluster {
   savedMs = 0
   /** The node that has made it. */
   saver = ''
-  readonly intervalMs = 20_000
+  intervalMs = 20_000
+  retentionMs = 3_600_000
   /** Work on real files. Virtual time stands still for it, so that a seed repeats. */
   readonly #realWork: (() => Promise<unknown>)[] = []
 
@@ -81,10 +84,10 @@ export class BackedUpCluster extends ServingCluster {
       time: wired.platform.time,
       periodMs,
       intervalMs: this.intervalMs,
-      retentionMs: 3_600_000,
+      retentionMs: this.retentionMs,
       increment: (request) => increments.read(request),
       loggedBytes: async () => wired.node.log.gauges.bytesWritten,
-      saveBase: async (request) => this.#saveBase(request, await recorded(wired, signal)),
+      saveBase: async (request) => this.#saveBase(request, await recorded(wired, request.older, signal)),
       report: (event) => {
         if (event.kind !== 'saved') return
         this.saver = wired.config.name
@@ -107,7 +110,13 @@ export class BackedUpCluster extends ServingCluster {
     }
     this.#realWork.push(() =>
       withScratch(noFlags, (scratch) => {
-        saved.resolve(saveInStore({ ...request, link, source }, this.store, scratch).finally(written.resolve))
+        const { store } = this
+        // The backup must not wait for the removal of real files at the end.
+        withCarriedParts(source, { store, older: request.older ?? [], scratch }, (whole) =>
+          saveInStore({ ...request, link, source: whole }, store, scratch).then(saved.resolve, saved.reject),
+        )
+          .catch(saved.reject)
+          .finally(written.resolve)
         return written.promise
       }),
     )
@@ -139,8 +148,13 @@ export function restoredFrom(backup: CheckedBackup): Promise<ServingCluster> {
 }
 
 /** Reads what a base needs, in its order. It pauses between the parts, so that increments overlap each of them. */
-async function recorded(wired: WiredNode, signal: AbortSignal): Promise<ClusterSource> {
-  const source = ownSource(wired, signal)
+async function recorded(
+  wired: WiredNode,
+  older: readonly OlderPart[],
+  signal: AbortSignal,
+): Promise<ClusterSource> {
+  const own = ownSource(wired, signal)
+  const source = { ...own, open: () => own.open(groupsOf(partitionGroupsIn(older))) }
   const slowly = async <Part>(parts: AsyncIterable<Part>): Promise<Part[]> => {
     await sleep(wired.platform.time, periodMs)
     return await all(parts)
@@ -155,7 +169,7 @@ async function recorded(wired: WiredNode, signal: AbortSignal): Promise<ClusterS
       return { keys: keyParts, states: [beginning, last], records: new Map(await Promise.all(reads)) }
     })
   })
-  const redis = await slowly(source.redis())
+  const redis = await slowly(source.redis(groupsOf(older)))
   return {
     keys: () => streamOf(keys),
     open: () => streamOf(encodeRows(states.shift() ?? [])),

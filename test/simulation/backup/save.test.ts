@@ -115,7 +115,7 @@ for (const [voters, dataNodes] of [
   [3, []],
   [1, ['d1', 'd2']],
 ] as const) {
-  test(`a save has whole transactions, and no offset or record without its keys, with ${dataNodes.length} data nodes`, async (t) => {
+  test(`a save has whole transactions, and no offset or record without keys, with ${dataNodes.length} data nodes`, async (t) => {
     if (isLeftOut(t)) return
     const load = await Load.start(voters, dataNodes)
     const [client, directory] = [new SavingClient(load.cluster, 'n1'), temporaryDirectory(t)]

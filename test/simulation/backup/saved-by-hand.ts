@@ -53,7 +53,7 @@ export class SavingClient {
           stream.cancel()
         }
         if (end.error !== undefined)
-          throw new QuorateError('cancelled', `${end.error.message} ${JSON.stringify(end.error.trailers)}`)
+          throw new QuorateError('cancelled', `${end.error.message} ${[...end.error.trailers.values()]}`)
       },
     })
   }

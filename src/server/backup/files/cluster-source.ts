@@ -9,6 +9,8 @@ export interface CutPart {
 
 /** Everything that a backup reads from one member. `open` and `read` are for topics. */
 export interface ClusterSource extends BackupSource {
+  /** Only a node's own source can leave out `offline` groups, here and in `redis`. */
+  open(offline?: readonly number[]): ReturnType<BackupSource['open']>
   /** A snapshot in etcd's format. The last part is the SHA-256 of the others. */
   keys(): AsyncIterable<Uint8Array>
   /**
@@ -17,7 +19,7 @@ export interface ClusterSource extends BackupSource {
    */
   cut?(): AsyncGenerator<CutPart, void, void>
   /** The last part has the summary. */
-  redis(): AsyncIterable<{
+  redis(offline?: readonly number[]): AsyncIterable<{
     readonly updates: Uint8Array
     readonly image: Uint8Array
     readonly summary: string

@@ -4,8 +4,8 @@
  *
  * What a save reads of a cluster is a `ClusterSource`. A command gets it as a client, and a node from itself.
  *
- * Files in reading order: `save`, `cut`, `manifest`, then `keys-part` with `snapshot-save` and `snapshot-file`, `topics-part`, and
- * `redis-part` with `piece-file`.
+ * Files in reading order: `save`, `cut`, `manifest`, then `keys-part` with `snapshot-save` and `snapshot-file`, `topics-part`,
+ * and `redis-part` with `piece-file`.
  */
 export type { ClusterSource, CutPart } from './cluster-source.ts'
 export { uncutWarning, withCut } from './cut.ts'
@@ -14,6 +14,7 @@ export {
   contentLines,
   hasManifest,
   type Manifest,
+  olderLines,
   partPaths,
   readManifest,
   removeOtherSaves,

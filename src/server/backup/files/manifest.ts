@@ -3,7 +3,8 @@ import { readFileSync, statSync } from 'node:fs'
 import type { Disk } from '../../../base/io/index.ts'
 import { type JsonShape, QuorateError, shapeProblem } from '../../../base/util/index.ts'
 import { writeDurably } from '../../../kafka/backup/index.ts'
-import { decodeChecked, encodeChecked } from '../store/index.ts'
+import type { OlderPart } from '../increments/index.ts'
+import { decodeChecked, describeOlder, encodeChecked } from '../store/index.ts'
 import type { KeysPart } from './keys-part.ts'
 import type { RedisParts, RedisPaths } from './redis-part.ts'
 import type { TopicsPart } from './topics-part.ts'
@@ -18,7 +19,12 @@ export interface Manifest {
   readonly cluster: string
   /** When the save began, in the form of ISO 8601. */
   readonly savedAt: string
-  readonly parts: { readonly keys: KeysPart; readonly topics: TopicsPart } & RedisParts
+  readonly parts: RedisParts & {
+    readonly keys: KeysPart
+    readonly topics: TopicsPart
+    /** Only after a replay: the data of offline groups, which is older than `savedAt`. */
+    readonly older?: readonly OlderPart[]
+  }
 }
 
 export interface PartPaths extends RedisPaths {
@@ -30,7 +36,7 @@ export const format = 1
 const manifestName = 'manifest'
 const topicsName = 'topics'
 const manifestBytesMax = 1024 * 1024
-const knownParts = ['keys', 'topics', 'redis', 'consistent']
+const knownParts = ['keys', 'topics', 'redis', 'consistent', 'older']
 const fileShape = { sha256: 'string', bytes: 'number', keyCount: 'number' } as const
 const manifestShape: JsonShape = {
   number: 'number',
@@ -135,7 +141,7 @@ export async function removeOtherSaves(disk: Disk, directory: string, kept: numb
 
 /** What the backup holds, for people. */
 export function contentLines(
-  { parts: { keys, topics, redis, consistent } }: Manifest,
+  { parts: { keys, topics, redis, consistent, older = [] } }: Manifest,
   absentNames: readonly string[] = redis.absentMembers,
 ): readonly string[] {
   const absent = absentNames.join(', ')
@@ -155,6 +161,15 @@ export function contentLines(
           `Redis writes that only these members had are left out, because they are down, lag or need an upgrade: ${absent}`,
           'Their last always-writable transactions can be there in part.',
         ]),
+    ...olderLines(older),
+  ]
+}
+
+export function olderLines(older: readonly OlderPart[]): readonly string[] {
+  if (older.length === 0) return []
+  return [
+    'These groups were offline, so their data is older, or missing:',
+    ...older.map((part) => `  ${describeOlder(part)}`),
   ]
 }
 

@@ -14,8 +14,9 @@ import {
  * - `put`, `delete`: change a row.
  * - `note`: like `put`, but no reason to save an increment. Such rows also change in an idle cluster.
  * - `reset`: deletes all rows.
+ * - `offline`: begins each increment that leaves out groups, with their numbers. Older releases refuse it.
  */
-const kinds = ['append', 'restart', 'put', 'delete', 'note', 'reset'] as const
+const kinds = ['append', 'restart', 'put', 'delete', 'note', 'reset', 'offline'] as const
 
 export interface Frame {
   readonly kind: (typeof kinds)[number]

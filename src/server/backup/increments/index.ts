@@ -8,21 +8,34 @@
  * - series: data that only grows: the changes of keys, the records of a partition, the effects of a Redis group, CRDT updates.
  * - row: a small piece of state that is replaced, such as a lease, a user or a committed offset.
  * - cursor: where each series ends. It names no replica, so any voter can continue from it.
+ * - older part: the data of an offline group. Increments leave it out, and keep its place in the cursor.
  *
  * Invariants
  * 1. The nodes keep little for the backup. A series that they can no longer continue is restarted with all its data.
  * 2. Increments may overlap their base: a replay may begin at any cursor from before the base began.
  * 3. A replay is exact from the first increment on that began after the end of the base, and has all rows.
+ * 4. An older part of that increment is in the base, as of the same time. A later one is in the increment before its outage.
  *
  * Files in reading order: `frames`, `row-set`, `source`, `replay`. Then for each protocol, its `-changes` and its `-replay`.
+ * `offline-watch` finds offline groups, and `older-parts` has the rules for their data.
  * `part-replay` is for the restore of one part.
  * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
  */
 export { cutWholeKeys, type WholeKeyCut } from './key-changes.ts'
 export { replayedKeys } from './key-replay.ts'
+export { silentGroups } from './offline-watch.ts'
+export {
+  groupsOf,
+  hasData,
+  isAmong,
+  type OlderPart,
+  oldestMsOf,
+  partitionGroupsIn,
+} from './older-parts.ts'
 export { type ReplayedPart, replayedRevision, replayedTopicId, spoolFor } from './part-replay.ts'
+export { effectSeries } from './redis-changes.ts'
 export { addRedisBase, replayedRedis } from './redis-replay.ts'
-export { pendingSeries, Replay, type Spool } from './replay.ts'
+export { olderParts, pendingSeries, Replay, type Spool } from './replay.ts'
 export {
   type Cursor,
   type IncrementEnd,
@@ -30,4 +43,5 @@ export {
   type IncrementRequest,
   IncrementSource,
 } from './source.ts'
+export { factSeries, recordSeries } from './topic-changes.ts'
 export { replayedTopics } from './topic-replay.ts'

@@ -3,9 +3,10 @@ import type { Catalog } from '../../../cluster/catalog/index.ts'
 import type { ShardStart } from '../../../redis/slots/index.ts'
 import type { UpdateFollower } from '../../../redis-leaderless/backup/index.ts'
 import type { LogPosition } from '../../../redis-raft/log/index.ts'
-import { groupEntryName } from '../../../redis-raft/service/index.ts'
+import { groupEntryName, redisGroupNumber } from '../../../redis-raft/service/index.ts'
 import { type Databases, savedMode, savedRedisCatalog } from '../../redis/index.ts'
 import { encodeJson, type Frames, frameOf } from './frames.ts'
+import { groupsOf, type OlderPart, olderShards } from './older-parts.ts'
 import type { RowKind, RowSet } from './row-set.ts'
 
 /** By the number of the group. */
@@ -31,6 +32,20 @@ interface RedisSources {
   readonly follower: UpdateFollower
 }
 
+/** What the backup has of the Redis groups. */
+export interface SavedGroups {
+  readonly positions: RedisPositions
+  readonly keyCounts: RedisCounts['keyCounts']
+}
+
+interface RedisRequest {
+  /** `now` asks only for the present positions. */
+  readonly saved: SavedGroups | 'now'
+  readonly offline: readonly number[]
+  /** The groups of the last increment. */
+  readonly known: ReadonlySet<number>
+}
+
 export const updateSeries = 'updates'
 export const countsRow = 'redis-counts'
 export const layoutRow: RowKind<string> = { prefix: 'redis-layout', nameOf: () => '', encode: utf8Encode }
@@ -39,43 +54,58 @@ export function effectSeries(group: number): string {
   return `effects/${group}`
 }
 
-/** The changes of all Redis data. Errors: `cluster-unhealthy`, and those of `RedisGroup.changes`. */
+/**
+ * The changes of all Redis data, except that of the returned `older` parts. Errors: `cluster-unhealthy`, and those of
+ * `RedisGroup.changes`.
+ */
 export async function* redisChanges(
   { catalog, databases: { consistent, sharded }, follower }: RedisSources,
-  saved: RedisPositions | 'now',
+  { saved, offline, known }: RedisRequest,
   rows: RowSet,
-): Frames<RedisPositions> {
+): Frames<SavedGroups & { readonly older: readonly OlderPart[] }> {
   const mode = await savedMode(catalog)
-  const shards = await sharded.settled()
+  const isOffline = (group: number): boolean => offline.includes(group)
+  const shards = await sharded.settled(isOffline)
+  const starts = shards.map(({ group, first }) => ({ group: group.number, first }))
+  const older = olderShards(starts, offline, known)
+  const children = older.flatMap((part) => part.children ?? [])
   const layout: RedisLayout = {
     isConsistent: mode.isConsistent,
     hasDatabases: catalog.get(groupEntryName) !== undefined,
-    shards: shards.map(({ group, first }) => ({ group: group.number, first })),
+    shards: starts.filter(({ group }) => !children.includes(group)),
     catalog: savedRedisCatalog(catalog),
   }
   const groups = shards.map(({ group }) => group)
   if (layout.hasDatabases) {
     await consistent.start()
     groups.push(consistent.routes)
+    if (isOffline(redisGroupNumber)) older.push({ group: redisGroupNumber, hasDatabases: true })
   }
   const positions: Record<number, LogPosition> = {}
   const keyCounts: Record<number, readonly number[]> = {}
+  const skipped = groupsOf(older)
   for (const group of groups) {
     const { number } = group
+    if (skipped.includes(number)) {
+      const [position, counts] = saved === 'now' ? [] : [saved.positions[number], saved.keyCounts[number]]
+      if (position !== undefined) positions[number] = position
+      keyCounts[number] = counts ?? []
+      continue
+    }
     const end = yield* seriesOf(
       effectSeries(number),
-      group.changes(saved === 'now' ? saved : (saved[number] ?? 'start')),
+      group.changes(saved === 'now' ? saved : (saved.positions[number] ?? 'start')),
     )
     positions[number] = end.position
     keyCounts[number] = end.keyCounts
   }
-  if (shards.length > 0 && (await sharded.settled()).length !== shards.length)
+  if (shards.length > 0 && (await sharded.settled(isOffline)).length !== shards.length)
     throw new QuorateError('cluster-unhealthy', 'a shard of the Redis data has split while it was read')
   // These come last, because they cannot be read again after a failure.
   const absentMembers = yield* updatesOf(follower, mode, saved === 'now')
   yield* rows.update(layoutRow, [JSON.stringify(layout)])
   yield frameOf('note', countsRow, encodeJson({ keyCounts, absentMembers } satisfies RedisCounts))
-  return positions
+  return { positions, keyCounts, older }
 }
 
 async function* updatesOf(

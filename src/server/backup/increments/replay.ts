@@ -1,5 +1,8 @@
 import { copyBytes, QuorateError } from '../../../base/util/index.ts'
-import { type Frame, framesIn } from './frames.ts'
+import { type BackupRow, LastRows } from '../../../kafka/backup/index.ts'
+import { decodeJson, type Frame, framesIn } from './frames.ts'
+import { groupsOf, type OlderPart, olderRow, partitionGroupsIn } from './older-parts.ts'
+import { momentRow, topicRows } from './topic-changes.ts'
 
 /** Named lists of chunks, which need not fit into memory. */
 export interface Spool {
@@ -16,8 +19,11 @@ export class Replay {
   readonly spool: Spool
   /** Called after each increment at which a restore can end, with the time for that. */
   readonly reached: (endedMs: number) => void
+  /** The rows of the topics from before each outage. */
+  readonly lastRows: LastRows = new LastRows()
   readonly #rows = new Map<string, Uint8Array>()
   readonly #restarted = new Set<string>()
+  #hasAllRows = false
 
   constructor(spool: Spool, reached: Replay['reached'] = () => undefined) {
     this.spool = spool
@@ -52,6 +58,20 @@ export class Replay {
       .map(([name, bytes]) => [name.slice(prefix.length), bytes])
   }
 
+  /** The list of topics that the last increment has read, without the schema registry. */
+  topicList(): BackupRow[] {
+    const lines = this.rows(topicRows.prefix).map(([, line]) => decodeJson<BackupRow>(line))
+    return [...decodeJson<BackupRow[]>(this.row(momentRow)), ...lines]
+  }
+
+  /** Before an increment deletes the rows of groups that have gone offline. */
+  #keepRows(offline: readonly number[]): void {
+    const before = olderParts(this)
+    const known = groupsOf(before)
+    if (this.#hasAllRows && offline.some((group) => !known.includes(group)))
+      this.lastRows.add(this.topicList(), partitionGroupsIn(before))
+  }
+
   #apply({ kind, name, bytes }: Frame): void {
     switch (kind) {
       case 'append':
@@ -68,8 +88,18 @@ export class Replay {
       case 'delete':
         this.#rows.delete(name)
         return
+      case 'offline':
+        this.#keepRows(decodeJson(bytes))
+        return
       case 'reset':
+        this.#hasAllRows = true
         this.#rows.clear()
     }
   }
+}
+
+/** As far as the replay has come. */
+export function olderParts(replay: Replay): readonly OlderPart[] {
+  const row = replay.find(olderRow.prefix)
+  return row === undefined ? [] : decodeJson(row)
 }

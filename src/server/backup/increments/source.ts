@@ -7,9 +7,11 @@ import type { BackupHold, Increment, OpenTopics, TopicBroker } from '../../../ka
 import type { UpdateFollower } from '../../../redis-leaderless/backup/index.ts'
 import { termsAhead } from '../../../replication/groups/index.ts'
 import type { Databases } from '../../redis/index.ts'
-import { type Frame, type Frames, frameOf, writeFrame } from './frames.ts'
+import { encodeJson, type Frame, type Frames, frameOf, writeFrame } from './frames.ts'
 import { cutKeys, type KeyCut } from './key-changes.ts'
-import { type RedisPositions, redisChanges } from './redis-changes.ts'
+import { OfflineWatch } from './offline-watch.ts'
+import { dated, groupsOf, type OlderPart, olderRow } from './older-parts.ts'
+import { type RedisCounts, type RedisPositions, redisChanges } from './redis-changes.ts'
 import { RowSet } from './row-set.ts'
 import { endsOf, needsCompacted, type PartitionEnds, topicChanges } from './topic-changes.ts'
 
@@ -19,11 +21,17 @@ export interface Cursor {
   readonly revision: number
   readonly partitions: PartitionEnds
   readonly redis: RedisPositions
+  /** For the time when a Redis group is offline. */
+  readonly keyCounts?: RedisCounts['keyCounts']
+  /** These stay at the places where they were last read. */
+  readonly older?: readonly OlderPart[]
 }
 
 export interface IncrementRequest {
   /** Undefined asks only for the present cursor. */
   readonly after: Cursor | undefined
+  /** When the increment of that cursor began. Undefined if there was none. */
+  readonly afterMs?: number | undefined
   readonly hasAllRows: boolean
 }
 
@@ -46,6 +54,14 @@ interface IncrementSourceOptions {
   readonly logger: Logger
 }
 
+interface Beginning {
+  readonly increment: Increment
+  /** The partitions before the keys are cut. */
+  readonly beginning: readonly BackupRow[]
+  /** The partition groups that are left out. */
+  readonly offline: readonly number[]
+}
+
 const partBytes = 512 * 1024
 const openMsMax = 10_000
 /** A cluster has one continuous backup. Its next source takes the hold over, on any voter. */
@@ -53,11 +69,13 @@ const holdId = 'continuous'
 
 /**
  * Reads increments on a voter, one at a time. It remembers what it has sent, so a caller that has failed to save an increment
- * needs a new source. After an error of the source itself, the caller may repeat its request.
+ * needs a new source. After an error of the source itself, the caller may repeat its request. Groups that stay
+ * silent are then left out until they respond.
  */
 export class IncrementSource {
   readonly #options: IncrementSourceOptions
   readonly #follower: UpdateFollower
+  readonly #watch: OfflineWatch
   readonly #hold: BackupHold
   #rows: RowSet | undefined
   /** The last increment had records. It may have all markers of a transaction that it takes for undecided. */
@@ -65,6 +83,7 @@ export class IncrementSource {
 
   constructor(options: IncrementSourceOptions) {
     this.#options = options
+    this.#watch = new OfflineWatch(options)
     this.#follower = options.databases.replica.follow()
     this.#hold = options.backups.newHold(holdId)
   }
@@ -84,7 +103,7 @@ export class IncrementSource {
           continue
         }
         writeFrame(writer, frame)
-        hasChanges ||= frame.kind !== 'note'
+        hasChanges ||= frame.kind !== 'note' && frame.kind !== 'offline'
         if (frame.kind === 'restart') restarted.add(frame.name.replace(/\/.*/, ''))
         if (writer.size < partBytes) continue
         yield writer.copy()
@@ -93,6 +112,9 @@ export class IncrementSource {
       if (restarted.size > 0)
         this.#options.logger.log('info', 'backup-series-restarted', { kinds: [...restarted].join() })
       yield* [writer.copy(), { cursor: step.value, hasChanges }]
+    } catch (error) {
+      this.#watch.suspect()
+      throw error
     } finally {
       await frames.return?.()
     }
@@ -103,42 +125,68 @@ export class IncrementSource {
     this.#hold.leave()
   }
 
-  async *#frames({ after, hasAllRows }: IncrementRequest): Frames<Cursor> {
+  async *#frames({ after, afterMs, hasAllRows }: IncrementRequest): Frames<Cursor> {
     const { core, backups, entropy } = this.#options
     const known = hasAllRows ? undefined : this.#rows
     const rows = known ?? new RowSet()
     this.#rows = undefined
+    const before = after?.older ?? []
+    const offline = await this.#watch.offline(groupsOf(before))
+    if (offline.length > 0) yield frameOf('offline', '', encodeJson(offline))
     if (known === undefined) yield frameOf('reset', '')
-    const redisSources = { ...this.#options, follower: this.#follower }
     const increment = { id: formatId(randomU64(entropy)), hold: this.#hold }
-    const { rows: beginning, close } = await backups.beginIncrement(increment, openMsMax)
+    const ofTopics = backups.groupNumbers.filter((number) => offline.includes(number))
+    const beginning = await backups.beginIncrement(increment, openMsMax, ofTopics)
     const { appliedTerm: term } = core
     try {
-      if (after === undefined)
-        return {
-          term,
-          revision: core.revision,
-          partitions: endsOf(beginning),
-          redis: yield* redisChanges(redisSources, 'now', rows),
-        }
       // A forced new cluster skips many terms. It may have lost saved writes, and given their positions to others.
-      const saved = term - after.term < termsAhead / 2 ? after : undefined
-      const { revision, partitions } = yield* this.#keysAndTopics({ increment, beginning }, saved, rows)
-      const redis = yield* redisChanges(redisSources, saved?.redis ?? {}, rows)
+      const saved =
+        after !== undefined && term - after.term < termsAhead / 2 ? withoutUnsaved(after) : undefined
+      const {
+        revision,
+        partitions,
+        older: olderTopics,
+      } = after === undefined
+        ? { revision: core.revision, partitions: endsOf(beginning.rows), older: beginning.offline }
+        : yield* this.#keysAndTopics({ increment, beginning: beginning.rows, offline: ofTopics }, saved, rows)
+      const redis = yield* redisChanges(
+        { ...this.#options, follower: this.#follower },
+        {
+          saved:
+            after === undefined ? 'now' : { positions: saved?.redis ?? {}, keyCounts: after.keyCounts ?? {} },
+          offline,
+          known: new Set([
+            ...Object.keys(after?.redis ?? {}).map(Number),
+            ...before.map(({ group }) => group),
+          ]),
+        },
+        rows,
+      )
+      const older = [...olderTopics, ...redis.older].map((part) => dated(part, before, afterMs))
+      const cursor = {
+        term,
+        revision,
+        partitions,
+        redis: redis.positions,
+        keyCounts: redis.keyCounts,
+        ...(older.length > 0 && { older }),
+      }
+      if (after === undefined) return cursor
+      yield* rows.update(olderRow, older.length > 0 ? [JSON.stringify(older)] : [])
       this.#rows = rows
       this.#isUnsettled = Object.entries(partitions).some(([name, end]) => end !== saved?.partitions[name])
-      return { term, revision, partitions, redis }
+      return cursor
     } finally {
-      close()
+      beginning.close()
     }
   }
 
   /** Both moments are fixed before anything is sent, because the replicas remember only their last deliveries. */
   async *#keysAndTopics(
-    { increment, beginning }: { readonly increment: Increment; readonly beginning: readonly BackupRow[] },
+    { increment, beginning, offline }: Beginning,
     saved: Cursor | undefined,
     rows: RowSet,
-  ): Frames<Pick<Cursor, 'revision' | 'partitions'>> {
+  ): Frames<Pick<Cursor, 'revision' | 'partitions'> & { readonly older: readonly OlderPart[] }> {
     const { core, backups, time } = this.#options
     const ends = saved?.partitions ?? {}
     const open: { keys?: KeyCut; topics?: OpenTopics } = {}
@@ -149,18 +197,28 @@ export class IncrementSource {
       return open.keys.place
     }
     try {
-      open.topics = await backups.openIncrement(increment, openMsMax, cut)
+      open.topics = await backups.openIncrement(increment, openMsMax, cut, offline)
       if (needsCompacted(open.topics, ends)) {
         open.topics.close()
-        open.topics = await backups.openIncrement(undefined, openMsMax, cut)
+        open.topics = await backups.openIncrement(undefined, openMsMax, cut, offline)
       }
       const keys = present(open.keys, 'the topics have cut the keys')
       yield* keys.changes(rows)
       const partitions = yield* topicChanges({ beginning, topics: open.topics }, ends, rows)
-      return { revision: keys.revision, partitions }
+      return { revision: keys.revision, partitions, older: open.topics.offline }
     } finally {
       open.keys?.close()
       open.topics?.close()
     }
   }
+}
+
+/** Without the places of the parts that have no copy, so that these are read from their start. */
+function withoutUnsaved(cursor: Cursor): Cursor {
+  const unsaved = (cursor.older ?? []).filter(({ savedMs }) => savedMs === undefined)
+  if (unsaved.length === 0) return cursor
+  const names = new Set(unsaved.flatMap(({ group, partitions }) => partitions ?? String(group)))
+  const without = <Place>(places: Readonly<Record<string, Place>>): Record<string, Place> =>
+    Object.fromEntries(Object.entries(places).filter(([name]) => !names.has(name)))
+  return { ...cursor, partitions: without(cursor.partitions), redis: without(cursor.redis) }
 }

@@ -70,7 +70,11 @@ export async function* topicChanges(
   yield* rows.update(topicRows, linesOf(others))
   yield* rows.update(registryRows, topics.registry)
   yield frameOf('note', momentRow, encodeJson(moment))
-  return endsOf(others)
+  const unread = new Set(topics.offline.flatMap(({ partitions }) => partitions))
+  return {
+    ...Object.fromEntries(Object.entries(saved).filter(([name]) => unread.has(name))),
+    ...endsOf(others),
+  }
 }
 
 function* linesOf(rows: readonly BackupRow[]): Iterable<string> {

@@ -10,15 +10,9 @@ import {
 import { readBatchHeader, splitBatches } from '../../../kafka/codec/index.ts'
 import { decodeJson } from './frames.ts'
 import { type KeysHead, keysHeadRow } from './key-changes.ts'
-import type { Replay } from './replay.ts'
-import {
-  factSeries,
-  momentRow,
-  type RecordFacts,
-  recordSeries,
-  registryRows,
-  topicRows,
-} from './topic-changes.ts'
+import { partitionGroupsIn } from './older-parts.ts'
+import { olderParts, type Replay } from './replay.ts'
+import { factSeries, type RecordFacts, recordSeries, registryRows } from './topic-changes.ts'
 
 interface Place {
   readonly disk: Disk
@@ -37,18 +31,19 @@ export async function replayedTopics(
   place: Place,
 ): Promise<readonly BackupRow[]> {
   const { revision } = decodeJson<KeysHead>(replay.row(keysHeadRow.prefix))
-  const rows = decodeJson<BackupRow[]>(replay.row(momentRow)).map(
-    (row): BackupRow => (row.kind === 'head' ? { ...row, revision } : row),
-  )
+  const rows: BackupRow[] = []
   const continued = new Map<string, PartitionRow>()
   for (const row of base)
     if (row.kind === 'partition' && !replay.isRestarted(recordSeries(row.name))) continued.set(row.name, row)
-  for (const [, line] of replay.rows(topicRows.prefix)) {
-    const row = decodeJson<BackupRow>(line)
+  for (const row of replay.lastRows.complete(
+    replay.topicList(),
+    partitionGroupsIn(olderParts(replay)),
+    base,
+  )) {
     if (row.kind === 'partition' && place.isWanted?.(row.name) === false) continue
-    rows.push(
-      row.kind === 'partition' ? await replayedPartition(replay, row, continued.get(row.name), place) : row,
-    )
+    if (row.kind === 'partition')
+      rows.push(await replayedPartition(replay, row, continued.get(row.name), place))
+    else rows.push(row.kind === 'head' ? { ...row, revision } : row)
   }
   for (const [name, value] of replay.rows(registryRows.prefix))
     rows.push({ kind: 'catalog', name, value: utf8Decode(value) ?? '' })

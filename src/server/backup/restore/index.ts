@@ -4,8 +4,10 @@
  * Files in reading order: `checked-backup` fetches and verifies a backup for a `restore-time`. `replayed-backup` adds the
  * increments to its base, through a `file-spool`. `restore` and `restore-member` create the directory of one member.
  * `saved-parts` opens a backup for one part, which `saved-topic`, `saved-prefix` or `saved-redis` reads for `backup/parts`.
- * `warnings` has what the operator is told.
+ * `warnings` has what the operator is told. `carried-parts` reads the data of offline groups for the next base.
  */
+
+export { withCarriedParts } from './carried-parts.ts'
 export { type CheckedBackup, checkBackup, fetchBackup } from './checked-backup.ts'
 export { restoreBackup } from './restore.ts'
 export { type NewMember, type RestoredMember, reserveDirectory, restoreMember } from './restore-member.ts'

@@ -5,7 +5,13 @@ import { appendFile, open } from 'node:fs/promises'
 import type { Disk } from '../../../base/io/index.ts'
 import { EtcdWriter, storageVersion } from '../../../etcd/backup/index.ts'
 import { encodeStateItems, type StateItem } from '../../../etcd/mvcc/index.ts'
-import { encodeRows, openTopicBackup, topicBackupStatus, writeDurably } from '../../../kafka/backup/index.ts'
+import {
+  beyondUnsavedTransactions,
+  encodeRows,
+  openTopicBackup,
+  topicBackupStatus,
+  writeDurably,
+} from '../../../kafka/backup/index.ts'
 import {
   describeKeys,
   partPaths,
@@ -16,7 +22,16 @@ import {
   withBackup,
   writeManifest,
 } from '../files/index.ts'
-import { addRedisBase, Replay, replayedKeys, replayedRedis, replayedTopics } from '../increments/index.ts'
+import {
+  addRedisBase,
+  hasData,
+  olderParts,
+  partitionGroupsIn,
+  Replay,
+  replayedKeys,
+  replayedRedis,
+  replayedTopics,
+} from '../increments/index.ts'
 import { FileSpool } from './file-spool.ts'
 import { timeText } from './restore-time.ts'
 
@@ -48,7 +63,11 @@ export async function replayOnto(
   const keys = await withBackup(paths.keys, 'required', describeKeys)
 
   const { rows } = await openTopicBackup(disk, old.topics.directory, old.topics.list)
-  const replayed = await replayedTopics(replay, rows, { disk, ...paths.topics })
+  const older = olderParts(replay).filter(hasData)
+  const replayed = beyondUnsavedTransactions(
+    await replayedTopics(replay, rows, { disk, ...paths.topics }),
+    partitionGroupsIn(older),
+  )
   await writeDurably(disk, paths.topics.directory, paths.topics.list, encodeRows(replayed))
   const list = await openTopicBackup(disk, paths.topics.directory, paths.topics.list)
   const topics = {
@@ -58,7 +77,8 @@ export async function replayOnto(
   }
 
   const redis = await saveRedis(replayedRedis(replay), disk, paths)
-  await writeManifest(disk, directory, { ...base, number, savedAt, parts: { keys, topics, ...redis } })
+  const parts = { keys, topics, ...redis, ...(older.length > 0 && { older }) }
+  await writeManifest(disk, directory, { ...base, number, savedAt, parts })
   await removeOtherSaves(disk, directory, number)
   await disk.removeTree(spoolPath)
 }

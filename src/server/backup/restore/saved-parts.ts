@@ -3,7 +3,7 @@ import type { Disk } from '../../../base/io/index.ts'
 import { createNodeDisk } from '../../../base/platform/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
 import { type Manifest, readManifest } from '../files/index.ts'
-import { Replay, type ReplayedPart, spoolFor } from '../increments/index.ts'
+import { type OlderPart, Replay, type ReplayedPart, spoolFor } from '../increments/index.ts'
 import {
   type BackupStore,
   planRestore,
@@ -28,6 +28,8 @@ export interface SavedState {
 
 export interface SavedPart {
   readonly savedAt: string
+  /** What offline groups have left older than that. */
+  readonly older?: readonly OlderPart[]
   /** Reads all that the restore will read. Error: `data-damaged`. */
   check(): Promise<void>
 }

@@ -5,8 +5,15 @@ import { databaseCount } from '../../../redis/commands/index.ts'
 import { slotCount } from '../../../redis/structures/index.ts'
 import { imagesIn, redisGroupNumber } from '../../redis/index.ts'
 import { decodeModeRecord, modeRecordName } from '../../redis-mode/index.ts'
-import { partPaths, type RedisParts, type RedisPaths, readRedis, saveRedis } from '../files/index.ts'
-import { addRedisBase, replayedRedis } from '../increments/index.ts'
+import {
+  olderLines,
+  partPaths,
+  type RedisParts,
+  type RedisPaths,
+  readRedis,
+  saveRedis,
+} from '../files/index.ts'
+import { addRedisBase, type OlderPart, olderParts, replayedRedis } from '../increments/index.ts'
 import { type DatabaseSurvey, missingDatabaseText, type RedisDatabase } from '../part-plans/index.ts'
 import {
   type Buckets,
@@ -39,7 +46,7 @@ export async function readSavedRedis(
   scratch: string,
   bucketBytesMax: number = bucketBytesDefault,
 ): Promise<SavedRedis> {
-  const { savedAt, ...files } = await redisFilesOf(state, wanted === 0)
+  const { savedAt, older: all, ...files } = await redisFilesOf(state, wanted === 0)
   const { redis, consistent } = files.parts
   const directory = `${scratch}/buckets-${state.manifest.number}`
   mkdirSync(directory)
@@ -48,21 +55,25 @@ export async function readSavedRedis(
   const database = isAlwaysWritable
     ? databaseOfUpdates(readRedis(files.paths.redis, redis, 'read'), redis.bytes, buckets)
     : consistentDatabase(files, wanted, buckets)
+  const older = isAlwaysWritable
+    ? []
+    : all.filter((part) => (wanted === 'cluster' ? part.redisSlots : part.hasDatabases))
   const saved = surveyDatabase(database, Date.now())
   if (saved.keyCount === 0) {
     const others = databasesWithData(files, state).filter((each) => each !== wanted)
-    throw new QuorateError('file-not-found', missingDatabaseText(wanted, { savedAt, others }))
+    const text = [missingDatabaseText(wanted, { savedAt, others }), ...olderLines(older)].join('\n')
+    throw new QuorateError('file-not-found', text)
   }
   const source = `${(isAlwaysWritable ? redis : consistent)?.sha256}-${wanted}`
   // It has just read everything.
-  return { savedAt, database, saved, source, check: async () => undefined }
+  return { savedAt, older, database, saved, source, check: async () => undefined }
 }
 
 /** `hasUpdates`: with the file of the always-writable database. */
 async function redisFilesOf(
   state: SavedState,
   hasUpdates: boolean,
-): Promise<RedisFiles & { savedAt: string }> {
+): Promise<RedisFiles & { savedAt: string; older: readonly OlderPart[] }> {
   const { manifest, directory, disk } = state
   const { redis, consistent } = manifest.parts
   const base = partPaths(directory, manifest.number)
@@ -82,9 +93,14 @@ async function redisFilesOf(
         }),
     },
   )
-  if (replay === undefined) return { savedAt, parts: manifest.parts, paths: base }
+  if (replay === undefined) return { savedAt, older: [], parts: manifest.parts, paths: base }
   const paths = partPaths(directory, manifest.number + 1)
-  return { savedAt, parts: await saveRedis(replayedRedis(replay), disk, paths), paths }
+  return {
+    savedAt,
+    older: olderParts(replay),
+    parts: await saveRedis(replayedRedis(replay), disk, paths),
+    paths,
+  }
 }
 
 function isConsistent({ redis }: RedisParts): boolean {

@@ -11,7 +11,7 @@ import {
   type TopicBackup,
 } from '../../../kafka/backup/index.ts'
 import { partPaths } from '../files/index.ts'
-import { replayedTopicId, replayedTopics } from '../increments/index.ts'
+import { type OlderPart, olderParts, replayedTopicId, replayedTopics } from '../increments/index.ts'
 import { missingTopicText, sizeText } from '../part-plans/index.ts'
 import { foreignPartError } from './checked-backup.ts'
 import { timeText } from './restore-time.ts'
@@ -45,6 +45,7 @@ export async function readSavedTopic(
   if (saved !== undefined)
     return {
       savedAt,
+      older: (replay ? olderParts(replay) : []).flatMap((each) => ofTopic(each, name)),
       saved,
       files: { disk, directory },
       check: () => checkRecords(disk, { ...base, rows: saved.partitions }),
@@ -53,6 +54,11 @@ export async function readSavedTopic(
   const lastSeen = lastSeenMs === undefined ? undefined : timeText(lastSeenMs)
   const names = [...savedTopicIds(rows).keys()]
   throw new QuorateError('file-not-found', missingTopicText(name, { savedAt, names, lastSeen }))
+}
+
+function ofTopic({ group, savedMs, topics = {} }: OlderPart, name: string): OlderPart[] {
+  const own = Object.entries(topics).filter(([topic]) => topic === name)
+  return own.length === 0 ? [] : [{ group, savedMs, topics: Object.fromEntries(own) }]
 }
 
 async function checkRecords(disk: Disk, backup: TopicBackup): Promise<void> {

@@ -27,14 +27,18 @@ export interface BackupRecord {
   /** Where these attempts ran, the latest last. */
   readonly failedMembers: readonly string[]
   readonly problem?: string | undefined
+  /** How many groups the increments leave out. It counts only with a `problem`, because older releases do not reset it. */
+  readonly offlineGroups?: number | undefined
 }
 
 /** The store has all writes that were acknowledged by `savedMs`, or before `demand` was made. */
 export interface Progress {
   readonly savedMs: number
   readonly demand: number
-  /** Why the last base has failed. */
+  /** Why the last base has failed, or what is older. */
   readonly problem: string | undefined
+  /** The exception: the store has the writes of these groups only up to `savedMs`, or one of them not at all. */
+  readonly offline?: { readonly groupCount: number; readonly savedMs: number | undefined }
 }
 
 export type Run = NonNullable<BackupRecord['run']>
@@ -119,10 +123,14 @@ export function hasMet({ savedMs, metDemand = 0 }: Partial<BackupRecord>, demand
   return savedMs !== undefined && metDemand >= demand
 }
 
-export function succeeded(record: BackupRecord, { savedMs, demand, problem }: Progress): BackupRecord {
+export function succeeded(
+  record: BackupRecord,
+  { savedMs, demand, problem, offline }: Progress,
+): BackupRecord {
   return {
     ...record,
-    savedMs,
+    savedMs: offline === undefined ? savedMs : (offline.savedMs ?? record.sinceMs),
+    offlineGroups: offline?.groupCount,
     metDemand: Math.max(record.metDemand ?? 0, demand),
     failures: 0,
     failedMembers: [],

@@ -47,6 +47,8 @@ export interface BackupStatus {
   readonly failures: number
   /** The cause of the last one. */
   readonly problem?: string | undefined
+  /** The backup goes on without them. `ageMs` is then that of the oldest, and `problem` names their data. */
+  readonly offlineGroups: number
 }
 
 interface ScheduleOptions {
@@ -108,6 +110,7 @@ export class BackupSchedule {
       hasBackup: savedMs !== undefined,
       failures: Math.max(failures, Number(problem !== undefined)),
       problem,
+      offlineGroups: record?.problem === undefined ? 0 : (record.offlineGroups ?? 0),
     }
   }
 
@@ -119,11 +122,12 @@ export class BackupSchedule {
     const { time, logger, url } = this.#options
     if (this.#catchUpLeftMs <= 0 || this.#isStopped) return
     const deadlineMs = time.monotonicMs() + this.#catchUpLeftMs
-    const cause = await this.#demandIncrement(deadlineMs)
+    const failure = await this.#demandIncrement(deadlineMs)
     this.#urgency = 'none'
-    this.#catchUpLeftMs = cause === undefined ? Math.max(1, deadlineMs - time.monotonicMs()) : 0
+    this.#catchUpLeftMs = failure === undefined ? Math.max(1, deadlineMs - time.monotonicMs()) : 0
+    const { hasBackup, ageMs, offlineGroups, problem } = this.status()
+    const cause = failure ?? (offlineGroups > 0 ? problem : undefined)
     if (cause === undefined) return
-    const { hasBackup, ageMs } = this.status()
     const unsaved = hasBackup ? `the writes of the last ${Math.ceil(ageMs / 1_000)} s` : 'all writes'
     logger.log('warn', 'backup-behind-at-stop', { url, unsaved, cause })
   }

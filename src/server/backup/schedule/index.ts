@@ -5,5 +5,6 @@
  * Files in reading order: `backup-record` (the entry of the catalog, and its rules) with `marks`, `backup-schedule`.
  */
 
+export type { Progress } from './backup-record.ts'
 export { type BackupLease, BackupSchedule, type RunBackup } from './backup-schedule.ts'
 export { isOwnMark, markOf } from './marks.ts'

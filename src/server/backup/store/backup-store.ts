@@ -7,6 +7,7 @@ import {
   QuorateError,
   utf8Decode,
 } from '../../../base/util/index.ts'
+import { hasData, type OlderPart } from '../increments/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
 import { encrypted, keyIdOf, type Objects } from './encryption.ts'
 import {
@@ -29,6 +30,8 @@ export interface SaveRequest {
   readonly retentionMs: number | undefined
   /** Of a continuous backup. It is called when all files are written. */
   readonly link?: (wholeBytes: number) => Promise<TimelineLink>
+  /** Of a continuous backup: the parts that are copied from the store. */
+  readonly older?: readonly OlderPart[]
   /** By the name of a new file: whether it shares an object with others if it is small. The next backup then lacks it. */
   readonly isPacked?: (name: string) => boolean
 }
@@ -162,11 +165,17 @@ export class BackupStore {
     const files = directory.files()
     await this.#writeTable(folder, files)
     const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
-    const backups = retained(
-      [...index.backups, { number, folder, beganMs, endedMs, bytes, ...(timeline && { timeline }) }],
-      retentionMs,
-      isContinuous,
-    )
+    const older = (request.older ?? []).filter(hasData).map(({ group, savedMs }) => ({ group, savedMs }))
+    const added = {
+      number,
+      folder,
+      beganMs,
+      endedMs,
+      bytes,
+      ...(timeline && { timeline }),
+      ...(older.length > 0 && { older }),
+    }
+    const backups = retained([...index.backups, added], retentionMs, isContinuous)
     await this.#commit(folder, { ...index, directories: result.directories, backups }, version)
     return result
   }
@@ -321,6 +330,8 @@ export class BackupStore {
   /** After an error the backup may exist, so its objects must stay. */
   async #commit(folder: string, index: StoreIndex, version: string): Promise<void> {
     const bytes = encodeChecked(index)
+    if (bytes.length > indexBytesMax)
+      throw new QuorateError('flag-invalid', `the index of ${this.url} is full: shorten the retention`)
     await this.#store.putIf(`${folder}/${indexKey}`, bytes, undefined)
     if (await this.#store.putIf(indexKey, bytes, version)) return
     const head = await this.#readHead()

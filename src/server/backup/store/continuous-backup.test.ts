@@ -9,7 +9,7 @@ import { sleep } from '../../../base/io/index.ts'
 import { ByteWriter, messageOf, present, QuorateError } from '../../../base/util/index.ts'
 import { writeDurably } from '../../../kafka/backup/index.ts'
 import { frameOf, writeFrame } from '../increments/frames.ts'
-import { type IncrementPart, type IncrementRequest, Replay } from '../increments/index.ts'
+import { type IncrementPart, type IncrementRequest, type OlderPart, Replay } from '../increments/index.ts'
 import {
   announced,
   type BackupRecord,
@@ -50,6 +50,8 @@ class Story {
   loggedBytes = 0
   /** What the next attempts at an increment do after their numbers. */
   readonly twists: ('large' | 'large and failing')[] = []
+  /** What the increments leave out. */
+  older: readonly OlderPart[] = []
   duringBase: () => Promise<void> = async () => undefined
   /** The count in each base, by the time when it began. */
   readonly #bases = new Map<number, number>()
@@ -166,7 +168,7 @@ class Story {
     if (twist !== undefined) yield* [pieceBytes, 1].map((bytes) => encoded('filler', new Uint8Array(bytes)))
     if (twist === 'large and failing') throw new QuorateError('leader-changed', 'an election')
     yield {
-      cursor: { term: 1, revision, partitions: {}, redis: {} },
+      cursor: { term: 1, revision, partitions: {}, redis: {}, older: this.older },
       hasChanges: hasAllRows || revision !== after?.revision,
     }
   }
@@ -194,6 +196,34 @@ test('increments go on while a base is slow, and after it has failed', async () 
     assert.equal(await story.restore(), count)
   }
   assert.deepEqual(story.problems, ['too slow'])
+})
+
+test('a writer that finds a group offline hands over once, and the backup is then as old as that group', async () => {
+  const story = new Story()
+  await story.start(50_000)
+  await story.countTo(1)
+  story.older = [{ group: 2, hasDatabases: true, savedMs: 5 }]
+  await story.countTo(2)
+  assert.match(
+    story.problems.splice(0).join(),
+    /without the groups that are offline, and has group 2 as of 1970/,
+  )
+  await story.start(50_000)
+  await story.countTo(9)
+  assert.deepEqual([await story.restore(), story.problems], [9, []])
+  assert.partialDeepStrictEqual(story.record, { savedMs: 5, offlineGroups: 1 })
+  assert.deepEqual((await story.store.index()).backups.at(-1)?.older, [{ group: 2, savedMs: 5 }])
+})
+
+test('a base does not count if a group goes offline before its increment', async () => {
+  const story = new Story()
+  await story.start(50_000)
+  story.duringBase = async () => {
+    story.older = [{ group: 2, hasDatabases: true, savedMs: 5 }]
+  }
+  await story.countTo(9)
+  assert.equal((await story.store.index()).backups.length, 1)
+  assert.match(story.problems.join(), /a group has gone offline during the base/)
 })
 
 test('an increment of several pieces counts once, without the pieces of a failed attempt', async () => {

@@ -1,23 +1,16 @@
 import { messageOf, present, QuorateError } from '../../../base/util/index.ts'
-import { isOwnMark } from '../schedule/index.ts'
+import { hasData, isAmong, type OlderPart, oldestMsOf } from '../increments/index.ts'
+import { isOwnMark, type Progress } from '../schedule/index.ts'
 import type { BackupStore, SaveRequest } from './backup-store.ts'
 import { IncrementWriter, type IncrementWriterOptions } from './increment-writer.ts'
+import { describeOlder } from './older-text.ts'
 import { type BaseState, checkMsOf, incrementBytes, isBaseDue, periodMsMin, periodMsOf } from './pace.ts'
 import { type Loss, ReadBack, replacedProblem } from './read-back.ts'
 import { type Base, isBase, type TimelineLink } from './store-index.ts'
 import type { TimelineEnd } from './timeline.ts'
 
 export type BackupEvent =
-  /**
-   * The store has all writes that were acknowledged by `savedMs`, or before `demand` was made. `problem`: why the last base has
-   * failed.
-   */
-  | {
-      readonly kind: 'saved'
-      readonly savedMs: number
-      readonly demand: number
-      readonly problem: string | undefined
-    }
+  | ({ readonly kind: 'saved' } & Progress)
   | { readonly kind: 'base-started' | 'base-saved' }
   | { readonly kind: 'base-failed' | 'not-cleaned'; readonly problem: string }
 
@@ -35,8 +28,8 @@ export interface ContinuousBackupOptions extends IncrementWriterOptions {
   loggedBytes(): Promise<number>
   /** Members that stop demand an increment. Returns the number of the last demand, early if that is above `known`. */
   awaitDemand(known: number, waitMs: number): Promise<number>
-  /** Calls `store.save`. */
-  saveBase(request: SaveRequest): Promise<unknown>
+  /** Calls `store.save`, and takes the `older` parts from the store. */
+  saveBase(request: SaveRequest & Required<Pick<SaveRequest, 'older'>>): Promise<unknown>
   /** Resolves when the cluster knows that the newest state cannot be restored. */
   lost(problem: string): Promise<void>
   report(event: BackupEvent): void
@@ -61,7 +54,7 @@ export async function backUpContinuously(options: ContinuousBackupOptions): Prom
   if (damage !== undefined) await lost(damage)
   else if (commit !== undefined && !marks.includes(commit.mark))
     await lost(`${store.url} has lost its newest increments`)
-  return await new ContinuousBackup(options, end).run(commit === undefined ? undefined : base)
+  return await new ContinuousBackup(options, end).run(base)
 }
 
 class ContinuousBackup {
@@ -88,8 +81,10 @@ class ContinuousBackup {
     })
   }
 
-  async run(base: Base | undefined): Promise<never> {
+  async run(newest: Base | undefined): Promise<never> {
     const { store, time, report, periodMs, loggedBytes } = this.#options
+    // Without any increment, a base cannot be continued.
+    const base = this.#writer.end.commit && newest
     const readBack = new ReadBack(store, base ?? (await this.#saveFirstBase()))
     this.#readBack = readBack
     this.#rest()
@@ -101,15 +96,33 @@ class ContinuousBackup {
       const [startMs, bytesBefore, awaited] = [time.monotonicMs(), this.#totalBytes, this.#awaited]
       this.#awaited = undefined
       const loggedBefore = await loggedBytes()
+      const olderBefore = this.#writer.older
       const savedMs = await this.#writer.add(awaited !== undefined)
       awaited?.()
       await this.#checkIfDue(readBack)
-      if (!this.#hasLoss) report({ kind: 'saved', savedMs, demand: this.#demand, problem: this.#problem })
+      if (!this.#hasLoss) report({ kind: 'saved', ...this.#progress(savedMs) })
+      this.#handOverIfOffline(olderBefore)
       this.#startBaseIfDue(readBack.base)
       const nextMs = startMs + periodMsOf(periodMs, (this.#totalBytes - bytesBefore) / (startMs - lastMs))
       lastMs = startMs
       await this.#waitForNext(nextMs, loggedBefore)
     }
+  }
+
+  #progress(savedMs: number): Progress {
+    const progress = { savedMs, demand: this.#demand, problem: this.#problem }
+    const older = this.#writer.older.filter(hasData)
+    if (older.length === 0) return progress
+    const base = this.#problem === undefined ? '' : `. The last base has failed: ${this.#problem}`
+    const offline = { groupCount: older.length, savedMs: oldestMsOf(older) }
+    return { ...progress, offline, problem: offlineProblem(older) + base }
+  }
+
+  /** Perhaps only this voter cannot reach a group. So the next one tries, and goes on if it fares no better. */
+  #handOverIfOffline(before: readonly OlderPart[]): void {
+    const older = this.#writer.older.filter(hasData)
+    if (older.some((part) => !isAmong(part, before)))
+      throw new QuorateError('cluster-unhealthy', offlineProblem(older))
   }
 
   /** Between two increments, so that all pieces are stored. */
@@ -159,6 +172,7 @@ class ContinuousBackup {
   /** Nothing could be restored from increments before it. */
   async #saveFirstBase(): Promise<Base> {
     await this.#writer.begin()
+    this.#writer.forgetOlder()
     await this.#saveBase(() => this.#writer.add(true))
     const { backups } = await this.#options.store.index()
     return present(backups.findLast(isBase), 'the base is in the index')
@@ -202,12 +216,16 @@ class ContinuousBackup {
     const { store, cluster, retentionMs, time, saveBase, report } = this.#options
     const start = { first: this.#writer.end.last + 1, priorBytes: this.#totalBytes }
     const beganMs = time.wallMs()
+    const { older } = this.#writer
     const link = async (wholeBytes: number): Promise<TimelineLink> => {
       await nextIncrement()
+      // Its last rows are in increments from before the exact one, which the retention would remove with the last base.
+      if (!this.#writer.older.every((part) => isAmong(part, older)))
+        throw new QuorateError('cluster-unhealthy', 'a group has gone offline during the base')
       return { ...start, exact: this.#writer.end.committed, wholeBytes }
     }
     report({ kind: 'base-started' })
-    await saveBase({ cluster, beganMs, retentionMs, link })
+    await saveBase({ cluster, beganMs, retentionMs, link, older })
     this.#failures = 0
     this.#problem = undefined
     await store
@@ -215,4 +233,8 @@ class ContinuousBackup {
       .catch((error: unknown) => report({ kind: 'not-cleaned', problem: messageOf(error) }))
     report({ kind: 'base-saved' })
   }
+}
+
+function offlineProblem(older: readonly OlderPart[]): string {
+  return `it goes on without the groups that are offline, and has ${older.map(describeOlder).join('; ')}`
 }

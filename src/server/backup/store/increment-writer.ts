@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { sleep, type Time } from '../../../base/io/index.ts'
 import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
-import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest } from '../increments/index.ts'
+import type { Cursor, IncrementEnd, IncrementPart, IncrementRequest, OlderPart } from '../increments/index.ts'
 import { markOf } from '../schedule/index.ts'
 import { type Commit, pieceBytes, type Timeline, type TimelineEnd } from './timeline.ts'
 
@@ -28,6 +28,8 @@ export class IncrementWriter {
   #end: TimelineEnd
   /** Ahead of the commit after increments without changes. */
   #cursor: Cursor | undefined
+  /** The cursor has all writes that were acknowledged by then, except in its older parts. */
+  #savedMs: number | undefined
   /** The wall clock less the monotonic one, at the last commit of this writer. */
   #clockOffsetMs: number | undefined
   /** One piece travels while the next is filled. */
@@ -44,18 +46,30 @@ export class IncrementWriter {
     this.#requireStore = requireStore
     this.#end = end
     this.#cursor = end.commit?.cursor
+    this.#savedMs = end.commit?.beganMs
   }
 
   get end(): TimelineEnd {
     return this.#end
   }
 
+  /** As of the last increment. */
+  get older(): readonly OlderPart[] {
+    return this.#cursor?.older ?? []
+  }
+
+  /** The store has no base, so no copy of the older parts. They are saved in full when their groups return. */
+  forgetOlder(): void {
+    const older = this.older.map((part) => ({ ...part, savedMs: undefined }))
+    if (this.#cursor !== undefined && older.length > 0) this.#cursor = { ...this.#cursor, older }
+  }
+
   /**
    * Lets an empty timeline begin now, because a base follows. One that has increments is continued, also without a base: that
-   * of a paused writer can still be committed.
+   * of a paused writer can still be committed. Both ways show which groups are offline.
    */
   async begin(): Promise<void> {
-    if (this.#cursor !== undefined) return
+    if (this.#cursor !== undefined) return void (await this.add(false))
     await this.#retried(async () => {
       for await (const part of this.#options.increment({ after: undefined, hasAllRows: false }))
         if (!(part instanceof Uint8Array)) this.#cursor = part.cursor
@@ -73,6 +87,7 @@ export class IncrementWriter {
     const [wallMs, monotonicMs] = [time.wallMs(), time.monotonicMs()]
     const offsetMs = wallMs - monotonicMs
     const beganMs = Math.floor(startMs + offsetMs)
+    this.#savedMs = beganMs
     if (!hasChanges) return beganMs
     const stepMs = this.#clockOffsetMs === undefined ? undefined : Math.round(offsetMs - this.#clockOffsetMs)
     this.#clockOffsetMs = offsetMs
@@ -101,7 +116,11 @@ export class IncrementWriter {
     const first = this.#end.last + 1
     const frames: Uint8Array[] = []
     let [bytes, sentBytes] = [0, 0]
-    for await (const part of this.#options.increment({ after: this.#cursor, hasAllRows })) {
+    for await (const part of this.#options.increment({
+      after: this.#cursor,
+      afterMs: this.#savedMs,
+      hasAllRows,
+    })) {
       if (!(part instanceof Uint8Array)) return { ...part, startMs, first, frames, bytes }
       if (bytes - sentBytes >= pieceBytes) {
         await this.#send(first, frames.splice(0), undefined)

@@ -14,16 +14,18 @@
  *    its last pieces, it continues from an earlier increment.
  * 6. A cluster continues only after an increment whose mark it has announced. So it has had the state of that increment.
  * 7. A piece is written only where the writer has just found its base. Writes count as saved only while no loss is known.
+ * 8. A base has a copy of the data of offline groups, so no expired backup has their last one.
  *
  * Files in reading order: `store-index` (with the rules of retention and choice), `backup-store`, `stored-directory`,
  * `encryption`, `checked-json`. Then `timeline`, `increment-writer`, `continuous-backup`, `pace`, `read-back`. A restore
  * uses `restore-plan` and `clock-steps`. `directory-store` stands in for S3, and `open-store` chooses between them.
- * Format: docs/internals/formats/backups.md.
+ * `older-text` names the data of offline groups. Format: docs/internals/formats/backups.md.
  */
 export { BackupStore, type SaveRequest } from './backup-store.ts'
 export { decodeChecked, encodeChecked } from './checked-json.ts'
 export { type BackupEvent, backUpContinuously, type ContinuousBackupOptions } from './continuous-backup.ts'
 export { readBackupKey } from './encryption.ts'
+export { describeOlder } from './older-text.ts'
 export { openBackupStore } from './open-store.ts'
 export { planRestore, type RestorePlan, readPlanned, type StateSource } from './restore-plan.ts'
 export type { StoredDirectory } from './stored-directory.ts'

@@ -25,10 +25,12 @@ export interface StoredBackup {
   readonly bytes: number
   /** Absent in a backup that was saved by hand. */
   readonly timeline?: TimelineLink
+  /** The groups that were offline, as `OlderPart` has them. The index is not encrypted, so it does not name their data. */
+  readonly older?: readonly { readonly group: number; readonly savedMs?: number | undefined }[]
 }
 
 /** A backup of a continuous backup. */
-export type Base = Required<StoredBackup>
+export type Base = StoredBackup & { readonly timeline: TimelineLink }
 
 /** The place of a base in the timeline. */
 export interface TimelineLink {
@@ -55,6 +57,7 @@ const indexShape: JsonShape = {
       endedMs: 'number',
       bytes: 'number',
       'timeline?': linkShape,
+      'older?': [{ group: 'number', 'savedMs?': 'number' }],
     },
   ],
 }

@@ -115,6 +115,12 @@ export class Timeline {
     }
   }
 
+  /** The commit of the last increment. Undefined if its head cannot be read. */
+  async newest(link: TimelineLink | undefined): Promise<Commit | undefined> {
+    const head = await this.#readHead(await this.#last(link))
+    return head?.commit ?? (head && (await this.#readHead(head.previous)))?.commit
+  }
+
   async #lastWholeCommit(last: number): Promise<Omit<TimelineEnd, 'last'>> {
     const numbers: number[] = []
     for await (const number of this.#numbersFrom(Math.max(1, last - searchedPiecesMax))) numbers.push(number)

@@ -3,6 +3,7 @@ import { constants, setPriority } from 'node:os'
 import { createNodeTime } from '../../../base/platform/index.ts'
 import { messageOf, QuorateError } from '../../../base/util/index.ts'
 import { type ClusterSource, saveInStore } from '../files/index.ts'
+import { withCarriedParts } from '../restore/index.ts'
 import { backUpContinuously, openBackupStore } from '../store/index.ts'
 import type { NodeCalls, SaveMessage, SaveOrder, SourceReply, StreamMessage } from './backup-messages.ts'
 
@@ -12,9 +13,9 @@ const waiting = new Map<number, (reply: SourceReply) => void>()
 
 const source: ClusterSource = {
   keys: () => pull('keys'),
-  open: () => pull('open'),
+  open: (offline) => pull('open', offline),
   read: (...range) => pull('read', ...range),
-  redis: () => pull('redis'),
+  redis: (offline) => pull('redis', offline),
 }
 
 async function run(order: SaveOrder): Promise<never> {
@@ -28,7 +29,10 @@ async function run(order: SaveOrder): Promise<never> {
     lost: (problem) => pullOne('lost', problem),
     awaitDemand: (...wait) => pullOne('awaitDemand', ...wait),
     loggedBytes: () => pullOne('loggedBytes'),
-    saveBase: (request) => saveInStore({ ...request, source }, store, order.scratch),
+    saveBase: (request) =>
+      withCarriedParts(source, { store, older: request.older, scratch: order.scratch }, (whole) =>
+        saveInStore({ ...request, source: whole }, store, order.scratch),
+      ),
     report: send,
   })
 }

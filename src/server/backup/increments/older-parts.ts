@@ -1,0 +1,80 @@
+// The rules for the data of groups that an increment could not read.
+import { utf8Encode } from '../../../base/util/index.ts'
+import type { OfflineGroup } from '../../../kafka/backup/index.ts'
+import type { ShardStart } from '../../../redis/slots/index.ts'
+import { slotCount } from '../../../redis/structures/index.ts'
+import type { RowKind } from './row-set.ts'
+
+/** The data of an offline group: a partition group, a Redis shard, or the unsharded Redis databases. */
+export interface OlderPart extends Partial<OfflineGroup> {
+  readonly group: number
+  /** The backup has its writes up to this time. Undefined: it has no copy, so a restore leaves the part empty. */
+  readonly savedMs?: number | undefined
+  /** The first slot of a shard, and the one after its last. */
+  readonly redisSlots?: readonly [first: number, end: number]
+  /** The shards that have split from it since then. The backup has their keys in this one. */
+  readonly children?: readonly number[]
+  readonly hasDatabases?: true
+}
+
+/** It exists only while a group is offline. */
+export const olderRow: RowKind<string> = { prefix: 'older', nameOf: () => '', encode: utf8Encode }
+
+/** The groups that are not read for these parts. */
+export function groupsOf(parts: readonly OlderPart[]): number[] {
+  return parts.flatMap(({ group, children = [] }) => [group, ...children])
+}
+
+export function partitionGroupsIn(parts: readonly OlderPart[]): OfflineGroup[] {
+  return parts.flatMap(({ group, partitions, topics = {}, coordinatorSlots = [] }) =>
+    partitions === undefined ? [] : [{ group, partitions, topics, coordinatorSlots }],
+  )
+}
+
+/** A partition group can be empty. */
+export function hasData({ partitions, coordinatorSlots = [] }: OlderPart): boolean {
+  return partitions === undefined || partitions.length + coordinatorSlots.length > 0
+}
+
+/** Whether `parts` has this one, as of the same time. */
+export function isAmong(part: OlderPart, parts: readonly Pick<OlderPart, 'group' | 'savedMs'>[]): boolean {
+  return parts.some(({ group, savedMs }) => group === part.group && savedMs === part.savedMs)
+}
+
+/** The earliest time of them. Undefined if one has no copy. */
+export function oldestMsOf(parts: readonly Pick<OlderPart, 'savedMs'>[]): number | undefined {
+  const times = parts.flatMap(({ savedMs }) => savedMs ?? [])
+  return times.length < parts.length ? undefined : Math.min(...times)
+}
+
+/** Gives a part its time: that of the last increment, unless it was among the older ones `before`, perhaps in another group. */
+export function dated(part: OlderPart, before: readonly OlderPart[], lastMs: number | undefined): OlderPart {
+  const own = new Set([...(part.partitions ?? []), ...(part.coordinatorSlots ?? [])])
+  const related = before.filter(
+    ({ group, partitions = [], coordinatorSlots = [] }) =>
+      group === part.group || [...partitions, ...coordinatorSlots].some((each) => own.has(each)),
+  )
+  return { ...part, savedMs: related.length === 0 ? lastMs : oldestMsOf(related) }
+}
+
+/**
+ * The shards that stay as they were saved. A shard that is not `known` has split from the one before it since the last increment,
+ * so the backup has its keys there. If one of these is offline, none of them may replace that copy.
+ */
+export function olderShards(
+  shards: readonly ShardStart[],
+  offline: readonly number[],
+  known: ReadonlySet<number>,
+): OlderPart[] {
+  const families: { readonly parent: ShardStart; readonly children: number[] }[] = []
+  for (const shard of shards) {
+    const last = families.at(-1)
+    if (last !== undefined && known.has(last.parent.group) && !known.has(shard.group))
+      last.children.push(shard.group)
+    else families.push({ parent: shard, children: [] })
+  }
+  return families.flatMap(({ parent: { group, first }, children }, at): OlderPart[] => {
+    if (![group, ...children].some((each) => offline.includes(each))) return []
+    return [{ group, redisSlots: [first, families[at + 1]?.parent.first ?? slotCount], children }]
+  })
+}
