@@ -50,7 +50,7 @@ export {
   type WriteStep,
 } from './restore-steps.ts'
 export { type BackupRow, encodeRows, type HeadRow, type PartitionRow, RowReader } from './rows.ts'
-export { addTopics, type BackupSource, saveTopics, withOpenTopics } from './save.ts'
+export { addTopics, type BackupSource, saveTopics, withOpenTopics, withoutTopicsOf } from './save.ts'
 export {
   findSavedTopic,
   type RestoredBatch,

@@ -64,14 +64,14 @@ export async function addTopics(options: SaveOptions, list: string): Promise<rea
     assert(head?.kind === 'head', 'the first row is the head')
     options.checkCluster?.(head)
     await claimDirectory(disk, directory, head.cluster)
-    const deleted = new Set<string>()
+    const deleted: string[] = []
     const saved: BackupRow[] = [{ ...head, revision }]
     for (const row of rows.slice(1)) {
       const changed = row.kind === 'partition' ? await savePartition(options, row) : row
-      if (changed === undefined) deleted.add(topicOf((row as PartitionRow).name))
+      if (changed === undefined) deleted.push((row as PartitionRow).name)
       else saved.push(changed)
     }
-    const present = saved.filter((row) => !isOfTopic(row, deleted))
+    const present = withoutTopicsOf(saved, deleted)
     await writeDurably(disk, directory, list, encodeRows(present))
     return present
   })
@@ -130,6 +130,15 @@ async function savePartition(
     await writer.abandon()
   }
   return isComplete ? { ...row, start, files: [...files, ...writer.files] } : undefined
+}
+
+/** The rows without all that belongs to the topics of these partitions, which were deleted while they were read. */
+export function withoutTopicsOf(
+  rows: readonly BackupRow[],
+  partitions: readonly string[],
+): readonly BackupRow[] {
+  const topics = new Set(partitions.map(topicOf))
+  return rows.filter((row) => !isOfTopic(row, topics))
 }
 
 function topicOf(partition: string): string {

@@ -4,15 +4,15 @@ import test from 'node:test'
 import { openTestCore } from '../../../../test/support/etcd-core.ts'
 import { ByteWriter, isQuorateError, utf8Decode, utf8Encode } from '../../../base/util/index.ts'
 import { type ConsistentCore, encodeCommand, type WriteCommand } from '../../../etcd/mvcc/index.ts'
-import type { PartitionRow } from '../../../kafka/backup/index.ts'
+import type { BackupRow, PartitionRow } from '../../../kafka/backup/index.ts'
 import type { OpenTopics } from '../../../kafka/broker/index.ts'
 import { emptyBatch, readBatchHeader, splitBatches } from '../../../kafka/codec/index.ts'
-import { type Frame, frameOf, writeFrame } from './frames.ts'
+import { decodeJson, type Frame, frameOf, writeFrame } from './frames.ts'
 import { cutKeys } from './key-changes.ts'
 import { replayedKeys } from './key-replay.ts'
 import { Replay } from './replay.ts'
 import { type RowKind, RowSet } from './row-set.ts'
-import { recordSeries, topicChanges } from './topic-changes.ts'
+import { recordSeries, topicChanges, topicRows } from './topic-changes.ts'
 
 function newReplay(): Replay {
   const series = new Map<string, Uint8Array[]>()
@@ -172,4 +172,32 @@ test('a partition is continued at its saved end, and saved anew if compaction ha
   assert.deepEqual([offsets(), replay.isRestarted(recordSeries(name))], [[2, 3], false])
   await saveRecords(replay, 4, { end: 7, compactedEnd: 5 })
   assert.deepEqual([offsets(), replay.isRestarted(recordSeries(name))], [[5, 6], true])
+})
+
+test('an increment leaves out a topic that is deleted while it is read, and saves the others', async () => {
+  const partition = {
+    kind: 'partition',
+    eventGroup: 1,
+    start: 0,
+    end: 1,
+    compactedEnd: 0,
+    isCompacted: false,
+  } as const
+  const rowsOf = (id: string): BackupRow[] => [
+    { kind: 'catalog', name: `topic/${id}`, value: JSON.stringify({ id }) },
+    ...[0, 1].map((number) => ({ ...partition, name: `${id}-${number}`, epochs: [], aborted: [] })),
+  ]
+  const rows = [...rowsOf('gone'), ...rowsOf('kept')]
+  const topics: OpenTopics = {
+    rows,
+    registry: [],
+    offline: [],
+    read: async (read) =>
+      read === 'gone-1' ? undefined : { start: 0, next: 1, batches: [emptyBatch(0, 0, 0)] },
+    close: () => undefined,
+  }
+  const replay = newReplay()
+  await save(replay, topicChanges({ beginning: rows, topics }, {}, new RowSet()))
+  const names = replay.rows(topicRows.prefix).map(([, bytes]) => decodeJson<{ name: string }>(bytes).name)
+  assert.deepEqual(names.sort(), ['kept-0', 'kept-1', 'topic/kept'])
 })

@@ -1,6 +1,11 @@
-import { assert, concatBytes, QuorateError, utf8Encode } from '../../../base/util/index.ts'
+import { assert, concatBytes, utf8Encode } from '../../../base/util/index.ts'
 import type { CatalogEntry } from '../../../cluster/catalog/index.ts'
-import { type BackupRow, type PartitionRow, withBeginning } from '../../../kafka/backup/index.ts'
+import {
+  type BackupRow,
+  type PartitionRow,
+  withBeginning,
+  withoutTopicsOf,
+} from '../../../kafka/backup/index.ts'
 import type { OpenTopics } from '../../../kafka/broker/index.ts'
 import { encodeJson, type Frames, frameOf } from './frames.ts'
 import { catalogRows, type RowKind, type RowSet } from './row-set.ts'
@@ -50,23 +55,30 @@ export function needsCompacted({ rows }: OpenTopics, saved: PartitionEnds): bool
   return rows.some((row) => row.kind === 'partition' && row.compactedEnd > (continuationOf(row, saved) ?? 0))
 }
 
-/** The records beyond `saved`, and the rows that have changed. Errors: `conflict`, those of `TopicBackups`. */
+/**
+ * The records beyond `saved`, and the rows that have changed. Errors: those of `TopicBackups`.
+ *
+ * A topic that is deleted meanwhile is left out. A second attempt would have more to read, and could meet the next deletion.
+ */
 export async function* topicChanges(
   { beginning, topics }: TopicReading,
   saved: PartitionEnds,
   rows: RowSet,
 ): Frames<PartitionEnds> {
   const moment: BackupRow[] = []
-  const others: BackupRow[] = []
+  const read: BackupRow[] = []
+  const deleted: string[] = []
   for (const row of withBeginning(beginning, topics.rows)) {
     if (row.kind === 'head' || row.kind === 'eventGroup') moment.push(row)
-    else if (row.kind !== 'partition') others.push(row)
+    else if (row.kind !== 'partition') read.push(row)
     else {
       const start =
         saved[row.name] === row.end ? row.start : yield* newRecords(topics, row, continuationOf(row, saved))
-      others.push({ ...row, start, aborted: [], compactedEnd: 0 })
+      if (start === undefined) deleted.push(row.name)
+      else read.push({ ...row, start, aborted: [], compactedEnd: 0 })
     }
   }
+  const others = withoutTopicsOf(read, deleted)
   yield* rows.update(topicRows, linesOf(others))
   yield* rows.update(registryRows, topics.registry)
   yield frameOf('note', momentRow, encodeJson(moment))
@@ -90,12 +102,12 @@ function continuationOf({ name, end, compactedEnd }: PartitionRow, saved: Partit
   return offset !== undefined && compactedEnd <= offset && offset <= end ? offset : undefined
 }
 
-/** Returns the start of the partition, which retention may have moved meanwhile. */
+/** Returns the start of the partition, which retention may have moved meanwhile. Undefined: its topic was deleted. */
 async function* newRecords(
   topics: OpenTopics,
   row: PartitionRow,
   savedEnd: number | undefined,
-): Frames<number> {
+): Frames<number | undefined> {
   const { name, end } = row
   if (savedEnd === undefined)
     yield* [frameOf('restart', recordSeries(name)), frameOf('restart', factSeries(name))]
@@ -108,7 +120,7 @@ async function* newRecords(
   let { start } = row
   for (let offset = Math.max(start, savedEnd ?? 0); offset < end; ) {
     const part = await topics.read(name, { offset, end, bytesMax: readBytes })
-    if (part === undefined) throw new QuorateError('conflict', 'a topic was deleted while it was read')
+    if (part === undefined) return undefined
     assert(offset < part.next && part.next <= end, 'a read of records advances, and stays before the end')
     if (part.batches.length > 0) yield frameOf('append', recordSeries(name), concatBytes(part.batches))
     start = Math.min(Math.max(start, part.start), end)
