@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path'
 import { installClients } from '../clients/redis/install.ts'
 import { Arguments } from '../support/arguments.ts'
 import { missingTools } from '../support/missing.ts'
+import { killTree, processTree } from '../support/processes.ts'
 import { nodeNames, type Plan, retentionSecondsOf } from './plan.ts'
 import type { Order } from './run.ts'
 
@@ -72,9 +73,14 @@ async function runApart(order: Order, interrupt: AbortSignal): Promise<number> {
   const command = [process.execPath, join(import.meta.dirname, 'run.ts'), JSON.stringify(order)]
   const env = { ...process.env, TMPDIR: order.scratch }
   const child = spawn('setpriv', [...apart, ...command], { stdio: 'inherit', env })
-  interrupt.addEventListener('abort', () => child.kill('SIGKILL'))
+  // `unshare` ends when all processes in the namespace have, so that none writes while the files are removed.
+  interrupt.addEventListener('abort', () => {
+    const first = child.pid === undefined ? undefined : processTree(child.pid)[1]
+    if (first === undefined) child.kill('SIGKILL')
+    else killTree(first)
+  })
   const [code] = (await once(child, 'exit')) as [number | null]
-  return code ?? 130
+  return interrupt.aborted ? 130 : (code ?? 1)
 }
 
 process.exit(await main())

@@ -87,7 +87,7 @@ test('a consumer group without members and offsets is deleted within ten minutes
   assert.deepEqual(await story.groupNames(), ['has a member', 'has committed'])
 })
 
-test('after two weeks of brief clients, a node remembers the groups and transactions of a week and the producers of a day', async (t) => {
+test('of two weeks of brief clients, a week of groups and transactions remains, and a day of producers', async (t) => {
   if (isLeftOut(t)) return
   const story = await Story.begin()
   for (let day = 1; day <= 14; day++) {
