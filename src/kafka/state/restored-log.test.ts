@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { present, utf8Encode } from '../../base/util/index.ts'
+import { emptyBytes, present, utf8Encode } from '../../base/util/index.ts'
 import { errorCodes, readBatchHeader, readMarker, writeBatch } from '../codec/index.ts'
 import { type Append, EventLog, type EventResult, encodeEventCommand, RestoredLog } from './index.ts'
 
@@ -169,4 +169,29 @@ test('a partition begins where it did, also if its first records were compacted 
       [6, 7],
     ],
   )
+})
+
+test('a running group takes saved batches only at its end, and its snapshot has their aborted transactions', () => {
+  const source = createLog()
+  append(source, { id: 1, sequence: 0 })
+  append(source, { id: 2, sequence: 0 }, 5)
+  end(source, 2, 5, false)
+  const [, second, marker] = present(source.readRecent(partition, 0, 1e6), 'all batches are in memory')
+  const aborted = [...source.abortedTransactions(partition, 0, 5)]
+  const log = createLog()
+  const write = (after: number, batches = emptyBytes): EventResult =>
+    apply(log, { kind: 'restore', partition, after, startOffset: 3, segmentBytesMax: 200, aborted, batches })
+  const results = [write(0, marker), write(0, second), write(0, second), write(4, second), write(4, marker)]
+  assert.deepEqual(
+    results.map((result) => result.kind === 'restored' && result.endOffset),
+    [0, 4, 4, 4, 5],
+  )
+  const [snapshot, copy] = [log.openSnapshot(), createLog()]
+  const reader = copy.beginRestore()
+  for (let chunk = snapshot.next(); chunk !== undefined; chunk = snapshot.next()) reader.write(chunk)
+  reader.finish()
+  assert.equal(copy.partition(partition)?.startOffset, 3)
+  assert.deepEqual(copy.abortedTransactions(partition, 3, 5), [
+    { producerId: 2, firstOffset: 2, lastOffset: 4 },
+  ])
 })

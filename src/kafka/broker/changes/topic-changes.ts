@@ -117,7 +117,7 @@ export class TopicChanges {
     const last = replaced?.partitions ?? []
     const former = [...last, ...table.formerPartitions(name).slice(last.length)]
     const { partitions, changes } = planner.planPartitions({ ...settings, present: [], count, former })
-    const isSuccessor = replaced !== undefined || table.deletedTopics.includes(name) || undefined
+    const isSuccessor = own.restore !== undefined || table.deletedTopics.includes(name) || undefined
     const topic = { name, ...own, partitions, ...settings, ...(isSuccessor && { isSuccessor }) }
     const entry = topicChange(topic, table.versionOf(name))
     const deletion = replaced && this.#deletionOf(replaced).filter((change) => change.name !== entry.name)

@@ -65,6 +65,13 @@ test('the plan of a topic says what it has, and what happens to its groups', () 
   assert.match(plan({ target: 'copy' }).lines[2] ?? '', /billing: they start anew/)
 })
 
+test('the plan warns if the saved topic is the one that a client has created again', () => {
+  const warningsFor = (id: string): readonly string[] =>
+    plan({ action: 'replace', found: { topic: { id, restore: undefined, ends: [] }, schemas } }).warnings
+  assert.match(warningsFor('a').join(), /give an earlier --at/)
+  assert.deepEqual(warningsFor('b'), [])
+})
+
 test('a missing schema is a warning, and another schema under its id a refusal', () => {
   const missing = plan({ found: { topic: undefined, schemas: {} } })
   assert.match(missing.warnings.join(), /lacks the ids 7/)

@@ -28,10 +28,13 @@ export function planTopic(facts: TopicFacts): Plan {
   const schemaWarning =
     `the schema registry lacks the ids ${listed(missing)} of this topic's subjects. ` +
     'Consumers cannot decode such records until you import these schemas with their ids'
+  const isOwnState = partitions[0]?.name === `${found.topic?.id}-0`
+  const ownWarning =
+    'this is a state of the topic that exists now. For one that was deleted before, give an earlier --at'
   const isDone = action === 'nothing'
   return {
     lines,
-    warnings: missing.length > 0 ? [schemaWarning] : [],
+    warnings: [...(missing.length > 0 ? [schemaWarning] : []), ...(isOwnState ? [ownWarning] : [])],
     refusal: isDone ? undefined : refusalOf(facts),
     isDone,
   }

@@ -159,8 +159,7 @@ test('a restored topic has its offsets, transactions, settings and groups, also 
   assert.equal(await story.calls.once(story.prepare), undefined)
   await assertRestored(cluster, story)
   assert.deepEqual(await committedOffsets(cluster), [1_020, -1])
-  // Now it comes from a snapshot, and from its files.
-  await cluster.pass(120_000)
+  await cluster.pass(3_000)
   cluster.crash(cluster.node(0))
   await cluster.startAll()
   await cluster.pass(3_000)
