@@ -117,7 +117,7 @@ test('a node whose new role processes are behind a firewall is never ready, hand
   const topic = { name: 'orders', partitions: 6, configuration: {} }
   await cluster.scheduler.complete(first.main.broker.createTopic(topic, 5_000))
   assert.deepEqual(await cluster.run(present(first.processes.get('main'), 'it runs'), 'SET a 1'), [ok])
-  cluster.network.admits = (from, { host, port }) => from === host || port === peerPort
+  cluster.network.admits = (from, { host, port }) => from === host || port === peerPort || port === kafkaPort
   third.restart('auto')
   await cluster.until(() => third.wired('main')?.served !== undefined, 'the main process serves')
   for (let round = 0; round < 40; round++) {
@@ -136,15 +136,43 @@ test('a node whose new role processes are behind a firewall is never ready, hand
     clientId: 'test',
     timeoutMs: 5_000,
   })
-  const described = (): Promise<unknown> => cluster.scheduler.complete(client.topics(['orders']))
-  await assert.rejects(described(), 'its broker keeps no client')
+  const causes: unknown[] = []
+  cluster.logged = (_node, _event, fields) => void causes.push(fields?.cause)
+  await cluster.scheduler.complete(client.topics([]))
+  assert.ok(client.brokerIds().length > 1, 'a client learns of the other brokers')
+  assert.ok(causes.includes('this node is cut off, so the client must ask another broker'))
 
   cluster.network.admits = () => true
   await cluster.settled()
   await cluster.scheduler.run(5_000)
   assert.equal(await unready(cluster, third.main), '')
   assert.equal(await obstacles(cluster, first.main, 'n1'), '')
-  await described()
+})
+
+test('a sick leader hands over although its group waits for a move', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new WiredHosts(3, ['--listen-redis-urls='])
+  await cluster.switchAll('off')
+  const { broker, cluster: view } = cluster.host(0).main
+  await cluster.scheduler.complete(
+    broker.createTopic({ name: 'orders', partitions: 4, configuration: {} }, 5_000),
+  )
+  const target = cluster.addDataHost('d1', ['--listen-redis-urls='])
+  target.restart('off')
+  const moving = (): number | undefined =>
+    view.placements
+      .all()
+      .find(({ former, voters }) => former && voters.some((id) => view.nodes.get(id)?.role === 'data'))
+      ?.number
+  await cluster.until(() => moving() !== undefined, 'a move begins')
+  target.crash()
+  const group = present(moving(), 'it moves')
+  const leader = () => cluster.hosts.find((host) => host.isUp && ledGroups(host.main).includes(group))
+  await cluster.until(() => leader() !== undefined, 'it has a leader')
+  const sick = present(leader(), 'it leads')
+  sick.main.sickness.shortages = ['disk-space']
+  await cluster.until(() => (leader() ?? sick) !== sick, 'it hands over', 4_000)
+  assert.notEqual(view.placements.get(group)?.former, undefined)
 })
 
 test('a data node is cut off if the other holders of its role run, and not if they are down', async () => {

@@ -37,10 +37,8 @@ export const metadata: Handler<MetadataRequest, MetadataResponse> = {
     // (confluentinc/librdkafka, pull request 5593).
     await call.awaitTurn()
     // A client that hears of no leader asks again on the same connection, for as long as that is open.
-    if (call.isCutOff?.() === true) {
-      call.endConnection('this node is cut off, so the client must ask another broker')
-      return undefined
-    }
+    if (call.isCutOff?.() === true)
+      call.endAfterResponse('this node is cut off, so the client must ask another broker')
     // A node that has just started may not be among the brokers yet. Some clients give up when they see that.
     await broker.registered(registerTimeoutMs)
     // In version 0, an empty list means all topics.
