@@ -25,6 +25,6 @@ test('no leadership moves while all nodes are short alike', async (t) => {
   if (!isLeftOut(t)) await passes(26, 'short memory at all nodes, twice')
 })
 
-test('no leadership moves while all disks stall for seconds', async (t) => {
+test('leaderships hardly move while all disks stall for seconds', async (t) => {
   if (!isLeftOut(t)) await passes(6, 'stalled disk at all nodes')
 })

@@ -42,11 +42,12 @@ export function checkHandover(spell: SickSpell, seen: readonly SeenLeader[]): Vi
     const own = leaders.filter((leader) => leader.node === node)
     const late = own.find(({ at }) => at > fromAt + handoverMsMax && at <= untilAt)
     if (late !== undefined) report(handoverPromises.handsOver, `is led there at ${late.at.toFixed(0)}`)
-    const termAt = (moment: number): number => leaders.findLast(({ at }) => at <= moment)?.term ?? 0
-    const during = termAt(untilAt) - termAt(fromAt)
-    const after = termAt(Number.POSITIVE_INFINITY) - termAt(untilAt)
+    const termsUntil = (moment: number): number =>
+      new Set(leaders.flatMap(({ at, term }) => (at <= moment ? term : []))).size
+    const during = termsUntil(untilAt) - 1
+    const after = termsUntil(Number.POSITIVE_INFINITY) - termsUntil(untilAt)
     if (during > electionsMax.during || after > electionsMax.after)
-      report(handoverPromises.rests, `has had ${during} elections, and ${after} afterwards`)
+      report(handoverPromises.rests, `has had ${during} new leaders, and ${after} afterwards`)
     const isDue = own.some(({ at, isSpread }) => at <= fromAt && isSpread)
     if (isDue && !own.some(({ at }) => at > untilAt && at <= untilAt + returnMsMax))
       report(handoverPromises.returns, `is not back after ${returnMsMax} ms`)

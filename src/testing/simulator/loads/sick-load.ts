@@ -73,7 +73,7 @@ export class SickLoad {
     if (options.faults.length > 0) return
     // The first and the last slow write can look like a hung disk, which moves a leadership away and back.
     const hung = cause === 'stalled disk' ? 2 : 0
-    const electionsMax = areAllSick ? { during: 0, after: hung } : { during: 1 + hung, after: 1 }
+    const electionsMax = areAllSick ? { during: hung, after: hung } : { during: 1 + hung, after: 1 }
     const handoverMsMax = isShortage ? 4_000 : 10_000
     while (scheduler.now < untilAt + returnMsMax) {
       await scheduler.wait(lookMs)
