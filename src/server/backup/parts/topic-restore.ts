@@ -62,7 +62,7 @@ class TopicCopy {
     const found = await this.#ask({ step: 'begin', ...topic, replaces: onConflict === 'replace' })
     const { id, restore } = found
     if (restore?.isRunning) {
-      // First, so that a backup which finds the topic has found them too.
+      // First, because a backup reads the progress of groups before it lists the topics.
       if (target === saved.name) await this.#restoreGroups(id)
       const ends = [...found.ends]
       await inParallel(partitions.entries(), partitionsAtOnce, async ([partition, row], hasFailed) => {
