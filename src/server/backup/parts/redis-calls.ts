@@ -5,13 +5,13 @@ import type { RedisDatabase } from '../part-plans/index.ts'
 /** Its strings have a character for each byte. */
 export type Command = readonly string[]
 
-export interface RedisLink {
+interface RedisLink {
   /** A status is a string, and an error an `Error`. Error: `connection-lost`. */
   send(commands: readonly Command[]): Promise<readonly unknown[]>
   close(): void
 }
 
-export interface RedisNode {
+interface RedisNode {
   readonly host: string
   readonly port: number
 }

@@ -5,7 +5,7 @@ import { dumpValue, type Value } from '../../../redis/rdb/index.ts'
 import type { Command } from './redis-calls.ts'
 import type { SavedValue } from './saved-database.ts'
 
-export interface ValueSize {
+interface ValueSize {
   /** What a write of the whole value counts against the limit of a command. It is also about its memory. */
   readonly bytes: number
   readonly longestBytes: number

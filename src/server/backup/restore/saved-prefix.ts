@@ -10,7 +10,7 @@ import { foreignPartError } from './checked-backup.ts'
 import { timeText } from './restore-time.ts'
 import { fetchFile, replayPart, type SavedPart, type SavedState } from './saved-parts.ts'
 
-export interface SavedPrefix extends SavedPart {
+interface SavedPrefix extends SavedPart {
   readonly saved: SavedKeys
   readonly prefix: string
   digest(value: Uint8Array): string

@@ -31,7 +31,7 @@ interface RedisFiles {
   readonly paths: RedisPaths
 }
 
-export interface SavedRedis extends SavedPart {
+interface SavedRedis extends SavedPart {
   readonly database: SavedDatabase
   readonly saved: DatabaseSurvey
   readonly source: string
