@@ -23,6 +23,7 @@ hangs            shared  2400  real clients of all protocols while each node and
 engines          shared  2400  Flink, Spark and Kafka Connect on three nodes, of which one is killed
 streams-packages shared  2400  the package index as a stream and as a batch job under faults, beside Kafka Streams
 kubernetes       shared  2200  a Kubernetes control plane on one node, and on three that are killed; the files in packaging
+quiet-failures   shared  2400  each quiet failure in the probes, in the alerts of a real Prometheus and in doctor
 sdk              shared  2400  the client of the package at Quorate, etcd and Kafka
 streams          shared  2400  stream workers at Quorate and Kafka while workers and brokers are killed; random programs beside Kafka Streams
 run-command      shared  1800  quorate run at Quorate and Kafka: a batch job with kills, and state of ten times the heap
@@ -185,6 +186,12 @@ stage_kubernetes() {
   export PATH=$tools/kubectl-1.34-compose-5.5/bin:$tools/prometheus-debian/usr/bin:$PATH
   suite test/clients/production/deploy.ts
   suite test/clients/production/monitoring.ts
+}
+
+stage_quiet_failures() {
+  cached prometheus-debian unpack_prometheus
+  need_redis
+  PATH=$tools/prometheus-debian/usr/bin:$PATH suite test/quiet-failures/main.ts
 }
 
 stage_kafka_kill() { npm run suite -- kafka-kill --seconds 40; }

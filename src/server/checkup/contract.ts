@@ -86,6 +86,8 @@ export interface NodeFacts {
   readonly backup?: {
     readonly ageMs: number
     readonly hasBackup: boolean
+    /** The groups without which it goes on. */
+    readonly offlineGroups?: number
     readonly problem?: string | undefined
   }
   /** The durable writes to the log since the start. Those at place n took up to 2^n ms, and the last ones any time. */

@@ -406,6 +406,14 @@ test('what only a role process knows is a finding of its node', () => {
   )
 })
 
+test('a Sentinel is tried like any other address', () => {
+  const { attempts } = planAddresses(
+    checkupOf({ names: 'n1', n1: { sentinel: told('Redis Sentinel', 'n1') } }),
+    false,
+  )
+  assert.equal(attempts.map(({ protocol }) => protocol).join(), 'etcd,Kafka,Redis Sentinel')
+})
+
 test('a loopback address is tried only on the machine of the cluster', () => {
   const attempts = (isNear: boolean): number =>
     planAddresses(checkupOf({ all: local }), isNear).attempts.length

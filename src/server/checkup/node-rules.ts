@@ -58,7 +58,9 @@ function* aboutBackups({ backup }: NodeFacts): Iterable<Own> {
       level: 'warning',
       check: 'backup-failing',
       problem: `The backup has failed: ${backup.problem}.`,
-      remedy: 'Remove the cause. The voters try again within ten minutes.',
+      remedy: backup.offlineGroups
+        ? 'Start the nodes of these groups.'
+        : 'Remove the cause. The voters try again within ten minutes.',
     }
 }
 
