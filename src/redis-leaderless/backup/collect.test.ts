@@ -92,6 +92,27 @@ test('transfers at all members keep their sum in a backup, also if it reads one 
   assert.deepEqual([balances.reduce((sum, balance) => sum + balance), summary.absentMembers], [0, []])
 })
 
+test('a backup has all of a transaction of which the source has only a part', async () => {
+  const { cluster, scheduler } = await startSharded(2, { kept: 'all' })
+  const [one, two] = cluster.members as Three
+  const [source, { store }] = [present(one.running, 'it runs').store, present(two.running, 'it runs')]
+  const requests: Request[] = []
+  await scheduler.complete(collect(one, async (request) => requests.push(request)))
+  const beforeCut = requests.slice(
+    0,
+    requests.findIndex(({ kind }) => kind === 'record'),
+  )
+  // It arrives just before the source ends its first round.
+  const lastIndex = beforeCut.filter(({ kind }) => kind === 'read').length - 1
+  const transact = async (request: Request): Promise<void> => {
+    if (request.kind !== 'read' || request.index !== lastIndex || !source.data.isEmpty) return
+    store.atOnce(() => keys.map((key) => store.execute(['SET', key, 'x'.repeat(300_000)])))
+    while (source.data.isEmpty) await scheduler.wait(0.1)
+  }
+  const { restored } = await scheduler.complete(collect(one, transact))
+  assert.equal(restored.reply('EXISTS', ...keys), keys.length)
+})
+
 test('a source with an older release is read without a cut, and named', async () => {
   const spread = await startSharded(2, { kept: 1 })
   const [one, two] = spread.cluster.members as Three

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { ByteWriter } from '../../../base/util/index.ts'
 import { frameOf, writeFrame } from './frames.ts'
-import { dated, olderShards } from './older-parts.ts'
+import { dated, olderShards, withoutUnsaved } from './older-parts.ts'
 
 test('a part keeps the time of its last increment, also after a split', () => {
   const before = [
@@ -19,6 +19,18 @@ test('a part keeps the time of its last increment, also after a split', () => {
     parts.map((part) => dated(part, before, 99).savedMs),
     [10, 10, 99, undefined],
   )
+})
+
+test('a part without a copy is read from its start when its group returns', () => {
+  const position = { index: 1, term: 1, sequence: 1 }
+  const { partitions, redis } = withoutUnsaved({
+    term: 1,
+    revision: 1,
+    partitions: { 't-0': 5, 't-1': 5 },
+    redis: { 7: position, 8: position },
+    older: [{ group: 1, partitions: ['t-0'], savedMs: 1 }, { group: 2, partitions: ['t-1'] }, { group: 7 }],
+  })
+  assert.deepEqual([partitions, redis], [{ 't-0': 5 }, { 8: position }])
 })
 
 test('a shard stays as it was saved while it or a shard that has split from it is offline', () => {

@@ -17,6 +17,13 @@ export interface OlderPart extends Partial<OfflineGroup> {
   readonly hasDatabases?: true
 }
 
+/** Of a cursor. */
+interface Places {
+  readonly partitions: Readonly<Record<string, unknown>>
+  readonly redis: Readonly<Record<number, unknown>>
+  readonly older?: readonly OlderPart[]
+}
+
 /** It exists only while a group is offline. */
 export const olderRow: RowKind<string> = { prefix: 'older', nameOf: () => '', encode: utf8Encode }
 
@@ -55,6 +62,15 @@ export function dated(part: OlderPart, before: readonly OlderPart[], lastMs: num
       group === part.group || [...partitions, ...coordinatorSlots].some((each) => own.has(each)),
   )
   return { ...part, savedMs: related.length === 0 ? lastMs : oldestMsOf(related) }
+}
+
+/** Without the places of the parts that have no copy, so that these are read from their start. */
+export function withoutUnsaved<Cursor extends Places>(cursor: Cursor): Cursor {
+  const unsaved = (cursor.older ?? []).filter(({ savedMs }) => savedMs === undefined)
+  const names = new Set(unsaved.flatMap(({ group, partitions }) => partitions ?? String(group)))
+  const without = <Place>(places: Readonly<Record<string, Place>>): Record<string, Place> =>
+    Object.fromEntries(Object.entries(places).filter(([name]) => !names.has(name)))
+  return { ...cursor, partitions: without(cursor.partitions), redis: without(cursor.redis) }
 }
 
 /**

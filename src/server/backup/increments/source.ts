@@ -10,7 +10,7 @@ import type { Databases } from '../../redis/index.ts'
 import { encodeJson, type Frame, type Frames, frameOf, writeFrame } from './frames.ts'
 import { cutKeys, type KeyCut } from './key-changes.ts'
 import { OfflineWatch } from './offline-watch.ts'
-import { dated, groupsOf, type OlderPart, olderRow } from './older-parts.ts'
+import { dated, groupsOf, type OlderPart, olderRow, withoutUnsaved } from './older-parts.ts'
 import { type RedisCounts, type RedisPositions, redisChanges } from './redis-changes.ts'
 import { RowSet } from './row-set.ts'
 import { endsOf, needsCompacted, type PartitionEnds, topicChanges } from './topic-changes.ts'
@@ -211,14 +211,4 @@ export class IncrementSource {
       open.topics?.close()
     }
   }
-}
-
-/** Without the places of the parts that have no copy, so that these are read from their start. */
-function withoutUnsaved(cursor: Cursor): Cursor {
-  const unsaved = (cursor.older ?? []).filter(({ savedMs }) => savedMs === undefined)
-  if (unsaved.length === 0) return cursor
-  const names = new Set(unsaved.flatMap(({ group, partitions }) => partitions ?? String(group)))
-  const without = <Place>(places: Readonly<Record<string, Place>>): Record<string, Place> =>
-    Object.fromEntries(Object.entries(places).filter(([name]) => !names.has(name)))
-  return { ...cursor, partitions: without(cursor.partitions), redis: without(cursor.redis) }
 }

@@ -10,6 +10,7 @@ import { ByteWriter, messageOf, present, QuorateError } from '../../../base/util
 import { writeDurably } from '../../../kafka/backup/index.ts'
 import { frameOf, writeFrame } from '../increments/frames.ts'
 import { type IncrementPart, type IncrementRequest, type OlderPart, Replay } from '../increments/index.ts'
+import { dated } from '../increments/older-parts.ts'
 import {
   announced,
   type BackupRecord,
@@ -168,7 +169,13 @@ class Story {
     if (twist !== undefined) yield* [pieceBytes, 1].map((bytes) => encoded('filler', new Uint8Array(bytes)))
     if (twist === 'large and failing') throw new QuorateError('leader-changed', 'an election')
     yield {
-      cursor: { term: 1, revision, partitions: {}, redis: {}, older: this.older },
+      cursor: {
+        term: 1,
+        revision,
+        partitions: {},
+        redis: {},
+        older: this.older.map((part) => dated(part, after?.older ?? [], part.savedMs)),
+      },
       hasChanges: hasAllRows || revision !== after?.revision,
     }
   }
@@ -252,6 +259,30 @@ test('the next writer continues without a base, but not a cluster that has misse
     story.store.save({ cluster: 'a', beganMs: 0, retentionMs: 1 }, () => assert.fail()),
     /has a continuous backup/,
   )
+})
+
+test('a copy of the cluster does not continue after later increments of a writer that it knows', async () => {
+  const story = new Story()
+  await story.start()
+  const { record } = story
+  await story.countTo(2)
+  await story.interrupt()
+  story.record = record
+  await story.start()
+  assert.match(story.problems.join(), /a copy of this one: use a new prefix/)
+})
+
+test('an offline group has no copy in a first base, although earlier increments had it', async () => {
+  const story = new Story()
+  const putIf = story.objects.putIf.bind(story.objects)
+  story.objects.putIf = async (key, bytes, expected) =>
+    (key !== 'index' || expected === undefined) && (await putIf(key, bytes, expected))
+  await story.start()
+  assert.match(story.problems.join(), /another save .* has ended first/)
+  story.objects.putIf = putIf
+  story.older = [{ group: 2, hasDatabases: true, savedMs: 5 }]
+  await story.start()
+  assert.deepEqual((await story.store.index()).backups.at(-1)?.older, [{ group: 2 }])
 })
 
 test('of two writers, only one gets the next piece, also if requests arrive twice', async () => {
