@@ -186,8 +186,9 @@ export class BackupStore {
     const oldest = present(backups[0], 'the index has a backup')
     const newest = present(backups.at(-1), 'the index has a backup')
     const folders = new Set(backups.map(({ folder }) => folder))
-    // Whatever a later backup uses of the expired ones, the oldest uses too.
-    const inherited = new Set((await this.#readTable(oldest)).map(({ key }) => key))
+    // Whatever a later backup uses of the expired ones, the oldest uses too. The first has inherited nothing.
+    const files = oldest.number === 1 ? [] : await this.#readTable(oldest)
+    const inherited = new Set(files.map(({ key }) => key))
     await this.#removeAll(this.#store.list(savesPrefix), (key) => {
       const [, folder, number] = objectForm.exec(key) ?? []
       return (
@@ -269,9 +270,13 @@ export class BackupStore {
       this.#store.putIf(key, Uint8Array.of(0), expected)
     await isWritten()
     const isIgnored = (await isWritten()) || (await isWritten(`"${'0'.repeat(32)}"`))
+    const isReplaced = await this.#store.putIf(
+      key,
+      Uint8Array.of(1),
+      (await this.#store.get(key, 1))?.version,
+    )
     // A repeated request is refused too, so only the content tells.
-    await this.#store.putIf(key, Uint8Array.of(1), (await this.#store.get(key, 1))?.version)
-    const isRefused = (await this.#store.get(key, 1))?.bytes[0] === 0
+    const isRefused = !isReplaced && (await this.#store.get(key, 1))?.bytes[0] === 0
     await this.#store.remove(key)
     if (!isIgnored && !isRefused) return
     const fault = isIgnored
