@@ -53,6 +53,7 @@ package          last    1800  the package installed from a tarball, a git URL a
 browser          last    1800  the console and the cluster in slow motion, in Chromium
 grow             alone   1800  three nodes grow to six under Kafka and Redis load
 kafka-overload   alone    600  more records than are read, with each policy
+ageing           alone   1200  five minutes of the production recipe: memory, disk, files and restarts do not grow
 groups           alone    600  sixty-four groups on three nodes
 system-calls     alone    600  the system calls per request on the main paths of all protocols, beside recorded counts
 '
@@ -97,8 +98,18 @@ stage_snapshots() {
 }
 
 stage_backup_s3() {
+  need_seaweed
+  suite --test-concurrency=1 test/clients/backup/{store,commands,schedule,loss}.ts
+}
+
+stage_ageing() {
+  need_seaweed
+  npx node test/ageing/main.ts --short
+}
+
+need_seaweed() {
   cached seaweedfs-4.18 micromamba create -y -q -c conda-forge seaweedfs=4.18 -p
-  WEED=$tools/seaweedfs-4.18/bin/weed suite --test-concurrency=1 test/clients/backup/{store,commands,schedule,loss}.ts
+  export WEED=$tools/seaweedfs-4.18/bin/weed
 }
 
 stage_sdk() {
