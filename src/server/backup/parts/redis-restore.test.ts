@@ -252,3 +252,29 @@ test('after a kill at any step, the same command without a flag completes the da
     assert.deepEqual(await story.content(2), expected)
   }
 })
+
+for (const [key, write, read, written] of [
+  ['list', 'RPUSH list job', 'LINDEX list -1', 'job'],
+  ['fields', 'HSET fields f7 newer', 'HGET fields f7', 'newer'],
+] as const) {
+  test(`a second run keeps what a client has written to the incomplete large key ${key}`, async (t) => {
+    const story = await Story.start(t, 1)
+    const { calls } = story
+    const [list, fields] = [
+      `RPUSH list ${numbers.join(' ')}`,
+      `HSET fields ${numbers.map((at) => `f${at} ${at}`).join(' ')}`,
+    ]
+    await story.run(1, key === 'list' ? list : fields)
+    const prepare = await story.read(await story.save(), 1)
+    for (let step = 1; (await story.run(2, `EXISTS ${key}`))[0] === 0; step++) {
+      await story.run(2, 'FLUSHDB')
+      calls.killAfter(step)
+      assert.equal(await calls.once(() => prepare(2)), 'killed')
+    }
+    await story.run(2, key === 'list' ? 'LTRIM list 0 99' : 'HDEL fields f299', write)
+    const second = calls.once(() => prepare(2))
+    if (key === 'list') await assert.rejects(second, /the large key list was changed by a client/)
+    else assert.deepEqual([await second, await story.run(2, 'HLEN fields')], [undefined, [300]])
+    assert.deepEqual(await story.run(2, read), [written])
+  })
+}

@@ -10,9 +10,9 @@ import {
   type RedisDatabase,
   shownName,
 } from '../part-plans/index.ts'
-import { packed, type PartRestore, persistently } from './part-restore.ts'
+import { type PartRestore, packed, persistently } from './part-restore.ts'
 import { type Command, type RedisCalls, required } from './redis-calls.ts'
-import { countingOf, expiryCommandsOf, piecesOf, restoreCommandOf, sizeOfValue } from './redis-values.ts'
+import { expiryCommandsOf, piecesOf, restoreCommandOf, sizeOfValue } from './redis-values.ts'
 import type { SavedDatabase, SavedValue } from './saved-database.ts'
 
 interface DatabaseOptions extends PlanOptions {
@@ -145,9 +145,9 @@ class DatabaseRestore {
     const { source, database, wholeBytesMax = wholeBytesDefault } = this.#options
     const [marked, large] = await this.#readMarker()
     // A node of the always-writable database can be lost with keys that it has acknowledged.
-    if (marked !== source || this.#isAlwaysWritable || large !== null) this.doneCount = 0
+    if (marked !== source || this.#isAlwaysWritable) this.doneCount = 0
     if (marked !== source) await this.#begin()
-    else if (typeof large === 'string') await this.#dropLarge(large)
+    else if (typeof large === 'string') await this.#resumeLarge(large)
     const sized = sizedAfter(database(this.#nowMs), this.doneCount)
     for (const batch of packed(
       sized,
@@ -179,7 +179,11 @@ class DatabaseRestore {
       for (const [reply] of await calls.sendToEach([['FLUSHDB']])) required(reply, 'FLUSHDB')
     // The interrupted restore of another state may have left half of a key.
     const [, large] = await this.#readMarker()
-    if (typeof large === 'string') await this.#dropLarge(large)
+    if (typeof large === 'string') {
+      if ((await this.#run([['EXISTS', large]]))[0] !== 0)
+        throw largeKeyError(large, 'is half of another saved state')
+      await this.#run([['HDEL', markerKey, 'large']])
+    }
     await this.#run([['HSET', markerKey, 'source', source]])
     if (this.#isAlwaysWritable) await this.#run([replication])
   }
@@ -187,27 +191,49 @@ class DatabaseRestore {
   async #writeWhole(batch: readonly SavedValue[]): Promise<void> {
     const replies = await this.#options.calls.send(batch.map(restoreCommandOf))
     for (const [at, reply] of replies.entries())
-      if (!(reply instanceof Error && reply.message.startsWith('BUSYKEY')))
-        required(reply, `RESTORE ${shownName(batch[at]?.key ?? '')}`)
+      if (!isBusyKey(reply)) required(reply, `RESTORE ${shownName(batch[at]?.key ?? '')}`)
   }
 
-  /** The marker names the key while it is incomplete, so that the next attempt begins it anew. */
+  /** The marker names the key while it is incomplete, so that the next attempt continues it. */
   async #writeLarge(saved: SavedValue): Promise<void> {
-    const { key } = saved
-    if ((await this.#run([['EXISTS', key]]))[0] !== 0) return
-    await this.#run([['HSET', markerKey, 'large', key]])
-    await this.#runAll(piecesOf(saved))
-    const { command, count } = countingOf(saved)
-    if ((await this.#run([command]))[0] !== count)
-      throw new QuorateError('conflict', `the large key ${shownName(key)} was changed while it was written`)
+    if ((await this.#run([['EXISTS', saved.key]]))[0] !== 0) return
+    await this.#run([['HSET', markerKey, 'large', saved.key]])
+    await this.#completeLarge(saved)
+  }
+
+  async #resumeLarge(key: string): Promise<void> {
+    for (const saved of this.#options.database(this.#nowMs))
+      if (saved.key === key) return await this.#completeLarge(saved)
+    // It has expired meanwhile. The marker may be in another shard, so this takes two steps.
+    await this.#run([['DEL', key]])
+    await this.#run([['HDEL', markerKey, 'large']])
+  }
+
+  /** It only adds, because clients may have written to the key. */
+  async #completeLarge(saved: SavedValue): Promise<void> {
+    const { key, value } = saved
+    const presentCount = await this.#countPresent(saved)
+    await this.#runAll(piecesOf(saved, { presentCount, keepsValues: !this.#isAlwaysWritable }))
+    const hasOrder = value.type === 'list' || value.type === 'stream'
+    if (hasOrder && (await this.#countPresent(saved)) !== value.count) throw changedError(key)
     await this.#runAll(expiryCommandsOf(saved))
     await this.#run([['HDEL', markerKey, 'large']])
   }
 
-  /** One after the other, because they may be in two shards. */
-  async #dropLarge(key: string): Promise<void> {
-    await this.#run([['DEL', key]])
-    await this.#run([['HDEL', markerKey, 'large']])
+  /** How many items of a list or a stream are written. 0 for the other types, whose items can be added twice. */
+  async #countPresent({ key, value }: SavedValue): Promise<number> {
+    if (value.type === 'stream') return Number((await this.#run([['XLEN', key]]))[0])
+    if (value.type !== 'list') return 0
+    const length = Number((await this.#run([['LLEN', key]]))[0])
+    let count = 0
+    for (const items of packed(value.items, (item) => 16 + item.length, batchBytesMax)) {
+      if (count === length) break
+      const wanted = items.slice(0, length - count)
+      const [found] = await this.#run([['LRANGE', key, `${count}`, `${count + wanted.length - 1}`]])
+      if (wanted.some((item, at) => item !== (found as readonly unknown[])[at])) throw changedError(key)
+      count += wanted.length
+    }
+    return length
   }
 
   async #runAll(commands: Iterable<Command>): Promise<void> {
@@ -217,8 +243,22 @@ class DatabaseRestore {
 
   async #run(commands: readonly Command[]): Promise<readonly unknown[]> {
     const replies = await this.#options.calls.send(commands)
-    return replies.map((reply, at) => required(reply, commands[at]?.[0] ?? ''))
+    // The empty stream that begins a large one is there already.
+    return replies.map((reply, at) => (isBusyKey(reply) ? reply : required(reply, commands[at]?.[0] ?? '')))
   }
+}
+
+function isBusyKey(reply: unknown): boolean {
+  return reply instanceof Error && reply.message.startsWith('BUSYKEY')
+}
+
+function changedError(key: string): QuorateError {
+  return largeKeyError(key, 'was changed by a client while it was incomplete')
+}
+
+function largeKeyError(key: string, problem: string): QuorateError {
+  const remedy = 'Copy what you need of it, delete it, and run this command again'
+  return new QuorateError('conflict', `the large key ${shownName(key)} ${problem}. ${remedy}`)
 }
 
 function* sizedAfter(

@@ -2,6 +2,7 @@
 import { finish } from '../../../base/util/index.ts'
 import { formatDouble } from '../../../redis/codec/index.ts'
 import { dumpValue, type Value } from '../../../redis/rdb/index.ts'
+import { packed } from './part-restore.ts'
 import type { Command } from './redis-calls.ts'
 import type { SavedValue } from './saved-database.ts'
 
@@ -14,9 +15,8 @@ interface ValueSize {
 const itemBytes = 64
 /** The highest double below 2^63. */
 const expiryMax = 2 ** 63 - 1_024
-const itemsPerCommand = 100
+const commandBytesMax = 8 * 1024
 const adders = { list: 'RPUSH', set: 'SADD', sortedSet: 'ZADD', hash: 'HSET' } as const
-const counters = { list: 'LLEN', set: 'SCARD', sortedSet: 'ZCARD', hash: 'HLEN', stream: 'XLEN' } as const
 
 export function sizeOfValue({ key, value }: SavedValue): ValueSize {
   let [bytes, longestBytes] = [itemBytes + key.length, key.length]
@@ -35,14 +35,26 @@ export function restoreCommandOf({ key, value, expiresAt }: SavedValue): Command
   return ['RESTORE', key, Number.isFinite(expiresAt) ? timeOf(expiresAt) : '0', payload, 'ABSTTL']
 }
 
-/** For a collection that is too large for one command, and whose key does not exist. The TTLs are in `expiryCommandsOf`. */
-export function* piecesOf({ key, value }: SavedValue): Iterable<Command> {
+interface PieceOptions {
+  /** The key has this many of the first items. */
+  readonly presentCount: number
+  /** A field or a member that the key has keeps its value or its score. */
+  readonly keepsValues: boolean
+}
+
+/** For a collection that is too large for one command. The TTLs are in `expiryCommandsOf`. */
+export function* piecesOf(
+  { key, value }: SavedValue,
+  { presentCount, keepsValues }: PieceOptions,
+): Iterable<Command> {
   if (value.type === 'string') return
+  const missing = itemsOf(value)
+  for (let skipped = 0; skipped < presentCount; skipped++) missing.next()
   if (value.type === 'stream') {
     // No command could add the pending entries of a group, so the groups come with an empty stream.
     const empty = { ...value, count: 0, items: [], lastId: '0-0', addedCount: 0, deletedId: '0-0' }
-    yield restoreCommandOf({ key, value: empty, expiresAt: Number.POSITIVE_INFINITY })
-    for (const entry of itemsOf(value)) yield ['XADD', key, ...entry]
+    if (presentCount === 0) yield restoreCommandOf({ key, value: empty, expiresAt: Number.POSITIVE_INFINITY })
+    for (const entry of missing) yield ['XADD', key, ...entry]
     yield [
       'XSETID',
       key,
@@ -54,25 +66,14 @@ export function* piecesOf({ key, value }: SavedValue): Iterable<Command> {
     ]
     return
   }
-  let [command, bytes, count]: [string[], number, number] = [[adders[value.type], key], 0, 0]
-  for (const texts of itemsOf(value)) {
-    command.push(...texts)
-    bytes += texts.reduce((sum, { length }) => sum + length, 0)
-    if (++count < value.count && count % itemsPerCommand !== 0 && bytes < 64 * 1024) continue
-    yield command
-    command = [adders[value.type], key]
-    bytes = 0
+  if (value.type === 'hash' && keepsValues) {
+    for (const texts of missing) yield ['HSETNX', key, ...texts]
+    return
   }
-}
-
-/** The command that counts the items of a collection, and its reply for the saved one. */
-export function countingOf({ key, value }: SavedValue): {
-  readonly command: Command
-  readonly count: number
-} {
-  return value.type === 'string'
-    ? { command: ['EXISTS', key], count: 1 }
-    : { command: [counters[value.type], key], count: value.count }
+  const start = [adders[value.type], key, ...(value.type === 'sortedSet' && keepsValues ? ['NX'] : [])]
+  const sizeOf = (texts: readonly string[]): number =>
+    texts.reduce((sum, { length }) => sum + length, itemBytes)
+  for (const items of packed(missing, sizeOf, commandBytesMax)) yield [...start, ...items.flat()]
 }
 
 export function* expiryCommandsOf({ key, value, expiresAt }: SavedValue): Iterable<Command> {
@@ -83,7 +84,7 @@ export function* expiryCommandsOf({ key, value, expiresAt }: SavedValue): Iterab
 }
 
 /** The arguments of each item in the command that adds it. */
-function* itemsOf(value: Value): Iterable<readonly string[]> {
+function* itemsOf(value: Value): Generator<readonly string[], void, void> {
   switch (value.type) {
     case 'string':
       return yield [value.value]

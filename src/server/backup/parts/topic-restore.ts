@@ -13,7 +13,7 @@ import {
 } from '../../../kafka/backup/index.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../kafka/codec/index.ts'
 import { type PlanOptions, planTopic, sizeText } from '../part-plans/index.ts'
-import { inParallel, packed, type PartCluster, type PartRestore, persistently } from './part-restore.ts'
+import { inParallel, type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
 
 interface TopicOptions extends PlanOptions {
   readonly saved: SavedTopic
