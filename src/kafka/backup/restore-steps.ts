@@ -75,7 +75,7 @@ export interface RestoreResponses {
 export interface FoundTopic {
   readonly id: string
   readonly restore: TopicRestore | undefined
-  /** Only while its restore runs. They may be behind. */
+  /** Only if a restore has created it. They may be behind. */
   readonly ends: readonly number[]
 }
 

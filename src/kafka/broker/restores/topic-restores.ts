@@ -109,7 +109,7 @@ export class TopicRestores {
 
   async #describe(topic: Topic): Promise<FoundTopic> {
     const { id, restore } = topic
-    return { id, restore, ends: restore?.isRunning ? await this.#endsOf(topic) : [] }
+    return { id, restore, ends: restore === undefined ? [] : await this.#endsOf(topic) }
   }
 
   /** A committed offset loses its leader epoch, which the restored records may not have. */

@@ -29,6 +29,7 @@ function plan(changes: Partial<Parameters<typeof planTopic>[0]>): Plan {
     target: 'orders',
     found,
     action: 'create',
+    replaces: false,
     room: roomsOf(undefined).topics,
     ...changes,
   })
@@ -101,4 +102,18 @@ test('for a missing topic, the error has a time that has it, or the names that t
     'the backup has no topic ordres as of noon; did you mean orders? It has bills, orders',
   )
   assert.match(missingTopicText('old', { ...state, lastSeen: '11:59' }), /add --at 11:59$/)
+})
+
+test('a finished restore is done, but --replace does not pass over records that came since', () => {
+  const again = (end: number, replaces: boolean): Plan =>
+    plan({
+      action: 'nothing',
+      replaces,
+      found: { topic: { id: 'b', restore: { source: 's' }, ends: [end] }, schemas },
+    })
+  assert.deepEqual(
+    [again(110, true).isDone, again(111, false).isDone, again(111, true).isDone],
+    [true, true, false],
+  )
+  assert.match(again(111, true).refusal ?? '', /clients have written to orders/)
 })

@@ -8,6 +8,7 @@ interface TopicFacts {
   readonly target: string
   readonly found: RestoreResponses['inspect']
   readonly action: RestoreAction
+  readonly replaces: boolean
   readonly room: Room
 }
 
@@ -31,7 +32,8 @@ export function planTopic(facts: TopicFacts): Plan {
   const isOwnState = partitions[0]?.name === `${found.topic?.id}-0`
   const ownWarning =
     'this is a state of the topic that exists now. For one that was deleted before, give an earlier --at'
-  const isDone = action === 'nothing'
+  const hasNewer = partitions.some(({ end }, number) => (found.topic?.ends[number] ?? 0) > end)
+  const isDone = action === 'nothing' && !(facts.replaces && hasNewer)
   return {
     lines,
     warnings: [...(missing.length > 0 ? [schemaWarning] : []), ...(isOwnState ? [ownWarning] : [])],
@@ -59,6 +61,9 @@ function targetText({ saved, target, found, action }: TopicFacts): string {
 }
 
 function refusalOf({ saved, target, found, action, room }: TopicFacts): string | undefined {
+  // This run may only repeat one whose end was not seen.
+  if (action === 'nothing')
+    return `clients have written to ${target} since that restore. To give up their records too, delete the topic first`
   if (action === 'refuse')
     return (
       `the topic ${target} exists, perhaps because a client has created it again. ` +

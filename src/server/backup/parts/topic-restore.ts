@@ -35,10 +35,11 @@ export async function prepareTopic(cluster: PartCluster, options: TopicOptions):
   const { saved, target, onConflict } = options
   const inspect = { step: 'inspect', topic: target, schemaIds: [...saved.schemas.keys()] } as const
   const found = await persistently(cluster.time, () => send(cluster, inspect))
-  const action = restoreActionOf(found.topic, { source: saved.source, replaces: onConflict === 'replace' })
+  const replaces = onConflict === 'replace'
+  const action = restoreActionOf(found.topic, { source: saved.source, replaces })
   const copy = new TopicCopy(cluster, options)
   return {
-    plan: planTopic({ saved, target, found, action, room: cluster.rooms.topics }),
+    plan: planTopic({ saved, target, found, action, replaces, room: cluster.rooms.topics }),
     run: () => copy.run(),
     progress: () => `${sizeText(copy.bytes)} of records restored`,
   }
