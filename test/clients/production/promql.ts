@@ -56,7 +56,7 @@ export function missingFor({ title, expression, template }: Query, metrics: stri
   const grouping = / by \(([^)]*)\) /g
   const bare = expression
     .replace(/"[^"]*"|\[\w+\]|offset \w+/g, '')
-    .replace(grouping, ' ')
+    .replace(grouping, '')
     .replace(/ on \([^)]*\)/g, '')
   const selectors = [...bare.matchAll(/\b(?!(?:and|or|unless)\b)([a-z]\w*)\b(?!\()(\{[^}]*\})?/g)]
   const missing = selectors.flatMap(([, name = '', matchers = '']) => {

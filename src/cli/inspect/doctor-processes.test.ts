@@ -1,11 +1,11 @@
 // `quorate doctor` and the metrics of a node with role processes. test/quiet-failures has the other signals.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { present } from '../../src/base/util/index.ts'
-import { freePorts, freeStep } from '../support/ports.ts'
-import { pidListeningAt } from '../support/processes.ts'
-import { isLeftOut } from '../support/slow.ts'
-import { eventually, planCluster, startProgram } from './harness.ts'
+import { eventually, planCluster, startProgram } from '../../../test/processes/harness.ts'
+import { freePorts, freeStep } from '../../../test/support/ports.ts'
+import { pidListeningAt } from '../../../test/support/processes.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { present } from '../../base/util/index.ts'
 
 const deadlineMs = 120_000
 
