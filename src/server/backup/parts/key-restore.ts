@@ -30,7 +30,7 @@ import {
   planKeys,
   shownName,
 } from '../part-plans/index.ts'
-import { inParallel, packed, type PartCluster, type PartRestore, persistently } from './part-restore.ts'
+import { inParallel, type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
 import { type Digest, nameUnder, type SavedKey, type SavedKeys } from './saved-keys.ts'
 
 /** Prefixes have a character for each byte. */
