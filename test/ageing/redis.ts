@@ -37,9 +37,9 @@ export function redisWorkload(
   load: Load,
   project: string,
 ): Workload {
-  const require = createRequire(join(project, 'package.json'))
-  const { Redis } = require('ioredis') as { Redis: new (options: object) => Redis }
-  const { Queue, Worker } = require('bullmq') as BullMq
+  const loadClient = createRequire(join(project, 'package.json'))
+  const { Redis } = loadClient('ioredis') as { Redis: new (options: object) => Redis }
+  const { Queue, Worker } = loadClient('bullmq') as BullMq
   const noteError = (error: Error): void => load.noteError('Redis client', error)
   const connect = (options: object): Redis => new Redis(options).on('error', noteError)
 
