@@ -5,8 +5,9 @@ import { mkdirSync, statfsSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
-import { bytes } from '../support/keys.ts'
+import { bytes, prefixRange } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
+import type { Message } from '../support/protobuf.ts'
 import { connectLines } from '../support/redis-lines.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { fillDisk, mountSmallDisk } from '../support/small-disk.ts'
@@ -68,7 +69,12 @@ function protocolsOf(t: TestContext, node: ProcessNode, redisPort: number, kafka
     return true
   }
   const put = async (size: number): Promise<boolean> =>
-    (await node.call('put', { key: bytes('state'), value: randomBytes(size) })).code === 0
+    (
+      await node.call('put', {
+        key: bytes(`large/${randomBytes(8).toString('hex')}`),
+        value: randomBytes(size),
+      })
+    ).code === 0
   return {
     records: {
       write: (size) => isTrue(produce(size)),
@@ -76,9 +82,12 @@ function protocolsOf(t: TestContext, node: ProcessNode, redisPort: number, kafka
     },
     keys: {
       write: (size) => isTrue(put(size)),
+      /** The steps of docs/operate/monitoring.md. */
       async remove() {
-        const { header } = await node.must('deleteRange', { key: bytes('state') })
-        await node.must('compact', { revision: (header as { revision: bigint }).revision })
+        const compactAfter = (written: Message): Promise<Message> =>
+          node.must('compact', { revision: (written.header as { revision: bigint }).revision })
+        await compactAfter(await node.must('deleteRange', prefixRange('large/')))
+        await compactAfter(await node.must('put', { key: bytes('compacted'), value: bytes('now') }))
       },
     },
     'Redis data': {

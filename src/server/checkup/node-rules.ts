@@ -124,7 +124,8 @@ function* aboutHealth({ alarms, problems, notes }: NodeFacts): Iterable<Own> {
           level: 'error',
           check: 'alarm',
           problem: 'The alarm NOSPACE is on, so writes of keys are refused.',
-          remedy: 'Enlarge the disk or --quota-backend-bytes, or delete keys and compact. It ends by itself.',
+          remedy:
+            'Enlarge the disk or --quota-backend-bytes, or delete keys, compact, write one key, and compact again.',
         }
       : {
           level: 'error',
