@@ -152,6 +152,19 @@ test('the open reports missing segments and a missing hard-state file', async ()
   await refusal(disk, 'data-damaged', /segments/)
 })
 
+test('the scrub puts back a hard-state file that was removed while the log is open', async () => {
+  const disk = createDisk()
+  const { log } = await written(disk, [3])
+  const hardState = { term: 2, vote: 3n, commit: 0 }
+  await log.write({ group: 0, hardState, truncateAfter: undefined, entries: [] })
+  await disk.remove(hardStatePath)
+  const part = log.damage.parts().find(({ name }) => name === hardStatePath)
+  assert.equal(await part?.check(async () => undefined), 'repaired')
+  await log.write({ group: 0, hardState: { ...hardState, term: 3 }, truncateAfter: undefined, entries: [] })
+  powerCut(disk)
+  assert.deepEqual((await open(disk.mount())).recovered[0]?.hardState, { ...hardState, term: 3 })
+})
+
 test('the open rejects a segment of another log or with the name of another segment', async () => {
   const disk = createDisk()
   await written(disk, new Array(30).fill(1), { segmentBytesMax: 1024 })

@@ -66,13 +66,17 @@ interface Pair {
  * that is corrupted later has an equal twin.
  */
 export class HardStateFile {
-  readonly #file: DiskFile
+  readonly #disk: Disk
+  #file: DiskFile
+  /** The open file has lost its name, so no start would find it. The next save puts a copy there. */
+  #isRemoved = false
   readonly #ids: Ids
   readonly #pairs = new Map<number, Pair>()
   #pairCount = 0
   readonly #freeNumbers: number[] = []
 
-  private constructor(file: DiskFile, ids: Ids) {
+  private constructor(disk: Disk, file: DiskFile, ids: Ids) {
+    this.#disk = disk
     this.#file = file
     this.#ids = ids
   }
@@ -84,7 +88,7 @@ export class HardStateFile {
     options: Ids & { create: boolean },
   ): Promise<{ file: HardStateFile; states: SavedState[] }> {
     const diskFile = await disk.open(path, { create: options.create, durableWrites: true })
-    const file = new HardStateFile(diskFile, options)
+    const file = new HardStateFile(disk, diskFile, options)
     try {
       return { file, states: await file.#load() }
     } catch (error) {
@@ -95,6 +99,7 @@ export class HardStateFile {
 
   /** Resolves when the states are durable. Error `disk-full`: the states saved before still hold. One call at a time. */
   async save(states: readonly SavedState[]): Promise<void> {
+    if (this.#isRemoved) await this.#putBack()
     const copies = states.map((state) => {
       const pair = this.#pairOf(state.group)
       pair.writeSequence++
@@ -114,8 +119,15 @@ export class HardStateFile {
     return this.#file.path
   }
 
-  /** Reads the file, and returns the groups with a damaged copy. Those that are being saved are left out. */
+  /**
+   * Reads the file, and returns the groups with a damaged copy. Those that are being saved are left out. If somebody has removed
+   * the file, that is all groups.
+   */
   async damagedGroups(): Promise<number[]> {
+    if (!(await this.#disk.exists(this.path))) {
+      this.#isRemoved = true
+      return [...this.#pairs.keys()]
+    }
     const before = Array.from(this.#pairs, ([group, pair]) => ({
       group,
       pair,
@@ -135,6 +147,21 @@ export class HardStateFile {
 
   close(): Promise<void> {
     return this.#file.close()
+  }
+
+  /** The copy gets the name when it is complete, because a start would take a missing pair for a group that has never voted. */
+  async #putBack(): Promise<void> {
+    const [disk, old, { path }] = [this.#disk, this.#file, this]
+    const bytes = new Uint8Array(await old.size())
+    await old.read(0, bytes)
+    await disk.remove(`${path}.new`)
+    const copy = await disk.open(`${path}.new`, { create: true, durableWrites: true })
+    await copy.write(0, [bytes]).finally(() => copy.close())
+    await disk.rename(`${path}.new`, path)
+    await disk.syncDirectory(path.slice(0, path.lastIndexOf('/')))
+    this.#file = await disk.open(path, { create: false, durableWrites: true })
+    this.#isRemoved = false
+    await old.close()
   }
 
   async #writeCopy(pair: Pair, bytes: Uint8Array): Promise<void> {
