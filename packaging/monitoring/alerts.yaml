@@ -141,7 +141,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $labels.protocol }} writes for lack of {{ $labels.resource }}."
           description: >-
-            Delete Redis keys, lower the retention of topics, or add memory or disk space. Writes resume without a restart.
+            Delete Redis keys, topics or records, or add memory or disk space. Writes resume without a restart. A lower retention
+            frees only closed segments.
 
   - name: quorate-disks
     rules:
@@ -152,7 +153,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
           description: >-
-            Producers will soon be refused. Enlarge the disk, lower the retention of topics, or add data nodes:
+            Producers will soon be refused. Enlarge the disk, lower the retention and segment.bytes of topics, or add data nodes:
             docs/operate/grow.md.
       - alert: QuorateDiskFillsUp
         expr: predict_linear(quorate_disk_free_bytes[6h], 86400) < quorate_disk_reserve_bytes
@@ -161,7 +162,8 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day."
           description: >-
-            Find the topic that grows in the dashboard, and set its retention.bytes. For keys, set --auto-compaction-retention.
+            Find the topic that grows in the dashboard, and set its retention.bytes and segment.bytes. For keys, set
+            --auto-compaction-retention.
             Otherwise enlarge the disk.
       - alert: QuorateDiskSlow
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*quorate.*"}[5m])) > 0.1

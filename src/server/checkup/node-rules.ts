@@ -163,7 +163,8 @@ function* aboutFileSystem({ fileSystem }: NodeFacts, checkup: Checkup): Iterable
 }
 
 function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Own> {
-  const remedy = 'Enlarge the disk or --disk-budget, shorten the retention of topics, or add data nodes.'
+  const remedy =
+    'Enlarge the disk or --disk-budget, delete topics or records, or add data nodes. Retention frees only closed segments.'
   if (budget !== undefined && budget.freeBytes < budget.reserveBytes) {
     const problem = `Producers are refused: only ${sizeText(budget.freeBytes)} of disk space are left.`
     yield { level: 'error', check: 'disk-space', problem, remedy }
