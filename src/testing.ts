@@ -77,6 +77,7 @@ export {
   type LinkedRecord,
   type ListedMember,
   type MachineClock,
+  type MachineResources,
   type MachineWorld,
   type MemberGeneration,
   type MembersRequest,

@@ -135,6 +135,7 @@ export {
   type KeepAliveListener,
   type LeaseAnswer,
   type ListedMember,
+  type MachineResources,
   type MembersRequest,
   type NodeStatus,
   type RedisExtra,
