@@ -238,7 +238,11 @@ test('a topic that exists is replaced only with the flag, and a finished restore
   await assertRestored(cluster, story)
   await cluster.produce('orders', 2, 'after')
   await cluster.scheduler.complete(late.run())
-  assert.equal((await cluster.scheduler.complete(prepare({ onConflict: 'replace' }))).plan.isDone, true)
+  assert.equal((await cluster.scheduler.complete(prepare())).plan.isDone, true)
+  assert.match(
+    (await calls.once(() => prepare({ onConflict: 'replace' }))) ?? '',
+    /clients have written to orders/,
+  )
   assert.equal((await cluster.fetch(1, 'orders', { partition: 2 })).highWatermark, 1)
 })
 

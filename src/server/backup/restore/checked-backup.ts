@@ -103,7 +103,7 @@ export async function addPlanned(
   const text = `--at ${timeText(atMs)} is too late: the backup in ${stored.path} ends at ${timeText(endedMs)}`
   throw new QuorateError(
     'flag-invalid',
-    `${text}, and the cluster was idle or not saved since. Leave out --at for that state`,
+    `${text}, and the cluster was idle or not saved since. Leave out --at for that state, or wait for the next increment`,
   )
 }
 
