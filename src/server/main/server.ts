@@ -27,11 +27,11 @@ import type { LocalReply } from '../redis/index.ts'
 import { createTlsServer } from '../tls/index.ts'
 import {
   budgetClusterOf,
-  isFounder,
   type LocalRoute,
   Parts,
   type StopStep,
   WiredNode,
+  wasSecondCluster,
 } from '../wiring/index.ts'
 import { backUpInProcess, scratchName } from './backup-process.ts'
 import { Ballast } from './ballast.ts'
@@ -128,8 +128,7 @@ export async function startServer(
     void nodeFailed.promise.then((error) => {
       if (
         isQuorateError(error, 'data-wiped') &&
-        isFounder(config) &&
-        server.nodes.listMembers().ids.length === 1
+        wasSecondCluster(config, server.nodes.listMembers().ids.length)
       )
         environment.logger.log('error', 'served-as-second-cluster', { advice: secondClusterAdvice })
       events.failed(error)

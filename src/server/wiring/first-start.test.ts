@@ -9,7 +9,7 @@ import {
   WiredCluster,
 } from '../../../test/support/wired-cluster.ts'
 import { formatId, isQuorateError, present } from '../../base/util/index.ts'
-import { isFounder } from './founder.ts'
+import { isFounder, wasSecondCluster } from './founder.ts'
 
 const auto = '--initial-cluster-state=auto'
 const firstThree = initialCluster(['n1', 'n2', 'n3'])
@@ -158,4 +158,14 @@ test('a name that is not in the list needs a peer URL of its own, and makes no f
     /does not contain this member/,
   )
   assert.deepEqual([isFounder(config()), isFounder(config(initialCluster(['n1'])))], [true, false])
+})
+
+test('a refused member was in a second cluster if that has only the initial members', () => {
+  const config = (name: string) => configOf({ name, memberFlags: [auto], flags: [firstThree] })
+  const verdicts = [
+    wasSecondCluster(config('n1'), 3),
+    wasSecondCluster(config('n1'), 5),
+    wasSecondCluster(config('n4'), 3),
+  ]
+  assert.deepEqual(verdicts, [true, false, false])
 })

@@ -17,6 +17,16 @@ export function isFounder({ name, initialState, initialCluster, joinAddresses }:
   return initialState !== 'existing' && isAlone && joinAddresses.length === 0
 }
 
+/**
+ * Whether a member that has served, and that peers now refuse as wiped, was in a second cluster. A founder makes one alone. With
+ * `auto`, all initial members make one together. Such a cluster knows none of the later members, which are those that refuse it.
+ */
+export function wasSecondCluster(config: NodeConfig, memberCount: number): boolean {
+  const names = new Set(config.initialCluster.map(({ name }) => name))
+  if (isFounder(config)) return memberCount === 1
+  return config.initialState === 'auto' && names.has(config.name) && memberCount === names.size
+}
+
 /** Undefined unless this member is the founder of a cluster that has grown. */
 export function founderWarningOf({ config, cluster }: Member): string | undefined {
   if (!isFounder(config) || cluster.nodes.listMembers().ids.length < 2) return undefined

@@ -27,7 +27,7 @@ export type {
 } from './contract.ts'
 export { type DirectReport, directReportOf, directReportPath } from './direct-report.ts'
 export { etcdServicesOf, type SnapshotDownloads } from './etcd.ts'
-export { founderWarningOf, isFounder } from './founder.ts'
+export { founderWarningOf, wasSecondCluster } from './founder.ts'
 export { openGroupZero } from './group-zero.ts'
 export type { ServedKafka } from './kafka.ts'
 export { kafkaAccess } from './kafka.ts'
