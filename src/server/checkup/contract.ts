@@ -120,6 +120,8 @@ export interface NodeFacts {
   readonly failingWebhooks?: readonly { readonly name: string; readonly problem: string }[]
   /** The oldest Kafka transactions that it coordinates. */
   readonly transactions?: readonly OpenTransaction[]
+  /** The topics that `restore-part` has begun. Only the leader of the core tells. */
+  readonly unfinishedRestores?: readonly string[]
   /** Since the last request for /metrics, or its start. Only with --listen-metrics-urls. */
   readonly unscrapedMs?: number | undefined
 }

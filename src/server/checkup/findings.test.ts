@@ -340,6 +340,12 @@ const cases: readonly (readonly [claim: string, given: Case, findings: string, t
     },
     'warning transaction n1; note transaction n1',
   ],
+  [
+    'a restore was abandoned',
+    { n1: { with: { unfinishedRestores: ['orders'] } } },
+    'warning unfinished-restore n1',
+    /orders/,
+  ],
   ['a node is sick', { n1: { with: { sickness: ['slow-disk'] } } }, 'warning sick n1', /slow-disk/],
   ['nobody reads the metrics', { n1: { with: { unscrapedMs: 90_001 } } }, 'note not-scraped n1'],
   ['two releases have one version', { all: { commit: 'a' }, n1: { commit: 'b' } }, 'warning mixed-versions'],

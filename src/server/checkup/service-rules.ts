@@ -21,6 +21,7 @@ export function serviceFindings({ name, facts }: CheckedNode, checkup: Checkup):
     ...aboutProvider(facts),
     ...aboutWebhooks(facts),
     ...aboutTransactions(facts),
+    ...aboutRestores(facts),
     ...aboutScrapes(facts),
   ]
   return own.map((finding) => ({ ...finding, nodes: [name] }))
@@ -106,6 +107,16 @@ function* aboutTransactions({ transactions = [] }: NodeFacts): Iterable<Own> {
         'Restart its producer with the same transactional.id, which aborts it. Lower its transaction.timeout.ms.',
     }
   }
+}
+
+function* aboutRestores({ unfinishedRestores = [] }: NodeFacts): Iterable<Own> {
+  for (const topic of unfinishedRestores)
+    yield {
+      level: 'warning',
+      check: 'unfinished-restore',
+      problem: `The restore of the topic ${topic} has not ended, so its clients wait.`,
+      remedy: 'If "quorate backup restore-part" no longer runs, run it again, or delete the topic.',
+    }
 }
 
 function* aboutScrapes({ unscrapedMs = 0 }: NodeFacts): Iterable<Own> {

@@ -76,6 +76,8 @@ export async function nodeFactsOf(
       problem === undefined ? [] : [{ name, problem }],
     ),
     transactions: openTransactionsOf(wired).slice(0, transactionCountMax),
+    unfinishedRestores:
+      !wired.isDataMember && wired.node.group.isSettledLeader ? wired.broker.restores.unfinished : [],
     unscrapedMs: config.metricsAddresses.length === 0 ? undefined : monitor.unscrapedMs,
   }
 }

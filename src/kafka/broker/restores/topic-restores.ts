@@ -52,6 +52,11 @@ export class TopicRestores {
     )
   }
 
+  /** The names of the topics that are still hidden. */
+  get unfinished(): readonly string[] {
+    return this.#options.table.allTopics.flatMap(({ name, restore }) => (restore?.isRunning ? name : []))
+  }
+
   stop(): void {
     this.#pieces.stop()
   }

@@ -232,6 +232,7 @@ test('a topic that exists is replaced only with the flag, and a finished restore
   const other = story.rows.filter(({ kind }) => kind !== 'share')
   await killBefore('finish', story, { onConflict: 'replace', rows: other })
   assert.equal(await metadataError(cluster), 'leaderNotAvailable')
+  assert.deepEqual(cluster.node(0).wired?.broker.restores.unfinished, ['orders'])
   const late = await cluster.scheduler.complete(prepare({ onConflict: 'replace' }))
   assert.match(late.plan.lines.join('\n'), /begins orders anew/)
   assert.equal(await calls.once(prepare), undefined)
