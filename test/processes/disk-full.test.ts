@@ -62,7 +62,8 @@ test('a node detects a full disk that affects only its store, rejects writes, an
   await node.must('compact', { revision: 2 })
   const filler = join(node.directory, 'filler')
   fillDisk(filler)
-  assert.equal((await put(1, 400_000)).code, 0)
+  // If the commit of the compaction meets the full disk, the node refuses until it has released its ballast.
+  await eventually('accepted write', async () => ((await put(1, 400_000)).code === 0 ? true : undefined))
   const written = 2
   await node.program.printed('"event":"disk-full"')
   assert.equal((await put(written)).code, resourceExhausted)

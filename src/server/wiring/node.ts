@@ -198,7 +198,7 @@ export class WiredNode implements GroupZero {
         ...platform.overrides?.broker?.(node),
       }),
     )
-    this.quota = quotaOf(groupZero, config.quotaBytes)
+    this.quota = quotaOf(groupZero, config.quotaBytes, platform.time)
     const processes = new ProcessHealth({
       ...this.cluster,
       self: group.nodeId,

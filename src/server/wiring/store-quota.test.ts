@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { type MeasuredStore, StoreQuota } from './store-quota.ts'
 
-const storeOf = (usedBytes: () => number): MeasuredStore => ({ revision: 9, compactRevision: 5, usedBytes })
+const storeOf = (usedBytes: () => number): MeasuredStore => ({
+  revision: 9,
+  compactRevision: 5,
+  usedBytes,
+  monotonicMs: () => 0,
+})
 
 test('a write that exceeds the quota is rejected, and so are all later ones until there is space', () => {
   let used = 500
@@ -42,12 +47,16 @@ test('without a quota the store is not measured and every write is accepted', ()
 })
 
 test('a full store accepts one write after it was compacted to its newest revision, so that it can be compacted again', () => {
-  const store = { revision: 9, compactRevision: 8, usedBytes: () => 2_000 }
+  let nowMs = 0
+  const store = { revision: 9, compactRevision: 8, usedBytes: () => 2_000, monotonicMs: () => nowMs }
   const quota = new StoreQuota(1_000, store)
   assert.throws(() => quota.reserve(1), { code: 'disk-full' })
   store.compactRevision = 9
   quota.reserve(1)
   assert.throws(() => quota.reserve(1), { code: 'disk-full' })
+  // That write has failed.
+  nowMs = 1_000
+  quota.reserve(1)
   store.revision = 10
   assert.throws(() => quota.reserve(1), { code: 'disk-full' })
   store.compactRevision = 10
@@ -55,7 +64,7 @@ test('a full store accepts one write after it was compacted to its newest revisi
 })
 
 test('on a short disk, only deletions are accepted, and the one write that a compaction needs', () => {
-  const store = { revision: 9, compactRevision: 5, usedBytes: () => 0 }
+  const store = { revision: 9, compactRevision: 5, usedBytes: () => 0, monotonicMs: () => 0 }
   const quota = new StoreQuota(0, store)
   quota.setDiskShort(true)
   assert.equal(quota.isExceeded, true)

@@ -1,3 +1,4 @@
+import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import type { GroupZero } from './group-zero.ts'
 
@@ -6,10 +7,14 @@ export interface MeasuredStore {
   readonly compactRevision: number
   /** Bytes in use on disk, plus changes that are not written yet. Free pages do not count. */
   usedBytes(): number
+  monotonicMs(): number
 }
 
+/** A write that has got the exception and has made no revision by then has failed, so another one gets it. */
+const exceptionMs = 1_000
+
 /** The quota for the store of group 0. */
-export function quotaOf({ core, backend }: GroupZero, bytes: number): StoreQuota {
+export function quotaOf({ core, backend }: GroupZero, bytes: number, time: Time): StoreQuota {
   return new StoreQuota(bytes, {
     get revision() {
       return core.revision
@@ -18,6 +23,7 @@ export function quotaOf({ core, backend }: GroupZero, bytes: number): StoreQuota
       return core.compactRevision
     },
     usedBytes: () => backend.sizeBytes().used + core.pending.bytes,
+    monotonicMs: () => time.monotonicMs(),
   })
 }
 
@@ -39,8 +45,8 @@ export class StoreQuota {
   #usedBytes = 0
   /** Size of the largest rejected write; 0 when there is space for it again. */
   #rejectedBytes = 0
-  /** The revision at which the last exception was granted. */
-  #exceptionRevision = 0
+  /** When the last exception was granted. */
+  #exception = { revision: 0, atMs: 0 }
   #isDiskShort = false
 
   constructor(bytes: number, store: MeasuredStore) {
@@ -83,8 +89,10 @@ export class StoreQuota {
 
   #grantException(): boolean {
     const { revision, compactRevision } = this.#store
-    if (compactRevision < revision || this.#exceptionRevision === revision) return false
-    this.#exceptionRevision = revision
+    const atMs = this.#store.monotonicMs()
+    const isTaken = this.#exception.revision === revision && atMs - this.#exception.atMs < exceptionMs
+    if (compactRevision < revision || isTaken) return false
+    this.#exception = { revision, atMs }
     return true
   }
 
