@@ -1,12 +1,14 @@
 import { eachInSteps, type Steps, StringMap } from '../../base/util/index.ts'
 import { LoneValue, type Timestamp } from '../clocks/index.ts'
 import {
+  type Hashed,
   type HashOrder,
   hashed,
+  type Order,
   orderByHash,
   orderByScore,
   orderEntries,
-  type ScoreOrder,
+  type Scored,
   type StreamEntries,
   type StreamGroup,
   type StreamProducers,
@@ -52,9 +54,9 @@ interface Part {
   /** The last visible write. Undefined after its deletion, until it is computed again. */
   last: Timestamp | undefined
   /** The score index of a sorted set. It is built on first use, or when the set becomes large. */
-  order?: ScoreOrder
+  order?: Order<Scored>
   /** Built on first use. */
-  byHash?: HashOrder
+  byHash?: Order<Hashed>
   /** `byHash` has all fields. It is built in steps. */
   isHashed?: true
 }
@@ -190,7 +192,7 @@ export class CrdtKey {
   }
 
   /** A live view of the sorted set, by score. */
-  get order(): ScoreOrder {
+  get order(): Order<Scored> {
     const own = this.#parts?.get('sortedSet')
     if (own === undefined) return orderByScore([])
     own.order ??= orderByScore(
@@ -296,7 +298,7 @@ export interface RegisterChange {
   readonly after: Register<unknown>
 }
 
-function moveMember(order: ScoreOrder, member: string, before: ScoreRegister, after: ScoreRegister): void {
+function moveMember(order: Order<Scored>, member: string, before: ScoreRegister, after: ScoreRegister): void {
   const [old, score] = [scoreOf(before), scoreOf(after)]
   if (old === score) return
   if (old !== undefined) order.remove({ member, score: old })

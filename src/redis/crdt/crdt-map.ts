@@ -2,8 +2,8 @@ import { assert, StringMap } from '../../base/util/index.ts'
 import { type Timestamp, timestampAt } from '../clocks/index.ts'
 import {
   type Hashed,
-  type HashOrder,
   hashed,
+  type Order,
   orderByHash,
   pageOf,
   slotCount,
@@ -39,7 +39,7 @@ interface Slot {
   /** No key expires before this time. An expiry index would need memory for each key. */
   firstExpiry: number
   /** All keys of a large slot, in an order in which a walk can pause. One hash tag can put millions of keys into a slot. */
-  index: HashOrder | undefined
+  index: Order<Hashed> | undefined
   /** The pass of `expiredKeys` through this slot: the last key that it has visited, and the next value of `firstExpiry`. */
   pass: { after: Hashed | undefined; firstExpiry: number } | undefined
 }

@@ -1,6 +1,7 @@
 import { eachInSteps, type Steps, StringMap } from '../../base/util/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 import {
+  type Hashed,
   type HashOrder,
   hashed,
   isEntryField,
@@ -59,7 +60,7 @@ export class Collection {
   /** The fields of a hash that have a TTL: a sorted set with their expiries as scores. Never empty. */
   expiries: Collection | undefined
   /** Built on first use, in steps. */
-  #byHash: HashOrder | undefined
+  #byHash: Order<Hashed> | undefined
   #isHashed = false
 
   constructor(type: FieldsName) {
@@ -152,7 +153,7 @@ class Fields implements Items {
 }
 
 class Scores implements Items {
-  readonly order: ScoreOrder = orderByScore([])
+  readonly order: Order<Scored> = orderByScore([])
   readonly #members = new StringMap<Scored>()
 
   get count(): number {

@@ -1,5 +1,5 @@
 import { StringMap } from '../../base/util/index.ts'
-import { orderByScore, type Scored, type ScoreOrder } from '../structures/index.ts'
+import { type Order, orderByScore, type Scored } from '../structures/index.ts'
 import { type Collection, isCollection } from './collection.ts'
 import { KeyTable, type Linked } from './key-table.ts'
 import type { PagedString, Siblings } from './strings.ts'
@@ -23,9 +23,9 @@ export interface Entry extends Linked<Entry> {
 export class KeyIndex {
   readonly table: KeyTable<Entry> = new KeyTable()
   /** The keys that have a TTL, with their expiries as scores. */
-  readonly expiring: ScoreOrder = orderByScore([])
+  readonly expiring: Order<Scored> = orderByScore([])
   /** The hashes that have fields with a TTL, by the first expiry. */
-  readonly expiringHashes: ScoreOrder = orderByScore([])
+  readonly expiringHashes: Order<Scored> = orderByScore([])
   readonly #hashExpiries = new StringMap<Scored>()
 
   add(entry: Entry): void {

@@ -1,5 +1,5 @@
 import { hashOfString } from './hash.ts'
-import { Order } from './order.ts'
+import { Order, type OrderView } from './order.ts'
 
 /** A field or member with the hash of its name. */
 export interface Hashed {
@@ -8,9 +8,9 @@ export interface Hashed {
 }
 
 /** Fields sorted by hash. The order is stable under changes, so a scan can continue, and a random rank gives a random field. */
-export type HashOrder = Order<Hashed>
+export type HashOrder = Pick<OrderView<Hashed>, 'count' | 'at' | 'slice' | 'countBefore'>
 
-export function orderByHash(fields: Iterable<string>): HashOrder {
+export function orderByHash(fields: Iterable<string>): Order<Hashed> {
   return new Order(compare, Array.from(fields, hashed), hashIn)
 }
 

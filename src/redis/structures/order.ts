@@ -19,10 +19,22 @@ interface Node<T> {
   count: number
 }
 
+/** What commands read of a sorted set of distinct items, whose ranks begin at 0. */
+export interface OrderView<T> extends Iterable<T> {
+  readonly count: number
+  at(rank: number): T | undefined
+  /** The items with the ranks [first, end). */
+  slice(first: number, end: number): readonly T[]
+  /** The number of items that satisfy `isBefore`, which must hold for a prefix of the order and must not keep its argument. */
+  countBefore(isBefore: (one: T) => boolean): number
+  /** The number of items in front of `one`, which need not be in the order. */
+  rankOf(one: T): number
+}
+
 const noWeight = (): number => 0
 
 /** A sorted set of distinct items with ranks from 0: a B+ tree with counts. A node is not merged, but goes when it is empty. */
-export class Order<T> implements Iterable<T> {
+export class Order<T> implements OrderView<T> {
   readonly #compare: Compare<T>
   readonly #weightOf: Weight<T>
   #root: Node<T> = nodeOf([], [], undefined)
@@ -67,7 +79,6 @@ export class Order<T> implements Iterable<T> {
     return isRemoved
   }
 
-  /** The number of items that satisfy `isBefore`, which must hold for a prefix of the order. */
   countBefore(isBefore: (one: T) => boolean): number {
     let count = 0
     for (let node = this.#root; ; ) {
@@ -79,18 +90,15 @@ export class Order<T> implements Iterable<T> {
     }
   }
 
-  /** The position of an item that is in the order. */
   rankOf(one: T): number {
     return this.countBefore((other) => this.#compare(other, one) < 0)
   }
 
-  /** The item at a position, or undefined. */
   at(position: number): T | undefined {
     if (position === 0) return this.#root.items[0]
     return position === this.count - 1 ? lastOf(this.#root) : this.slice(position, position + 1)[0]
   }
 
-  /** The items at the positions [first, end). */
   slice(first: number, end: number): readonly T[] {
     const found: T[] = []
     collect(this.#root, first, end, found)

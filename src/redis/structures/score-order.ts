@@ -1,4 +1,4 @@
-import { Order } from './order.ts'
+import { Order, type OrderView } from './order.ts'
 
 /** A member of a sorted set. */
 export interface Scored {
@@ -7,9 +7,9 @@ export interface Scored {
 }
 
 /** The members of a sorted set by their scores, and by their bytes where scores are equal. */
-export type ScoreOrder = Order<Scored>
+export type ScoreOrder = OrderView<Scored>
 
-export function orderByScore(members: Iterable<Scored>): ScoreOrder {
+export function orderByScore(members: Iterable<Scored>): Order<Scored> {
   return new Order(compare, members, scoreOf)
 }
 
