@@ -1,6 +1,6 @@
 /**
  * base/util: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
- * numbers, a bounded queue, a map for any strings, and work in steps. Pure: no clock, no network, no disk.
+ * numbers, a bounded queue, a map for any strings, and work in steps, also as a transaction. Pure: no clock, no network, no disk.
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
 export { ByteQueue } from './byte-queue.ts'
@@ -54,4 +54,5 @@ export {
 export { StringMap, StringSet } from './string-map.ts'
 export { messageOf, stackOf, systemCodeOf } from './thrown.ts'
 export { readTime, readZonedTime } from './times.ts'
+export { transact } from './transaction.ts'
 export { readDurationMs, readSize } from './units.ts'

@@ -1,4 +1,4 @@
-import { assert } from '../../base/util/index.ts'
+import { assert, type Steps, transact } from '../../base/util/index.ts'
 import { changeBytes, isTooMuchWritten, tooMuchWritten } from '../commands/index.ts'
 import { type Effect, type Scalar, sizeOfEffect } from './effects.ts'
 import type { Before, State } from './state.ts'
@@ -8,6 +8,8 @@ export interface Change extends Effect {
   value: Scalar | undefined
   before: Before
 }
+
+const undoneInStep = 64
 
 /** Performs the changes of commands, and keeps those since the last seal. */
 export class ChangeLog {
@@ -21,6 +23,8 @@ export class ChangeLog {
   #changes: Change[] = []
   /** The index of the innermost transaction's first change. -1 outside of one. */
   #first = -1
+  /** The same for the outermost one. */
+  #outermost = -1
   /** What the open transactions have written. Deletes do not count: the data itself bounds them. */
   #writtenBytes = 0
 
@@ -49,20 +53,38 @@ export class ChangeLog {
     return isTooMuchWritten(bytes, this.shareOf)
   }
 
-  transact<Result>(run: () => Result): Result {
+  /** An open transaction has changed something, and may still undo it without a trace in the log. */
+  get hasOpenChanges(): boolean {
+    return this.#outermost >= 0 && this.#changes.length > this.#outermost
+  }
+
+  transact<Work>(run: () => Work): Work {
     const [outer, bytes, writtenBytes] = [this.#first, this.bytes, this.#writtenBytes]
     this.#first = this.#changes.length
-    try {
-      return run()
-    } catch (error) {
-      this.undo(this.#changes.splice(this.#first))
-      this.bytes = bytes
-      this.#writtenBytes = writtenBytes
-      throw error
-    } finally {
+    if (outer < 0) this.#outermost = this.#first
+    const commit = (): void => {
       this.#first = outer
-      if (outer < 0) this.#writtenBytes = 0
+      if (outer >= 0) return
+      this.#outermost = -1
+      this.#writtenBytes = 0
     }
+    const undo = (): Steps<void> =>
+      this.#undoInnermost(() => {
+        this.bytes = bytes
+        this.#writtenBytes = writtenBytes
+        commit()
+      })
+    return transact({ commit, undo }, run)
+  }
+
+  *#undoInnermost(end: () => void): Steps<void> {
+    const changes = this.#changes
+    while (changes.length > this.#first) {
+      const change = changes.pop() as Change
+      this.#state.revert(change, change.before)
+      if (changes.length % undoneInStep === 0) yield
+    }
+    end()
   }
 
   take(): readonly Change[] {

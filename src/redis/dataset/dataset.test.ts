@@ -265,6 +265,32 @@ test('a transaction that writes too much changes nothing, but it may write one k
   play(`STRLEN a => :${value.length}`, replica)
 })
 
+test('a transaction with steps lasts until they end, and is undone if they throw or are closed', () => {
+  for (const end of ['commit', 'throw', 'close', 'close during the undo']) {
+    const replica = play('SET a 1')
+    const { dataset } = replica
+    const [before, pendingBytes] = [replica.contents(), dataset.pendingBytes]
+    const steps = dataset.transact(function* () {
+      for (let i = 0; i < 200; i++) replica.reply('RPUSH', 'list', `${i}`)
+      yield
+      replica.reply('DEL', 'a')
+      if (end !== 'commit') throw new RangeError()
+    })
+    steps.next()
+    assert.ok(dataset.hasOpenChanges)
+    if (end === 'commit') finish(steps)
+    else if (end === 'throw') assert.throws(() => finish(steps), RangeError)
+    else {
+      if (end !== 'close') assert.ok(!steps.next().done && dataset.hasOpenChanges)
+      steps.return()
+    }
+    assert.equal(dataset.hasOpenChanges, false)
+    if (end === 'commit') play('LLEN list => :200\nEXISTS a => :0', replica)
+    else assert.deepEqual([replica.contents(), dataset.pendingBytes], [before, pendingBytes])
+    assert.deepEqual(new Replica().apply(dataset.seal().chunks()).contents(), replica.contents())
+  }
+})
+
 test('the checksum tells apart data that differs', () => {
   const scripts = [
     ...'SET a 1|SET a 2|SET b 1|SET a 1 PX 5|SET a 1 PX 6|SELECT 1\nSET a 1|SADD a 1|RPUSH a 1 2|RPUSH a 2 1'.split(

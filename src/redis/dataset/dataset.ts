@@ -69,9 +69,17 @@ export class Dataset {
     return this.#keyspace(database)
   }
 
-  /** If `run` throws, its changes are undone and their effects dropped. Transactions can be nested. */
-  transact<Result>(run: () => Result): Result {
+  /**
+   * If `run` throws, its changes are undone and their effects dropped. If it returns steps, the transaction lasts until they end.
+   * Transactions can be nested.
+   */
+  transact<Work>(run: () => Work): Work {
     return this.#shared.log.transact(run)
+  }
+
+  /** A transaction has paused with changes that it may still undo. No snapshot may read them. */
+  get hasOpenChanges(): boolean {
+    return this.#shared.log.hasOpenChanges
   }
 
   /** Lowers the limit of a transaction on a node with little memory. */
