@@ -5,6 +5,6 @@
  * V8 collects its whole heap after every few megabytes of new arrays. So large arrays that are used once are not left to it.
  * Node 20 has no way to free a buffer, so there this does nothing.
  */
-export function freeMemory({ buffer }: Uint8Array): void {
+export function freeMemory({ buffer }: ArrayBufferView): void {
   if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer?.(0)
 }

@@ -28,7 +28,7 @@
  *
  * Files in reading order: `register`, `string`, `score`, `crdt-key`, `crdt-map`, `digests`, `update-codec`,
  * `large-siblings`. Collections: `hash-registers`, `list-registers`, `stream-registers`.
- * Packing: `cells`, `cell-index`, `packed-keys`.
+ * Packing: `packed-keys`.
  *
  * Source of the rules: the documentation of Redis's Active-Active databases.
  */

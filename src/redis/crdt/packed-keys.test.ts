@@ -3,11 +3,9 @@ import { test } from 'node:test'
 import { SeededRandom } from '../../base/util/index.ts'
 import { LoneValue } from '../clocks/index.ts'
 import { seededHashOf, slotOf } from '../structures/index.ts'
-import { CellIndex } from './cell-index.ts'
-import { Cells, cellSizeMax, noAddress } from './cells.ts'
 import { CrdtMap } from './crdt-map.ts'
 import { HashRegisters } from './hash-registers.ts'
-import { PackedKeys, type PackedRegisters } from './packed-keys.ts'
+import { PackedKeys, type PackedRegisters, packedSizeMax } from './packed-keys.ts'
 import { LoneSum, type Register, remove } from './register.ts'
 
 const timestamp = 2 ** 52 + 1
@@ -39,7 +37,7 @@ test('strings, counters and expiries come back as they were', () => {
 
 test('a key that a cell cannot hold is refused, and its old cell goes', () => {
   const unusual: Record<string, Partial<PackedRegisters>> = {
-    long: { string: stringRegister('x'.repeat(cellSizeMax)) },
+    long: { string: stringRegister('x'.repeat(packedSizeMax)) },
     removed: { string: removed('x') },
     'large actor': { string: new LoneValue(2 ** 31, timestamp, 'x') },
     'large sum': { string: new LoneSum({ actor: 7, timestamp }, 1, 2n ** 63n) },
@@ -99,37 +97,6 @@ test('keys that come, grow, shrink and go at random are those of a Map', () => {
   }
 })
 
-test('the index finds all cells of a hash, also where a run of entries passes the end of its table', () => {
-  const random = new SeededRandom(1)
-  const index = new CellIndex()
-  const hashes = [0, 1, 2, 0xfffd, 0xfffe, 0xffff]
-  const model = new Map<number, number>()
-  for (let step = 0; step < 2_000; step++) {
-    const address = random.between(0, 24)
-    const crdtKey = model.get(address)
-    if (crdtKey === undefined) {
-      model.set(address, random.pick(hashes))
-      index.add(model.get(address) as number, address)
-    } else {
-      model.delete(address)
-      index.remove(crdtKey, address)
-    }
-    const found = new Map<number, number>()
-    for (const hash of hashes) {
-      for (let at = index.find(hash); at !== noAddress; at = index.find(hash, at)) found.set(at, hash)
-    }
-    assert.deepEqual(found, model)
-  }
-})
-
-test('the memory of cells returns when most of them are freed, wherever those are', () => {
-  const cells = new Cells()
-  const addresses = Array.from({ length: 50_000 }, () => cells.take(400))
-  assert(cells.heldBytes < 1.01 * 50_000 * 400)
-  for (let left = 50_000; left > 1_000; left--) cells.free(addresses[7_919 % left] as number)
-  assert(cells.heldBytes <= 3 * 1_024 * 400)
-})
-
 test('an iteration over a slot in several turns gets the current state of each key that stays, while cells move', () => {
   const data = new CrdtMap()
   const set = (key: string, string: string, later: number): void => {
@@ -162,13 +129,4 @@ test('a walk over a large hash gets each field that stays, while fields are remo
   assert.deepEqual([read.size, registers.size], [2_000, 2_000])
   for (const field of fields) registers.delete(field)
   assert.deepEqual([registers.size, [...registers]], [0, []])
-})
-
-test('the memory of a size returns when its records have moved on to other sizes', () => {
-  const cells = new Cells()
-  for (let size = 100; size < cellSizeMax; size += 100) {
-    const addresses = Array.from({ length: 1_000 }, () => cells.take(size))
-    for (const address of addresses.reverse()) cells.free(address)
-  }
-  assert(cells.heldBytes < 100_000, `${cells.heldBytes} bytes`)
 })

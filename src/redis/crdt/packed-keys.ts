@@ -1,8 +1,7 @@
 import { latin1FromRange, putLatin1 } from '../../base/util/index.ts'
+import { type Cell, CellIndex, Cells, noCell } from '../cells/index.ts'
 import { LoneValue } from '../clocks/index.ts'
 import { seededHashOf } from '../structures/index.ts'
-import { CellIndex } from './cell-index.ts'
-import { type Address, Cells, noAddress } from './cells.ts'
 import { LoneSum, type Register } from './register.ts'
 import type { StringRegister } from './string.ts'
 
@@ -15,25 +14,27 @@ export interface PackedRegisters {
 /** The layout of a cell. The string follows the name; a counter has `f64 since | i64 total` there. */
 const at = {
   /** i32. The neighbours are keys of the same chain. */
-  hash: 0,
-  next: 4,
-  previous: 8,
+  next: 0,
+  previous: 4,
   /** u16 */
-  chain: 12,
-  nameSize: 14,
-  stringSize: 16,
+  chain: 8,
+  nameSize: 10,
+  stringSize: 12,
   /** i32. `expiryActor` is `noActor` if the key has no expiry register. */
-  actor: 20,
-  expiryActor: 24,
+  actor: 14,
+  expiryActor: 18,
   /** f64 */
-  timestamp: 28,
-  expiryTimestamp: 36,
-  expiresAt: 44,
+  timestamp: 22,
+  expiryTimestamp: 30,
+  expiresAt: 38,
   /** i32. See `CrdtMap.use`. */
-  used: 52,
-  name: 56,
+  used: 46,
+  name: 50,
 } as const
 
+/** A larger key stays on the heap. */
+export const packedSizeMax = 4_096
+const tableBits = 6
 const counterMark = 0xffff
 const counterSize = 16
 const noActor = -1
@@ -42,7 +43,7 @@ const actorMax = 2 ** 31 - 1
 
 /** Keys that are listed together, such as those of a slot. Their cells are linked. */
 interface Chain {
-  first: Address
+  first: Cell
   count: number
 }
 
@@ -53,7 +54,7 @@ interface Chain {
  */
 export class PackedKeys {
   readonly #cells = new Cells()
-  readonly #index = new CellIndex()
+  readonly #index = new CellIndex(2 ** tableBits)
   readonly #chains = new Map<number, Chain>()
   readonly #seed: number
   readonly #chainOf: (key: string) => number
@@ -63,7 +64,7 @@ export class PackedKeys {
   /** Caches the last lookup: a change follows its lookup. */
   #key: string | undefined
   #hash = 0
-  #address = noAddress
+  #cell = noCell
 
   /** `seed` must be secret, or clients could choose colliding keys. `chainOf` returns a number below 65,536. */
   constructor(seed: number, chainOf: (key: string) => number) {
@@ -80,25 +81,25 @@ export class PackedKeys {
    */
   prefetch(keys: readonly string[]): void {
     const hashes = keys.map((key) => (key.length > prefetchedSizeMax ? 0 : seededHashOf(this.#seed, key)))
-    for (const hash of hashes) this.prefetched ^= this.#index.touch(hash)
-    for (const address of hashes.map((hash) => this.#index.find(hash))) {
-      if (address !== noAddress) this.prefetched ^= this.#cells.touch(address)
+    for (const hash of hashes) this.prefetched ^= this.#index.touch(tableOf(hash), hash)
+    for (const cell of hashes.map((hash) => this.#index.find(tableOf(hash), hash))) {
+      if (cell !== noCell) this.prefetched ^= this.#cells.touch(cell)
     }
   }
 
   has(key: string): boolean {
-    return this.#find(key) !== noAddress
+    return this.#find(key) !== noCell
   }
 
   get(key: string): PackedRegisters | undefined {
-    const address = this.#find(key)
-    if (address === noAddress) return undefined
-    const { bytes, numbers } = this.#cells.pageOf(address)
-    const cell = this.#cells.offsetOf(address)
-    const first = cell + at.name + key.length
-    const actor = numbers.getInt32(cell + at.actor, true)
-    const timestamp = numbers.getFloat64(cell + at.timestamp, true)
-    const size = numbers.getUint16(cell + at.stringSize, true)
+    const cell = this.#find(key)
+    if (cell === noCell) return undefined
+    const { bytes, numbers } = this.#cells.pageOf(cell)
+    const offset = this.#cells.offsetOf(cell)
+    const first = offset + at.name + key.length
+    const actor = numbers.getInt32(offset + at.actor, true)
+    const timestamp = numbers.getFloat64(offset + at.timestamp, true)
+    const size = numbers.getUint16(offset + at.stringSize, true)
     const string =
       size === counterMark
         ? new LoneSum(
@@ -107,12 +108,12 @@ export class PackedKeys {
             numbers.getBigInt64(first + 8, true),
           )
         : new LoneValue(actor, timestamp, latin1FromRange(bytes, first, first + size))
-    const expiryActor = numbers.getInt32(cell + at.expiryActor, true)
+    const expiryActor = numbers.getInt32(offset + at.expiryActor, true)
     if (expiryActor === noActor) return { string, expiry: undefined }
-    const expiryTimestamp = numbers.getFloat64(cell + at.expiryTimestamp, true)
+    const expiryTimestamp = numbers.getFloat64(offset + at.expiryTimestamp, true)
     return {
       string,
-      expiry: new LoneValue(expiryActor, expiryTimestamp, numbers.getFloat64(cell + at.expiresAt, true)),
+      expiry: new LoneValue(expiryActor, expiryTimestamp, numbers.getFloat64(offset + at.expiresAt, true)),
     }
   }
 
@@ -123,21 +124,21 @@ export class PackedKeys {
       return false
     }
     const size = string instanceof LoneValue ? string.value.length : counterSize
-    const address = this.#cellFor(key, at.name + key.length + size)
-    if (address === noAddress) return false
-    const { bytes, numbers } = this.#cells.pageOf(address)
-    const cell = this.#cells.offsetOf(address)
-    const first = cell + at.name + key.length
-    numbers.setInt32(cell + at.actor, string.actor, true)
-    numbers.setFloat64(cell + at.timestamp, string.timestamp, true)
-    numbers.setInt32(cell + at.expiryActor, expiry?.actor ?? noActor, true)
-    numbers.setFloat64(cell + at.expiryTimestamp, expiry?.timestamp ?? 0, true)
-    numbers.setFloat64(cell + at.expiresAt, expiry?.value ?? Number.POSITIVE_INFINITY, true)
+    const cell = this.#cellFor(key, at.name + key.length + size)
+    if (cell === noCell) return false
+    const { bytes, numbers } = this.#cells.pageOf(cell)
+    const offset = this.#cells.offsetOf(cell)
+    const first = offset + at.name + key.length
+    numbers.setInt32(offset + at.actor, string.actor, true)
+    numbers.setFloat64(offset + at.timestamp, string.timestamp, true)
+    numbers.setInt32(offset + at.expiryActor, expiry?.actor ?? noActor, true)
+    numbers.setFloat64(offset + at.expiryTimestamp, expiry?.timestamp ?? 0, true)
+    numbers.setFloat64(offset + at.expiresAt, expiry?.value ?? Number.POSITIVE_INFINITY, true)
     if (string instanceof LoneValue) {
-      numbers.setUint16(cell + at.stringSize, size, true)
+      numbers.setUint16(offset + at.stringSize, size, true)
       putLatin1(bytes, first, string.value)
     } else {
-      numbers.setUint16(cell + at.stringSize, counterMark, true)
+      numbers.setUint16(offset + at.stringSize, counterMark, true)
       numbers.setFloat64(first, string.since, true)
       numbers.setBigInt64(first + 8, string.total, true)
     }
@@ -145,26 +146,23 @@ export class PackedKeys {
   }
 
   delete(key: string): void {
-    const address = this.#find(key)
-    if (address === noAddress) return
-    this.#address = noAddress
+    const cell = this.#find(key)
+    if (cell === noCell) return
+    this.#cell = noCell
     this.#size--
-    this.#index.remove(this.#hash, address)
-    const chain = this.#chainAt(address)
-    this.#link(chain, this.#read(address, at.previous), this.#read(address, at.next))
+    this.#index.remove(tableOf(this.#hash), this.#hash, cell)
+    const chain = this.#chainAt(cell)
+    this.#link(chain, this.#read(cell, at.previous), this.#read(cell, at.next))
     if (--(this.#chains.get(chain) as Chain).count === 0) this.#chains.delete(chain)
-    const moved = this.#cells.free(address)
-    if (moved === noAddress) return
-    this.#index.move(this.#read(address, at.hash), moved, address)
-    this.#link(this.#chainAt(address), this.#read(address, at.previous), address)
-    this.#link(this.#chainAt(address), address, this.#read(address, at.next))
+    this.#cells.free(cell)
+    this.#cells.tidySome()
   }
 
   /** The key must exist. */
   use(key: string, second: number): void {
-    const address = this.#find(key)
+    const cell = this.#find(key)
     // Every read passes here, and V8 does not inline the store in `#write`.
-    this.#cells.pageOf(address).numbers.setInt32(this.#cells.offsetOf(address) + at.used, second, true)
+    this.#cells.pageOf(cell).numbers.setInt32(this.#cells.offsetOf(cell) + at.used, second, true)
   }
 
   lastUse(key: string): number {
@@ -177,81 +175,90 @@ export class PackedKeys {
 
   /** The keys of a chain whose expiry `isWanted` accepts. No key may change during the iteration. */
   *keysOf(chain: number, isWanted: (expiresAt: number) => boolean): Iterable<string> {
-    const first = this.#chains.get(chain)?.first ?? noAddress
-    for (let address = first; address !== noAddress; address = this.#read(address, at.next)) {
-      const { bytes, numbers } = this.#cells.pageOf(address)
-      const cell = this.#cells.offsetOf(address)
-      if (!isWanted(numbers.getFloat64(cell + at.expiresAt, true))) continue
+    const first = this.#chains.get(chain)?.first ?? noCell
+    for (let cell = first; cell !== noCell; cell = this.#read(cell, at.next)) {
+      const { bytes, numbers } = this.#cells.pageOf(cell)
+      const offset = this.#cells.offsetOf(cell)
+      if (!isWanted(numbers.getFloat64(offset + at.expiresAt, true))) continue
       yield latin1FromRange(
         bytes,
-        cell + at.name,
-        cell + at.name + numbers.getUint16(cell + at.nameSize, true),
+        offset + at.name,
+        offset + at.name + numbers.getUint16(offset + at.nameSize, true),
       )
     }
   }
 
-  #find(key: string): Address {
-    if (key === this.#key) return this.#address
+  #find(key: string): Cell {
+    if (key === this.#key) return this.#cell
     const hash = seededHashOf(this.#seed, key)
-    let address = this.#index.find(hash)
-    while (address !== noAddress && !this.#hasName(address, key)) address = this.#index.find(hash, address)
+    let cell = this.#index.find(tableOf(hash), hash)
+    while (cell !== noCell && !this.#hasName(cell, key)) cell = this.#index.find(tableOf(hash), hash, cell)
     this.#key = key
     this.#hash = hash
-    this.#address = address
-    return address
+    this.#cell = cell
+    return cell
   }
 
-  #hasName(address: Address, key: string): boolean {
-    const { bytes, numbers } = this.#cells.pageOf(address)
-    const cell = this.#cells.offsetOf(address)
-    if (numbers.getUint16(cell + at.nameSize, true) !== key.length) return false
-    for (let i = 0; i < key.length; i++) if (bytes[cell + at.name + i] !== key.charCodeAt(i)) return false
+  #hasName(cell: Cell, key: string): boolean {
+    const { bytes, numbers } = this.#cells.pageOf(cell)
+    const offset = this.#cells.offsetOf(cell)
+    if (numbers.getUint16(offset + at.nameSize, true) !== key.length) return false
+    for (let i = 0; i < key.length; i++) if (bytes[offset + at.name + i] !== key.charCodeAt(i)) return false
     return true
   }
 
-  /** The key's cell if it has the right size, or a new one that replaces it. */
-  #cellFor(key: string, size: number): Address {
+  /** The key's cell, with this size. If that is too large, it deletes the key. */
+  #cellFor(key: string, size: number): Cell {
     const old = this.#find(key)
-    if (old !== noAddress && this.#cells.fits(old, size)) return old
-    this.delete(key)
-    const address = this.#cells.take(size)
-    if (address === noAddress) return noAddress
-    const { bytes, numbers } = this.#cells.pageOf(address)
-    const cell = this.#cells.offsetOf(address)
+    if (size > packedSizeMax) {
+      this.delete(key)
+      return noCell
+    }
+    if (old !== noCell) {
+      this.#cells.resize(old, size)
+      this.#cells.tidySome()
+      return old
+    }
+    const cell = this.#cells.take(size)
+    const { bytes, numbers } = this.#cells.pageOf(cell)
+    const offset = this.#cells.offsetOf(cell)
     const chain = this.#chainOf(key)
-    numbers.setInt32(cell + at.hash, this.#hash, true)
-    numbers.setInt32(cell + at.used, 0, true)
-    numbers.setUint16(cell + at.chain, chain, true)
-    numbers.setUint16(cell + at.nameSize, key.length, true)
-    putLatin1(bytes, cell + at.name, key)
-    const list = this.#chains.get(chain) ?? { first: noAddress, count: 0 }
+    numbers.setInt32(offset + at.used, 0, true)
+    numbers.setUint16(offset + at.chain, chain, true)
+    numbers.setUint16(offset + at.nameSize, key.length, true)
+    putLatin1(bytes, offset + at.name, key)
+    const list = this.#chains.get(chain) ?? { first: noCell, count: 0 }
     if (list.count++ === 0) this.#chains.set(chain, list)
-    this.#link(chain, address, list.first)
-    this.#link(chain, noAddress, address)
-    this.#index.add(this.#hash, address)
+    this.#link(chain, cell, list.first)
+    this.#link(chain, noCell, cell)
+    this.#index.add(tableOf(this.#hash), this.#hash, cell)
     this.#size++
-    this.#address = address
-    return address
+    this.#cell = cell
+    return cell
   }
 
-  /** Links two cells of a chain. `noAddress` stands for its start or end. */
-  #link(chain: number, previous: Address, next: Address): void {
-    if (previous === noAddress) (this.#chains.get(chain) as Chain).first = next
+  /** Links two cells of a chain. `noCell` stands for its start or end. */
+  #link(chain: number, previous: Cell, next: Cell): void {
+    if (previous === noCell) (this.#chains.get(chain) as Chain).first = next
     else this.#write(previous, at.next, next)
-    if (next !== noAddress) this.#write(next, at.previous, previous)
+    if (next !== noCell) this.#write(next, at.previous, previous)
   }
 
-  #chainAt(address: Address): number {
-    return this.#cells.pageOf(address).numbers.getUint16(this.#cells.offsetOf(address) + at.chain, true)
+  #chainAt(cell: Cell): number {
+    return this.#cells.pageOf(cell).numbers.getUint16(this.#cells.offsetOf(cell) + at.chain, true)
   }
 
-  #read(address: Address, field: number): number {
-    return this.#cells.pageOf(address).numbers.getInt32(this.#cells.offsetOf(address) + field, true)
+  #read(cell: Cell, field: number): number {
+    return this.#cells.pageOf(cell).numbers.getInt32(this.#cells.offsetOf(cell) + field, true)
   }
 
-  #write(address: Address, field: number, value: number): void {
-    this.#cells.pageOf(address).numbers.setInt32(this.#cells.offsetOf(address) + field, value, true)
+  #write(cell: Cell, field: number, value: number): void {
+    this.#cells.pageOf(cell).numbers.setInt32(this.#cells.offsetOf(cell) + field, value, true)
   }
+}
+
+function tableOf(hash: number): number {
+  return hash >>> (32 - tableBits)
 }
 
 function isPackableString(string: unknown): string is LoneValue<string> | LoneSum<bigint> {

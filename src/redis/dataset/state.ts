@@ -1,3 +1,4 @@
+import { Cells } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { Collection, isCollection, isFieldsName } from './collection.ts'
@@ -28,6 +29,8 @@ export type Before = Value | Scalar | Entry | Database | OldRange | undefined
 /** All databases, and what each effect does to them. */
 export class State {
   mapping: string = firstMapping
+  /** The memory of all databases. */
+  readonly cells: Cells = new Cells()
   /** They hear of a key before it changes. */
   readonly beforeChange: Set<(database: Database, key: string) => void> = new Set()
   #databases: (Database | undefined)[] = []

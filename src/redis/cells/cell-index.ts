@@ -1,0 +1,99 @@
+import { assert, freeMemory } from '../../base/util/index.ts'
+import { type Cell, noCell } from './places.ts'
+
+const entryCountMin = 4
+/** Shared by all tables that never had an entry. */
+const noEntries = new Int32Array(2)
+/** The memory of a smaller table is left to the garbage collector. */
+const freedBytesMin = 4_096
+
+/**
+ * An open-addressing hash index of cells, with linear probing. An entry is a hash and a cell plus one, so that zeroed memory is
+ * free. A lookup reads one cache line of a table, and then only cells with the same hash.
+ *
+ * The caller spreads its cells over several tables. Each grows and shrinks on its own, so no request waits for all of them.
+ */
+export class CellIndex {
+  readonly #tables: Int32Array[]
+  readonly #counts: Int32Array
+
+  constructor(tableCount: number) {
+    this.#tables = new Array(tableCount).fill(noEntries)
+    this.#counts = new Int32Array(tableCount)
+  }
+
+  /** The first cell with this hash. With `before`, the next one after that. Then `noCell`. */
+  find(number: number, hash: number, before: Cell = noCell): Cell {
+    const table = this.#tables[number] as Int32Array
+    let at = before === noCell ? homeOf(table, hash) : nextOf(table, positionOf(table, hash, before))
+    while (table[at + 1] !== 0 && table[at] !== hash) at = nextOf(table, at)
+    return (table[at + 1] as number) - 1
+  }
+
+  /** Prefetches the start of the probe sequence. */
+  touch(number: number, hash: number): number {
+    const table = this.#tables[number] as Int32Array
+    return table[homeOf(table, hash)] as number
+  }
+
+  add(number: number, hash: number, cell: Cell): void {
+    this.#count(number, 1)
+    put(this.#tables[number] as Int32Array, hash, cell)
+  }
+
+  remove(number: number, hash: number, cell: Cell): void {
+    const table = this.#tables[number] as Int32Array
+    const mask = table.length - 1
+    let gap = positionOf(table, hash, cell)
+    assert(table[gap + 1] !== 0, 'a cell is in the index when it is removed')
+    // Backward-shift deletion: a probe stops at a free entry, so each later entry whose probe crosses the gap moves into it.
+    for (let at = nextOf(table, gap); table[at + 1] !== 0; at = nextOf(table, at)) {
+      if (((at - homeOf(table, table[at] as number)) & mask) < ((at - gap) & mask)) continue
+      table[gap] = table[at] as number
+      table[gap + 1] = table[at + 1] as number
+      gap = at
+    }
+    table[gap + 1] = 0
+    this.#count(number, -1)
+  }
+
+  /** Keeps the table between an eighth and three quarters full. */
+  #count(number: number, change: 1 | -1): void {
+    const count = (this.#counts[number] as number) + change
+    this.#counts[number] = count
+    const old = this.#tables[number] as Int32Array
+    const room = old.length / 2
+    const wanted = Math.max(
+      entryCountMin,
+      count > 0.75 * room ? 2 * room : count < room / 8 ? room / 2 : room,
+    )
+    if (wanted === room) return
+    const table = new Int32Array(2 * wanted)
+    for (let at = 0; at < old.length; at += 2) {
+      if (old[at + 1] !== 0) put(table, old[at] as number, (old[at + 1] as number) - 1)
+    }
+    this.#tables[number] = table
+    if (old.byteLength >= freedBytesMin) freeMemory(old)
+  }
+}
+
+function put(table: Int32Array, hash: number, cell: Cell): void {
+  const at = positionOf(table, hash, noCell)
+  table[at] = hash
+  table[at + 1] = cell + 1
+}
+
+/** The position of a cell's entry, or of the first free one. */
+function positionOf(table: Int32Array, hash: number, cell: Cell): number {
+  let at = homeOf(table, hash)
+  while (table[at + 1] !== cell + 1 && table[at + 1] !== 0) at = nextOf(table, at)
+  return at
+}
+
+function homeOf(table: Int32Array, hash: number): number {
+  return (hash << 1) & (table.length - 1)
+}
+
+function nextOf(table: Int32Array, at: number): number {
+  return (at + 2) & (table.length - 1)
+}

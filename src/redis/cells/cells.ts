@@ -1,0 +1,220 @@
+import { assert, freeMemory } from '../../base/util/index.ts'
+import { copyRange } from './byte-range.ts'
+import { type Cell, noCell, Places } from './places.ts'
+import { CellPage, capacityOf, classOf, headSize, type Page, SizeClass, sizeStepMax } from './size-class.ts'
+
+/** An owner of many cells that nothing refers to any more. */
+export interface Dropped {
+  /** Frees a few dozen cells. Returns false if none is left. */
+  freeSome(): boolean
+}
+
+/** A spot is a quarter of the offset, and in its low bits what the size lacks of the capacity. */
+const slackBits = Math.log2(sizeStepMax)
+const placeSize = 8
+/** A step of tidying passes about so many bytes of a page, and at most so many cells. */
+const stepSizes = { bytes: 64 * 1024, cells: 128 }
+const poison = 0xdb
+
+/** The memory that a cell of this size takes. */
+export function costOf(size: number): number {
+  return placeSize + headSize + capacityOf(size)
+}
+
+/**
+ * A slab allocator for millions of records. Owners know a cell only by its number, so `tidySome` can move cells out of a page
+ * and return it. Thus freed memory serves later records of any size.
+ */
+export class Cells {
+  readonly #places = new Places()
+  readonly #classes: (SizeClass | undefined)[] = []
+  readonly #pages: (CellPage | undefined)[] = []
+  readonly #freePageNumbers: number[] = []
+  readonly #sparse = new Set<SizeClass>()
+  readonly #dropped: Dropped[] = []
+  readonly #isPoisoned: boolean
+  #pageBytes = 0
+
+  /** `isPoisoned`, for tests: memory that no owner has written is overwritten, so that reading it shows. */
+  constructor({ isPoisoned = false }: { readonly isPoisoned?: boolean } = {}) {
+    this.#isPoisoned = isPoisoned
+  }
+
+  /** The cells that are not freed. */
+  get count(): number {
+    return this.#places.count
+  }
+
+  /** All memory, whether in use or not. */
+  get heldBytes(): number {
+    return this.#pageBytes + this.#places.heldBytes
+  }
+
+  /** A cell with any content. */
+  take(size: number): Cell {
+    const cell = this.#places.take()
+    this.#place(cell, size)
+    return cell
+  }
+
+  free(cell: Cell): void {
+    this.#vacate(cell, this.#pageOf(cell), this.offsetOf(cell))
+    this.#places.free(cell)
+  }
+
+  pageOf(cell: Cell): Page {
+    return this.#pageOf(cell)
+  }
+
+  offsetOf(cell: Cell): number {
+    return (this.#places.spotOf(cell) >>> slackBits) << 2
+  }
+
+  sizeOf(cell: Cell): number {
+    return this.#pageOf(cell).capacity - (this.#places.spotOf(cell) & (sizeStepMax - 1))
+  }
+
+  /** Keeps the content, as far as it fits. */
+  resize(cell: Cell, size: number): void {
+    const before = this.sizeOf(cell)
+    const kept = Math.min(before, size)
+    this.splice(cell, kept, before - kept, size - kept)
+  }
+
+  /** Replaces `removedSize` bytes from position `at` on with `addedSize` bytes of any content. */
+  splice(cell: Cell, at: number, removedSize: number, addedSize: number): void {
+    const page = this.#pageOf(cell)
+    const offset = this.offsetOf(cell)
+    const before = this.sizeOf(cell)
+    const size = before - removedSize + addedSize
+    const rest = at + removedSize
+    assert(at >= 0 && removedSize >= 0 && addedSize >= 0 && rest <= before, 'a splice stays within its cell')
+    if (size === before) return
+    if (capacityOf(size) === page.capacity) {
+      if (rest < before) page.bytes.copyWithin(offset + at + addedSize, offset + rest, offset + before)
+      if (this.#isPoisoned) page.bytes.fill(poison, offset + at, offset + at + addedSize)
+      if (this.#isPoisoned) page.bytes.fill(poison, offset + size, offset + page.capacity)
+      this.#setPlace(cell, page, offset, size)
+      return
+    }
+    const { bytes } = this.#place(cell, size)
+    const first = this.offsetOf(cell)
+    copyRange(page.bytes, offset, offset + at, bytes, first)
+    copyRange(page.bytes, offset + rest, offset + before, bytes, first + at + addedSize)
+    this.#vacate(cell, page, offset)
+  }
+
+  /** Each of the two gets the size and content of the other, without a copy. */
+  exchange(one: Cell, other: Cell): void {
+    const places = this.#places
+    this.#pageOf(one).setCellAt(this.offsetOf(one), other)
+    this.#pageOf(other).setCellAt(this.offsetOf(other), one)
+    const page = places.pageOf(one)
+    const spot = places.spotOf(one)
+    places.set(one, places.pageOf(other), places.spotOf(other))
+    places.set(other, page, spot)
+  }
+
+  /** Prefetches both ends of a cell. */
+  touch(cell: Cell): number {
+    const { bytes, capacity } = this.#pageOf(cell)
+    const offset = this.offsetOf(cell)
+    return (bytes[offset] as number) ^ (bytes[offset + capacity - 1] as number)
+  }
+
+  /** Does the first step of freeing at once, and leaves the others to `tidySome`. */
+  drop(owner: Dropped): void {
+    if (owner.freeSome()) this.#dropped.push(owner)
+  }
+
+  /** Does some microseconds of work, and may move any cell. Returns false if nothing was left to do. */
+  tidySome(): boolean {
+    // An owner may drop others in its step.
+    const owner = this.#dropped.pop()
+    if (owner !== undefined) {
+      this.drop(owner)
+      return true
+    }
+    if (this.#sparse.size === 0) return false
+    const sizeClass = this.#sparse.values().next().value as SizeClass
+    if (sizeClass.isSparse) this.#shrinkSome(sizeClass)
+    else {
+      sizeClass.keepLeaving()
+      this.#sparse.delete(sizeClass)
+    }
+    return true
+  }
+
+  #shrinkSome(sizeClass: SizeClass): void {
+    const page = sizeClass.leaving ?? sizeClass.beginLeaving()
+    const stride = headSize + page.capacity
+    const end = sizeClass.leavingOffset + Math.min(stepSizes.bytes, stepSizes.cells * stride)
+    for (; page.usedCount > 0 && sizeClass.leavingOffset < end; sizeClass.leavingOffset += stride) {
+      const offset = sizeClass.leavingOffset
+      const cell = page.cellAt(offset)
+      if (cell === noCell) continue
+      const size = this.sizeOf(cell)
+      const { bytes } = this.#place(cell, size)
+      copyRange(page.bytes, offset, offset + size, bytes, this.offsetOf(cell))
+      this.#vacate(cell, page, offset)
+    }
+    if (page.usedCount > 0) return
+    sizeClass.endLeaving()
+    this.#removePage(page)
+  }
+
+  /** Gives the cell new memory. */
+  #place(cell: Cell, size: number): CellPage {
+    const number = classOf(size)
+    let page: CellPage
+    let offset: number
+    if (number === undefined) {
+      page = this.#addPage(new CellPage(this.#newPageNumber(), capacityOf(size), 1, undefined))
+      offset = page.take(cell)
+    } else {
+      this.#classes[number] ??= new SizeClass(capacityOf(size))
+      const sizeClass = this.#classes[number]
+      page = sizeClass.openPage() ?? this.#addPage(sizeClass.addPage(this.#newPageNumber()))
+      offset = sizeClass.take(page, cell)
+    }
+    if (this.#isPoisoned) page.bytes.fill(poison, offset, offset + page.capacity)
+    this.#setPlace(cell, page, offset, size)
+    return page
+  }
+
+  #setPlace(cell: Cell, page: CellPage, offset: number, size: number): void {
+    this.#places.set(cell, page.number, ((offset >> 2) << slackBits) | (page.capacity - size))
+  }
+
+  #vacate(cell: Cell, page: CellPage, offset: number): void {
+    assert(page.cellAt(offset) === cell, 'no owner writes beyond its cell')
+    if (this.#isPoisoned) page.bytes.fill(poison, offset, offset + page.capacity)
+    const { sizeClass } = page
+    if (sizeClass === undefined) this.#removePage(page)
+    else {
+      sizeClass.free(page, offset)
+      if (sizeClass.isSparse) this.#sparse.add(sizeClass)
+    }
+  }
+
+  #pageOf(cell: Cell): CellPage {
+    return this.#pages[this.#places.pageOf(cell)] as CellPage
+  }
+
+  #newPageNumber(): number {
+    return this.#freePageNumbers.pop() ?? this.#pages.length
+  }
+
+  #addPage(page: CellPage): CellPage {
+    this.#pages[page.number] = page
+    this.#pageBytes += page.bytes.length
+    return page
+  }
+
+  #removePage(page: CellPage): void {
+    this.#pages[page.number] = undefined
+    this.#freePageNumbers.push(page.number)
+    this.#pageBytes -= page.bytes.length
+    freeMemory(page.bytes)
+  }
+}

@@ -1,0 +1,168 @@
+import { present } from '../../base/util/index.ts'
+import { type Cell, noCell } from './places.ts'
+
+/** The memory of several cells, with a second view for their numbers. */
+export interface Page {
+  readonly bytes: Uint8Array
+  readonly numbers: DataView
+}
+
+/** A cell's own number, or `noCell`, stands in front of its content. */
+export const headSize = 4
+/** A larger cell has a page of its own. */
+const sharedSizeMax = 64 * 1024
+const sizeStep = 8
+/** A capacity exceeds the size by less than this. */
+export const sizeStepMax = 2_048
+const pageSizes = { min: 1_024, doubledMax: 64 * 1024, max: 8 * 1024 * 1024 }
+const noOffset = -1
+
+/** Multiples of the step, each at most a sixteenth larger than the one before, where the step allows that. */
+const capacities: readonly number[] = Array.from({ length: sharedSizeMax / sizeStep }, (_, i) => i + 1)
+  .filter((steps) => steps % Math.max(1, 2 ** (31 - Math.clz32(steps) - 4)) === 0)
+  .map((steps) => steps * sizeStep)
+const classBySteps = new Uint8Array(sharedSizeMax / sizeStep + 1)
+for (const [number, capacity] of capacities.entries()) classBySteps.fill(number + 1, capacity / sizeStep + 1)
+
+/** Undefined for a cell with a page of its own. */
+export function classOf(size: number): number | undefined {
+  return size > sharedSizeMax ? undefined : classBySteps[(size + sizeStep - 1) >> 3]
+}
+
+export function capacityOf(size: number): number {
+  const number = classOf(size)
+  return number === undefined ? Math.ceil(size / sizeStepMax) * sizeStepMax : (capacities[number] as number)
+}
+
+/** A page as its allocator sees it. An offset is that of a cell's content. */
+export class CellPage implements Page {
+  readonly bytes: Uint8Array
+  readonly numbers: DataView
+  readonly number: number
+  /** Of each cell. */
+  readonly capacity: number
+  readonly cellCount: number
+  readonly sizeClass: SizeClass | undefined
+  usedCount = 0
+  /** The memory from here on has never been touched, so it is not resident. */
+  #freshOffset = headSize
+  /** Each freed cell begins with the offset of the next. */
+  #freeOffset = noOffset
+
+  constructor(number: number, capacity: number, cellCount: number, sizeClass: SizeClass | undefined) {
+    const buffer = new ArrayBuffer(cellCount * (headSize + capacity))
+    this.bytes = new Uint8Array(buffer)
+    this.numbers = new DataView(buffer)
+    this.number = number
+    this.capacity = capacity
+    this.cellCount = cellCount
+    this.sizeClass = sizeClass
+  }
+
+  /** It must have room. Returns the offset. */
+  take(cell: Cell): number {
+    let offset = this.#freeOffset
+    if (offset !== noOffset) this.#freeOffset = this.numbers.getInt32(offset, true)
+    else {
+      offset = this.#freshOffset
+      this.#freshOffset += headSize + this.capacity
+    }
+    this.usedCount++
+    this.setCellAt(offset, cell)
+    return offset
+  }
+
+  free(offset: number): void {
+    this.setCellAt(offset, noCell)
+    this.numbers.setInt32(offset, this.#freeOffset, true)
+    this.#freeOffset = offset
+    this.usedCount--
+  }
+
+  cellAt(offset: number): Cell {
+    return this.numbers.getInt32(offset - headSize, true)
+  }
+
+  setCellAt(offset: number, cell: Cell): void {
+    this.numbers.setInt32(offset - headSize, cell, true)
+  }
+}
+
+/** The pages with cells of one capacity. It grows and shrinks at its last page. */
+export class SizeClass {
+  readonly capacity: number
+  /** The last page while its cells move to the others. It gets no new ones. */
+  leaving: CellPage | undefined
+  /** The cells of `leaving` before this offset have moved. */
+  leavingOffset = 0
+  readonly #pages: CellPage[] = []
+  /** The pages with room, without `leaving`. */
+  readonly #open: CellPage[] = []
+  #cellCount = 0
+  #usedCount = 0
+
+  constructor(capacity: number) {
+    this.capacity = capacity
+  }
+
+  /** Whether it can do without its last page, with room to spare so that the next cells do not need that again. */
+  get isSparse(): boolean {
+    const count = this.#pages.length
+    if (count < 2) return false
+    return this.#cellCount - this.#usedCount >= 1.5 * (this.#pages[count - 1] as CellPage).cellCount
+  }
+
+  /** A page with room, or undefined if one must be added. */
+  openPage(): CellPage | undefined {
+    if (this.#open.length === 0) this.keepLeaving()
+    return this.#open.length === 0 ? undefined : this.#open[this.#open.length - 1]
+  }
+
+  /** Many classes have few cells, so pages begin small. Later ones add a sixteenth, so even a huge class has few. */
+  addPage(number: number): CellPage {
+    const stride = headSize + this.capacity
+    const held = this.#cellCount * stride
+    const wanted = Math.max(pageSizes.min, Math.min(held, pageSizes.doubledMax), held / 16)
+    const cellCount = Math.max(1, Math.floor(Math.min(wanted, pageSizes.max) / stride))
+    const page = new CellPage(number, this.capacity, cellCount, this)
+    this.#pages.push(page)
+    this.#open.push(page)
+    this.#cellCount += cellCount
+    return page
+  }
+
+  /** From the page that `openPage` or `addPage` has returned. */
+  take(page: CellPage, cell: Cell): number {
+    this.#usedCount++
+    if (page.usedCount + 1 === page.cellCount) this.#open.pop()
+    return page.take(cell)
+  }
+
+  free(page: CellPage, offset: number): void {
+    this.#usedCount--
+    if (page.usedCount === page.cellCount && page !== this.leaving) this.#open.push(page)
+    page.free(offset)
+  }
+
+  beginLeaving(): CellPage {
+    const page = present(this.#pages.at(-1), 'a sparse class has pages')
+    const at = this.#open.indexOf(page)
+    if (at >= 0) this.#open.splice(at, 1)
+    this.leaving = page
+    this.leavingOffset = headSize
+    return page
+  }
+
+  /** The class has filled again. */
+  keepLeaving(): void {
+    const page = this.leaving
+    if (page !== undefined && page.usedCount < page.cellCount) this.#open.push(page)
+    this.leaving = undefined
+  }
+
+  /** The leaving page is empty. */
+  endLeaving(): void {
+    this.#cellCount -= (this.#pages.pop() as CellPage).cellCount
+    this.leaving = undefined
+  }
+}
