@@ -32,6 +32,7 @@ redis-apps       shared  1800  BullMQ, Sidekiq, Celery, RQ, Django, redlock and 
 redis-sentinel   shared  1800  six Sentinel clients with TLS and users, while each node is killed
 redis-shards     shared  1800  clients of Redis Cluster and BullMQ while shards split and move
 redis-compare    shared  1800  commands and scripts with the replies of Redis
+redis-store      shared  1800  random commands, rollbacks and snapshots on the store of the Redis data, beside that of a release
 redis-split      shared  1200  Redis clients on both sides of a network partition
 etcd-compare     shared  2100  the same JSON as etcd 3.6, and the same responses for 3,000 packages
 kafka-logins     shared  1800  Kafka clients that authenticate
@@ -143,6 +144,7 @@ stage_redis_compare() {
   suite test/clients/redis/moving.ts
 }
 
+stage_redis_store() { TEST_SLOW=1 SEED=$seed SEEDS=100 suite test/released/redis-store.test.ts; }
 stage_redis_split() { suite test/clients/redis/cluster.ts; }
 
 stage_redis_shards() {

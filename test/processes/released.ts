@@ -151,6 +151,14 @@ export async function releasedBundle(release: Release): Promise<string> {
   return await cached(join(tree, 'library.mjs'), (outfile) => bundleLibrary(tree, outfile))
 }
 
+/** Returns the path of a module of the release in one file, with all that it imports. `path` is from the root of its tree. */
+export async function releasedModule(release: Release, path: string): Promise<string> {
+  const source = join(await cachedTree(release), path)
+  return await cached(source.replace(/\.ts$/, '.mjs'), (outfile) =>
+    build({ ...bundling, entryPoints: [source], outfile }),
+  )
+}
+
 /** All tests share this tree. It keeps its path, so Node compiles its bundles once. */
 function cachedTree(release: Release): Promise<string> {
   // This file decides how a release is built, and a bundle contains the paths of its sources.
