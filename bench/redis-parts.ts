@@ -5,7 +5,16 @@ import { eventually, type ProcessNode } from '../test/processes/harness.ts'
 import { withRedis } from '../test/support/redis-client.ts'
 
 /** Each of `count` requests names one of `keys` keys or elements at random. */
-export type RedisLoad = { command: string; clients: number; pipeline: number; keys: number; count: number }
+export interface RedisLoad {
+  /** A test of redis-benchmark, or a request with `__rand_int__` in its key. */
+  readonly command: string | readonly string[]
+  /** Of the tests of redis-benchmark. Default: 3. */
+  readonly valueBytes?: number | undefined
+  readonly clients: number
+  readonly pipeline: number
+  readonly keys: number
+  readonly count: number
+}
 
 export const syncAlways: readonly string[] = ['--appendonly', 'yes', '--appendfsync', 'always']
 const startDeadlineMs = 60_000
@@ -16,7 +25,7 @@ export async function runRedisBenchmark(
   port: number,
   load: RedisLoad,
 ): Promise<{ requestsPerSecond: number; p50Ms: number; p99Ms: number }> {
-  const options = [...redisBenchmarkOptions(port, load), '--csv']
+  const options = ['--csv', ...redisBenchmarkOptions(port, load)]
   const { stdout } = await promisify(execFile)('redis-benchmark', options, { timeout: loadDeadlineMs })
   // test, requests per second; then milliseconds: mean, least, p50, p95, p99, most
   const fields = stdout.trim().split('\n').at(-1)?.replaceAll('"', '').split(',').map(Number) ?? []
@@ -26,8 +35,9 @@ export async function runRedisBenchmark(
 }
 
 export function redisBenchmarkOptions(port: number, load: RedisLoad): string[] {
-  const { command, clients, pipeline, keys, count } = load
-  return ['-p', port, '-t', command, '-c', clients, '-P', pipeline, '-r', keys, '-n', count].map(String)
+  const { command, valueBytes = 3, clients, pipeline, keys, count } = load
+  const request = typeof command === 'string' ? ['-d', valueBytes, '-t', command] : command
+  return ['-p', port, '-c', clients, '-P', pipeline, '-r', keys, '-n', count, ...request].map(String)
 }
 
 export async function untilPong(node: ProcessNode, redisPort: number = node.clientPort): Promise<void> {

@@ -1,6 +1,5 @@
 // Compares servers for Redis clients in short alternating windows of redis-benchmark. See README.md.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ServerSet, startServerSet } from '../test/clients/redis/server-sets.ts'
@@ -12,6 +11,7 @@ import { run } from './machine.ts'
 import { median } from './median.ts'
 import { minimalCommand } from './minimal/start.ts'
 import { type JobPlan, measureJobs } from './redis-jobs.ts'
+import { fillRedis } from './redis-keys.ts'
 import { type RedisLoad, runRedisBenchmark, syncAlways, untilPong } from './redis-parts.ts'
 
 const usage = `npm run bench -- redis [options] [NAME=COMMAND ...]
@@ -24,6 +24,7 @@ const usage = `npm run bench -- redis [options] [NAME=COMMAND ...]
   --clients 64
   --pipelines 1,16  requests that a client sends at once
   --commands set,get,incr,hset
+  --value-bytes 3   of SET, HSET and the pushes
   --keys 100000     each request names one at random
   --together        loads all servers at once, on core 0 and from core 1; compare only their CPU times then
   --sessions 0      then puts so many texts of 300 bytes with an expiry into new servers, and reports their memory
@@ -34,7 +35,6 @@ is steadier than requests per second. Then a table, with the ratios of the last 
 const host = '127.0.0.1'
 const pipelineFactor = 8
 const sessionBytes = 300
-const sessionsAtOnce = 1_000
 
 type Side = {
   readonly name: string
@@ -57,6 +57,7 @@ async function main(): Promise<void> {
   const pipelines = options.list('pipelines', '1,16').map(Number)
   const commands = options.list('commands', 'set,get,incr,hset')
   const [keys, sessions] = [options.number('keys', 100_000), options.number('sessions', 0)]
+  const valueBytes = options.number('value-bytes', 3)
   const jobsMs = 1_000 * options.number('jobs-seconds', 0)
   const isTogether = options.flag('together')
   const words = options.words().length > 0 ? options.words() : ['quorate=bin/quorate']
@@ -73,7 +74,7 @@ async function main(): Promise<void> {
           for (const command of commands) {
             const samples = new Map(servers.map((server): [Running, Sample[]] => [server, []]))
             const count = requests * (pipeline > 1 ? pipelineFactor : 1)
-            const load = { command, clients, pipeline, keys, count }
+            const load = { command, valueBytes, clients, pipeline, keys, count }
             // The first window makes the keys, and Node compiles what the load needs.
             for (const server of servers) await measure(server, load)
             for (let round = 0; round < rounds; round++) {
@@ -241,28 +242,11 @@ function printTable(sides: readonly Pick<Side, 'name'>[], rows: readonly Row[]):
 
 /** The resident memory in MiB, right after the last reply. */
 async function measureSessions({ port, node }: Running, count: number): Promise<number> {
-  const socket = connect(port, host)
-  let answered = 0
-  let arrived = (): void => undefined
-  socket.on('data', (bytes) => {
-    answered += bytes.filter((byte) => byte === 0x0a).length
-    arrived()
-  })
-  for (let sent = 0; sent < count; ) {
-    let text = ''
-    for (const end = Math.min(count, sent + sessionsAtOnce); sent < end; sent++) {
-      const key = `sess:${sent.toString(36).padStart(32, 'x')}`
-      const value = `${sent}`.padEnd(sessionBytes, '.')
-      text += `*5\r\n$3\r\nSET\r\n$${key.length}\r\n${key}\r\n$${value.length}\r\n${value}\r\n$2\r\nEX\r\n$5\r\n86400\r\n`
-    }
-    socket.write(text)
-    while (answered < sent) {
-      await new Promise<void>((resolve) => {
-        arrived = resolve
-      })
-    }
+  const requestOf = (number: number): string[] => {
+    const key = `sess:${number.toString(36).padStart(32, 'x')}`
+    return ['SET', key, `${number}`.padEnd(sessionBytes, '.'), 'EX', '86400']
   }
-  socket.destroy()
+  await fillRedis({ host, redisPort: port }, { requestOf }, count)
   return residentBytes(node.servingPid()) / 2 ** 20
 }
 

@@ -90,7 +90,7 @@ function catchUp(plan: Plan): Work<Servers> {
   const work = `a follower catches up ${behindMib.toLocaleString('en')} MiB under load`
   return {
     id: 'etcd-catch-up',
-    rounds: plan.rounds.catchUp,
+    rounds: plan.rounds.large,
     hasLimit: false,
     shown: [
       { work, metric: 'caughtUpSeconds', unit: ' s', p99Metric: 'otherPutsP99Ms' },

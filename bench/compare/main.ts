@@ -15,6 +15,7 @@ import { jobSuite } from './jobs.ts'
 import { kafkaSuites } from './kafka.ts'
 import { mixedSuite } from './mixed.ts'
 import { redisSuites } from './redis.ts'
+import { redisDataSuites } from './redis-data.ts'
 import { chartOfRows, type Row, tableOfRows } from './report.ts'
 import { splitSuite } from './splits.ts'
 import { measureSuite, type Plan, type Suite } from './suite.ts'
@@ -23,15 +24,17 @@ const usage = `npm run bench -- [options]
   --short                fewer rounds and shorter loads, on the same data
   --rows etcd,redis-one  only these rows, or those whose names begin with these words; default: all
   --list                 shows the names of the rows
-  --data 1               times the usual data: 100,000 keys, and topics of 200 and 100 MB
+  --data 1               times the usual data: 100,000 or a million keys, and topics of 200 and 100 MB
   --rounds N             of each row; the median counts, and the order of the servers changes with each round
   --scale 100            percentage of the requests of a load; 30 with --short
+  --without peer,limit   leaves out the peer, the minimal server or both
   --quorate bin/quorate  the command of Quorate
   --etcd COMMAND         etcd 3.6 or later; default: the one of \`npm run qualify\`, or else the one in PATH
+  --redis DIRECTORY      of redis-server and its tools; default: Redis 8.8 of \`npm run qualify\`, or else those in PATH
   --out bench/results    where the samples and the chart are stored; "none" stores nothing
   --parts PARTS          instead, etcd in depth: see --parts all --help
 Needs h2load, Java 17, Maven, and Redis 7.0 or later. \`npm run qualify -- snapshots redis-compare\` installs etcd and Redis.
-A Redis in PATH comes first. KAFKA_VERSION chooses another Kafka than ${kafkaVersion}.
+KAFKA_VERSION chooses another Kafka than ${kafkaVersion}.
 The servers store their data under TMPDIR, which must be on a disk.
 Exit code 1: a server did not start or a response was wrong, and rows are missing; 2: the options are invalid.`
 
@@ -46,6 +49,8 @@ async function main(): Promise<void> {
   const { plan, settings } = planOf(options)
   const wanted = options.list('rows', '')
   const isList = options.flag('list')
+  const without = options.maybe('without') === undefined ? [] : options.choices('without', ['peer', 'limit'])
+  const redisDirectory = options.text('redis', join(tools, 'redis-8.8.0', 'bin'))
   const out = options.text('out', 'bench/results')
   options.refuseUnknown()
   const suites = chosenSuites(plan, wanted, options)
@@ -53,6 +58,7 @@ async function main(): Promise<void> {
   if (isList) return console.log(ids.join('\n'))
 
   useOwnDirectory(options)
+  process.env.PATH = `${redisDirectory}:${process.env.PATH}`
   const versions = await findPeers(ids, plan, options)
   const begin = {
     date: new Date().toISOString().slice(0, 10),
@@ -62,7 +68,7 @@ async function main(): Promise<void> {
   const [taken, rows] = [new Rounds(), [] as Row[]]
   for (const suite of suites) {
     try {
-      for await (const row of measureSuite(suite, taken)) rows.push(row)
+      for await (const row of measureSuite(suite, taken, without)) rows.push(row)
     } catch (error) {
       // The other rows took long, and are still good.
       console.error(`rows of "${suite.heading}" are missing:`, error)
@@ -93,7 +99,7 @@ function planOf(options: Arguments): { plan: Plan; settings: { data: number; sca
       etcd: options.text('etcd', existsSync(installed) ? installed : 'etcd'),
       quorate: options.text('quorate', 'bin/quorate'),
     },
-    rounds: { quick: roundsOf(3, 5), java: roundsOf(2, 5), catchUp: roundsOf(1, 3) },
+    rounds: { quick: roundsOf(3, 5), java: roundsOf(2, 5), large: roundsOf(1, 3) },
     load: (usual) => Math.ceil((usual * scale) / 100),
     data: (usual) => Math.ceil(usual * data),
   }
@@ -105,6 +111,7 @@ function chosenSuites(plan: Plan, wanted: readonly string[], options: Arguments)
     ...etcdSuites(plan),
     ...kafkaSuites(plan),
     ...redisSuites(plan),
+    ...redisDataSuites(plan),
     mixedSuite(plan, false),
     mixedSuite(plan, true),
     splitSuite(plan),
@@ -161,11 +168,6 @@ async function findPeers(
     kafkaClassPath()
   }
   if (needs('redis') || needs('jobs')) {
-    const installed = join(tools, 'redis-debian')
-    if (existsSync(installed)) {
-      process.env.PATH = `${process.env.PATH}:${join(installed, 'usr', 'bin')}`
-      process.env.LD_LIBRARY_PATH = join(installed, 'libraries')
-    }
     for (const tool of ['redis-benchmark', 'redis-cli']) versionAt(tool)
     versions.redis = versionAt('redis-server')
   }

@@ -6,20 +6,31 @@ import { startServerSet } from '../../test/clients/redis/server-sets.ts'
 import { type RedisPlace, withRedis } from '../../test/support/redis-client.ts'
 import { startMinimal } from '../minimal/start.ts'
 import { measureJobWindow, openJobs } from '../redis-jobs.ts'
-import { runRedisBenchmark } from '../redis-parts.ts'
+import { type RedisLoad, runRedisBenchmark } from '../redis-parts.ts'
 import type { Sample } from '../rounds.ts'
 import type { Side } from './report.ts'
-import { redisPlaceOf, serversOf, startRedis, startWholeNode } from './servers.ts'
-import { type Plan, rateOf, type Servers, type Suite, type Work } from './suite.ts'
+import { type MeasuredServers, redisPlaceOf, serversOf, startRedis, startWholeNode } from './servers.ts'
+import { type Plan, rateOf, type Suite, type Work } from './suite.ts'
 
 /** Where the clients connect: to a single node, or to the leader or a follower of three. */
 type Route = 'one' | 'leader' | 'follower'
 
-interface Running extends Servers {
+interface Running extends MeasuredServers {
   /** Redis and the minimal server always name their primary, because their replicas do not forward. */
   placeOf(route: Route): Promise<RedisPlace>
-  /** The command whose data the servers hold. */
+  /** The load whose data the servers hold. */
   filledFor?: string
+}
+
+interface Load extends Pick<RedisLoad, 'command' | 'valueBytes'> {
+  readonly id: string
+  readonly words: string
+  /** What stores the keys, if the command itself does not. */
+  readonly filling?: RedisLoad['command']
+  /** Default: 100,000. */
+  readonly keys?: number
+  /** Whether the minimal server can do this work: its replies have no values. */
+  readonly hasLimit: boolean
 }
 
 const routes = {
@@ -34,50 +45,123 @@ const pipelinedFactor = 6
 
 let jobProgram: Promise<JobProgram> | undefined
 
+const hashKey = 'user:__rand_int__'
+const hset = [
+  'HSET',
+  hashKey,
+  'name',
+  'Ada',
+  'mail',
+  'ada@example.com',
+  'plan',
+  'free',
+  'visits',
+  '42',
+  'seen',
+  '1790000000000',
+]
+const hashLoads: readonly Load[] = [
+  { id: 'hset', words: 'HSET of five fields', command: hset, hasLimit: false },
+  {
+    id: 'hgetall',
+    words: 'HGETALL of five fields',
+    command: ['HGETALL', hashKey],
+    filling: hset,
+    hasLimit: false,
+  },
+]
+
 export function redisSuites(plan: Plan): Suite<Running>[] {
-  const worksOf = (commands: readonly string[], ways: readonly Route[]): Work<Running>[] => [
-    ...commands.flatMap((command) =>
-      [1, pipelined].flatMap((pipeline) => ways.map((route) => commandWork(plan, route, command, pipeline))),
-    ),
-    ...ways.map((route) => jobWork(plan, route)),
+  const worksOf = (
+    loads: readonly Load[],
+    pipelines: readonly number[],
+    ways: readonly Route[],
+  ): Work<Running>[] =>
+    loads.flatMap((load) =>
+      pipelines.flatMap((pipeline) => ways.map((route) => loadWork(plan, route, load, pipeline))),
+    )
+  const sized = [
+    ...stringLoads('100b', ' of 100 bytes', { valueBytes: 100 }),
+    ...stringLoads('1kib', ' of 1 KiB', { valueBytes: 1_024 }),
+    ...stringLoads('million', ' of 100 bytes on a million keys', { valueBytes: 100, keys: 1_000_000 }),
   ]
   return [
     {
       heading: 'Redis with appendfsync always, one node',
       start: (side) => start(side, 1, plan.commands.quorate),
-      works: worksOf(['set', 'get', 'lpush', 'zadd'], ['one']),
+      works: [
+        ...worksOf(['set', 'get', 'lpush', 'zadd'].map(plainLoad), [1, pipelined], ['one']),
+        jobWork(plan, 'one'),
+        ...worksOf([...hashLoads, ...sized], [pipelined], ['one']),
+      ],
     },
     {
       heading: 'Redis with appendfsync always, three nodes',
       start: (side) => start(side, 3, plan.commands.quorate),
-      works: worksOf(['set', 'get'], ['leader', 'follower']),
+      works: [
+        ...worksOf(['set', 'get'].map(plainLoad), [1, pipelined], ['leader', 'follower']),
+        jobWork(plan, 'leader'),
+        jobWork(plan, 'follower'),
+      ],
     },
   ]
 }
 
-function commandWork(plan: Plan, route: Route, command: string, pipeline: number): Work<Running> {
+/** With the CPU time that all servers have spent on each request. */
+export async function measureLoad(
+  servers: MeasuredServers,
+  place: RedisPlace,
+  load: RedisLoad,
+): Promise<Sample> {
+  const beforeMs = servers.processorMs()
+  const sample = await runRedisBenchmark(place.redisPort, load)
+  return { ...sample, cpuMicroseconds: (1_000 * (servers.processorMs() - beforeMs)) / load.count }
+}
+
+/** A test of redis-benchmark, with its values of three bytes. */
+function plainLoad(command: string): Load {
+  const filling = command === 'get' ? 'set' : command
+  return { id: command, words: command.toUpperCase(), command, filling, hasLimit: true }
+}
+
+function stringLoads(id: string, words: string, sizes: Pick<Load, 'valueBytes' | 'keys'>): Load[] {
+  return ['set', 'get'].map(plainLoad).map((load) => ({
+    ...load,
+    ...sizes,
+    id: `${load.id}-${id}`,
+    words: `${load.words}${words}`,
+    hasLimit: load.command === 'set',
+  }))
+}
+
+function loadWork(plan: Plan, route: Route, kind: Load, pipeline: number): Work<Running> {
   const { id, words, requests } = routes[route]
+  const { command, valueBytes, filling = command } = kind
   const isAlone = pipeline === 1
-  const keys = plan.data(100_000)
+  const keys = plan.data(kind.keys ?? 100_000)
   const count = Math.max(clients * pipeline, plan.load(isAlone ? requests : pipelinedFactor * requests))
-  const load = { command, clients, pipeline, keys, count }
+  const load = { command, valueBytes, clients, pipeline, keys, count }
   return {
-    id: `${id}-${command}-${isAlone ? 'alone' : 'pipelined'}`,
+    id: `${id}-${kind.id}-${isAlone ? 'alone' : 'pipelined'}`,
     rounds: plan.rounds.quick,
-    hasLimit: route !== 'follower',
-    shown: [rateOf(`${command.toUpperCase()}${isAlone ? '' : ` in pipelines of ${pipeline}`}${words}`)],
+    hasLimit: kind.hasLimit && route !== 'follower',
+    shown: [rateOf(`${kind.words}${isAlone ? '' : ` in pipelines of ${pipeline}`}${words}`)],
     warmUp: async (running) => {
       const place = await running.placeOf(route)
-      if (running.filledFor !== command) {
-        running.filledFor = command
+      if (running.filledFor !== kind.id) {
+        running.filledFor = kind.id
         await withRedis(place, (redis) => redis.must('FLUSHALL'))
         // Twice as many random choices name 86 % of the keys.
-        const filling = { command: command === 'get' ? 'set' : command, pipeline: pipelined, count: 2 * keys }
-        await runRedisBenchmark(place.redisPort, { ...load, ...filling })
+        await runRedisBenchmark(place.redisPort, {
+          ...load,
+          command: filling,
+          pipeline: pipelined,
+          count: 2 * keys,
+        })
       }
       await runRedisBenchmark(place.redisPort, { ...load, count: Math.ceil(count / 2) })
     },
-    measure: async (running) => runRedisBenchmark((await running.placeOf(route)).redisPort, load),
+    measure: async (running) => measureLoad(running, await running.placeOf(route), load),
   }
 }
 
@@ -94,7 +178,9 @@ function jobWork(plan: Plan, route: Route): Work<Running> {
     try {
       // The first window includes the time to connect.
       await measureJobWindow(load, clients, plan.load(1_000))
-      return await measureJobWindow(load, clients, plan.load(10_000))
+      const beforeMs = running.processorMs()
+      const sample = await measureJobWindow(load, clients, plan.load(10_000))
+      return { ...sample, cpuMicroseconds: (1_000 * (running.processorMs() - beforeMs)) / sample.jobs }
     } finally {
       await load.close()
     }

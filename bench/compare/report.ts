@@ -5,8 +5,8 @@ import { markdownOf } from '../table.ts'
 
 /** The system that Quorate replaces, Quorate, and a minimal server. */
 export type Side = 'peer' | 'quorate' | 'limit'
-/** More is better for the first two, and less for the others. */
-export type Unit = '/s' | ' MB/s' | ' s' | ' ms' | ' MiB'
+/** More is better for the first three, and less for the others. */
+export type Unit = '/s' | ' MB/s' | ' keys' | ' s' | ' ms' | ' MiB' | ' B'
 /** In a stored result, null stands for a time without end. */
 type Figures = { readonly [side in Side]?: number | null | undefined }
 
@@ -70,7 +70,7 @@ export function showRatio(row: Row, side: Side): string {
 function ratioOf({ unit, values }: Row, side: Side): number | undefined {
   if (values[side] === undefined || values.peer === undefined) return undefined
   const [own, peer] = [values[side] ?? Number.POSITIVE_INFINITY, values.peer ?? Number.POSITIVE_INFINITY]
-  return unit.endsWith('/s') ? own / peer : peer / own
+  return unit.endsWith('/s') || unit === ' keys' ? own / peer : peer / own
 }
 
 function show(value: number | null | undefined): string {

@@ -21,13 +21,18 @@ const settleStepMs = 100
 /** `auto` gives at most four Kafka processes. */
 const processNumberMax = 7
 
+export interface MeasuredServers extends Servers {
+  /** The CPU time of all their processes so far. */
+  processorMs(): number
+}
+
 export function serversOf(
   nodes: readonly ProcessNode[],
   stop: () => Promise<void>,
   pids: readonly number[] = nodes.map((node) => node.servingPid()),
-): Servers {
+): MeasuredServers {
   const usedMs = (): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0)
-  return { settle: () => untilIdle(usedMs, pids.length, settleStepMs), stop }
+  return { processorMs: usedMs, settle: () => untilIdle(usedMs, pids.length, settleStepMs), stop }
 }
 
 export interface WholeNode {

@@ -4,8 +4,8 @@ import type { Row, Side, Unit } from './report.ts'
 
 export interface Plan {
   readonly commands: { readonly etcd: string; readonly quorate: string }
-  /** Of loads that take about a second, of those with Java's tools, and of the catch-up. */
-  readonly rounds: { readonly quick: number; readonly java: number; readonly catchUp: number }
+  /** Of loads that take about a second, of those with Java's tools, and of those that first store much data. */
+  readonly rounds: { readonly quick: number; readonly java: number; readonly large: number }
   /** The usual count of requests, or milliseconds of a load, in the size of this run. */
   load(usual: number): number
   /** The usual count of stored keys or records, in the size of this run. */
@@ -59,7 +59,11 @@ export function suiteWithoutServers(heading: string, works: readonly Work<Server
 }
 
 /** Yields the rows as they are measured. */
-export async function* measureSuite({ heading, start, works }: Suite, taken: Rounds): AsyncGenerator<Row> {
+export async function* measureSuite(
+  { heading, start, works }: Suite,
+  taken: Rounds,
+  without: readonly Side[],
+): AsyncGenerator<Row> {
   const running = new Map<Side, Servers>()
   const use = async <Result>(side: Side, load: (servers: Servers) => Promise<Result>): Promise<Result> => {
     const servers = running.get(side) ?? (await start(side))
@@ -70,8 +74,9 @@ export async function* measureSuite({ heading, start, works }: Suite, taken: Rou
   }
   try {
     for (const { id, rounds, hasLimit, lacksPeer, shown, warmUp, measure } of works) {
-      const sides: Side[] = lacksPeer ? ['quorate'] : ['peer', 'quorate']
-      if (hasLimit) sides.push('limit')
+      const possible: Side[] = lacksPeer ? ['quorate'] : ['peer', 'quorate']
+      if (hasLimit) possible.push('limit')
+      const sides = possible.filter((side) => !without.includes(side))
       for (const side of sides) await use(side, async (servers) => warmUp?.(servers, side))
       const medians = await taken.measure(id, sides, rounds, (side) =>
         use(side, (each) => measure(each, side)),

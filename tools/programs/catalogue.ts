@@ -50,6 +50,12 @@ const benchmarks: Program[] = [
     summary: 'CPU time of counting keys in the state machine',
   },
   {
+    name: 'fill',
+    file: 'bench/fill.ts',
+    summary: '12 GiB of small Redis keys on one node: its longest pause, its mappings and its start',
+    needsBuild: true,
+  },
+  {
     name: 'groups',
     file: 'bench/groups.ts',
     summary: '64 idle Raft groups beside one',
