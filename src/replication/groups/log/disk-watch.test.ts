@@ -4,7 +4,13 @@ import { DiskWatch } from './disk-watch.ts'
 
 test('a disk is reported as hung after an election timeout, and its end with what the others have stored', () => {
   const reports: unknown[] = []
-  const raft = { commitIndex: 7, durableIndex: 5, lastIndex: 7, progress: () => new Map() }
+  const raft = {
+    role: 'leader' as const,
+    commitIndex: 7,
+    durableIndex: 5,
+    lastIndex: 7,
+    progress: () => new Map(),
+  }
   const storage = { ticksUnderWay: 0 }
   const disk = {
     reportHung: (_group: number, isHung: boolean, facts: Readonly<Record<string, number>>) =>
@@ -21,8 +27,38 @@ test('a disk is reported as hung after an election timeout, and its end with wha
   assert.deepEqual(reports, [{ isHung: false, stored: 7, durableIndex: 7 }])
 })
 
+test('a follower gets six election timeouts, and a leader stays reported after it has resigned', () => {
+  for (const [role, ticks] of [
+    ['leader', 10],
+    ['follower', 60],
+  ] as const) {
+    const raft = { role, commitIndex: 7, durableIndex: 5, lastIndex: 7, progress: () => new Map() }
+    const storage = { ticksUnderWay: 0 }
+    const reportedAt: number[] = []
+    const reportHung = (): void => {
+      reportedAt.push(storage.ticksUnderWay)
+      raft.role = 'follower'
+    }
+    const watch = new DiskWatch({
+      group: 0,
+      raft,
+      storage,
+      limits: { electionTicks: 10 },
+      disk: { reportHung },
+    })
+    for (; storage.ticksUnderWay < 100; storage.ticksUnderWay++) watch.tick()
+    assert.deepEqual(reportedAt, [ticks])
+  }
+})
+
 test('beside disks that are slow too, a disk must hang for several times as long as they take', () => {
-  const raft = { commitIndex: 5, durableIndex: 5, lastIndex: 6, progress: () => new Map() }
+  const raft = {
+    role: 'leader' as const,
+    commitIndex: 5,
+    durableIndex: 5,
+    lastIndex: 6,
+    progress: () => new Map(),
+  }
   const storage = { ticksUnderWay: 1 }
   let isHung = false
   const disk = {

@@ -5,7 +5,7 @@ import type { StorageQueue } from './storage-queue.ts'
 
 export interface DiskWatchOptions {
   readonly group: number
-  readonly raft: Pick<RaftView, 'commitIndex' | 'durableIndex' | 'lastIndex' | 'progress'>
+  readonly raft: Pick<RaftView, 'role' | 'commitIndex' | 'durableIndex' | 'lastIndex' | 'progress'>
   readonly storage: Pick<StorageQueue, 'ticksUnderWay'>
   readonly limits: Pick<GroupLimits, 'electionTicks'>
   readonly disk: Pick<DiskCondition, 'reportHung'>
@@ -13,10 +13,12 @@ export interface DiskWatchOptions {
 
 /** Disks that are alike finish the same write at different times, the more so the slower they are. */
 const slownessFactor = 4
+/** In election timeouts. A follower that catches up is busy, and writes at once what the others have stored over a long time. */
+const followerPatience = 6
 
 /**
  * Reports a disk that hangs for an election timeout while another member has already stored the same entries. Such a
- * node cannot acknowledge anything, and as leader it would delay every client.
+ * node cannot acknowledge anything, and as leader it would delay every client. A follower gets more time.
  *
  * If the other disks are slow too, a new leader would not help. So this one must then be behind for several times as long as they
  * take. The same holds after a slow write of its own: `server/sickness` compares slow disks, by what all nodes tell.
@@ -45,7 +47,9 @@ export class DiskWatch {
     // An idle disk is the usual case, and needs no look at the other members.
     const isWaiting = storage.ticksUnderWay > 0 && newestStored(raft) > durableIndex
     this.#ticksBehind = isWaiting ? Math.min(this.#ticksBehind + 1, storage.ticksUnderWay) : 0
-    const isBehind = this.#ticksBehind >= limits.electionTicks + slownessFactor * (usualTicks - 1)
+    // A leader that has resigned for its disk must stay reported.
+    const timeouts = raft.role === 'leader' || this.#isBehind ? 1 : followerPatience
+    const isBehind = this.#ticksBehind >= timeouts * limits.electionTicks + slownessFactor * (usualTicks - 1)
     if (isBehind === this.#isBehind) return
     this.#isBehind = isBehind
     disk.reportHung(group, isBehind, { stored: newestStored(raft), durableIndex })
