@@ -136,6 +136,11 @@ export class GroupLog {
     return next === undefined ? this.#end.index : next.firstIndex - 1
   }
 
+  /** The extent with this entry, or with the nearest one. Undefined if the log is empty. */
+  extentNear(index: number): Extent | undefined {
+    return this.#extents[Math.max(0, this.#extentOf(Math.min(index, this.#end.index)))]
+  }
+
   /** The extents that hold the entries [first, end). */
   extentsFor(first: number, end: number): readonly Extent[] {
     const start = this.#extentOf(first)

@@ -139,6 +139,15 @@ export class Journal implements WriteAheadLog {
     }
   }
 
+  bytesAfter(group: number, index: number): number {
+    const extent = this.#groups.get(group)?.extentNear(index)
+    if (extent === undefined) return 0
+    let bytes = 0
+    for (const { sequence, start, end } of this.#segmentedLog.segments)
+      if (sequence >= extent.sequence) bytes += end - (sequence === extent.sequence ? extent.start : start)
+    return bytes
+  }
+
   async release(groupId: number, base: EntryId): Promise<void> {
     this.#checkUsable()
     const group = this.#queuedGroup(groupId)

@@ -79,6 +79,8 @@ export interface WriteAheadLog {
     end: number,
     bytesMax: number,
   ): Promise<{ previous: EntryId; entries: Entry[] }>
+  /** About the bytes that all groups have written since this entry, or since the group's first if it is released. */
+  bytesAfter(group: number, index: number): number
   /** Releases the entries up to `base`. A snapshot at `base` must be durable. Segments are removed in the background. */
   release(group: number, base: EntryId): Promise<void>
   /** Replaces the log by an installed snapshot: it is empty, and the next entry follows `base`. Resolves when durable. */

@@ -134,6 +134,23 @@ test('a follower releases the log of a quiet group without a new entry', async (
   assert.ok(follower.log.gauges.bytes < 200_000, `the log has ${follower.log.gauges.bytes} bytes`)
 })
 
+test('a quiet group does not keep more of the log with each restart', async () => {
+  const snapshotLogBytes = 200_000
+  const cluster = new WiredCluster(1, ['--snapshot-count=1', `--snapshot-log-bytes=${snapshotLogBytes}`])
+  const member = cluster.node(0)
+  await cluster.startAll()
+  await redisDatabase(1).fill(cluster, 0)
+  for (let run = 0; run < 12; run++) {
+    for (let bytes = 0; bytes < 0.75 * snapshotLogBytes; bytes += valueBytes) await put(cluster, valueBytes)
+    await write(cluster, { kind: 'compact', revision: wiredOf(member).core.revision })
+    await cluster.scheduler.run(1_500)
+    const { bytes } = wiredOf(member).node.log.gauges
+    assert.ok(bytes < 4 * snapshotLogBytes, `the log has ${bytes} bytes after ${run} restarts`)
+    cluster.crash(member)
+    await cluster.startAll()
+  }
+})
+
 test('a short disk gets back the free pages of the store, and a restart finds the keys', async () => {
   const cluster = new WiredCluster(1)
   await cluster.startAll()

@@ -42,7 +42,7 @@ async function openParent({ voters = [1n], hasRun = false } = {}) {
     ...common,
     seeding,
     limits: defaultGroupLimits,
-    log: { gauges: { bytes: 0 }, damage: { endOf: () => undefined } },
+    log: { bytesAfter: () => 0, gauges: { bytes: 0 }, damage: { endOf: () => undefined } },
     snapshots: await scheduler.complete(open(parent)),
     restore: { base: { index: 0 } },
     host: { appliedBytes: 0 },

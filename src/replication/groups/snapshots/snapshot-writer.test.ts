@@ -51,6 +51,7 @@ class Environment {
       log: {
         damage: { endOf: () => 0 },
         gauges: { bytes: 0 },
+        bytesAfter: () => 0,
         release: (_group: number, end: EntryId) => this.#release(end),
       } as unknown as WriteAheadLog,
       snapshots: {

@@ -96,9 +96,11 @@ export class SnapshotWriter<Result> {
   #cut: Promise<void> = Promise.resolve()
   #lowWaterMark: number
   /** `applier.appliedBytes` when the last snapshot began. */
-  #bytesAtLast: number
+  #bytesAtLast = 0
   /** `host.appliedBytes` when the last snapshot began. */
   #bytesOfAllAtLast = 0
+  /** The log that followed the last snapshot at the start. Its groups are unknown, so it counts as own and as that of others. */
+  #inheritedBytes: number
   /** `host.shortenings` when a request was last accepted. */
   #shortenings = 0
   /** Snapshots that are still needed to release all of the log before the last request. */
@@ -120,8 +122,7 @@ export class SnapshotWriter<Result> {
     this.#options = options
     this.lastIndex = options.snapshots.list()[0]?.mark.end.index ?? options.restore.base.index
     this.#lowWaterMark = options.restore.base.index
-    // After a restart it is unknown how much of the log is newer than the last snapshot. This assumes all of it.
-    this.#bytesAtLast = -options.log.gauges.bytes
+    this.#inheritedBytes = options.log.bytesAfter(options.group, this.lastIndex)
   }
 
   /** The log on disk begins after this index. */
@@ -285,7 +286,7 @@ export class SnapshotWriter<Result> {
   }
 
   get #logBytesSinceLast(): number {
-    return this.#options.applier.appliedBytes - this.#bytesAtLast
+    return this.#inheritedBytes + this.#options.applier.appliedBytes - this.#bytesAtLast
   }
 
   /**
@@ -303,8 +304,9 @@ export class SnapshotWriter<Result> {
    * the leader first adds an empty one.
    */
   #isPinning(): boolean {
-    const ofAll = this.#options.host.appliedBytes - this.#bytesOfAllAtLast
-    return ofAll - this.#logBytesSinceLast > this.#pinnedBytesMax
+    const { host, applier } = this.#options
+    const ofOthers = host.appliedBytes - this.#bytesOfAllAtLast - (applier.appliedBytes - this.#bytesAtLast)
+    return this.#inheritedBytes + ofOthers > this.#pinnedBytesMax
   }
 
   /** All quiet groups pin the same files. Their snapshots together must not cost more than the log that they release. */
@@ -397,6 +399,7 @@ export class SnapshotWriter<Result> {
   }
 
   #startCounting(): void {
+    this.#inheritedBytes = 0
     this.#bytesAtLast = this.#options.applier.appliedBytes
     this.#bytesOfAllAtLast = this.#options.host.appliedBytes
   }
