@@ -35,6 +35,8 @@ export interface Order {
 
 /** In one of this many rounds the processes collect their garbage, and the run prints its progress. */
 const collectionEvery = 10
+/** The process of the backup is seldom without buffers under way, so its least memory takes more samples. */
+const backupCollectionEvery = 2
 const deliveryMsMax = 90_000
 const lossesShownMax = 10
 
@@ -100,7 +102,7 @@ async function observe(): Promise<void> {
       const { own, backup } = processesOf(node)
       record(readVolume(node, collects))
       record(...(await readProcesses(node.name, own, collects && !plan.restarted.includes(node.name))))
-      record(...(await readProcesses('backup', backup, collects)))
+      record(...(await readProcesses('backup', backup, round % backupCollectionEvery === 0)))
       // A node that restarts does not answer.
       if (collects) record(...(await readBackupAge(node).catch(() => [])))
     }
