@@ -11,7 +11,7 @@ import {
 } from './index.ts'
 
 /** Lengths around the limits at which the conversion changes its method. */
-const lengths = [0, 1, 2, 63, 64, 65, 66, 4_097]
+const lengths = [0, 1, 2, 12, 13, 24, 25, 64, 65, 4_097]
 
 /** The reference: one character at a time. */
 function plainLatin1(bytes: Uint8Array): string {

@@ -68,18 +68,20 @@ export function utf8Decode(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Up to this length, a loop converts a string faster than a call of a native function. */
-const shortTextSizeMax = 64
+/** Up to these lengths, a loop makes or writes a string faster than a call of a native function. */
+const [shortTextSizeMax, shortWriteSizeMax] = [24, 12]
 /** A reusable array of character codes for each length. A concatenated string would need more memory and a later copy. */
 const shortTextCodes = Array.from({ length: shortTextSizeMax + 1 }, (_, size) =>
   new Array<number>(size).fill(0),
 )
 
-/** Bytes that convert from and to a Latin-1 string. */
-export interface Latin1Bytes {
-  toString(encoding: 'latin1'): string
-  write(text: string, encoding: 'latin1'): void
+/** The methods behind `toString` and `write` of a Buffer. They take any Uint8Array, which saves making a Buffer for each call. */
+export interface Latin1Methods {
+  latin1Slice(this: Uint8Array, first: number, end: number): string
+  latin1Write(this: Uint8Array, text: string, first: number, size: number): void
 }
+
+const { latin1Slice, latin1Write }: Latin1Methods = Buffer.prototype
 
 /** One character for each byte (U+0000 to U+00FF). As Map keys, such strings sort like the bytes. */
 export function latin1FromBytes(bytes: Uint8Array): string {
@@ -88,7 +90,10 @@ export function latin1FromBytes(bytes: Uint8Array): string {
 
 /** The same for the bytes in [first, end). Creating a view would take longer than converting a short string. */
 export function latin1FromRange(bytes: Uint8Array, first: number, end: number): string {
-  if (end - first > shortTextSizeMax) return bufferOf(bytes, first, end).toString('latin1')
+  if (end - first > shortTextSizeMax) {
+    assert(end <= bytes.length, 'a text ends within its bytes')
+    return latin1Slice.call(bytes, first, end)
+  }
   const codes = shortTextCodes[end - first] as number[]
   for (let i = 0; i < codes.length; i++) codes[i] = bytes[first + i] as number
   return String.fromCharCode(...codes)
@@ -106,19 +111,17 @@ export function putBytes(bytes: Uint8Array, first: number, source: Uint8Array): 
 
 /** Writes a Latin-1 string at offset `first`. */
 export function putLatin1(bytes: Uint8Array, first: number, text: string): void {
-  if (text.length > shortTextSizeMax) bufferOf(bytes, first, first + text.length).write(text, 'latin1')
-  else for (let i = 0; i < text.length; i++) bytes[first + i] = text.charCodeAt(i)
+  const size = text.length
+  if (size > shortWriteSizeMax) {
+    assert(first + size <= bytes.length, 'a text ends within its bytes')
+    latin1Write.call(bytes, text, first, size)
+  } else for (let i = 0; i < size; i++) bytes[first + i] = text.charCodeAt(i)
 }
 
 export function bytesFromLatin1(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length)
   putLatin1(bytes, 0, text)
   return bytes
-}
-
-function bufferOf(bytes: Uint8Array, first: number, end: number): Latin1Bytes {
-  assert(end <= bytes.length, 'a text ends within its bytes')
-  return Buffer.from(bytes.buffer, bytes.byteOffset + first, end - first)
 }
 
 /** For tests and logs: printable ASCII stays, a backslash is doubled, any other byte becomes \xNN. */

@@ -17,7 +17,7 @@ export {
   emptyBytes,
   equalBytes,
   hexFromBytes,
-  type Latin1Bytes,
+  type Latin1Methods,
   latin1FromBytes,
   latin1FromRange,
   printableBytes,

@@ -1,14 +1,14 @@
 /**
  * The functions of Node that the server code needs in a browser, too. tools/build.mjs puts them in the place of Node's own.
  */
-import type { Latin1Bytes } from '../../../base/util/index.ts'
+import type { Latin1Methods } from '../../../base/util/index.ts'
 
 declare global {
   interface ErrorConstructor {
     /** Only V8 has it. Others ignore it. */
     stackTraceLimit: number
   }
-  var Buffer: { allocUnsafeSlow(size: number): Uint8Array; compare: typeof compare; from: typeof from }
+  var Buffer: { allocUnsafeSlow(size: number): Uint8Array; compare: typeof compare; prototype: Latin1Methods }
   var process: { nextTick(callback: () => void): void; emitWarning(text: string, options: object): void }
 }
 
@@ -21,12 +21,13 @@ const compare = (left: Uint8Array, right: Uint8Array): number => {
   return left.length - right.length
 }
 
-const from = (buffer: ArrayBufferLike, first: number, size: number): Latin1Bytes => {
-  const bytes = new Uint8Array(buffer, first, size)
-  return {
-    toString: () => Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''),
-    write: (text) => bytes.set(Array.from(text, (character) => character.charCodeAt(0))),
-  }
+const prototype: Latin1Methods = {
+  latin1Slice(first, end) {
+    return Array.from(this.subarray(first, end), (byte) => String.fromCharCode(byte)).join('')
+  },
+  latin1Write(text, first, size) {
+    for (let i = 0; i < size; i++) this[first + i] = text.charCodeAt(i)
+  },
 }
 
 /** No event of the simulation leads to a longer chain of promise jobs. */
@@ -52,7 +53,7 @@ const nextTick = (callback: () => void): void => {
   wait()
 }
 
-const ownBuffer: typeof Buffer = { allocUnsafeSlow: (size) => new Uint8Array(size), compare, from }
+const ownBuffer: typeof Buffer = { allocUnsafeSlow: (size) => new Uint8Array(size), compare, prototype }
 const ownProcess: typeof process = { nextTick, emitWarning: (text) => console.warn(text) }
 
 export { ownBuffer as Buffer, ownProcess as process }
