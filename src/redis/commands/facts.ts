@@ -80,6 +80,8 @@ export type Flag =
   | 'inScripts'
   /** A session command on replicated state. For a client of a consistent database, it runs at the leader. */
   | 'atLeader'
+  /** A read whose reply depends on the time, or on what replicas do not share, such as idle times. Followers forward it. */
+  | 'unreplicated'
   /** Runs a script that may not write. */
   | 'readOnly'
   /** CLIENT PAUSE WRITE holds it back, as it does every write to a key. */

@@ -33,8 +33,11 @@ export const fieldExpiryCommands: Readonly<Record<string, Command>> = {
   HPEXPIRE: expireWith('hpexpire', 'PX'),
   HEXPIREAT: expireWith('hexpireat', 'EXAT'),
   HPEXPIREAT: expireWith('hpexpireat', 'PXAT'),
-  HTTL: timeLeft((expiry, nowMs) => Math.ceil((expiry - nowMs) / 1_000)),
-  HPTTL: timeLeft((expiry, nowMs) => expiry - nowMs),
+  HTTL: {
+    ...timeLeft((expiry, nowMs) => Math.ceil((expiry - nowMs) / 1_000)),
+    flags: ['fast', 'unreplicated'],
+  },
+  HPTTL: { ...timeLeft((expiry, nowMs) => expiry - nowMs), flags: ['fast', 'unreplicated'] },
   HEXPIRETIME: timeLeft((expiry) => Math.ceil(expiry / 1_000)),
   HPEXPIRETIME: timeLeft((expiry) => expiry),
   HPERSIST: {

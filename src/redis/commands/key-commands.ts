@@ -56,9 +56,9 @@ export const keyCommands: Readonly<Record<string, Command>> = {
   PEXPIREAT: expireWith('PXAT'),
   TTL: {
     ...timeLeft((expiry, nowMs) => Math.floor((expiry - nowMs + 500) / 1_000)),
-    flags: ['fast', 'onHints'],
+    flags: ['fast', 'onHints', 'unreplicated'],
   },
-  PTTL: { ...timeLeft((expiry, nowMs) => expiry - nowMs), flags: ['fast', 'onHints'] },
+  PTTL: { ...timeLeft((expiry, nowMs) => expiry - nowMs), flags: ['fast', 'onHints', 'unreplicated'] },
   EXPIRETIME: timeLeft((expiry) => Math.floor((expiry + 500) / 1_000)),
   PEXPIRETIME: timeLeft((expiry) => expiry),
   PERSIST: {

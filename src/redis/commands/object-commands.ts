@@ -15,7 +15,7 @@ export const objectCommands: Readonly<Record<string, Command>> = {
   OBJECT: {
     group: 'keyspace',
     arity: -2,
-    flags: ['noKeyMiss'],
+    flags: ['noKeyMiss', 'unreplicated'],
     keys: [2, 2, 1],
     keyFlags: ['RO'],
     subcommands: objectSubcommands,
@@ -25,6 +25,7 @@ export const objectCommands: Readonly<Record<string, Command>> = {
   MEMORY: {
     group: 'server',
     arity: -2,
+    flags: ['unreplicated'],
     keys: [2, 2, 1],
     keyFlags: ['RO'],
     subcommands: [

@@ -29,7 +29,14 @@ const entryFieldCountMax = 100
 const invalidCursor = { error: 'ERR invalid cursor' }
 
 export const peekCommands: Readonly<Record<string, Command>> = {
-  PEEK: { group: 'keyspace', arity: -2, flags: ['noKeyMiss'], keys: [1, 1, 1], isUncounted: true, run: peek },
+  PEEK: {
+    group: 'keyspace',
+    arity: -2,
+    flags: ['noKeyMiss', 'unreplicated'],
+    keys: [1, 1, 1],
+    isUncounted: true,
+    run: peek,
+  },
 }
 
 function* peek(keyspace: Keyspace, [key = '', cursor, ...rest]: readonly string[]): Steps<Reply> {

@@ -42,7 +42,7 @@ const claims: EventRule = {
 /** The commands on the pending entries list (PEL): entries that were delivered and not acknowledged. */
 export const streamClaims: Readonly<Record<string, Command>> = {
   XACK: { ...consuming, arity: -4, events: noEvents, run: acknowledge },
-  XPENDING: { ...read, arity: -3, run: listPending },
+  XPENDING: { ...read, arity: -3, flags: ['unreplicated'], run: listPending },
   XCLAIM: { ...consuming, arity: -6, events: claims, run: claim },
   XAUTOCLAIM: { ...consuming, arity: -6, keyFlags: ['RW delete'], events: claims, run: claimNext },
 }

@@ -21,6 +21,7 @@ export const streamInformation: Readonly<Record<string, Command>> = {
   XINFO: {
     group: 'stream',
     arity: -2,
+    flags: ['unreplicated'],
     subcommands,
     keys: [2, 2, 1],
     type: 'stream',

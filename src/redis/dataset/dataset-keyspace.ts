@@ -57,6 +57,8 @@ export interface DatasetOwner {
   random(): number
   /** After each change by a command or by expiry. Without a key, the whole database has changed. */
   changed(database: number, key: string | undefined): void
+  /** After a lookup that has changed the idle time of a key, or may have changed its frequency. */
+  used?(database: number, key: string): void
   /** After a key or some fields of a hash were deleted because of their TTL. If the last field goes, the key is gone too. */
   expired?(database: number, key: string, what: 'key' | 'fields' | 'last fields'): void
 }
@@ -119,7 +121,8 @@ export class DatasetKeyspace implements Keyspace {
 
   typeOf(key: string): TypeName | undefined {
     const entry = this.#live(key)
-    if (entry !== undefined && this.#owner.isNoTouch !== true) this.#usage.use(entry)
+    if (entry !== undefined && this.#owner.isNoTouch !== true && this.#usage.use(entry))
+      this.#owner.used?.(this.#number, key)
     return typeIn(entry)
   }
 

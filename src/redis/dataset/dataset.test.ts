@@ -325,3 +325,29 @@ test('on a follower, a key is idle since its last write or since the restore', (
   }
   play('OBJECT IDLETIME a => :0\nOBJECT IDLETIME b => :5', follower)
 })
+
+test('the leader counts the uses that a follower has noted', () => {
+  const leader = play('SET a 1\nSET b 1\nSET c 1\nWAIT 5000')
+  const used: string[] = []
+  const follower = Object.assign(followerOf(leader), { used: (_: number, key: string) => used.push(key) })
+  play('WAIT 100\nGET a\nGET a\nGET none\nEXISTS b\nMGET c', follower)
+  assert.deepEqual(used, ['a', 'c'])
+  follower.dataset.lfu = { logFactor: 0, decayMinutes: 1 }
+  play('GET a', follower)
+  assert.deepEqual(used, ['a', 'c', 'a'])
+  for (const key of ['a', 'none']) leader.dataset.use(0, key)
+  play('OBJECT IDLETIME a => :0\nOBJECT IDLETIME b => :5', leader)
+})
+
+test('the first expiry of a key is its own or that of a field, also when it has passed', () => {
+  const { dataset } = play(`
+    SET plain 1
+    SET string 1 PXAT 1000010
+    HSET hash a 1 b 2 c 3
+    PEXPIREAT hash 1000050
+    HPEXPIREAT hash 1000030 FIELDS 1 a
+    HPEXPIREAT hash 1000020 FIELDS 1 b
+    WAIT 100`)
+  const expiries = ['none', 'plain', 'string', 'hash'].map((key) => dataset.firstExpiryOf(0, key))
+  assert.deepEqual(expiries, [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_000_010, 1_000_020])
+})

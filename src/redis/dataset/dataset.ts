@@ -2,6 +2,7 @@ import { assert, SeededRandom, type Steps, someInSteps } from '../../base/util/i
 import { type KeySample, type Keyspace, type Lfu, type Watch, Watches } from '../commands/index.ts'
 import { slotCount, slotOf } from '../structures/index.ts'
 import { ChangeLog } from './change-log.ts'
+import { isCollection } from './collection.ts'
 import type { Database } from './database.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { type Effect, EffectDecoder, encodeEffects } from './effects.ts'
@@ -281,6 +282,21 @@ export class Dataset {
   describe(database: number, key: string): KeySample | undefined {
     const entry = this.#shared.state.database(database)?.entry(key)
     return entry && this.#shared.usage.describe(key, entry)
+  }
+
+  /** When the key or the first of its fields expires, or has expired. Infinity if that is never. This is no access. */
+  firstExpiryOf(database: number, key: string): number {
+    const never = Number.POSITIVE_INFINITY
+    const entry = this.#shared.state.database(database)?.entry(key)
+    if (entry === undefined) return never
+    const field = isCollection(entry.value) ? entry.value.expiries?.order.at(0) : undefined
+    return Math.min(entry.expiry?.score ?? never, field?.score ?? never)
+  }
+
+  /** Counts an access that another replica has served. */
+  use(database: number, key: string): void {
+    const entry = this.#shared.state.database(database)?.entry(key)
+    if (entry !== undefined) this.#shared.usage.use(entry)
   }
 
   /** Undefined, the default: accesses are not counted. */

@@ -39,10 +39,13 @@ export class Usage {
     }
   }
 
-  use(entry: Entry): void {
+  /** Returns false if this use makes no difference: uses are not counted, and the last one was in the same tick. */
+  use(entry: Entry): boolean {
+    const before = entry.usedAt
     if (this.lfu !== undefined)
       entry.frequency = raisedFrequency(this.#frequencyOf(entry), this.lfu, this.#random())
     entry.usedAt = this.#tick()
+    return this.lfu !== undefined || entry.usedAt !== before
   }
 
   set(entry: Entry, idleSeconds: number, frequency: number = entry.frequency): void {
