@@ -288,8 +288,9 @@ const deliverInput = inputOf('deliver')
  * have no other one, because their entries contain node ids.
  */
 export function renamingsOf(model: Model): Renaming[] {
-  const { nodes, voters, logs } = model
-  const roleOf = (id: NodeId): string => `${voters.includes(id)} ${logs[nodes.indexOf(id)]}`
+  const { nodes, voters, learners, logs } = model
+  const roleOf = (id: NodeId): string =>
+    `${voters.includes(id)} ${learners.includes(id)} ${logs[nodes.indexOf(id)]}`
   if (model.budgets.changes > 0) return [(id) => id]
   return permutationsOf(nodes)
     .filter((names) => nodes.every((id, slot) => roleOf(id) === roleOf(names[slot] as NodeId)))

@@ -20,6 +20,7 @@ export interface Model {
   readonly name: string
   readonly nodes: readonly NodeId[]
   readonly voters: readonly NodeId[]
+  readonly learners: readonly NodeId[]
   readonly termMax: number
   readonly budgets: Readonly<Record<BudgetName, number>>
   /** Without it a node starts an election at once, and voters do not protect an active leader. */
@@ -58,6 +59,7 @@ function model(draft: Draft): Model {
   return {
     nodes: three,
     voters: three,
+    learners: [],
     termMax: 2,
     hasPreVote: false,
     logs: [],
@@ -101,6 +103,14 @@ export const models: readonly Model[] = [
   model({ name: 'entries', termMax: 3, budgets: { timeouts: 3, proposals: 2 } }),
   model({ name: 'crashes', termMax: 3, budgets: { timeouts: 3, proposals: 1, crashes: 2 } }),
   model({ name: 'reads', budgets: { timeouts: 2, proposals: 1, reads: 1 } }),
+  model({ name: 'reads-learner', nodes: [...three, 4n], learners: [4n], budgets: { timeouts: 2, reads: 1 } }),
+  model({ name: 'reads-transfer', budgets: { timeouts: 1, transfers: 1, reads: 1 } }),
+  model({
+    name: 'reads-joint',
+    voters: [1n, 2n],
+    budgets: { timeouts: 2, changes: 1, reads: 1 },
+    changes: [{ voters: [2n, 3n], learners: [1n] }],
+  }),
   model({
     name: 'cuts',
     term: 2,

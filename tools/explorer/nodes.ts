@@ -162,9 +162,9 @@ export class Nodes {
 
   /** The initial state of a node. */
   first(id: NodeId): number {
-    const { options, voters, nodes, logs, term } = this.#model
+    const { options, voters, learners, nodes, logs, term } = this.#model
     const cluster = new Cluster(options, 1, silent, () => undefined)
-    const disk = new TestDisk(voterSet(...voters))
+    const disk = new TestDisk({ ...voterSet(...voters), learners })
     disk.giveLog(options.group, logs[nodes.indexOf(id)] ?? [], term)
     cluster.disks.set(id, disk)
     cluster.start(id, 1000)

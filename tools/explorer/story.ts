@@ -5,12 +5,15 @@ import type { Model } from './model.ts'
 /** The path to a violation as a case file for src/replication/raft/testdata. Running it with REWRITE=1 fills in the output. */
 export function storyOf(model: Model, violation: Violation): string {
   const { electionTicks, heartbeatTicks, inflightMax, appendBytesMax } = model.options
-  const spare = model.nodes.filter((id) => !model.voters.includes(id))
+  const spare = model.nodes.filter((id) => !model.voters.includes(id) && !model.learners.includes(id))
+  const others = Object.entries({ learners: model.learners, spare })
+    .filter(([, ids]) => ids.length > 0)
+    .map(([name, ids]) => `${name}=${ids.join(',')} `)
   const ticks = `electionTicks=${electionTicks} heartbeatTicks=${heartbeatTicks}`
   const options = `${ticks} inflightMax=${inflightMax} appendBytesMax=${appendBytesMax}`
   const lines = [
     `# ${violation.rule}`,
-    `cluster ${model.voters.join(',')} ${spare.length > 0 ? `spare=${spare.join(',')} ` : ''}${options}`,
+    `cluster ${model.voters.join(',')} ${others.join('')}${options}`,
     ...model.nodes
       .filter((_, slot) => model.logs[slot] !== undefined)
       .map((id, slot) => `log ${id} ${model.logs[slot]} term=${model.term}`),

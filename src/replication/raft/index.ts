@@ -22,9 +22,9 @@
  *     decreases. Truncation removes only entries that conflict with the leader's log, never committed or verified ones.
  *  5. Storage operations form one FIFO queue. A truncation lowers what the operations in progress count for. So an old
  *     completion never makes an entry durable that was truncated and appended again.
- *  6. A read sees everything that was committed anywhere before it was requested. It waits for a round that starts
- *     later, from a leader that has committed an entry of its own term. Numbers of rounds and forwarded requests are
- *     never reused.
+ *  6. A read sees everything that was committed anywhere before it was requested. Its index comes from a leader that
+ *     has committed an entry of its own term, and knows that a quorum was in that term after the read began: from a
+ *     later round, or because it and the asking voter are one. Numbers of rounds and forwarded requests are never reused.
  *  7. A configuration takes effect when it is appended, and a truncation restores the previous one. There is one change
  *     at a time, and none before the leader has committed an entry of its own term. A change of voters goes through a
  *     joint configuration. A node that is being removed may campaign until its removal is committed, because it may

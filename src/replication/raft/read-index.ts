@@ -18,15 +18,26 @@ export function requestReadIndex(core: Core, request: number): void {
 /**
  * A follower requests a read index for its local reads. When too many reads wait, the request is dropped, and the
  * follower retries with a new number.
+ *
+ * The request was made after its reads began, so it shows what the response to a heartbeat would: its sender was still in this
+ * term then. If the sender and this node are a quorum, no round is needed. See docs/internals/design/consensus.md.
  */
 export function handleReadIndexRequest(core: Core, leadership: Leadership, request: ReadIndexRequest): void {
-  if (leadership.peers.has(request.from)) enqueue(core, { from: request.from, request: request.request })
+  assert(request.term === core.term, 'a request for a read index counts only in its term')
+  const { from } = request
+  if (!leadership.peers.has(from)) return
+  const read = { from, request: request.request }
+  const isConfirmed = hasQuorum(core.configurations.current, (id) => id === core.id || id === from)
+  if (isConfirmed && isSettled(core)) respond(core, [read], core.commitIndex)
+  else enqueue(core, read)
 }
 
 export function handleReadIndexResponse(core: Core, response: ReadIndexResponse): void {
   const { forward } = core.reads
   if (forward === undefined || forward.number !== response.request) return
   core.reads.forward = undefined
+  // Otherwise the reads would wait for the next append or heartbeat.
+  core.commitIndex = Math.max(core.commitIndex, Math.min(response.index, core.verifiedIndex))
   for (const { request } of forward.waiting) {
     core.outbox.readStates.push({ request, index: response.index })
   }

@@ -19,7 +19,7 @@ import { type Passed, passTime } from './time.ts'
  * Commands of the case files. Each command prints one line for each event: `story` lines (roles, applied entries,
  * reads, configurations) always, `detail` lines (messages, disk operations) unless the command is `stabilize`.
  *
- *   cluster <ids> [option=value ...]     nodes 1..n, or a list such as 1,2,3; `spare=4,5` adds nodes that are no members
+ *   cluster <ids> [option=value ...]     nodes 1..n, or a list such as 1,2,3; `learners=4` adds a learner, `spare=5` a non-member
  *   log <id> <terms> [term=<t>]          fills the log of a new node with entries of these terms
  *   tick <id|all> [count]                campaign <id>            stabilize        settle (completes disk operations)
  *   pass <id> <what>                     time passes: election, candidacy, lease, heartbeat, quorum, retry
@@ -111,7 +111,7 @@ export class Story {
 
   #create([ids = '', ...args]: readonly string[]): void {
     assert(this.#created === undefined, 'a case has one cluster')
-    const { spare = '', ...options } = namedOf(args)
+    const { learners = '', spare = '', ...options } = namedOf(args)
     const numbers = Object.entries(options).map(([name, value]) => [name, Number(value)])
     this.#options = { ...defaultTestOptions, ...Object.fromEntries(numbers) }
     this.#invariants = new Invariants(this.#options.inflightMax)
@@ -120,7 +120,8 @@ export class Story {
     })
     const count = Number(ids)
     const voters = ids.includes(',') ? idsOf(ids) : Array.from({ length: count }, (_, i) => BigInt(i + 1))
-    for (const id of [...voters, ...idsOf(spare)]) this.#cluster.add(id, voterSet(...voters))
+    const configuration = { ...voterSet(...voters), learners: idsOf(learners) }
+    for (const id of [...voters, ...idsOf(learners), ...idsOf(spare)]) this.#cluster.add(id, configuration)
   }
 
   #giveLog(id: NodeId, [terms = '', ...args]: readonly string[]): void {
