@@ -55,6 +55,7 @@ browser          last    1800  the console and the cluster in slow motion, in Ch
 grow             alone   1800  three nodes grow to six under Kafka and Redis load
 kafka-overload   alone    600  more records than are read, with each policy
 ageing           alone   1200  five minutes of the production recipe: memory, disk, files and restarts do not grow
+redis-queue      alone   1200  BullMQ empties a queue of 150,000 jobs without an election, on one node and through a follower
 groups           alone    600  sixty-four groups on three nodes
 system-calls     alone    600  the system calls per request on the main paths of all protocols, beside recorded counts
 '
@@ -145,6 +146,7 @@ stage_redis_compare() {
 }
 
 stage_redis_store() { TEST_SLOW=1 SEED=$seed SEEDS=100 suite test/released/redis-store.test.ts; }
+stage_redis_queue() { suite --test-concurrency=1 test/clients/redis/large-queue.ts; }
 stage_redis_split() { suite test/clients/redis/cluster.ts; }
 
 stage_redis_shards() {

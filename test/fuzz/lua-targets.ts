@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { bytesFromLatin1, latin1FromBytes, SeededRandom } from '../../src/base/util/index.ts'
+import { bytesFromLatin1, finish, latin1FromBytes, SeededRandom } from '../../src/base/util/index.ts'
 import {
   compile,
   LimitError,
@@ -30,7 +30,7 @@ const sources = [
 /** A string literal of JSON, and what else the translator may write: see invariant 1 of src/redis/lua. */
 const quoted = /"(?:[^"\\\n]|\\.)*"|'(?:[kv]+|n|limit|step|initial value)'/g
 const ownWords = [
-  /\$(?:\.stack)?\.[A-Za-z]+|\$m\.spend|\$va\.length/,
+  /\$(?:\.stack)?\.[A-Za-z]+|\$m\.(?:spend|isPauseDue)|\$va\.length/,
   /(?:[A-Za-z_]\w*)?\$[0-9]+|\$(?:g|m|t|va)\b/,
   /\b(?:break|const|else|false|for|function|if|Infinity|let|return|true|undefined|while|yield)\b/,
   /\b[0-9][0-9.]*(?:e[-+][0-9]+)?|\.\.\.|[-+*=<>!&|?:;,(){}[\]\s]/,
@@ -68,22 +68,22 @@ export function luaTargets(): FuzzTarget[] {
 /** Runs a script as plain functions and as generators, which must agree. */
 function tryScript(source: string): Outcome {
   const [plain, resumable] = [run(source, false), run(source, true)]
-  // Generators take more steps and more of the stack.
-  const isCut = [plain, resumable].some(({ result }) => /ended|stack overflow/.test(JSON.stringify(result)))
+  const isCut = [plain, resumable].some(({ result }) => /ended/.test(JSON.stringify(result)))
   const isSame = isCut || isDeepStrictEqual(plain.result, resumable.result)
   const problem =
     plain.problem ?? resumable.problem ?? (isSame ? undefined : 'has another result as generators')
   return { result: plain.result, problem }
 }
 
-function run(source: string, usesCoroutines: boolean): Outcome {
+function run(source: string, isResumable: boolean): Outcome {
   let steps = 0
-  const check = (more: number): void => {
+  const check = (more: number): boolean => {
     steps += more
     if (!(steps <= stepsMax)) throw new LimitError('ended')
+    return true
   }
   const machine = startMachine({ stringSizeMax: 64 * 1024, check })
-  machine.usesCoroutines = usesCoroutines
+  machine.isResumable = isResumable
   let problem: string | undefined
   const describe = (values: readonly unknown[]): unknown[] =>
     values.slice(0, 10).map((value) => {
@@ -92,7 +92,7 @@ function run(source: string, usesCoroutines: boolean): Outcome {
     })
   try {
     problem = foreignCode(machine, source)
-    const result = describe(machine.all(machine.run(compile(machine, source, 'script'))))
+    const result = describe(machine.all(finish(machine.runInSteps(compile(machine, source, 'script')))))
     return {
       result,
       problem: problem ?? (machine.stack.count === 0 ? undefined : 'leaves calls on the stack'),
@@ -106,8 +106,8 @@ function run(source: string, usesCoroutines: boolean): Outcome {
 }
 
 /** What the translator has written besides its own words, numbered names and literals. */
-function foreignCode({ meter, usesCoroutines }: Machine, source: string): string | undefined {
-  const code = translate(source, { chunk: 'script', meter, usesCoroutines })
+function foreignCode({ meter, isResumable }: Machine, source: string): string | undefined {
+  const code = translate(source, { chunk: 'script', meter, isResumable })
   const rest = code.replace(quoted, ' ').replace(allowed, '')
   return rest === '' ? undefined : `writes the code ${rest.slice(0, 40)}`
 }

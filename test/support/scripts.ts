@@ -1,6 +1,7 @@
 // Scripts of Redis clients on empty keys, without a server.
 
 import { createHash } from 'node:crypto'
+import { finish } from '../../src/base/util/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
 import { CrdtKeyspace, execute, findCommand } from '../../src/redis/commands/index.ts'
 import { CrdtMap } from '../../src/redis/crdt/index.ts'
@@ -54,7 +55,7 @@ export function startScripts(
     ...changes,
   }
   const run = (source: string, count = '0', ...args: string[]): Reply =>
-    scripts.evaluate([source, count, ...args], false, caller)
+    finish(scripts.evaluate([source, count, ...args], false, caller))
   return { scripts, caller, run }
 }
 
@@ -77,6 +78,7 @@ export function startMachine(limits: ConstructorParameters<typeof Machine>[0]): 
       isReadOnly: false,
       ignoresShortage: false,
       random: () => 0,
+      jsonSettings: () => settings,
     })
     return run
   }
@@ -84,7 +86,6 @@ export function startMachine(limits: ConstructorParameters<typeof Machine>[0]): 
   installGlobals(machine, {
     cpuMs: () => 0,
     run: open,
-    jsonSettings: () => settings,
     log: () => undefined,
     sha1,
   })

@@ -75,8 +75,18 @@ export class Share {
    * Empty turns would pass too fast: a heartbeat or a lease needs the responses of other members.
    */
   spendOrRest(ms: number): void {
-    if (ms > debtMsMax) this.#restFor(Math.min(ms / 2, restMsMax))
+    if (ms > debtMsMax) this.restFor(Math.min(ms / 2, restMsMax))
     else this.spend(ms)
+  }
+
+  /** No task runs for so long. */
+  restFor(ms: number): void {
+    this.#rest?.cancel()
+    this.#rest = this.#options.time.startTimer(ms, () => {
+      this.#rest = undefined
+      this.#spentMs = 0
+      this.#runWaiting()
+    })
   }
 
   spendOnApplying(ms: number): void {
@@ -128,14 +138,5 @@ export class Share {
       task()
     }
     if (this.needsTurn) this.#options.requestTurn()
-  }
-
-  #restFor(ms: number): void {
-    this.#rest?.cancel()
-    this.#rest = this.#options.time.startTimer(ms, () => {
-      this.#rest = undefined
-      this.#spentMs = 0
-      this.#runWaiting()
-    })
   }
 }

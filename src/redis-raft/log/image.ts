@@ -7,7 +7,8 @@ const waitingBytesMax = 256 * 1024 * 1024
 
 /**
  * The dataset at one committed moment, as chunks for `Dataset.apply`: a fuzzy snapshot, and then the effects that were committed
- * while it was read. Yields undefined while it waits for a commit. It must be read to its end, or closed with `return`.
+ * while it was read. Yields undefined while it waits for a script or a commit. It must be read to its end, or closed with
+ * `return`.
  *
  * Errors: `leader-changed` after a rollback, `overloaded`.
  */
@@ -25,11 +26,10 @@ export function* imageOf(machine: RedisMachine): Generator<Uint8Array | undefine
   machine.followers.add(follow)
   try {
     const snapshot = machine.openSnapshot()
-    for (
-      let chunk = snapshot.next();
-      chunk !== undefined && waitingBytes <= waitingBytesMax;
-      chunk = snapshot.next()
-    ) {
+    while (waitingBytes <= waitingBytesMax) {
+      while (machine.hasOpenChanges) yield undefined
+      const chunk = snapshot.next()
+      if (chunk === undefined) break
       const effects = effectsIn(chunk)
       if (effects !== undefined) yield effects
     }

@@ -138,6 +138,11 @@ export class RedisMachine implements StateMachine<void> {
     return !this.#isApplying && !this.#isRestoring && this.speculation === undefined
   }
 
+  /** A script has paused after a change. */
+  get hasOpenChanges(): boolean {
+    return this.#dataset.hasOpenChanges
+  }
+
   /** Undefined within a commit unit, and while a snapshot is installed. */
   get position(): LogPosition | undefined {
     if (this.#parts.length > 0 || this.#isRestoring) return undefined
@@ -307,8 +312,10 @@ export class RedisMachine implements StateMachine<void> {
       appliedTerm,
       next: () => {
         assertValid()
+        assert(!this.hasOpenChanges, 'a snapshot has no change that a script may still undo')
         return chunks.next().value
       },
+      isReadable: () => !this.hasOpenChanges,
       isLogged: () => {
         assertValid()
         return this.#unitCount >= exactFrom

@@ -59,7 +59,7 @@ export function hasMissedSplit({ slotEnd }: Call, { slots }: Pick<RedisMachine, 
   return slotEnd > slots.end
 }
 
-/** Begins and resumes work only while the data that it reads is still there. Otherwise the result is `retry`. */
+/** Begins and resumes work only while the data that it reads is still there. Otherwise it is closed, and the result is `retry`. */
 export function whileValid<Result>(
   begin: () => Result | Steps<Result>,
   isValid: () => boolean,
@@ -75,5 +75,6 @@ function* resumeWhileValid<Result>(steps: Steps<Result>, isValid: () => boolean)
     if (step.done === true) return step.value
     yield
   }
+  steps.return(undefined as Result)
   return 'retry'
 }

@@ -101,6 +101,8 @@ export class Leadership implements Speculation {
   readonly #rollCalls: RollCalls
   /** Each ends a blocked call. */
   readonly #blocked = new Set<() => void>()
+  /** The last work that has had steps. */
+  #steps: Steps<unknown> | undefined
   #isSweeping = false
 
   constructor(options: LeadershipOptions) {
@@ -202,9 +204,10 @@ export class Leadership implements Speculation {
     if (!this.isEnded && !this.#isSweeping) void this.#sweep()
   }
 
-  /** The effects stay in the dataset until the log shows their fate. */
+  /** The effects stay in the dataset until the log shows their fate. Those of a script that has paused are undone now. */
   end(): void {
     this.isEnded = true
+    this.#steps?.return(undefined)
     this.#writer.end()
     for (const abandon of this.#blocked) abandon()
   }
@@ -251,7 +254,12 @@ export class Leadership implements Speculation {
   #inTask<Result>(
     begin: () => Result | Steps<Result>,
   ): Result | 'retry' | Promise<Awaited<Result> | 'retry'> {
-    return this.server.turns.runIsolated<Result | 'retry'>(() => whileValid(begin, this.#isCurrent))
+    const begun = (): Result | Steps<Result> => {
+      const work = begin()
+      if (isSteps(work)) this.#steps = work
+      return work
+    }
+    return this.server.turns.runIsolated<Result | 'retry'>(() => whileValid(begun, this.#isCurrent))
   }
 
   readonly #isCurrent = (): boolean => this.isCurrent

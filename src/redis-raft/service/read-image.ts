@@ -20,7 +20,8 @@ export async function* readImage(
       yield chunk
       await time.yieldBulkTurn()
     } else if (waitedMs < waitMsMax) {
-      waitedMs += pollMs
+      // A script has a limit of its own.
+      if (!machine.hasOpenChanges) waitedMs += pollMs
       await sleep(time, pollMs)
     } else throw new QuorateError('timeout', 'the last writes of Redis clients are not committed')
   }

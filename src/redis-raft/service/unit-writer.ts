@@ -83,6 +83,9 @@ export class UnitWriter {
   /** Of the data after the last unit that is committed, and after the last that is sealed. */
   #committedChecksum: number
   #sealedChecksum: number
+  /** When the last part was applied, or the next one could not be sealed. No call gives up until `waitMsMax` after it. */
+  #advancedMs = Number.NEGATIVE_INFINITY
+  #isBehindCommand = false
   #isWriting = false
   #isEnded = false
 
@@ -112,7 +115,8 @@ export class UnitWriter {
   }
 
   get #hasChanges(): boolean {
-    return this.#options.dataset.isDirty || this.#open.items.length > 0
+    // Calls may wait for changes that a script has undone since.
+    return this.#options.dataset.isDirty || this.#open.items.length > 0 || this.#open.waitingCount > 0
   }
 
   /** The open unit if there are changes for it, and then it will be written. */
@@ -138,6 +142,8 @@ export class UnitWriter {
   }
 
   tick(nowMs: number): void {
+    if (this.#isBehindCommand) this.#advancedMs = nowMs
+    if (nowMs - this.#advancedMs < waitMsMax) return
     this.#inFlight?.expire(nowMs - waitMsMax)
     this.#open.expire(nowMs - waitMsMax)
   }
@@ -172,7 +178,9 @@ export class UnitWriter {
     while (!this.#isEnded && this.#hasChanges) {
       await this.#gather()
       let parts: Iterable<Uint8Array> = []
+      this.#isBehindCommand = true
       await this.#options.betweenCommands(() => {
+        this.#isBehindCommand = false
         if (!this.#isEnded) parts = this.#seal()
       })
       for (const part of parts) if (!(await this.#propose(part))) break
@@ -216,6 +224,7 @@ export class UnitWriter {
       try {
         // A deposed leader must not forward its part: each replica would store it, only to ignore it.
         await group.propose(part, { timeoutMs: waitMsMax, leaderTerm: this.#term })
+        this.#advancedMs = time.monotonicMs()
         break
       } catch (error) {
         if (!isQuorateError(error)) throw error

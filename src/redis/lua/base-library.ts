@@ -1,5 +1,7 @@
 import { type Arguments, type Library, makeFunction, makeLibrary } from './arguments.ts'
+import type { CallStack } from './call-stack.ts'
 import { makeCoroutineLibrary } from './coroutine-library.ts'
+import { type Frame, framePending, runFrames } from './frames.ts'
 import { asNumber, isList, type Machine, unpackedMax } from './machine.ts'
 import { costs } from './meter.ts'
 import { errorAt } from './sites.ts'
@@ -9,12 +11,20 @@ import { LuaError, type LuaFunction, none, type Result, Table, typeName, type Va
 /** V8's cost to parse and later compile one character of the translated code. */
 const stepsPerCodeByte = 60
 
-/** Compiles a script. Errors: `LuaError`, with Lua's wording. `chunk` names the script in errors. */
-export function compile(machine: Machine, source: string, chunk: string): LuaFunction {
-  const { meter, usesCoroutines } = machine
+/**
+ * Compiles a script. Errors: `LuaError`, with Lua's wording. `chunk` names the script in errors. A resumable script can pause,
+ * and its calls are slower.
+ */
+export function compile(
+  machine: Machine,
+  source: string,
+  chunk: string,
+  isResumable: boolean = machine.isResumable,
+): LuaFunction {
+  const { meter } = machine
   meter.spend(50 * costs.error)
   try {
-    const code = translate(source, { chunk, meter, usesCoroutines })
+    const code = translate(source, { chunk, meter, isResumable })
     meter.spend(stepsPerCodeByte * (code.length - Math.min(code.length, source.length)))
     return new Function('$', `'use strict'; ${code}`)(machine) as LuaFunction
   } catch (error) {
@@ -56,18 +66,15 @@ export function makeBaseLibrary(machine: Machine): Table {
       const raised = text === undefined ? value : errorAt(machine.stack.siteAt(level), text).value
       throw new LuaError(raised, machine.location)
     },
-    pcall: (args) => {
-      // Errors get no location from a library function, so the site is ''.
-      const [callee, values] = [args.any(1), args.values.slice(1)]
-      return protect(machine, () => machine.call(callee, '', values), machine.showCaught)
-    },
+    // Errors get no location from a library function, so the site is ''.
+    pcall: (args) => protectCall(machine, args.any(1), args.values.slice(1), machine.showCaught),
     xpcall: (args) => {
       const handler = args.any(2)
       const handle = (error: Value): Result => {
         const run = (): Result => machine.call(handler, '', [error])
         return machine.all(protect(machine, run, () => 'error in error handling'))[1]
       }
-      return protect(machine, () => machine.call(args.value(1), '', none), handle)
+      return protectCall(machine, args.value(1), none, handle)
     },
     loadstring: (args) => load(machine, args.string(1), args.string(args.has(2) ? 2 : 1)),
     load: (args) => {
@@ -100,20 +107,51 @@ export function makeBaseLibrary(machine: Machine): Table {
   return library
 }
 
+type Handler = (error: Value) => Result
+/** The `CallStack` before a protected call. */
+type Mark = Pick<CallStack, 'depth' | 'count'>
+
 /** Runs something and returns true with its values, or false with the error. */
-function protect(machine: Machine, run: () => Result, handle: (error: Value) => Result): Result {
-  const { stack } = machine
-  const { depth, count } = stack
+function protect(machine: Machine, run: () => Result, handle: Handler): Result {
+  const { depth, count } = machine.stack
   try {
-    const result = run()
-    return isList(result) ? [true, ...machine.all(result)] : [true, result]
+    return succeeded(machine, run())
   } catch (error) {
-    if (!(error instanceof LuaError)) throw error
-    machine.meter.spend(costs.error * (1 + stack.count - count))
-    stack.depth = depth
-    stack.count = count
-    return [false, machine.first(handle(error.value))]
+    return failed(machine, error, { depth, count }, handle)
   }
+}
+
+/** The same for a call, which may pause. */
+function protectCall(machine: Machine, callee: Value, values: readonly Value[], handle: Handler): Result {
+  const { depth, count } = machine.stack
+  try {
+    const begun = machine.begin(callee, '', values)
+    if (begun !== framePending) return succeeded(machine, machine.leave(begun))
+    return machine.defer(protectFrame(machine, machine.takeFrame(), { depth, count }, handle))
+  } catch (error) {
+    return failed(machine, error, { depth, count }, handle)
+  }
+}
+
+function* protectFrame(machine: Machine, frame: Frame, mark: Mark, handle: Handler): Frame {
+  try {
+    return succeeded(machine, machine.leave(yield* runFrames(machine, frame, false)))
+  } catch (error) {
+    return failed(machine, error, mark, handle)
+  }
+}
+
+function succeeded(machine: Machine, result: Result): Result {
+  return isList(result) ? [true, ...machine.all(result)] : [true, result]
+}
+
+function failed(machine: Machine, error: unknown, { depth, count }: Mark, handle: Handler): Result {
+  if (!(error instanceof LuaError)) throw error
+  const { stack } = machine
+  machine.meter.spend(costs.error * (1 + stack.count - count))
+  stack.depth = depth
+  stack.count = count
+  return [false, machine.first(handle(error.value))]
 }
 
 function load(machine: Machine, source: string, name: string): Result {

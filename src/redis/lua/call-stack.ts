@@ -1,10 +1,13 @@
 import { errorAt } from './sites.ts'
+import type { Userdata } from './values.ts'
 
 /** The depth limit. A unit is about 400 bytes of the stack, of which Node has almost a megabyte. */
 const depthMax = 1_000
 
 /** The calls that have not returned, of a script or of one coroutine. */
 export class CallStack {
+  /** Undefined for the script itself. */
+  readonly coroutine: Userdata | undefined
   /** Their use of the JavaScript stack. Generated code adds to it in functions with many variables. */
   depth = 0
   /** Less for a coroutine, which runs on top of the one that has resumed it. */
@@ -14,6 +17,10 @@ export class CallStack {
   readonly sites: string[] = []
   /** The `depth` before each call. */
   readonly #depths: number[] = []
+
+  constructor(coroutine?: Userdata) {
+    this.coroutine = coroutine
+  }
 
   get isHalfFull(): boolean {
     return 2 * this.depth >= this.depthMax

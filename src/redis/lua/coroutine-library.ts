@@ -1,89 +1,94 @@
 import { type Arguments, makeFunction, makeLibrary } from './arguments.ts'
 import { CallStack } from './call-stack.ts'
+import type { Frame, Suspendable } from './frames.ts'
 import type { Machine } from './machine.ts'
 import { costs } from './meter.ts'
-import { type Body, LuaError, type Table, Userdata, type Value } from './values.ts'
+import { LuaError, type LuaFunction, type Table, Userdata, type Value } from './values.ts'
 
 /** The stack depth of entering a coroutine. */
 const resumeDepth = 4
 
 interface Coroutine {
-  readonly start: (values: readonly Value[]) => ReturnType<Body>
+  readonly body: LuaFunction
   readonly stack: CallStack
-  steps: ReturnType<Body> | undefined
+  call: Suspendable | undefined
   status: 'suspended' | 'running' | 'normal' | 'dead'
 }
 
+const coroutines = new WeakMap<Userdata, Coroutine>()
+
 /** The library `coroutine`. As in Lua 5.1, nothing yields through `pcall`, a metamethod or an iterator. */
 export function makeCoroutineLibrary(machine: Machine): Table {
-  const coroutines = new WeakMap<Userdata, Coroutine>()
-  let running: Userdata | undefined
-
-  const create = (args: Arguments): Userdata => {
-    const callee = args.value(1)
-    if (typeof callee !== 'function') throw args.wrong(1, 'Lua function expected')
-    machine.meter.spend(costs.error)
-    const thread = new Userdata('thread')
-    const start = (values: readonly Value[]): ReturnType<Body> => machine.callYielding(callee, '', values)
-    coroutines.set(thread, { start, stack: new CallStack(), steps: undefined, status: 'suspended' })
-    return thread
-  }
-
-  const threadOf = (args: Arguments): Userdata => {
-    const thread = args.value(1)
-    if (thread instanceof Userdata && coroutines.has(thread)) return thread
-    throw args.wrong(1, 'coroutine expected')
-  }
-
-  /** True and the values that it yields or returns, or false and its error. */
-  const resume = (thread: Userdata, values: readonly Value[]): readonly Value[] => {
-    const coroutine = coroutines.get(thread) as Coroutine
-    if (coroutine.status !== 'suspended') return [false, `cannot resume ${coroutine.status} coroutine`]
-    const [outer, outerStack] = [running, machine.stack]
-    const depthMax = outerStack.depthMax - outerStack.depth - resumeDepth
-    if (coroutine.stack.depth >= depthMax) return [false, 'C stack overflow']
-    machine.meter.spend(costs.conversion * (1 + coroutine.stack.count))
-    const resumer = outer && coroutines.get(outer)
-    if (resumer !== undefined) resumer.status = 'normal'
-    coroutine.status = 'running'
-    coroutine.stack.depthMax = depthMax
-    machine.stack = coroutine.stack
-    running = thread
-    try {
-      coroutine.steps ??= coroutine.start(values)
-      const step = coroutine.steps.next(values)
-      coroutine.status = step.done === true ? 'dead' : 'suspended'
-      return [true, ...machine.all(step.value)]
-    } catch (error) {
-      if (!(error instanceof LuaError)) throw error
-      machine.meter.spend(costs.error * coroutine.stack.count)
-      coroutine.status = 'dead'
-      return [false, error.value]
-    } finally {
-      if (resumer !== undefined) resumer.status = 'running'
-      machine.stack = outerStack
-      running = outer
-    }
-  }
-
   const library = makeLibrary(machine, {
     create,
-    resume: (args) => resume(threadOf(args), args.values.slice(1)),
-    running: () => running,
-    status: (args) => coroutines.get(threadOf(args))?.status,
+    resume: (args) => machine.defer(resume(machine, coroutineOf(args), args.values.slice(1))),
+    running: () => machine.stack.coroutine,
+    status: (args) => coroutineOf(args).status,
     wrap: (args) => {
-      const thread = create(args)
-      return makeFunction(machine, ({ values }) => {
-        const [isFine, ...results] = resume(thread, values)
-        if (isFine === true) return results
-        const text = machine.stringOf(results[0])
-        throw text === undefined ? new LuaError(results[0], machine.location) : machine.error(text)
-      })
+      const coroutine = coroutines.get(create(args)) as Coroutine
+      return makeFunction(machine, ({ values }) => machine.defer(resumeOrFail(machine, coroutine, values)))
     },
   })
-  const pause = machine.resumable(function* (...values) {
-    return yield values
-  })
-  library.set('yield', pause)
+  library.set('yield', (...values) => machine.defer(yieldValues(values)))
   return library
+}
+
+function create(args: Arguments): Userdata {
+  const body = args.value(1)
+  if (typeof body !== 'function') throw args.wrong(1, 'Lua function expected')
+  args.machine.meter.spend(costs.error)
+  const thread = new Userdata('thread')
+  coroutines.set(thread, { body, stack: new CallStack(thread), call: undefined, status: 'suspended' })
+  return thread
+}
+
+function coroutineOf(args: Arguments): Coroutine {
+  const thread = args.value(1)
+  const coroutine = thread instanceof Userdata ? coroutines.get(thread) : undefined
+  if (coroutine === undefined) throw args.wrong(1, 'coroutine expected')
+  return coroutine
+}
+
+/** True and the values that it yields or returns, or false and its error. */
+function* resume(
+  machine: Machine,
+  coroutine: Coroutine,
+  values: readonly Value[],
+): Generator<'pause', readonly Value[], unknown> {
+  if (coroutine.status !== 'suspended') return [false, `cannot resume ${coroutine.status} coroutine`]
+  const outerStack = machine.stack
+  const depthMax = outerStack.depthMax - outerStack.depth - resumeDepth
+  if (coroutine.stack.depth >= depthMax) return [false, 'C stack overflow']
+  machine.meter.spend(costs.conversion)
+  const resumer = outerStack.coroutine && coroutines.get(outerStack.coroutine)
+  if (resumer !== undefined) resumer.status = 'normal'
+  coroutine.status = 'running'
+  coroutine.stack.depthMax = depthMax
+  machine.stack = coroutine.stack
+  try {
+    coroutine.call ??= machine.callSuspendable(coroutine.body, values, true)
+    let step = coroutine.call.next(values)
+    for (; step.done !== true && step.value === 'pause'; step = coroutine.call.next()) yield 'pause'
+    coroutine.status = step.done === true ? 'dead' : 'suspended'
+    return [true, ...machine.all(step.value)]
+  } catch (error) {
+    if (!(error instanceof LuaError)) throw error
+    machine.meter.spend(costs.error * coroutine.stack.count)
+    coroutine.status = 'dead'
+    return [false, error.value]
+  } finally {
+    if (resumer !== undefined) resumer.status = 'running'
+    machine.stack = outerStack
+  }
+}
+
+function* resumeOrFail(machine: Machine, coroutine: Coroutine, values: readonly Value[]): Frame {
+  const [isFine, ...results] = yield* resume(machine, coroutine, values)
+  if (isFine === true) return results
+  const text = machine.stringOf(results[0])
+  throw text === undefined ? new LuaError(results[0], machine.location) : machine.error(text)
+}
+
+function* yieldValues(values: readonly Value[]): Frame {
+  return yield values
 }

@@ -64,18 +64,27 @@ export function call(
   values: readonly Expression[],
   { site, isResumable }: { readonly site: string; readonly isResumable: boolean },
 ): Expression {
+  const [begun, begunTail] = beginCall(callee, values, site)
+  const ended = (code: string, kind: string): string =>
+    isResumable ? `($t = ${code}) === $.pending ? yield "${kind}" : $t` : code
+  return {
+    kind: 'call',
+    code: `$.leave(${ended(begun, 'call')})`,
+    tailCall: `$.leaveTail(${ended(begunTail, 'tail')})`,
+  }
+}
+
+function beginCall(
+  callee: string,
+  values: readonly Expression[],
+  site: string,
+): readonly [string, tail: string] {
   const last = values.at(-1)
-  if (isResumable || last === undefined || isMultiple(last) || values.length > directValuesMax) {
+  if (last === undefined || isMultiple(last) || values.length > directValuesMax) {
     const operands = `(${callee}, ${site}, ${list(values)})`
-    return isResumable
-      ? {
-          kind: 'call',
-          code: `(yield* $.callYielding${operands})`,
-          tailCall: `yield* $.tailCallYielding${operands}`,
-        }
-      : { kind: 'call', code: `$.call${operands}`, tailCall: `$.tailCall${operands}` }
+    return [`$.begin${operands}`, `$.beginTail${operands}`]
   }
   const codes = [...values.slice(0, -1).map(single), `$.enter(${site}, ${last.code})`]
-  const rest = `(${callee})(${codes.join(', ')}))`
-  return { kind: 'call', code: `$.leave($.callable${rest}`, tailCall: `$.leaveTail($.tailCallable${rest}` }
+  const rest = `(${callee})(${codes.join(', ')})`
+  return [`$.callable${rest}`, `$.tailCallable${rest}`]
 }

@@ -9,7 +9,8 @@
  * - step: the unit of work, about a nanosecond. Operators, library functions and the translator count theirs on the meter, which
  *   asks the host several times a millisecond whether the script may continue.
  * - site: the source location of an operator and the names of its operands, for error messages.
- * - resumable: a function that is translated to a generator. Only scripts that mention `coroutine` have them.
+ * - resumable: a function that is translated to a generator, so that it can pause, and yield in a coroutine. It computes the same
+ *   as a plain one, with the same call depth. Nothing pauses in a metamethod, an iterator or a callback of a library function.
  *
  * Invariants
  * 1. A script reaches only its table of globals. Its source never becomes host code verbatim: names get a numeric suffix, and
@@ -20,9 +21,9 @@
  * Left out: binary chunks, weak tables, the libraries for files and processes, and `getfenv`, `setfenv` and `newproxy`, which
  * Redis has removed for security.
  *
- * Files in reading order: `values`, `meter`, `sites`, `call-stack`, `machine`, `lexer`, `tokens`, `scopes`, `expression`,
- * `translator`, then the libraries: `arguments`, `base-library` with `coroutine-library`, `string-library` with `patterns` and
- * `format`, `table-library` with `sort`, `math-library`. They share `numbers` and `bounded-strings`.
+ * Files in reading order: `values`, `meter`, `sites`, `call-stack`, `machine` with `frames`, `lexer`, `tokens`, `scopes`,
+ * `expression`, `translator`, then the libraries: `arguments`, `base-library` with `coroutine-library`, `string-library` with
+ * `patterns` and `format`, `table-library` with `sort`, `math-library`. They share `numbers` and `bounded-strings`.
  *
  * Source: the reference manual of Lua 5.1.
  */
@@ -31,6 +32,7 @@ export { type Arguments, makeLibrary } from './arguments.ts'
 export { compile, makeBaseLibrary } from './base-library.ts'
 export { joinStrings, replaceEach } from './bounded-strings.ts'
 export { toInteger } from './format.ts'
+export type { Frame } from './frames.ts'
 export { Machine } from './machine.ts'
 export { makeMathLibrary } from './math-library.ts'
 export { costs, LimitError, type Meter } from './meter.ts'

@@ -10,22 +10,36 @@ import {
   makeTableLibrary,
 } from './index.ts'
 
-/** The values that a script returns, or its error message. */
+/** The values that a script returns, or its error message. Its resumable translation must agree. */
 function run(source: string, stepsMax = 2_000_000): unknown {
-  let steps = 0
-  const check = (more: number): void => {
+  const [plain, resumable] = [false, true].map((isResumable) => runAs(isResumable, source, stepsMax).result)
+  assert.deepEqual(resumable, plain, source)
+  return plain
+}
+
+function runAs(
+  isResumable: boolean,
+  source: string,
+  stepsMax: number,
+): { result: unknown; pauseCount: number } {
+  let [steps, pauseCount] = [0, 0]
+  const check = (more: number): boolean => {
     steps += more
     if (steps > stepsMax) throw new LimitError('too long')
+    return true
   }
   const machine = new Machine({ stringSizeMax: 1_000_000, check })
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) machine.globals.set(name, value)
   machine.globals.set('string', makeStringLibrary(machine))
   machine.globals.set('table', makeTableLibrary(machine))
   try {
-    return machine.all(machine.run(compile(machine, source, 'script')))
+    const run = machine.runInSteps(compile(machine, source, 'script', isResumable))
+    for (let step = run.next(); ; step = run.next(), pauseCount++) {
+      if (step.done === true) return { result: machine.all(step.value), pauseCount }
+    }
   } catch (error) {
-    if (error instanceof LuaError) return error.value
-    if (error instanceof LimitError) return error
+    if (error instanceof LuaError) return { result: error.value, pauseCount }
+    if (error instanceof LimitError) return { result: error, pauseCount }
     throw error
   }
 }
@@ -115,4 +129,37 @@ test('recursion and strings have a limit that a script can catch', () => {
   // Nested expressions need much of the stack of JavaScript, which must never be full.
   const nested = `${'{'.repeat(150)}f()${'}'.repeat(150)}`
   assert.equal(run(`local function f() return ${nested} end return f()`, 1e8), 'script:1: stack overflow')
+})
+
+test('a resumable script pauses in loops, recursion, tail calls, pcall, coroutines, loaded code and a sort', () => {
+  const loop = 'while true do end'
+  for (const source of [
+    loop,
+    'repeat until false',
+    'for _ in function() return 1 end do end',
+    'local function f(n) return n == 0 and 0 or f(n - 1) + f(n - 1) end f(99)',
+    'local function f() return f() end f()',
+    `pcall(function() xpcall(function() ${loop} end, type) end)`,
+    `coroutine.wrap(function() ${loop} end)()`,
+    `loadstring('${loop}')()`,
+    'local t = {} for i = 1, 9000 do t[i] = i * 7919 % 9001 end table.sort(t, function(a, b) return a < b end)',
+    'local t = setmetatable({}, {__index = function() for i = 1, 1e5 do end end}) while true do local x = t.x end',
+  ])
+    assert.ok(runAs(true, source, 4_000_000).pauseCount > 7, source)
+})
+
+test('both translations allow the same depth of calls', () => {
+  const depthOf = (recursion: string): string =>
+    `local n = 0 local function f() n = n + 1 ${recursion} end pcall(f) return n`
+  for (const recursion of [
+    'f()',
+    'assert(pcall(f))',
+    'local x = setmetatable({}, {__index = f}).x',
+    "string.gsub('a', 'a', f)",
+    'table.sort({1, 2}, f)',
+    'for _ in f do end',
+    'coroutine.wrap(f)()',
+    'if n % 3 > 0 then return f() end f()',
+  ])
+    assert.ok(Number(run(depthOf(recursion), 1e9)) > 40, recursion)
 })

@@ -1,20 +1,10 @@
-import { present } from '../../base/util/index.ts'
+import { present, type Steps } from '../../base/util/index.ts'
 import { CallStack } from './call-stack.ts'
+import { type Frame, framePending, runFrames, type Suspendable, tailCallPending } from './frames.ts'
 import { type Check, costs, Meter } from './meter.ts'
 import { formatNumber, parseNumber, power } from './numbers.ts'
 import { describe, errorAt, locationOf } from './sites.ts'
-import {
-  type Body,
-  isResumable,
-  LuaError,
-  type LuaFunction,
-  none,
-  type Result,
-  type Resumable,
-  Table,
-  typeName,
-  type Value,
-} from './values.ts'
+import { LuaError, type LuaFunction, none, type Result, Table, typeName, type Value } from './values.ts'
 
 export interface Limits {
   /** The longest string that a script can make, in bytes. */
@@ -24,9 +14,8 @@ export interface Limits {
 
 type TailCall = readonly [callee: LuaFunction, site: string, values: readonly Value[]]
 
-/** The stack depth of calling a metamethod, and of calling a `Body`. */
+/** The stack depth of calling a metamethod. */
 const methodDepth = 2
-const bodyDepth = 3
 /** Values that a function can return, as in Lua. */
 export const unpackedMax = 7_999
 /** Values of one call: they are on the stack, too. */
@@ -35,8 +24,6 @@ const valueCountMax = 10_000
 const chainMax = 100
 /** V8 hashes a longer string by its length alone, so a table compares it with its other keys of that length. */
 const hashedSizeMax = 16_383
-/** A function returns this when its caller must make its tail call (a trampoline). */
-const tailCallPending: readonly Value[] = []
 
 /** The runtime of translated scripts: their code calls Lua's operators here. `sites` explains the parameter `site`. */
 export class Machine {
@@ -50,12 +37,14 @@ export class Machine {
   /** Converts an error for `pcall`. The host can replace it. */
   showCaught: (error: Value) => Value = (error) => error
   readonly none: readonly Value[] = none
+  readonly pending: readonly Value[] = framePending
   /** The stack of the running coroutine. */
   stack: CallStack = new CallStack()
   /** The script that runs has resumable functions, so what it loads must have them, too. */
-  usesCoroutines = false
+  isResumable = false
   readonly #stringSizeMax: number
   #tailCall: TailCall | undefined
+  #frame: Frame | undefined
   /** The fake addresses of `tostring`. Real ones would leak the memory layout of the process. */
   #addresses: Map<Value, number> | undefined
   #longKeyBytes = 0
@@ -65,19 +54,29 @@ export class Machine {
     this.meter = new Meter(check)
   }
 
-  /** Runs a whole script, or a function of one. */
+  /** Runs a whole script, or a function of one, without a pause. */
   run(script: LuaFunction, values: readonly Value[] = none): Result {
-    this.usesCoroutines = isResumable(script)
     return this.call(script, '', values)
+  }
+
+  /** The same with a step for each pause that the check asks for, as far as the script is resumable. */
+  *runInSteps(script: LuaFunction, values: readonly Value[] = none): Steps<Result> {
+    const call = this.callSuspendable(script, values, false)
+    for (let step = call.next(); ; step = call.next()) {
+      if (step.done === true) return step.value
+      this.meter.isPauseDue = false
+      yield
+    }
   }
 
   /** Resets the machine after a script's result or error has been read. Returns the result of `Meter.reset`. */
   reset(): number {
     this.stack = new CallStack()
     this.#addresses = undefined
-    this.usesCoroutines = false
+    this.isResumable = false
     this.#longKeyBytes = 0
     this.#tailCall = undefined
+    this.#frame = undefined
     return this.meter.reset()
   }
 
@@ -95,8 +94,13 @@ export class Machine {
   }
 
   call(callee: Value, site: string, values: readonly Value[]): Result {
+    return this.leave(this.begin(callee, site, values))
+  }
+
+  /** The first half of `call`. */
+  begin(callee: Value, site: string, values: readonly Value[]): Result {
     this.#enterWith(site, values, 1)
-    return this.leave(this.callable(callee)(...values))
+    return this.callable(callee)(...values)
   }
 
   call2(callee: Value, site: string, a: Value, b: Value): Result {
@@ -118,8 +122,9 @@ export class Machine {
     return last
   }
 
-  leave(result: Result): Result {
-    this.stack.pop()
+  /** Ends a call. If its frame is still pending, that runs here, and cannot pause. */
+  leave(begun: Result): Result {
+    const result = this.leaveTail(begun)
     return result === tailCallPending ? this.#makeTailCalls() : result
   }
 
@@ -131,48 +136,59 @@ export class Machine {
   }
 
   /** `leave` for `return f()`. */
-  leaveTail(result: Result): Result {
+  leaveTail(begun: Result): Result {
+    const result = begun === framePending ? this.#finishFrame() : begun
     this.stack.pop()
     return result
   }
 
-  /** `call` for `return f()`. */
-  tailCall(callee: Value, site: string, values: readonly Value[]): Result {
+  /** `begin` for `return f()`. */
+  beginTail(callee: Value, site: string, values: readonly Value[]): Result {
     const callable = this.tailCallable(callee)
     this.#enterWith(site, values, 1)
-    return this.leaveTail(callable(...values))
+    return callable(...values)
   }
 
-  /** Called as a plain function, it cannot yield. */
-  resumable(body: Body): Resumable {
-    const run = (...values: Value[]): Result => {
-      this.stack.depth += bodyDepth
-      const step = body(...values).next()
+  resumable(body: (...values: Value[]) => Frame): LuaFunction {
+    return (...values) => {
+      this.isResumable = true
+      return this.defer(body(...values))
+    }
+  }
+
+  /** What a function returns to go on in this frame. */
+  defer(frame: Frame): Result {
+    this.#frame = frame
+    return framePending
+  }
+
+  takeFrame(): Frame {
+    const frame = present(this.#frame, 'a frame is pending')
+    this.#frame = undefined
+    return frame
+  }
+
+  /** A `call` by the host that can pause. `mayYield`: it is the body of a coroutine. */
+  *callSuspendable(callee: Value, values: readonly Value[], mayYield: boolean): Suspendable {
+    const begun = this.begin(callee, '', values)
+    return this.leave(begun === framePending ? yield* runFrames(this, this.takeFrame(), mayYield) : begun)
+  }
+
+  /** Begins the pending tail call in the place of the innermost call. */
+  replaceCall(): Result {
+    this.stack.pop()
+    return this.#beginTailCall()
+  }
+
+  /** A pause stays due, for the first caller that can make it. */
+  #finishFrame(): Result {
+    const { meter } = this
+    const frames = runFrames(this, this.takeFrame(), false)
+    for (let wasDue = false; ; wasDue = true) {
+      const step = frames.next()
+      meter.isPauseDue = step.done === true && (wasDue || meter.isPauseDue)
       if (step.done === true) return step.value
-      throw new LuaError('attempt to yield across metamethod/C-call boundary', this.location)
     }
-    return Object.assign(run, { body })
-  }
-
-  /** `call` in a resumable function. */
-  *callYielding(first: Value, firstSite: string, firstValues: readonly Value[]): ReturnType<Body> {
-    for (
-      let [callee, site, values] = [first, firstSite, firstValues];
-      ;
-      [callee, site, values] = this.#takeTailCall()
-    ) {
-      if (!isResumable(callee)) return this.call(callee, site, values)
-      this.#enterWith(site, values, bodyDepth)
-      const result = yield* callee.body(...values)
-      this.stack.pop()
-      if (result !== tailCallPending) return result
-    }
-  }
-
-  /** `tailCall` in a resumable function. */
-  *tailCallYielding(callee: Value, site: string, values: readonly Value[]): ReturnType<Body> {
-    if (this.stack.isHalfFull && typeof callee === 'function') return this.tailCall(callee, site, values)
-    return yield* this.callYielding(callee, site, values)
   }
 
   /** Calls a value that is no function through its `__call`. */
@@ -200,17 +216,16 @@ export class Machine {
 
   #makeTailCalls(): Result {
     for (;;) {
-      const [callee, site, values] = this.#takeTailCall()
-      this.#enterWith(site, values, 2)
-      const result = this.leaveTail(callee(...values))
+      const result = this.leaveTail(this.#beginTailCall())
       if (result !== tailCallPending) return result
     }
   }
 
-  #takeTailCall(): TailCall {
-    const call = present(this.#tailCall, 'a tail call is pending')
+  #beginTailCall(): Result {
+    const [callee, site, values] = present(this.#tailCall, 'a tail call is pending')
     this.#tailCall = undefined
-    return call
+    this.#enterWith(site, values, 2)
+    return callee(...values)
   }
 
   first(result: Result): Value {

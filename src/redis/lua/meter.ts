@@ -3,9 +3,9 @@ export class LimitError extends Error {}
 
 /**
  * Called periodically while a script runs, and throws a `LimitError` to abort it. `steps` is the work since the last call.
- * `aheadSteps` of them are not done yet, and cannot be interrupted once they begin.
+ * `aheadSteps` of them are not done yet, and cannot be interrupted once they begin. Returns true to ask for a pause.
  */
-export type Check = (steps: number, aheadSteps: number) => void
+export type Check = (steps: number, aheadSteps: number) => boolean
 
 /** The cost of work in steps. A step takes about a nanosecond. */
 export const costs = {
@@ -33,6 +33,8 @@ const hiddenWorkMax = 2 ** 31
 
 /** Counts the work of a script. */
 export class Meter {
+  /** Resumable code pauses at its next call, or the next pass of a loop. Whoever gets that pause clears this. */
+  isPauseDue = false
   readonly #check: Check
   #interval = stepsBetweenChecks
   /** The steps until the next check, and their value after the last one. */
@@ -46,6 +48,7 @@ export class Meter {
   /** Call it after a script. Returns the steps since the last check. */
   reset(): number {
     const steps = this.#granted - this.#left
+    this.isPauseDue = false
     this.#interval = stepsBetweenChecks
     this.#left = stepsBetweenChecks
     this.#granted = stepsBetweenChecks
@@ -82,6 +85,6 @@ export class Meter {
     const steps = this.#granted - this.#left + aheadSteps
     this.#left = this.#interval
     this.#granted = this.#interval
-    this.#check(steps, aheadSteps)
+    this.isPauseDue = this.#check(steps, aheadSteps)
   }
 }

@@ -15,6 +15,8 @@ export class FunctionScope {
   /** Whether `...` is in its body, and whether its variable `arg` is. */
   usesVarargs = false
   namesArg = false
+  /** It has a call or a loop. Any other function is short, and needs no generator to be resumable. */
+  canBeLong = false
   /** The locals that are in scope. */
   localCount = 0
   loopCount = 0

@@ -1,6 +1,7 @@
 import type { Arguments } from './arguments.ts'
+import type { Frame } from './frames.ts'
 import { costs } from './meter.ts'
-import { none, type Result, type Value } from './values.ts'
+import { none, type Value } from './values.ts'
 
 /** The additional `CallStack.depth` of sorting. */
 const sortDepth = 10
@@ -11,7 +12,7 @@ type IsBefore = (a: Value, b: Value) => boolean
  * `table.sort`: a quicksort with the median of three. It picks the pivots that Lua picks, because scripts see the order in which
  * equal values end up.
  */
-export function sort(args: Arguments): Result {
+export function* sort(args: Arguments): Frame {
   const { machine } = args
   const table = args.table(1)
   const order = args.has(2) ? args.function(2) : undefined
@@ -30,6 +31,7 @@ export function sort(args: Arguments): Result {
   for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
     const [first, last] = range
     if (first >= last) continue
+    if (machine.meter.isPauseDue) yield 'pause'
     const pivot = partition(items, range, isBefore)
     if (pivot === 'invalid') throw machine.error('invalid order function for sorting')
     if (pivot === 'sorted') continue

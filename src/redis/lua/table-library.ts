@@ -11,7 +11,7 @@ export function makeTableLibrary(machine: Machine): Table {
     concat,
     insert,
     remove,
-    sort,
+    sort: (args) => machine.defer(sort(args)),
     getn: (args) => args.table(1).list.length,
     setn: () => {
       throw machine.error("'setn' is obsolete")

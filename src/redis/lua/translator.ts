@@ -34,7 +34,7 @@ export interface TranslateOptions {
   readonly chunk: string
   readonly meter: Meter
   /** Makes its functions resumable, even if the script does not mention `coroutine`. */
-  readonly usesCoroutines: boolean
+  readonly isResumable: boolean
 }
 
 /**
@@ -46,20 +46,20 @@ export interface TranslateOptions {
 export function translate(source: string, options: TranslateOptions): string {
   const translator = new Translator(source, options)
   const code = translator.translate()
-  return translator.lacksGenerators ? translate(source, { ...options, usesCoroutines: true }) : code
+  return translator.lacksGenerators ? translate(source, { ...options, isResumable: true }) : code
 }
 
 class Translator {
   lacksGenerators = false
   readonly #tokens: Tokens
   readonly #chunk: string
-  readonly #usesCoroutines: boolean
+  readonly #isResumable: boolean
   readonly #scopes = new Scopes()
   #level = 0
 
-  constructor(source: string, { chunk, meter, usesCoroutines }: TranslateOptions) {
+  constructor(source: string, { chunk, meter, isResumable }: TranslateOptions) {
     this.#chunk = chunk
-    this.#usesCoroutines = usesCoroutines
+    this.#isResumable = isResumable
     this.#tokens = new Tokens(source, chunk, meter)
   }
 
@@ -72,6 +72,12 @@ class Translator {
   /** A statement that counts one pass over the tokens since `first`. */
   #spend(first: number): string {
     return `$m.spend(${passSteps + Math.floor((this.#tokens.count - first) / tokensPerStep)}); `
+  }
+
+  /** The statements that begin each pass of a loop. */
+  #pass(first: number): string {
+    this.#scopes.function.canBeLong = true
+    return this.#spend(first) + (this.#isResumable ? 'if ($m.isPauseDue) yield "pause"; ' : '')
   }
 
   /** The site of an operator, as a JavaScript literal. */
@@ -176,7 +182,7 @@ class Translator {
     const body = this.#block()
     this.#scopes.function.loopCount--
     this.#tokens.expect('end', opening)
-    return `{${this.#spend(first)}${declarations}${body}}`
+    return `{${this.#pass(first)}${declarations}${body}}`
   }
 
   #repeat(): string {
@@ -189,7 +195,7 @@ class Translator {
     // The condition sees the variables of the body.
     const condition = test(this.#expression())
     this.#scopes.release(mark)
-    return `for (;;) {${this.#spend(first)}${body}if (${condition}) break}`
+    return `for (;;) {${this.#pass(first)}${body}if (${condition}) break}`
   }
 
   #for(): string {
@@ -460,7 +466,7 @@ class Translator {
     const found = this.#scopes.find(name)
     if (found !== undefined)
       return { code: found.code, kind: 'value', name: `${found.kind} '${name}'`, target: 'local' }
-    this.lacksGenerators ||= !this.#usesCoroutines && name === 'coroutine'
+    this.lacksGenerators ||= !this.#isResumable && name === 'coroutine'
     const field = this.#member({ code: '$g', kind: 'value' }, name, this.#tokens.lastLine)
     return { ...field, name: `global '${name}'` }
   }
@@ -501,10 +507,11 @@ class Translator {
     }
     scope.addWaiting(values.length)
     scope.addWaiting(-values.length)
+    scope.canBeLong = true
     const own: readonly Expression[] = self === undefined ? [] : [{ code: self, kind: 'value' }]
     return call(single(callee), [...own, ...values], {
       site: this.#site(line, callee),
-      isResumable: this.#usesCoroutines,
+      isResumable: this.#isResumable,
     })
   }
 
@@ -570,10 +577,12 @@ class Translator {
 
   /** The function of the current scope. `first` is the count of tokens before it. */
   #wrap(parameters: readonly string[], body: string, first: number): string {
-    const { hasVarargs, weight } = this.#scopes.function
+    const { hasVarargs, weight, canBeLong } = this.#scopes.function
     const names = (hasVarargs ? [...parameters, '...$va'] : parameters).join(', ')
     const start = weight === 0 ? '' : `$.stack.depth += ${weight}; `
     const block = `{${start}${this.#spend(first)}let $t; ${body}return $.none}`
-    return this.#usesCoroutines ? `$.resumable(function* (${names}) ${block})` : `((${names}) => ${block})`
+    return this.#isResumable && canBeLong
+      ? `$.resumable(function* (${names}) ${block})`
+      : `((${names}) => ${block})`
   }
 }

@@ -8,16 +8,6 @@ export type Result = Value | readonly Value[]
 
 export type LuaFunction = (...values: Value[]) => Result
 
-/** The code of a resumable function. It yields the values of `coroutine.yield`, and gets those of `coroutine.resume`. */
-export type Body = (...values: Value[]) => Generator<readonly Value[], Result, readonly Value[]>
-
-/** A function of a script that uses coroutines. Other scripts have plain functions, which are much faster. */
-export type Resumable = LuaFunction & { readonly body: Body }
-
-export function isResumable(value: Value): value is Resumable {
-  return typeof value === 'function' && 'body' in value
-}
-
 /** A value of the host, which scripts can only pass on and compare: `cjson.null`, or a coroutine. */
 export class Userdata {
   readonly type: 'userdata' | 'thread'

@@ -9,14 +9,12 @@ import {
   type Value,
 } from '../lua/index.ts'
 import { makeBitLibrary } from './bit-library.ts'
-import { type JsonSettings, makeJsonLibrary } from './json-library.ts'
+import { makeJsonLibrary } from './json-library.ts'
 import { makeMessagePackLibrary } from './message-pack-library.ts'
 import { errorMessage, makeRedisLibrary, type RedisHost } from './redis-library.ts'
 import { makeStructLibrary } from './struct-library.ts'
 
 interface Host extends RedisHost {
-  /** The settings of the script's user. */
-  readonly jsonSettings: () => JsonSettings
   /** The CPU time of this process so far, in milliseconds. */
   readonly cpuMs: () => number
 }
@@ -26,21 +24,21 @@ const clockSteps = 2_000
 
 /** Installs the globals that Redis gives scripts, read-only. */
 export function installGlobals(machine: Machine, host: Host): void {
-  const { run, jsonSettings } = host
+  const { run } = host
   const { globals } = machine
   machine.showCaught = (error) => errorMessage(error) ?? error
   for (const [name, value] of makeBaseLibrary(machine).map ?? []) globals.set(name, value)
   const redis = makeRedisLibrary(machine, host)
   const clock = (): number => {
     machine.meter.spend(clockSteps)
-    return host.cpuMs() / 1_000
+    return run().once('clock', host.cpuMs) / 1_000
   }
   const names = {
     string: makeStringLibrary(machine),
     table: makeTableLibrary(machine),
     math: makeMathLibrary(machine, { next: () => run().random(), seed: (seed) => run().seed(seed) }),
     bit: makeBitLibrary(machine),
-    cjson: makeJsonLibrary(machine, jsonSettings),
+    cjson: makeJsonLibrary(machine, () => run().jsonSettings()),
     cmsgpack: makeMessagePackLibrary(machine),
     struct: makeStructLibrary(machine),
     os: makeLibrary(machine, { clock }),

@@ -2,7 +2,8 @@
  * scripting: scripts and functions, with the Lua libraries of Redis. Pure.
  *
  * Invariants
- * 1. A script cannot pause: nothing else runs on the node until it ends. So its time and memory are limited.
+ * 1. No other request runs until a script ends. Where its caller allows it, a long script pauses for the rest of the node. Its
+ *    memory, its time, and its time without a pause are limited.
  * 2. A script that the server aborts has no effect. As in Redis, one that fails with an error of its own keeps its writes.
  * 3. Scripts share no variables: the globals and the libraries are read-only. Only the settings of `cjson` persist, for each
  *    user, and the local variables of a function library, until another node runs it.
@@ -10,9 +11,10 @@
  *
  * Left out: the debugger.
  *
- * Files in reading order: `scripts`, `shebang`, `script-cache`, `script-limit`, `script-run`, `library`, `system-keys` with
- * `stored-scripts` and `stored-libraries`, `environment`, `redis-library` with `replies` and `number-argument`, then the other
- * libraries: `json-library` with `json-decoder`, `message-pack-library`, `struct-library`, `bit-library`.
+ * Files in reading order: `scripts`, `shebang`, `script-cache`, `script-limit`, `program`, `script-run` with `history`, `library`,
+ * `system-keys` with `stored-scripts` and `stored-libraries`, `environment`, `redis-library` with `replies` and
+ * `number-argument`, then the other libraries: `json-library` with `json-decoder`, `message-pack-library`, `struct-library`,
+ * `bit-library`.
  *
  * Source: the pages "Scripting with Lua" and "Redis Lua API reference" of the documentation of Redis, and Redis 7.0 itself.
  */

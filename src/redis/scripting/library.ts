@@ -43,14 +43,17 @@ const functionCountMax = 10_000
 /** The part of `redis` that a library can use while it loads. */
 const sharedName = /^(log$|LOG_|REDIS_VERSION)/
 
-/** Runs the code of a library, which registers its functions. Errors: `LimitError`. */
+/**
+ * Runs the code of a library, which registers its functions. They are resumable from the start, because a call cannot be repeated
+ * once it has changed the variables of the library. Errors: `LimitError`.
+ */
 export function loadLibrary(machine: Machine, code: string): Library | Refusal {
   const head = readHead(code)
   if ('error' in head) return head
   const functions = new Map<string, LibraryFunction>()
   let failure = 'Error compiling function: '
   try {
-    const main = compile(machine, code.slice(code.indexOf('\n')), 'user_function')
+    const main = compile(machine, code.slice(code.indexOf('\n')), 'user_function', true)
     failure = 'Error registering functions: ERR '
     runWithLoader(machine, main, functions)
   } catch (error) {

@@ -1,12 +1,15 @@
+import type { Reply } from '../codec/index.ts'
 import { redisVersion, redisVersionNumber } from '../commands/index.ts'
 import {
   type Arguments,
   costs,
+  type Frame,
   joinStrings,
   LuaError,
   type Machine,
   makeLibrary,
   parseNumber,
+  type Result,
   Table,
   type Value,
 } from '../lua/index.ts'
@@ -29,25 +32,32 @@ export interface RedisHost {
 /** The library `redis`. */
 export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost): Table {
   const fail = (text: string): LuaError => new LuaError(errorTable(`ERR ${text}`), machine.location)
-  const call = (args: Arguments): Value => {
+  const call = (args: Arguments, isProtected: boolean): Result => {
     const request = requestOf(args)
-    if (typeof request === 'string') return errorTable(`ERR ${request}`)
-    const reply = run().call(request)
+    const reply = typeof request === 'string' ? { error: `ERR ${request}` } : run().call(request)
+    return reply === undefined ? machine.defer(afterPauses(isProtected)) : resultOf(reply, isProtected)
+  }
+  function* afterPauses(isProtected: boolean): Frame {
+    for (;;) {
+      yield 'pause'
+      const reply = run().continueCall()
+      if (reply !== undefined) return resultOf(reply, isProtected)
+    }
+  }
+  const resultOf = (reply: Reply, isProtected: boolean): Value => {
     // The step count of a command is only an estimate, so the limit is checked after each.
     machine.meter.checkNow()
-    return valueFromReply(machine, reply, run().version)
+    const value = valueFromReply(machine, reply, run().version)
+    if (!isProtected && errorMessage(value) !== undefined) throw new LuaError(value, machine.location)
+    return value
   }
   return makeLibrary(machine, {
     ...levels,
     ...replicationFlags,
     REDIS_VERSION: redisVersion,
     REDIS_VERSION_NUM: redisVersionNumber,
-    call: (args) => {
-      const value = call(args)
-      if (errorMessage(value) !== undefined) throw new LuaError(value, machine.location)
-      return value
-    },
-    pcall: call,
+    call: (args) => call(args, false),
+    pcall: (args) => call(args, true),
     error_reply: ({ values }) => {
       const [text] = values
       if (values.length !== 1 || typeof text !== 'string')
@@ -100,7 +110,7 @@ export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost
       const request = requestOf(args)
       if (typeof request === 'string') throw fail(request)
       for (const arg of request) machine.meter.spend(4 * costs.conversion + arg.length)
-      const isAllowed = run().caller.mayCall(request)
+      const isAllowed = run().mayCall(request)
       if (isAllowed === undefined) throw fail('Invalid command passed to redis.acl_check_cmd()')
       return isAllowed
     },

@@ -10,6 +10,7 @@ test('the least recently used script is evicted first, also if clients use it by
     cache.add({
       sha,
       source,
+      code: source,
       flags: { hasShebang: false, isReadOnly: false, allowsOom: false },
       main: () => undefined,
     })

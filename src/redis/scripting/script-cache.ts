@@ -4,6 +4,8 @@ import type { ScriptFlags } from './shebang.ts'
 export interface Script {
   readonly sha: string
   readonly source: string
+  /** The source without its shebang. */
+  readonly code: string
   readonly flags: ScriptFlags
   readonly main: LuaFunction
 }
@@ -24,7 +26,10 @@ export class ScriptCache {
   readonly #bySource = new Map<string, Script>()
   readonly #bySha = new Map<string, Script>()
   readonly #uses = new WeakMap<Script, number>()
+  /** The second translation of each script that has run long. */
+  readonly #resumables = new WeakMap<Script, LuaFunction>()
   #useCount = 0
+  /** A source counts for each translation. */
   #sourceBytes = 0
 
   constructor(limits: CacheLimits) {
@@ -63,15 +68,29 @@ export class ScriptCache {
     this.#bySource.set(script.source, script)
     this.#bySha.set(script.sha, script)
     this.#uses.set(script, ++this.#useCount)
-    this.#sourceBytes += script.source.length
+    this.#grow(script)
+  }
+
+  /** The resumable translation of a script of the cache. */
+  resumableOf(script: Script, translate: () => LuaFunction): LuaFunction {
+    const known = this.#resumables.get(script)
+    if (known !== undefined) return known
+    const main = translate()
+    this.#resumables.set(script, main)
+    this.#grow(script)
+    return main
+  }
+
+  #grow({ source: added }: Script): void {
+    this.#sourceBytes += added.length
     const { countMax, bytesMax } = this.#limits
     const sourceBytesMax = bytesMax() / bytesPerSourceByte
-    for (const [source, { sha }] of this.#bySource) {
+    for (const [source, script] of this.#bySource) {
       const isTooMuch = this.#bySource.size > countMax || this.#sourceBytes > sourceBytesMax
       if (!isTooMuch || this.#bySource.size === 1) return
       this.#bySource.delete(source)
-      this.#bySha.delete(sha)
-      this.#sourceBytes -= source.length
+      this.#bySha.delete(script.sha)
+      this.#sourceBytes -= source.length * (this.#resumables.has(script) ? 2 : 1)
     }
   }
 

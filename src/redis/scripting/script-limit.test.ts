@@ -95,8 +95,9 @@ test('scripts with nothing between them share one limit', () => {
 /** The steps of `work`, after `prepare` has made `x`. */
 function stepsOf(prepare: string, work: string): number {
   let steps = 0
-  const check = (more: number): void => {
+  const check = (more: number): boolean => {
     steps += more
+    return false
   }
   const machine = startMachine({ stringSizeMax: 2 ** 25, check })
   const prepared = machine.run(

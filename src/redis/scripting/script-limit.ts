@@ -12,6 +12,11 @@ export interface Gauges {
   readonly electionMs: number
 }
 
+interface Work {
+  steps: number
+  ms: number
+}
+
 /** Every script may do this many steps, however busy the machine is: about half a second of CPU time. */
 const stepsMax = 400_000_000
 const stepsPerMs = 1_000_000
@@ -33,6 +38,18 @@ const readingIntervalMs = 1
 const attemptMsMin = 5
 const repeatedAttemptMsMax = 500
 
+/** A script can do this much as plain functions. The second run repeats only the part of it that was Lua's own. */
+const plain = { stepsMax: 5_000_000, msMax: 50 }
+/** A resumable script offers a pause after this much. */
+const betweenPauses = { stepsMax: 100_000, msMax: 0.5 }
+/** The running time of a script that pauses. Other Redis clients wait meanwhile. */
+const totalMsMax = 60_000
+/** The same without a command. It is below the default of `busy-reply-threshold`, so a stuck loop gives no client an error. */
+const withoutCommandMsMax = 4_000
+
+/** Ends the first run of a script. No script can catch it. */
+export const needsPause: Error = new Error('the script needs a pause')
+
 /** The times after which a script is interrupted, undone and begun again. The attempt after these has the whole limit. */
 export function attemptTimes(thresholdMs: number): readonly number[] {
   const firstMs = Math.max(thresholdMs, attemptMsMin)
@@ -40,7 +57,8 @@ export function attemptTimes(thresholdMs: number): readonly number[] {
 }
 
 /**
- * Decides when to abort a script. Nothing else runs on its node meanwhile, so it must end before heartbeats are missed.
+ * Decides when a script pauses, and when it is aborted. Nothing else runs on its node until it pauses, so that must happen before
+ * heartbeats are missed. The limit of steps and time begins anew after each pause.
  *
  * A script is aborted when it has used both its steps and its time. So a busy machine aborts no short script, and a quiet one
  * does as much as it can. Steps only estimate work, and V8 runs some code many times slower than other code. So a script is also
@@ -52,11 +70,20 @@ export class ScriptLimit {
   readonly #attemptMs: number
   readonly #gauges: Gauges
   readonly #isAlone: boolean
-  readonly #startMs: number
+  /** Since the last pause: when that has ended, the steps, those that an undo needs, and the CPU time at the first reading. */
+  #startMs: number
   #steps = 0
   #reservedSteps = 0
+  #firstCpuMs: number | undefined
+  #hasCalled = false
+  /** Up to the last pause. */
+  readonly #total: Work = { steps: 0, ms: 0 }
+  #withoutCommand: Work = { steps: 0, ms: 0 }
+  #pauses: 'forbidden' | 'thrown' | 'allowed' = 'forbidden'
+  /** The steps of compiling, which a second run does not repeat. */
+  #stepsBeforeRun = 0
   #readMs: number
-  #first: { readonly cpuMs: number; readonly freeBytesMin: number } | undefined
+  #freeBytesMin: number | undefined
   #error: LimitError | undefined
 
   /** `isAlone`: the cluster has no other node. */
@@ -68,16 +95,25 @@ export class ScriptLimit {
     this.#readMs = this.#startMs
   }
 
-  /** Reserves time to store or undo writes that took `steps`, which happens in the same turn as the script. */
-  reserve(steps: number): void {
-    this.#reservedSteps += undoFactor * steps
+  /** Reserves time to store or undo writes that took `writeSteps`, which happens in the same turn as the script. */
+  noteCommand(writeSteps: number): void {
+    this.#reservedSteps += undoFactor * writeSteps
+    this.#hasCalled = true
   }
 
-  /** A `Check` for the meter. Errors: `LimitError`, and from then on always. */
-  check(steps: number, aheadSteps: number): void {
+  /** A `Check` for the meter. Errors: `LimitError`, and from then on always; `needsPause`. */
+  check(steps: number, aheadSteps: number): boolean {
     this.add(steps)
-    this.#error ??= this.#verdict(aheadSteps)
+    const nowMs = this.#gauges.monotonicMs()
+    this.#error ??= this.#verdict(nowMs, aheadSteps)
     if (this.#error !== undefined) throw this.#error
+    const ms = nowMs - this.#startMs
+    if (
+      this.#pauses === 'thrown' &&
+      (this.#steps - this.#stepsBeforeRun > plain.stepsMax || ms > plain.msMax)
+    )
+      throw needsPause
+    return this.#pauses === 'allowed' && (this.#steps > betweenPauses.stepsMax || ms > betweenPauses.msMax)
   }
 
   add(steps: number): void {
@@ -89,9 +125,45 @@ export class ScriptLimit {
     if (this.#steps > 0) this.check(0, 0)
   }
 
-  #verdict(aheadSteps: number): LimitError | undefined {
-    const { monotonicMs, cpuMs, freeBytes, scriptBytesMax, electionMs } = this.#gauges
-    const nowMs = monotonicMs()
+  /** For a first run, which cannot pause but can be repeated. */
+  throwAtPause(): void {
+    this.#pauses = 'thrown'
+    this.#stepsBeforeRun = this.#steps
+  }
+
+  forbidPauses(): void {
+    this.#pauses = 'forbidden'
+  }
+
+  allowPauses(): void {
+    this.#pauses = 'allowed'
+  }
+
+  /** Returns the time since the last pause. Errors: `LimitError`. */
+  beginPause(): number {
+    const steps = this.#steps
+    // A simulated clock stands still while code runs.
+    const ms = this.#gauges.monotonicMs() - this.#startMs || steps / stepsPerMs
+    if (this.#hasCalled) this.#withoutCommand = { steps: 0, ms: 0 }
+    for (const work of [this.#total, this.#withoutCommand]) {
+      work.steps += steps
+      work.ms += ms
+    }
+    if (exceeds(this.#total, totalMsMax) || exceeds(this.#withoutCommand, withoutCommandMsMax))
+      throw aborted('it ran too long')
+    return ms
+  }
+
+  endPause(): void {
+    this.#startMs = this.#gauges.monotonicMs()
+    this.#steps = 0
+    this.#reservedSteps = 0
+    this.#firstCpuMs = undefined
+    this.#hasCalled = false
+  }
+
+  #verdict(nowMs: number, aheadSteps: number): LimitError | undefined {
+    const { cpuMs, freeBytes, scriptBytesMax, electionMs } = this.#gauges
     const isAlone = this.#isAlone
     const reservedMs = Math.min(this.#reservedSteps / stepsPerMs, isAlone ? aloneReservedMsMax : limitMsMax)
     const comingMs = aheadSteps / stepsPerMs + reservedMs
@@ -106,12 +178,17 @@ export class ScriptLimit {
     this.#readMs = nowMs
     const free = freeBytes()
     // At most half of what is left: the rest of the process needs memory, too.
-    this.#first ??= { cpuMs: cpuMs(), freeBytesMin: free - Math.min(free / 2, scriptBytesMax()) }
-    if (free < this.#first.freeBytesMin) return aborted('it used too much memory')
-    return isTimeOver && cpuMs() - this.#first.cpuMs + comingMs > msMax
+    this.#freeBytesMin ??= free - Math.min(free / 2, scriptBytesMax())
+    if (free < this.#freeBytesMin) return aborted('it used too much memory')
+    this.#firstCpuMs ??= cpuMs()
+    return isTimeOver && cpuMs() - this.#firstCpuMs + comingMs > msMax
       ? aborted('it ran too long')
       : undefined
   }
+}
+
+function exceeds({ steps, ms }: Work, msMax: number): boolean {
+  return steps > stepsMax && ms > msMax
 }
 
 export function aborted(reason: string): LimitError {

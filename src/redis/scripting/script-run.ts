@@ -1,7 +1,9 @@
-import { isSteps, type Steps } from '../../base/util/index.ts'
+import { isSteps, present, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { isWriteRequest } from '../commands/index.ts'
 import { costs, type Meter } from '../lua/index.ts'
+import { assertRepeated, History } from './history.ts'
+import type { JsonSettings } from './json-library.ts'
 import type { ScriptLimit } from './script-limit.ts'
 import type { SystemKeys } from './system-keys.ts'
 
@@ -21,8 +23,13 @@ export interface Caller {
   mayCall(args: readonly string[]): boolean | undefined
   /** The error for a request that can add data, if the node is short of memory or disk space. */
   shortageFor(args: readonly string[]): Reply | undefined
-  /** If `run` throws, none of its commands has any effect. */
-  atOnce<Result>(run: () => Result): Result
+  /** If `run` or the steps that it returns throw, none of its commands has any effect. */
+  atOnce<Work>(run: () => Work): Work
+  /**
+   * Lets the node do other work, but run no other request. `workMs` estimates the work since the last pause. Errors:
+   * `LimitError`, if the script was killed. Undefined where a script cannot pause.
+   */
+  readonly pause?: ((workMs: number) => Steps<void>) | undefined
 }
 
 interface RunOptions {
@@ -34,6 +41,15 @@ interface RunOptions {
   readonly ignoresShortage: boolean
   /** A number in [0, 1). */
   readonly random: () => number
+  /** The settings of the caller's user. */
+  readonly jsonSettings: () => JsonSettings
+}
+
+/** A command with steps that has begun. */
+interface LongCommand {
+  readonly args: readonly string[]
+  readonly isWrite: boolean
+  readonly steps: Steps<Reply>
 }
 
 /** The cost of a command: to start it, for each argument, and for each of its own steps. */
@@ -42,69 +58,135 @@ const argumentSteps = 60
 const writtenArgumentSteps = 400
 const stepsPerYield = 3_000
 
+const sources = { random: ['math.random'], clock: ['os.clock'] } as const
+
 const writeRefused: Reply = { error: 'ERR Write commands are not allowed from read-only scripts.' }
 
-/** One run of a script. */
+/** All that one script does outside of Lua. After `rewind`, it repeats the same results without doing anything again. */
 export class ScriptRun {
   readonly caller: Caller
+  readonly limit: ScriptLimit
   /** The RESP version in which the script sees replies. */
   version: 2 | 3 = 2
   readonly #options: RunOptions
+  /** Undefined unless the script may have to run again. */
+  #history: History | undefined
+  #command: LongCommand | undefined
   #hasWritten = false
   /** The state of `drand48`, once the script has seeded it. */
   #randomState: bigint | undefined
+  #firstJsonSettings: JsonSettings | undefined
 
   constructor(options: RunOptions) {
     this.caller = options.caller
+    this.limit = options.limit
     this.#options = options
   }
 
-  /** Runs a command and counts its work. */
-  call(args: readonly string[]): Reply {
-    const { caller, meter, limit, isReadOnly, ignoresShortage } = this.#options
-    const isWrite = isWriteRequest(args)
-    const isForbidden = isReadOnly && (isWrite || /^s?publish$/i.test(args[0] ?? ''))
-    // As in Redis: a script that has begun to write is not stopped halfway.
-    const shortage = isWrite && !this.#hasWritten && !ignoresShortage ? caller.shortageFor(args) : undefined
-    const refusal = isForbidden ? writeRefused : shortage
-    if (refusal !== undefined) {
-      caller.refused?.(args, refusal)
-      return refusal
+  /** Call it before the script begins, to allow a `rewind`. */
+  record(): void {
+    this.#history = new History()
+  }
+
+  rewind(): void {
+    present(this.#history, 'the first run was recorded').rewind()
+    this.version = 2
+    this.#randomState = undefined
+    if (this.#firstJsonSettings !== undefined)
+      Object.assign(this.#options.jsonSettings(), this.#firstJsonSettings)
+  }
+
+  /** Runs a command and counts its work. Undefined: a pause is due first, and then `continueCall`. */
+  call(args: readonly string[]): Reply | undefined {
+    if (this.#history?.isReplaying === true) return this.#history.take<Reply>(args)
+    // The first run has ended in the middle of this command.
+    if (this.#command !== undefined) assertRepeated(this.#command.args, args)
+    else {
+      const isWrite = isWriteRequest(args)
+      const work = this.#refusalOf(args, isWrite) ?? this.#start(args, isWrite)
+      if (!isSteps(work)) return this.#remember(args, work)
+      this.#command = { args, isWrite, steps: work }
     }
-    this.#hasWritten ||= isWrite
-    const spend = (steps: number): void => {
-      if (isWrite) limit.reserve(steps)
-      meter.spend(steps)
-    }
-    let bytes = 0
-    for (const arg of args) bytes += arg.length
-    spend(
-      commandSteps +
-        args.length * (isWrite ? writtenArgumentSteps : argumentSteps) +
-        Math.ceil(bytes * costs.copiedByte),
-    )
-    const reply = caller.call(args)
-    if (!isSteps(reply)) return reply
-    try {
-      for (let step = reply.next(); ; step = reply.next()) {
-        if (step.done === true) return step.value
-        spend(stepsPerYield)
+    return this.continueCall()
+  }
+
+  continueCall(): Reply | undefined {
+    const { args, isWrite, steps } = present(this.#command, 'a command has begun')
+    do {
+      const step = steps.next()
+      if (step.done === true) {
+        this.#command = undefined
+        return this.#remember(args, step.value)
       }
-    } catch (error) {
-      // The script is aborted, and the command may have to clean up.
-      reply.return(null)
-      throw error
-    }
+      this.#spend(stepsPerYield, isWrite)
+    } while (!this.#options.meter.isPauseDue)
+    return undefined
+  }
+
+  /** The script has ended, perhaps in a command that has to clean up. */
+  close(): void {
+    this.#command?.steps.return(null)
+    this.#command = undefined
+  }
+
+  mayCall(args: readonly string[]): boolean | undefined {
+    return this.#once(args, () => this.caller.mayCall(args))
+  }
+
+  /** The result of something else that a second run must not do again. */
+  once<Result>(source: keyof typeof sources, compute: () => Result): Result {
+    return this.#once(sources[source], compute)
+  }
+
+  jsonSettings(): JsonSettings {
+    const settings = this.#options.jsonSettings()
+    if (this.#history !== undefined) this.#firstJsonSettings ??= { ...settings }
+    return settings
   }
 
   /** A number in [0, 1). After `seed`, the numbers are those that Redis has for that seed. */
   random(): number {
-    if (this.#randomState === undefined) return this.#options.random()
+    if (this.#randomState === undefined) return this.once('random', this.#options.random)
     this.#randomState = BigInt.asUintN(48, this.#randomState * 0x5_deec_e66dn + 11n)
     return (Number(this.#randomState >> 17n) % 0x7fff_ffff) / 0x7fff_ffff
   }
 
   seed(seed: number): void {
     this.#randomState = (BigInt(seed >>> 0) << 16n) | 0x330en
+  }
+
+  #refusalOf(args: readonly string[], isWrite: boolean): Reply | undefined {
+    const { caller, isReadOnly, ignoresShortage } = this.#options
+    const isForbidden = isReadOnly && (isWrite || /^s?publish$/i.test(args[0] ?? ''))
+    // As in Redis: a script that has begun to write is not stopped halfway.
+    const shortage = isWrite && !this.#hasWritten && !ignoresShortage ? caller.shortageFor(args) : undefined
+    const refusal = isForbidden ? writeRefused : shortage
+    if (refusal !== undefined) caller.refused?.(args, refusal)
+    return refusal
+  }
+
+  #start(args: readonly string[], isWrite: boolean): Reply | Steps<Reply> {
+    let bytes = 0
+    for (const arg of args) bytes += arg.length
+    const steps = args.length * (isWrite ? writtenArgumentSteps : argumentSteps)
+    this.#spend(commandSteps + steps + Math.ceil(bytes * costs.copiedByte), isWrite)
+    this.#hasWritten ||= isWrite
+    return this.caller.call(args)
+  }
+
+  #spend(steps: number, isWrite: boolean): void {
+    this.limit.noteCommand(isWrite ? steps : 0)
+    this.#options.meter.spend(steps)
+  }
+
+  #once<Result>(request: readonly string[], compute: () => Result): Result {
+    return this.#history?.isReplaying === true
+      ? this.#history.take(request)
+      : this.#remember(request, compute())
+  }
+
+  #remember<Result>(request: readonly string[], result: Result): Result {
+    this.#history?.add(request, result)
+    return result
   }
 }

@@ -1,12 +1,11 @@
-import { assert, present } from '../../base/util/index.ts'
+import { assert, isSteps, present, type Steps, stepsOf, transact } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { TooLargeError } from '../commands/index.ts'
-import { compile, LimitError, LuaError, Machine, Table, type Value } from '../lua/index.ts'
+import { compile, LimitError, LuaError, type LuaFunction, Machine, Table } from '../lua/index.ts'
 import { installGlobals } from './environment.ts'
 import { defaultJsonSettings, type JsonSettings } from './json-library.ts'
 import { type Library, loadLibrary } from './library.ts'
-import { errorMessage } from './redis-library.ts'
-import { replyFromValue } from './replies.ts'
+import { type Program, runProgram } from './program.ts'
 import { type Script, ScriptCache } from './script-cache.ts'
 import { aborted, type Gauges, limitMsMax, ScriptLimit } from './script-limit.ts'
 import { type Caller, ScriptRun } from './script-run.ts'
@@ -31,12 +30,8 @@ export interface ScriptsOptions extends Pick<Gauges, 'monotonicMs' | 'freeBytes'
 }
 
 type Refusal = { readonly error: string }
-
-/** A script or a function, with the values that it is called with. */
-interface Program extends Pick<Script, 'flags' | 'main'> {
-  readonly name: string
-  readonly values: readonly Value[]
-}
+/** The keys and the other values in the arguments of a script or function. */
+type Input = readonly [keys: Table, values: Table]
 
 const stringSizeMax = 32 * 1024 * 1024
 /** The memory of one script and that of the cache, on a large node. */
@@ -75,18 +70,26 @@ export class Scripts {
     this.#cache = new ScriptCache({ countMax: 10_000, bytesMax: () => share(cacheBytesDefault) })
   }
 
-  /** EVAL and EVAL_RO: `args` are the source, the number of keys, the keys, and other values. */
-  evaluate(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+  /** A script has paused. Until it ends, nothing may be loaded or run. */
+  get isPaused(): boolean {
+    return this.#run !== undefined
+  }
+
+  /**
+   * EVAL and EVAL_RO: `args` are the source, the number of keys, the keys, and other values. Only a long script of a caller with
+   * `pause` has steps. They must be begun, and closed if they are abandoned.
+   */
+  evaluate(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply | Steps<Reply> {
     return this.#evaluate(() => this.#load(args[0] ?? '', 'EVAL', caller.system), args, isReadOnly, caller)
   }
 
   /** EVALSHA and EVALSHA_RO: as `evaluate`, with the hash of the source. */
-  evaluateSha(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+  evaluateSha(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply | Steps<Reply> {
     return this.#evaluate(() => this.#find(args[0] ?? '', caller.system), args, isReadOnly, caller)
   }
 
   /** FCALL and FCALL_RO: as `evaluate`, with the name of a function. */
-  callFunction(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+  callFunction(args: readonly string[], isReadOnly: boolean, caller: Caller): Reply | Steps<Reply> {
     return this.#limited(caller.isAlone, () => {
       const [name = ''] = args
       const library = this.#libraryWith(name, caller.system ?? this.libraryCopy.system)
@@ -98,18 +101,13 @@ export class Scripts {
       const flags = declaredFlags(found.flags)
       if (isReadOnly && !flags.isReadOnly)
         return { error: 'ERR Can not execute a script with write flag using *_ro command.' }
-      try {
-        return this.#start(
-          { name: found.name, flags, main: found.callback, values: input },
-          args,
-          isReadOnly,
-          caller,
-        )
-      } catch (error) {
+      const program = { name: found.name, flags, main: found.callback, values: input }
+      const undo = (): Steps<void> => {
         // Its writes are undone, so its variables must not keep half of a change.
         this.#libraries.delete(library.name)
-        throw error
+        return stepsOf(undefined)
       }
+      return transact({ commit: () => undefined, undo }, () => this.#start(program, args, isReadOnly, caller))
     })
   }
 
@@ -191,27 +189,52 @@ export class Scripts {
   }
 
   /** The reply of `run`, or the reason why it was aborted. */
-  #limited(isAlone: boolean, run: () => Reply): Reply {
+  #limited<Work extends Reply | Steps<Reply>>(isAlone: boolean, run: () => Work): Work | Reply {
+    assert(!this.isPaused, 'no other script has paused')
+    const outer = this.#limit
+    this.#limit = outer ?? new ScriptLimit(this.#gauges, isAlone)
+    let rest: Steps<Reply> | undefined
+    try {
+      this.#limit.resume()
+      const work = run()
+      if (!isSteps<Reply>(work)) return work
+      rest = this.#limitedSteps(work, outer)
+      return rest as Work
+    } catch (error) {
+      return this.#replyToAbort(error)
+    } finally {
+      if (rest === undefined) this.#end(outer)
+    }
+  }
+
+  *#limitedSteps(steps: Steps<Reply>, outer: ScriptLimit | undefined): Steps<Reply> {
+    try {
+      return yield* steps
+    } catch (error) {
+      return this.#replyToAbort(error)
+    } finally {
+      this.#end(outer)
+    }
+  }
+
+  #replyToAbort(error: unknown): Reply {
+    if (error instanceof LimitError || error instanceof TooLargeError) {
+      this.lastAbort = { error: error.message }
+      return this.lastAbort
+    }
+    // JavaScript has limits of its own, such as the size of a Map.
+    if (error instanceof RangeError) return { error: aborted('it used too much memory').message }
+    throw error
+  }
+
+  #end(outer: ScriptLimit | undefined): void {
     const machine = this.#open()
-    return this.together(() => {
-      try {
-        this.#limit?.resume()
-        return run()
-      } catch (error) {
-        if (error instanceof LimitError || error instanceof TooLargeError) {
-          this.lastAbort = { error: error.message }
-          return this.lastAbort
-        }
-        // JavaScript has limits of its own, such as the size of a Map.
-        if (error instanceof RangeError) return { error: aborted('it used too much memory').message }
-        throw error
-      } finally {
-        this.#limit?.add(machine.reset())
-        this.#run = undefined
-        machine.globals.set('KEYS', undefined)
-        machine.globals.set('ARGV', undefined)
-      }
-    }, isAlone)
+    const steps = machine.reset()
+    outer?.add(steps)
+    this.#limit = outer
+    this.#run = undefined
+    machine.globals.set('KEYS', undefined)
+    machine.globals.set('ARGV', undefined)
   }
 
   #evaluate(
@@ -219,52 +242,62 @@ export class Scripts {
     args: readonly string[],
     isReadOnly: boolean,
     caller: Caller,
-  ): Reply {
+  ): Reply | Steps<Reply> {
     return this.#limited(caller.isAlone, () => {
       const input = readInput(args, 'ERR value is not an integer or out of range')
       if ('error' in input) return input
       const script = find()
       if (script === undefined) return { error: 'NOSCRIPT No matching script. Please use EVAL.' }
       if ('error' in script) return script
-      const { globals } = this.#open()
-      globals.set('KEYS', input[0])
-      globals.set('ARGV', input[1])
-      const { sha, flags, main } = script
-      return this.#start({ name: sha, flags, main, values: [] }, args, isReadOnly, caller)
+      const machine = this.#open()
+      const setInput = ([keys, values]: Input): void => {
+        machine.globals.set('KEYS', keys)
+        machine.globals.set('ARGV', values)
+      }
+      setInput(input)
+      const { sha, flags, code, main } = script
+      const again = (): LuaFunction => {
+        // The first run may have changed these tables.
+        setInput(inputOf(args))
+        expectArguments(machine, args)
+        return this.#cache.resumableOf(script, () => compile(machine, code, 'user_script', true))
+      }
+      return this.#start({ name: sha, flags, main, values: [], again }, args, isReadOnly, caller)
     })
   }
 
-  #start(program: Program, args: readonly string[], isReadOnly: boolean, caller: Caller): Reply {
+  #start(
+    program: Program,
+    args: readonly string[],
+    isReadOnly: boolean,
+    caller: Caller,
+  ): Reply | Steps<Reply> {
     const { flags } = program
     if (flags.hasShebang && !flags.isReadOnly && !flags.allowsOom && !isReadOnly) {
       const shortage = caller.shortageFor(anyWrite)
       if (shortage !== undefined) return shortage
     }
-    const { meter } = this.#open()
-    for (const arg of args) meter.expect(arg.length)
+    const machine = this.#open()
+    expectArguments(machine, args)
     const run = new ScriptRun({
       caller,
-      meter,
+      meter: machine.meter,
       limit: present(this.#limit, 'a script has a limit'),
       isReadOnly: isReadOnly || flags.isReadOnly,
       ignoresShortage: flags.hasShebang,
       random: this.#options.random,
+      jsonSettings: () => this.#jsonSettingsOf(caller.user),
     })
     this.#run = run
-    return caller.atOnce(() => this.#runScript(program, run))
+    return caller.atOnce(() => runProgram(machine, program, run))
   }
 
-  /** An error of the script is its reply, so its changes stay. Whatever else is thrown undoes them. */
-  #runScript({ main, name, values }: Program, run: ScriptRun): Reply {
-    const machine = this.#open()
-    try {
-      const value = machine.first(machine.run(main, values))
-      return replyFromValue(machine.meter, value, run.version)
-    } catch (error) {
-      if (!(error instanceof LuaError)) throw error
-      const text = errorMessage(error.value) ?? `ERR ${showError(machine, error.value)}`
-      return { error: `${text} script: ${name}, on @${error.location || machine.location}.` }
-    }
+  #jsonSettingsOf(user: string | undefined): JsonSettings {
+    const known = this.#jsonSettings.get(user)
+    if (known !== undefined) return known
+    const settings = defaultJsonSettings()
+    this.#jsonSettings.set(user, settings)
+    return settings
   }
 
   #load(source: string, by: 'EVAL' | 'LOAD', system: SystemKeys | undefined): Script | Refusal {
@@ -309,7 +342,7 @@ export class Scripts {
     const machine = this.#open()
     try {
       const main = compile(machine, head.code, 'user_script')
-      const script = { sha: this.#options.sha1(source), source, flags: head.flags, main }
+      const script = { sha: this.#options.sha1(source), source, code: head.code, flags: head.flags, main }
       this.#cache.add(script)
       return script
     } catch (error) {
@@ -320,31 +353,30 @@ export class Scripts {
 
   #open(): Machine {
     if (this.#machine !== undefined) return this.#machine
-    const machine = new Machine({ stringSizeMax, check: (steps, ahead) => this.#limit?.check(steps, ahead) })
+    const check = (steps: number, ahead: number): boolean => this.#limit?.check(steps, ahead) === true
+    const machine = new Machine({ stringSizeMax, check })
     const run = (): ScriptRun => present(this.#run, 'a script runs')
-    const jsonSettings = (): JsonSettings => {
-      const { user } = run().caller
-      const settings = this.#jsonSettings.get(user) ?? defaultJsonSettings()
-      this.#jsonSettings.set(user, settings)
-      return settings
-    }
     const { log, sha1 } = this.#options
-    installGlobals(machine, { run, jsonSettings, log, sha1, cpuMs: this.#gauges.cpuMs })
+    installGlobals(machine, { run, log, sha1, cpuMs: this.#gauges.cpuMs })
     this.#machine = machine
     return machine
   }
 }
 
-/** The keys and the other values in the arguments of a script or function. */
-function readInput(args: readonly string[], badCount: string): readonly [Table, Table] | Refusal {
+function readInput(args: readonly string[], badCount: string): Input | Refusal {
   const count = args[1] ?? ''
   const keysEnd = 2 + Number(count)
   if (!/^-?[0-9]{1,15}$/.test(count)) return { error: badCount }
   if (keysEnd > args.length) return { error: "ERR Number of keys can't be greater than number of args" }
   if (keysEnd < 2) return { error: "ERR Number of keys can't be negative" }
+  return inputOf(args)
+}
+
+function inputOf(args: readonly string[]): Input {
+  const keysEnd = 2 + Number(args[1])
   return [new Table(args.slice(2, keysEnd)), new Table(args.slice(keysEnd))]
 }
 
-function showError(machine: Machine, value: Value): string {
-  return value instanceof Table ? 'an error without a text' : machine.show(value)
+function expectArguments({ meter }: Machine, args: readonly string[]): void {
+  for (const arg of args) meter.expect(arg.length)
 }

@@ -14,10 +14,12 @@ function start() {
     return {
       scripts,
       run,
-      runSha: (source: string) => scripts.evaluateSha([sha1(source).toUpperCase(), '0'], false, caller),
+      runSha: (source: string) =>
+        finish(scripts.evaluateSha([sha1(source).toUpperCase(), '0'], false, caller)),
       load: (code: string, policy: 'APPEND' | 'REPLACE' = 'APPEND') =>
         scripts.loadLibraries([code], policy, true, system),
-      call: (line: string, isReadOnly = false) => scripts.callFunction(line.split(' '), isReadOnly, caller),
+      call: (line: string, isReadOnly = false) =>
+        finish(scripts.callFunction(line.split(' '), isReadOnly, caller)),
     }
   }
   return { system, one: node(), other: node() }

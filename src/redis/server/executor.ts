@@ -1,4 +1,4 @@
-import { eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
+import { afterSteps, eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge, type Watch } from '../commands/index.ts'
 import {
@@ -178,7 +178,9 @@ function dispatch(call: Call, request: Request, context: Context): Work {
   if (problem !== undefined) return [problem]
   switch (command.kind) {
     case 'script':
-      return runsInAttempts(call.client) ? evaluateInAttempts(call, request) : [evaluate(call, request)]
+      return runsInAttempts(call.client)
+        ? evaluateInAttempts(call, request)
+        : afterSteps<Reply, Replies>(evaluate(call, request), (reply) => [reply])
     case 'blocking':
       return runBlockingCommand(call, request)
     case 'wait':
@@ -205,12 +207,12 @@ function evaluateInAttempts(call: Call, request: Request): Work {
   return inAttempts(
     call.client,
     request,
-    () => [evaluate(call, request)],
+    () => [finish(evaluate(call, request))],
     (error) => [error],
   )
 }
 
-function evaluate(call: Call, request: Request): Reply {
+function evaluate(call: Call, request: Request): Reply | Steps<Reply> {
   const { tracksScripts, server } = call.client
   if (!tracksScripts) return runScript(call, request, startRequest)
   return server.tracking.runScript(call, request, (tracked) => runScript(tracked, request, startRequest))

@@ -12,6 +12,9 @@ export interface SnapshotStoreOptions {
   readonly group: number
 }
 
+/** Returns the next chunk, or undefined at the end. After a promise, it is asked again. */
+export type NextChunk = () => Uint8Array | undefined | Promise<void>
+
 export interface SnapshotStore {
   /** The whole snapshots, newest first. Files with a damaged header are logged and left out. */
   list(): readonly SnapshotFile[]
@@ -20,11 +23,7 @@ export interface SnapshotStore {
    * If one of the same mark is already listed, returns that one and writes nothing. The written file becomes a snapshot only
    * when `approve` resolves.
    */
-  save(
-    mark: SnapshotMetadata,
-    next: () => Uint8Array | undefined,
-    approve?: () => Promise<void>,
-  ): Promise<SnapshotFile>
+  save(mark: SnapshotMetadata, next: NextChunk, approve?: () => Promise<void>): Promise<SnapshotFile>
   /** Removes a snapshot with unusable content from the list. The next `prune` removes its file. */
   forget(file: SnapshotFile): void
   /**

@@ -31,12 +31,12 @@ export function takingTurns(time: Time): () => Promise<void> {
 
 /**
  * Writes header, chunks and trailer into an empty file, in parts of `partBytes` or slightly more. Calls `onWritten` with the size
- * of each part. An error that `onWritten` throws ends the work.
+ * of each part. An error that `onWritten` throws ends the work. A promise among the chunks is waited for.
  */
 export async function writeChunks(
   file: DiskFile,
   header: Uint8Array,
-  chunks: Iterable<Uint8Array>,
+  chunks: Iterable<Uint8Array | Promise<void>>,
   { time, partBytes }: { time: Time; partBytes: number },
   onWritten: (bytes: number) => void | Promise<void>,
 ): Promise<void> {
@@ -56,6 +56,10 @@ export async function writeChunks(
     await onWritten(size)
   }
   for (const chunk of chunks) {
+    if (chunk instanceof Promise) {
+      await chunk
+      continue
+    }
     running = encodeChunk(writer, chunk, running)
     count++
     bytes += chunk.length

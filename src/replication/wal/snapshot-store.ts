@@ -24,6 +24,7 @@ import { assert, formatId, isQuorateError, QuorateError } from '../../base/util/
 import type { SnapshotMetadata } from '../raft/index.ts'
 import type { Pace } from './log-contract.ts'
 import type {
+  NextChunk,
   SnapshotFile,
   SnapshotReceiver,
   SnapshotStore,
@@ -134,11 +135,7 @@ class FileSnapshotStore implements SnapshotStore {
     return this.#files
   }
 
-  async save(
-    mark: SnapshotMetadata,
-    next: () => Uint8Array | undefined,
-    approve?: () => Promise<void>,
-  ): Promise<SnapshotFile> {
+  async save(mark: SnapshotMetadata, next: NextChunk, approve?: () => Promise<void>): Promise<SnapshotFile> {
     const present = this.#find(mark)
     if (present !== undefined) return present
     const { disk, group } = this.#options
@@ -275,7 +272,7 @@ class FileSnapshotStore implements SnapshotStore {
 
   // ---- writing ----
 
-  async #writeAll(file: DiskFile, mark: SnapshotMetadata, next: () => Uint8Array | undefined): Promise<void> {
+  async #writeAll(file: DiskFile, mark: SnapshotMetadata, next: NextChunk): Promise<void> {
     let unsynced = 0
     const header = encodeHeader(this.#headerOf(mark))
     const { time } = this.#options
@@ -407,6 +404,6 @@ function newestReceiving(names: readonly string[], group: number, newestIndex: n
   })
 }
 
-function* untilUndefined(next: () => Uint8Array | undefined): Generator<Uint8Array, void, void> {
+function* untilUndefined(next: NextChunk): Iterable<Uint8Array | Promise<void>> {
   for (let chunk = next(); chunk !== undefined; chunk = next()) yield chunk
 }

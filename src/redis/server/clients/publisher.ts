@@ -1,4 +1,4 @@
-import { finish, type Steps } from '../../../base/util/index.ts'
+import { finish, isSteps, type Steps, stepsOf, transact } from '../../../base/util/index.ts'
 import type { Removal } from '../../admin-state/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { changeBytes, databaseCount, tooMuchWritten } from '../../commands/index.ts'
@@ -122,15 +122,37 @@ export class Publisher {
 
   /** Returns the messages that `run` has published, instead of sending them. If it throws, they are dropped. */
   withhold<Result>(run: () => Result): { readonly result: Result; readonly messages: readonly Message[] } {
-    const outer = this.#withheld
     const messages: Message[] = []
+    return { result: this.#withholdIn(messages, run), messages }
+  }
+
+  /** It lasts until the steps of `run` have ended. */
+  #withholdIn<Work>(messages: Message[], run: () => Work): Work {
+    const outer = this.#withheld
     this.#withheld = messages
-    try {
-      return { result: run(), messages }
-    } finally {
+    const end = (): void => {
       this.#withheld = outer
       if (outer === undefined) this.#withheldBytes = 0
     }
+    return transact({ commit: end, undo: () => stepsOf(end()) }, run)
+  }
+
+  #atOnce<Work>(database: Database, run: () => Work): Work {
+    const messages: Message[] = []
+    // Keys may expire as the transaction begins, and that is not undone.
+    const work = database.atOnce(() => this.#withholdIn(messages, run))
+    if (isSteps<unknown>(work)) return this.#publishAfter(work, messages) as Work
+    for (const message of messages) finish(this.publish(message))
+    return work
+  }
+
+  *#publishAfter<Result>(steps: Steps<Result>, messages: readonly Message[]): Steps<Result> {
+    const result = yield* steps
+    for (const message of messages) {
+      yield* this.publish(message)
+      yield
+    }
+    return result
   }
 
   /** Notifies of a key or fields that were deleted without a command. */
@@ -145,17 +167,7 @@ export class Publisher {
         this.classes.setting === ''
           ? database.start(request)
           : this.#startObserved(database, number, request),
-      atOnce: (run) => {
-        let messages: readonly Message[] = []
-        // Keys may expire as the transaction begins, and that is not undone.
-        const result = database.atOnce(() => {
-          const withheld = this.withhold(run)
-          messages = withheld.messages
-          return withheld.result
-        })
-        for (const message of messages) finish(this.publish(message))
-        return result
-      },
+      atOnce: (run) => this.#atOnce(database, run),
     }
   }
 

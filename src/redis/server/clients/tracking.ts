@@ -1,5 +1,5 @@
 import type { NodeBudget } from '../../../base/io/index.ts'
-import { eachInSteps, finish, type Steps, StringSet, stepsOf } from '../../../base/util/index.ts'
+import { afterSteps, eachInSteps, finish, type Steps, StringSet, stepsOf } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { type Reader, TrackingTable } from '../../notifications/index.ts'
 import { slotOf } from '../../structures/index.ts'
@@ -190,20 +190,22 @@ export class Tracking {
   runScript<Call extends { readonly client: Client; readonly database: Database }>(
     call: Call,
     { keys: named = [] }: Request,
-    run: (call: Call) => Reply,
-  ): Reply {
+    run: (call: Call) => Reply | Steps<Reply>,
+  ): Reply | Steps<Reply> {
     const { link, server } = call.client
     const read = new StringSet()
     const start: Database['start'] = (request) => {
       if (request.command.access === 'read') for (const key of request.keys ?? []) read.add(key)
       return call.database.start(request)
     }
-    const reply = run({ ...call, database: { start, atOnce: (steps) => call.database.atOnce(steps) } })
-    if (read.size === 0) return reply
-    for (const key of named) read.add(key)
-    if (!this.scriptHasRead(link.id, read))
-      server.announce?.(noticeKinds.scriptReads, [`${link.id}`, ...read])
-    return reply
+    const work = run({ ...call, database: { start, atOnce: (steps) => call.database.atOnce(steps) } })
+    return afterSteps(work, (reply: Reply) => {
+      if (read.size === 0) return reply
+      for (const key of named) read.add(key)
+      if (!this.scriptHasRead(link.id, read))
+        server.announce?.(noticeKinds.scriptReads, [`${link.id}`, ...read])
+      return reply
+    })
   }
 
   /** Returns false if no client of this node tracks keys with this id. */

@@ -1,19 +1,24 @@
-// Scripts that pass `busy-reply-threshold`, and SCRIPT KILL and FUNCTION KILL.
+// What other clients can do during a long script: get BUSY after `busy-reply-threshold`, and send SCRIPT KILL or FUNCTION KILL.
 //
-// A script cannot pause, but it can be undone. So it runs in attempts of growing length, and the node reads requests between
-// them. Scripts that can pause would have to be generators, which are much slower.
+// At the leader of the consistent databases, a long script pauses, and the node reads requests meanwhile. In the always-writable
+// database it cannot pause: an undo would also take back what peers have merged. There it runs in attempts of growing length.
 
 import type { Steps } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
-import { attemptTimes } from '../../scripting/index.ts'
+import { LimitError } from '../../lua/index.ts'
+import { attemptTimes, type Caller } from '../../scripting/index.ts'
 import { type Client, type EarlyReplier, observed, rejected } from '../clients/index.ts'
 import { type Batch, notAllowed, ok, type Request } from '../requests/index.ts'
 import { notBusy } from './script-cache-commands.ts'
 
-/** A script or function between two attempts. */
+/** A script or function in a pause, or between two attempts. */
 class BusyScript implements EarlyReplier {
   /** The reply of the script, once it is killed. */
-  killed: Reply | undefined
+  killed: { readonly error: string } | undefined
+  /** It has passed the threshold. Before, other requests wait for their turn. */
+  isBusy = false
+  /** Known from its first pause on. */
+  beganMs: number | undefined
   readonly #user: string | undefined
   readonly #kind: 'SCRIPT' | 'FUNCTION'
 
@@ -31,8 +36,8 @@ class BusyScript implements EarlyReplier {
     const { command } = request
     const isKill = isKillRequest(request)
     if (isKill && command.name === this.#kind) return this.#kill(client, request)
-    if (!isKill && command.kind !== 'data' && command.kind !== 'script' && command.name !== 'PING')
-      return undefined
+    const usesData = command.kind === 'data' || command.kind === 'script' || command.name === 'PING'
+    if (!isKill && !(usesData && this.isBusy)) return undefined
     return refuse(client, request, {
       error: `BUSY Redis is busy running a script. You can only call ${this.#kind} KILL.`,
     })
@@ -78,9 +83,40 @@ export function busyScriptOf({ server: { turns } }: Client): EarlyReplier | unde
   return turns.pausedFor instanceof BusyScript ? turns.pausedFor : undefined
 }
 
+function mayPause({ server }: Client): boolean {
+  return server.announce !== undefined
+}
+
+/** The `pause` of the script of `request`. */
+export function pausesOf(client: Client, request: Request): Caller['pause'] {
+  if (!mayPause(client)) return undefined
+  let script: BusyScript | undefined
+  return (workMs) => {
+    script ??= new BusyScript(client, request)
+    return pause(client, script, workMs)
+  }
+}
+
+function* pause(client: Client, script: BusyScript, workMs: number): Steps<void> {
+  const { admin, turns } = client.server
+  const isFirst = script.beganMs === undefined
+  const nowMs = admin.options.time.monotonicMs()
+  script.beganMs ??= nowMs - workMs
+  const becomesBusy = !script.isBusy && nowMs - script.beganMs >= admin.settings.current.busyMs
+  script.isBusy ||= becomesBusy
+  if (isFirst || becomesBusy) replyToWaiting(client, script)
+  yield* turns.pauseFor(script, workMs)
+  if (script.killed !== undefined) throw new LimitError(script.killed.error)
+}
+
+function replyToWaiting({ server: { clients } }: Client, script: BusyScript): void {
+  for (const { link } of clients) link.replyDuring?.(script)
+}
+
 /** False with the default setting: the limit of a script ends it before the threshold. */
-export function runsInAttempts({ server: { admin, scripts } }: Client): boolean {
-  return scripts.canInterruptAfter(admin.settings.current.busyMs)
+export function runsInAttempts(client: Client): boolean {
+  const { admin, scripts } = client.server
+  return !mayPause(client) && scripts.canInterruptAfter(admin.settings.current.busyMs)
 }
 
 /** The result of `run`, which runs the script of `request` and has no other effect. `ifKilled` makes one of the error. */
@@ -90,13 +126,14 @@ export function* inAttempts<Result>(
   run: () => Result,
   ifKilled: (error: Reply) => Result,
 ): Steps<Result> {
-  const { admin, scripts, turns, peers, clients } = client.server
+  const { admin, scripts, turns, peers } = client.server
   const script = new BusyScript(client, request)
+  script.isBusy = true
   for (const ms of attemptTimes(admin.settings.current.busyMs)) {
     const attempt = scripts.attempt(ms, peers.isAlone(), run)
     if (attempt !== undefined) return attempt.result
-    for (const { link } of clients) link.replyDuring?.(script)
-    yield* turns.pauseFor(script)
+    replyToWaiting(client, script)
+    yield* turns.pauseFor(script, 0)
     if (script.killed !== undefined) return ifKilled(script.killed)
   }
   return run()

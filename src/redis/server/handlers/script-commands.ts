@@ -1,12 +1,13 @@
-import { afterSteps, assert, finish, type Steps } from '../../../base/util/index.ts'
+import { afterSteps, assert, finish, isSteps, type Steps } from '../../../base/util/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { whyLeftOut } from '../../commands/index.ts'
 import { slotOf } from '../../crdt/index.ts'
 import { LimitError } from '../../lua/index.ts'
 import type { Caller, Scripts } from '../../scripting/index.ts'
 import { keyNeedsOf, type Login } from '../access/index.ts'
-import { type Call, rejected } from '../clients/index.ts'
+import { type Call, type Client, rejected } from '../clients/index.ts'
 import { isError, isReady, type Replies, Request, refusalInScript, type Work } from '../requests/index.ts'
+import { pausesOf } from './busy-script.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
 import { systemKeysOf } from './replicated-scripts.ts'
 
@@ -24,7 +25,7 @@ const otherMode: Reply = {
 }
 
 /** Runs EVAL, EVALSHA, FCALL or a read-only variant. Published messages leave when the script commits. */
-export function runScript(call: Call, script: Request, start: Start): Reply {
+export function runScript(call: Call, script: Request, start: Start): Reply | Steps<Reply> {
   const { args, command } = script
   const { client, database } = call
   const { login, server } = client
@@ -60,6 +61,7 @@ export function runScript(call: Call, script: Request, start: Start): Reply {
     },
     shortageFor: (called) => client.shortageFor(called),
     atOnce: (run) => database.atOnce(run),
+    pause: pausesOf(client, script),
   }
   const { name, access } = command
   const method = name.startsWith('FCALL')
@@ -69,8 +71,18 @@ export function runScript(call: Call, script: Request, start: Start): Reply {
       : 'evaluate'
   // A SELECT of the script lasts until its end.
   const { databaseNumber } = client
+  let work: Reply | Steps<Reply> = null
   try {
-    return server.scripts[method](args.slice(1), access === 'read', caller)
+    work = server.scripts[method](args.slice(1), access === 'read', caller)
+    return isSteps(work) ? thenSelect(client, databaseNumber, work) : work
+  } finally {
+    if (!isSteps(work)) client.databaseNumber = databaseNumber
+  }
+}
+
+function* thenSelect(client: Client, databaseNumber: number, steps: Steps<Reply>): Steps<Reply> {
+  try {
+    return yield* steps
   } finally {
     client.databaseNumber = databaseNumber
   }
@@ -81,7 +93,7 @@ export function withScriptSource(scripts: Scripts, request: Request): Request {
   if (!request.command.name.startsWith('EVAL')) return request
   const [name = '', script = '', ...rest] = request.args
   if (!request.command.name.startsWith('EVALSHA')) {
-    scripts.load(script)
+    if (!scripts.isPaused) scripts.load(script)
     return request
   }
   const source = scripts.sourceOf(script)

@@ -45,8 +45,8 @@ export interface SideSession {
 export interface Database {
   /** The reply, or steps if the work is long. They must run inside `atOnce` or `Storage.hold`. */
   start(request: Request): Reply | Steps<Reply>
-  /** Runs a transaction. If `run` throws, its changes are undone. */
-  atOnce<Result>(run: () => Result): Result
+  /** Runs a transaction. If `run` throws, its changes are undone. In a consistent database it may have steps: see `transact`. */
+  atOnce<Work>(run: () => Work): Work
 }
 
 /** The storage engine of this node. Changes are visible at once and become durable later. */

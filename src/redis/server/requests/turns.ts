@@ -93,9 +93,16 @@ export class Turns {
     })
   }
 
-  /** A step with a reason that waiting clients can see. The reason also ends if the steps are abandoned. */
-  *pauseFor(reason: object): Steps<void> {
+  /**
+   * A step with a reason that waiting clients can see. The reason also ends if the steps are abandoned. If the clock has stood
+   * still during the `workMs` before it, that time passes now.
+   */
+  *pauseFor(reason: object, workMs: number): Steps<void> {
     this.pausedFor = reason
+    if (this.#time.workMsMin !== undefined) {
+      this.#endMs = Number.NEGATIVE_INFINITY
+      this.#share.restFor(workMs)
+    }
     yield
     this.pausedFor = undefined
   }

@@ -158,6 +158,8 @@ export interface SnapshotSource {
   readonly appliedTerm: number
   /** Returns the next chunk, or undefined at the end. Takes at most a few milliseconds. */
   next(): Uint8Array | undefined
+  /** `next` must not be called while this is false. Default: always true. */
+  readonly isReadable?: (() => boolean) | undefined
   /**
    * For chunks that can have changes after `appliedIndex`: whether all of those are durable in the log. It is asked after the
    * last chunk, until it is true. Errors: `disk-full`.

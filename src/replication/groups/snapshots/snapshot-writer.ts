@@ -382,6 +382,7 @@ export class SnapshotWriter<Result> {
         if (this.#options.isStopped()) throw stoppedError()
         return source.next()
       },
+      isReadable: source.isReadable,
       isLogged: source.isLogged,
       done: () => {
         source.done()
@@ -420,7 +421,8 @@ export class SnapshotWriter<Result> {
     try {
       if (files !== undefined) await flusher.reach(mark.end.index)
       const approve = (): Promise<void> => this.#approve(source)
-      const file = await snapshots.save(mark, () => source.next(), approve)
+      const next = () => (source.isReadable?.() === false ? sleep(time, logPollMs) : source.next())
+      const file = await snapshots.save(mark, next, approve)
       if (stateBytes !== undefined) this.#stateBytesOf.set(file, stateBytes)
       this.lastIndex = Math.max(this.lastIndex, mark.end.index)
       if (lossCount !== this.#options.condition.lossCount) {

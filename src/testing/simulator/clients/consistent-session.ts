@@ -23,14 +23,23 @@ export interface SessionSetup {
 /** Values of these keys are padded on their way, so that a write of several of them fills several parts of the log. */
 const largeKey = /:large\d+$/
 const largeBytes = 700
-/** Runs the commands in its arguments. Each follows its length. */
-const script = `local replies, at = {}, 1
+/**
+ * Runs the commands in its arguments. Each follows its length. After each, it works `ARGV[1]` times for 7.5 ms, which costs no real
+ * time. With `ARGV[2]`, it then exceeds the limit of a reply, and so must be undone.
+ */
+const script = `local replies, at = {}, 3
 while at <= #ARGV do
   local last = at + tonumber(ARGV[at])
   replies[#replies + 1] = redis.call(unpack(ARGV, at + 1, last))
+  for i = 1, ARGV[1] do local s = ('x'):rep(3e7) end
   at = last + 1
 end
+if ARGV[2] == 'abort' then return {('x'):rep(2e7), ('x'):rep(2e7)} end
 return replies`
+
+/** The first arguments of the script, in turn. */
+const scriptKinds = ['0 end', '1 end', '0 end', '1 abort', '0 end', '4 end', '0 end', '1 end']
+const tooLargeReply = 'ERR The script was ended because its reply has more than 32 MiB'
 
 /** A connection to a consistent database, which records its calls in the terms of `consistent-model.ts`. */
 export class ConsistentSession {
@@ -67,8 +76,14 @@ export class ConsistentSession {
     const origin = `${name} ${plan.mayBeStale ? 'READONLY ' : ''}${form}`
     const call: AtomicCall = { ...plan, origin, calledAt: scheduler.now, outcome: { kind: 'unknown' } }
     calls.push(call)
-    const replies = await this.#send(requestsOf(plan.commands.map(wireCommandOf), form))
-    if (replies !== undefined) call.outcome = this.#outcomeOf(plan.commands, form, replies)
+    const kind = scriptKinds[calls.length % scriptKinds.length] as string
+    const replies = await this.#send(requestsOf(plan.commands.map(wireCommandOf), form, kind))
+    if (replies === undefined) return call.outcome
+    const isAborted =
+      form === 'script' && kind.endsWith('abort') && errorOf(replies[0] ?? null)?.startsWith(tooLargeReply)
+    call.outcome = isAborted
+      ? { kind: 'failed', error: 'ABORTED by its limit' }
+      : this.#outcomeOf(plan.commands, form, replies)
     return call.outcome
   }
 
@@ -119,10 +134,22 @@ export class ConsistentSession {
   }
 }
 
-function requestsOf(commands: readonly AtomicCommand[], form: Form): readonly AtomicCommand[] {
+function requestsOf(
+  commands: readonly AtomicCommand[],
+  form: Form,
+  scriptKind: string,
+): readonly AtomicCommand[] {
   if (form === 'command') return commands
   if (form === 'transaction') return [['MULTI'], ...commands, ['EXEC']]
-  return [['EVAL', script, '0', ...commands.flatMap((args) => [`${args.length}`, ...args])]]
+  return [
+    [
+      'EVAL',
+      script,
+      '0',
+      ...scriptKind.split(' '),
+      ...commands.flatMap((args) => [`${args.length}`, ...args]),
+    ],
+  ]
 }
 
 function wireCommandOf(command: AtomicCommand): AtomicCommand {
