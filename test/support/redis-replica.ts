@@ -51,11 +51,11 @@ export class Replica implements DatasetOwner {
     const { nowMs, isWritable, dataset } = this
     Object.assign(this, { nowMs: Number.NEGATIVE_INFINITY, isWritable: false })
     const databases = Array.from({ length: systemDatabase + 1 }, (_, number) => {
-      const counts = dataset.counts(number)
-      return [counts, counts.keys === 0 ? [] : contentsOf(dataset.keyspace(number))]
+      const { keys, expiring } = dataset.counts(number)
+      return [{ keys, expiring }, keys === 0 ? [] : contentsOf(dataset.keyspace(number))]
     })
     Object.assign(this, { nowMs, isWritable })
-    return { databases, checksum: dataset.checksum, usedBytes: dataset.usedBytes }
+    return { databases, checksum: dataset.checksum }
   }
 }
 

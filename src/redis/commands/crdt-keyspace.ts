@@ -28,7 +28,7 @@ import {
   isEntryField,
   orderByHash,
   orderByScore,
-  orderEntries,
+  noEntries,
   positionFor,
   type ScoreOrder,
   type StreamEntries,
@@ -357,7 +357,7 @@ export class CrdtKeyspace implements Keyspace {
   }
 
   entries(key: string): StreamEntries {
-    return this.#live(key)?.entries ?? orderEntries()
+    return this.#live(key)?.entries ?? noEntries
   }
 
   groups(key: string): ReadonlyMap<string, StreamGroup> {

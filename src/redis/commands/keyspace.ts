@@ -19,6 +19,8 @@ export interface ListView extends Iterable<string> {
   readonly count: number
   /** The elements at the indexes [first, end). */
   slice(first: number, end: number): readonly string[]
+  /** Those of the indexes whose elements equal `value`. Packed elements have it, because `slice` copies them. */
+  indexesOf?(value: string, first: number, end: number): number[]
 }
 
 /** The siblings of a string. The last one is the one that GET returns. */

@@ -1,14 +1,15 @@
-import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import { eachInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, ok } from './command.ts'
 import { adds, hasExisted, hasResult, movesElement, popsFirst, removes } from './event-rules.ts'
 import type { Keyspace, ListView, Side } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { sliceForReply, sliceInSteps } from './pages.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
 import { countedKeys, presets } from './presets.ts'
 
 /** The elements that one step of a search compares. */
-const batchSize = 500
+const batchSize = 128
 const removedPerStep = 16
 
 const { read, fastRead, insertion, update, removal, extraction, transfer } = presets({
@@ -92,7 +93,8 @@ export const listCommands: Readonly<Record<string, Command>> = {
     arity: 4,
     run: (keyspace, [key = '', ...args]) => {
       const range = readRange(args, keyspace.count(key, 'list'))
-      return range === undefined ? errors.notInteger : keyspace.elements(key).slice(...range)
+      if (range === undefined) return errors.notInteger
+      return sliceForReply(keyspace.elements(key), { first: range[0], end: range[1] }, ({ length }) => length)
     },
   },
   LTRIM: {
@@ -189,12 +191,10 @@ function* pop(keyspace: Keyspace, [key = '', count, ...rest]: readonly string[],
 /** Removes elements from an end. The one at the end comes first. */
 function* take(keyspace: Keyspace, key: string, side: Side, count: number): Steps<readonly string[]> {
   const elements = keyspace.elements(key)
-  const taken =
-    side === 'LEFT'
-      ? elements.slice(0, count)
-      : [...elements.slice(elements.count - count, elements.count)].reverse()
+  const first = side === 'LEFT' ? 0 : Math.max(0, elements.count - count)
+  const taken = yield* stepsOf(sliceInSteps(elements, first, first + count))
   yield* drop(keyspace, key, side, taken.length)
-  return taken
+  return side === 'LEFT' ? taken : taken.toReversed()
 }
 
 function* drop(keyspace: Keyspace, key: string, side: Side, count: number): Steps<void> {
@@ -296,13 +296,18 @@ function* search(
   for (let first = 0; first < end; first += batchSize) {
     const last = Math.min(end, first + batchSize)
     const start = isReverse ? elements.count - last : first
-    const batch = elements.slice(start, start + last - first)
-    for (let i = 0; i < batch.length; i++) {
-      const at = isReverse ? batch.length - 1 - i : i
-      if (batch[at] === value && visit(start + at)) return
-    }
+    const found = indexesOf(elements, value, start, start + last - first)
+    if ((isReverse ? found.reverse() : found).some((index) => visit(index))) return
     yield
   }
+}
+
+function indexesOf(elements: ListView, value: string, first: number, end: number): number[] {
+  if (elements.indexesOf !== undefined) return elements.indexesOf(value, first, end)
+  const found: number[] = []
+  const batch = elements.slice(first, end)
+  for (let at = batch.indexOf(value); at >= 0; at = batch.indexOf(value, at + 1)) found.push(first + at)
+  return found
 }
 
 /** `[first, end)` of a list with `count` elements. Below 0, clients count from the end. */

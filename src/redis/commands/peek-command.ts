@@ -89,7 +89,7 @@ function entriesBefore(keyspace: Keyspace, key: string, cursor: string): Page | 
   const entries = keyspace.entries(key)
   const before = readId(cursor)
   if (before === undefined) return undefined
-  let left = cursor === '0' ? entries.count : entries.countBefore(({ id }) => id < before)
+  let left = cursor === '0' ? entries.count : entries.rankOf(before)
   const rows: string[][] = []
   let bytes = 0
   for (const { id, value } of entries.slice(Math.max(left - rowCountMax, 0), left).toReversed()) {

@@ -13,6 +13,7 @@ import {
 } from '../structures/index.ts'
 import { inRedisEncoding } from './hyperloglog-encoding.ts'
 import type { Keyspace } from './keyspace.ts'
+import { itemsOf } from './pages.ts'
 import { pack, saveState, stateOf, unpack } from './stream.ts'
 import { groupState, saveGroup } from './stream-groups.ts'
 import { copyDeduplication } from './stream-idempotency.ts'
@@ -20,7 +21,7 @@ import { readId, showId } from './stream-ids.ts'
 
 const never = Number.POSITIVE_INFINITY
 
-/** The value of a key, which later changes leave alone. It shares its strings with the keyspace. */
+/** The value of a key, which later changes leave alone. */
 export function* copyValue(keyspace: Keyspace, key: string): Steps<Value | undefined> {
   const type = keyspace.peekType(key)
   switch (type) {
@@ -53,7 +54,7 @@ export function* copyValue(keyspace: Keyspace, key: string): Steps<Value | undef
 }
 
 function* copyStream(keyspace: Keyspace, key: string): Steps<StreamValue> {
-  const entries = keyspace.entries(key).slice(0, keyspace.entries(key).count)
+  const entries = yield* mapInSteps(itemsOf(keyspace.entries(key), 0, never), (entry) => entry)
   const groups: Group[] = []
   for (const [name, group] of keyspace.groups(key)) {
     const consumers: Group['consumers'][number][] = []

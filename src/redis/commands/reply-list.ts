@@ -3,10 +3,8 @@ import type { Reply } from '../codec/index.ts'
 import type { Refusal } from './command.ts'
 
 /** No client could receive a reply that takes this much memory. */
-const heldBytesMax = 128 * 1024 * 1024
+export const heldBytesMax: number = 128 * 1024 * 1024
 const itemBytes = 16
-/** Longer strings are shared with the data. Shorter ones can be packed there, and are copied for each read. */
-const copiedSizeMax = 4_096
 
 export const replyTooLarge: Refusal = { error: 'ERR The reply would be too large. Ask for less at a time.' }
 
@@ -53,6 +51,6 @@ export function* pairsOf(
 }
 
 function bytesOf(reply: Reply): number {
-  if (typeof reply === 'string') return itemBytes + (reply.length > copiedSizeMax ? 0 : reply.length)
+  if (typeof reply === 'string') return itemBytes + reply.length
   return Array.isArray(reply) ? reply.reduce((sum, item) => sum + bytesOf(item), itemBytes) : itemBytes
 }

@@ -5,6 +5,7 @@ import { type Command, errors, type Refusal, typeNames } from './command.ts'
 import { Glob } from './glob.ts'
 import type { FieldsName, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { itemsOf } from './pages.ts'
 import { listOf, pairsOf, ReplyList } from './reply-list.ts'
 
 /** A collection up to this size is returned in one reply, as in Redis. */
@@ -90,7 +91,7 @@ export function* fieldsFrom(
   // Includes all fields with the same hash, because the next call begins after it.
   const end = last === undefined ? first : order.countBefore(({ hash }) => hash <= last.hash)
   return {
-    fields: order.slice(first, end).map(({ field }) => field),
+    fields: yield* mapInSteps(itemsOf(order, first, end), ({ field }) => field),
     next: last === undefined || end >= order.count ? '0' : `${last.hash + 1}`,
   }
 }

@@ -1,4 +1,4 @@
-import { countInSteps, eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { countInSteps, eachInSteps, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors, wrongCount } from './command.ts'
@@ -6,6 +6,7 @@ import { popsFirst, removes, setsScores } from './event-rules.ts'
 import type { Args, MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
+import { sliceInSteps } from './pages.ts'
 import { firstExisting, readPopFirst } from './pop-first.ts'
 import { countedKeys, presets } from './presets.ts'
 import { pickRandom } from './random-members.ts'
@@ -158,7 +159,9 @@ function* popFirst(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
 /** Removes members from an end. The one at the end comes first. */
 function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number): Steps<readonly Scored[]> {
   const order = keyspace.order(key)
-  const taken = isLast ? [...order.slice(order.count - count, order.count)].reverse() : order.slice(0, count)
+  const first = isLast ? Math.max(0, order.count - count) : 0
+  const found = yield* stepsOf(sliceInSteps(order, first, first + count))
+  const taken = isLast ? found.toReversed() : found
   yield* eachInSteps(taken, ({ member }) => keyspace.removeField(key, 'sortedSet', member))
   return taken
 }

@@ -1,10 +1,11 @@
-import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import { afterSteps, eachInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored, ScoreOrder } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { removes, stores } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { sliceForReply, sliceInSteps } from './pages.ts'
 import { presets } from './presets.ts'
 import { memberBound, notFloat, notLexRange, scoreBound } from './range-bounds.ts'
 import { scoredReply } from './sorted-set-commands.ts'
@@ -95,10 +96,15 @@ function range(
 ): Reply | Steps<Reply> {
   const options = readOptions(args, allowed, given)
   if ('error' in options) return options
-  const found = select(keyspace.order(key), first, last, options)
-  if (!Array.isArray(found)) return found as Reply
-  const members: readonly Scored[] = found
-  return options.withScores ? scoredReply(members) : members.map(({ member }) => member)
+  const order = keyspace.order(key)
+  const positions = select(order, first, last, options)
+  if ('error' in positions) return positions
+  const copied = sliceForReply(order, positions, ({ member }) => member.length)
+  return afterSteps<readonly Scored[] | Refusal, Reply>(copied, (found) => {
+    if ('error' in found) return found
+    const members = options.isReverse ? found.toReversed() : found
+    return options.withScores ? scoredReply(members) : members.map(({ member }) => member)
+  })
 }
 
 function* storeRange(
@@ -108,11 +114,12 @@ function* storeRange(
   const options = readOptions(args, 'BYSCORE BYLEX REV LIMIT', {})
   if ('error' in options) return options
   if ((keyspace.typeOf(from) ?? 'sortedSet') !== 'sortedSet') return errors.wrongType
-  const found = select(keyspace.order(from), first, last, options)
-  if (!Array.isArray(found)) return found as Reply
+  const positions = select(keyspace.order(from), first, last, options)
+  if ('error' in positions) return positions
+  const found = yield* stepsOf(sliceInSteps(keyspace.order(from), positions.first, positions.end))
   if (!fitsName(to, found.length)) return errors.keyTooLong
   yield* keyspace.remove(to)
-  yield* eachInSteps<Scored>(found, ({ member, score }) => keyspace.setScore(to, member, score))
+  yield* eachInSteps(found, ({ member, score }) => keyspace.setScore(to, member, score))
   return found.length
 }
 
@@ -154,20 +161,15 @@ function readOptions(
   return options
 }
 
-/** The members of a range, or the error. In a reverse range, the higher end comes first. */
-function select(
-  order: ScoreOrder,
-  first: string,
-  last: string,
-  options: RangeOptions,
-): readonly Scored[] | Reply {
+/** The positions of a range, or the error. In a reverse range, the higher end comes first. */
+function select(order: ScoreOrder, first: string, last: string, options: RangeOptions): Positions | Refusal {
   const { by, isReverse, offset, limit } = options
   const isSwapped = isReverse && by !== 'position'
   const positions = positionsOf(order, isSwapped ? last : first, isSwapped ? first : last, by)
   if (!('first' in positions)) return positions
   let { first: from, end } = positions
   if (isReverse && by === 'position') [from, end] = [order.count - end, order.count - from]
-  if (offset < 0) return []
+  if (offset < 0) return noPositions
   if (isReverse) {
     end -= offset
     if (limit >= 0) from = Math.max(from, end - limit)
@@ -175,12 +177,12 @@ function select(
     from += offset
     if (limit >= 0) end = Math.min(end, from + limit)
   }
-  if (from >= end) return []
-  const found = order.slice(from, end)
-  return isReverse ? [...found].reverse() : found
+  return from < end ? { first: from, end } : noPositions
 }
 
 type Positions = { readonly first: number; readonly end: number }
+
+const noPositions: Positions = { first: 0, end: 0 }
 
 /** The positions [first, end) of a range, or the error. */
 function positionsOf(order: ScoreOrder, first: string, last: string, by: By): Positions | Refusal {
@@ -211,7 +213,7 @@ function* removeRange(
   const order = keyspace.order(key)
   const positions = positionsOf(order, first, last, by)
   if (!('first' in positions)) return positions
-  const found = positions.first < positions.end ? order.slice(positions.first, positions.end) : []
+  const found = yield* stepsOf(sliceInSteps(order, positions.first, positions.end))
   yield* eachInSteps(found, ({ member }) => keyspace.removeField(key, 'sortedSet', member))
   return found.length
 }

@@ -2,7 +2,7 @@ import { countInSteps, eachInSteps, mapInSteps, type Steps, someInSteps } from '
 import type { Reply } from '../codec/index.ts'
 import {
   type Delivery,
-  deliveriesByTime,
+  deliveryAt,
   deliveryField,
   encodeDelivery,
   type StreamEntry,
@@ -13,7 +13,8 @@ import { type EventRule, firstKey, newConsumers, noEvents } from './event-rules.
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
-import { findEntry, showEachOnce, showEntry } from './stream.ts'
+import { replyTooLarge } from './reply-list.ts'
+import { findEntry, ShownEntries, showEntry } from './stream.ts'
 import {
   findGroup,
   type GroupName,
@@ -106,7 +107,7 @@ function* deliveriesFrom(
   deliveries: StreamGroup['deliveries'] | undefined,
   start: string,
 ): Iterable<Delivery> {
-  let at = deliveries?.countBefore(({ id }) => id < start) ?? 0
+  let at = deliveries?.rankOf(deliveryAt(start)) ?? 0
   for (let hasMore = true; hasMore; at += batchSize) {
     const batch = deliveries?.slice(at, at + batchSize) ?? []
     yield* batch
@@ -142,10 +143,11 @@ function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   const state = groupState(found)
   if (options.lastId > state.lastId) saveGroup(keyspace, name, { ...state, lastId: options.lastId })
   const claimed: Reply[] = []
-  const show = showEachOnce()
+  const shown = new ShownEntries()
   for (const id of ids) {
+    if (shown.isFull) return replyTooLarge
     yield
-    const before = found.deliveries.find({ id, consumer, atMs: 0, count: 0 })
+    const before = found.deliveries.find(deliveryAt(id))
     const entry = findEntry(keyspace, key, id)
     if (entry === undefined) {
       // A deleted entry leaves the pending list.
@@ -155,7 +157,7 @@ function* claim(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     if (before === undefined ? !options.isForced : !isIdle(before, keyspace.nowMs, idleMs)) continue
     const count = options.count ?? (before?.count ?? 1) + Number(!options.isOnlyIds)
     deliver(keyspace, name, { id, consumer, atMs: options.atMs, count })
-    claimed.push(options.isOnlyIds ? showId(id) : show(entry))
+    claimed.push(options.isOnlyIds ? showId(id) : shown.show(entry))
   }
   noteAttempt(keyspace, name, consumer)
   return claimed
@@ -211,7 +213,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   const deleted: string[] = []
   let next = '0-0'
   let attemptsLeft = countMax * attemptsPerClaim
-  const at = found.deliveries.countBefore(({ id }) => id < first)
+  const at = found.deliveries.rankOf(deliveryAt(first))
   for (const delivery of found.deliveries.slice(at, at + attemptsLeft + 1)) {
     const { id, count } = delivery
     if (attemptsLeft-- === 0 || claimed.length + deleted.length === countMax) {
@@ -247,7 +249,7 @@ export function* claimIdle(
 ): Steps<readonly Claim[]> {
   const { nowMs } = keyspace
   const found: Claim[] = []
-  const deliveries = yield* deliveriesByTime(findGroup(keyspace, name) as StreamGroup)
+  const deliveries = yield* (findGroup(keyspace, name) as StreamGroup).indexByTime()
   yield* someInSteps(deliveries, ({ id, atMs, count }) => {
     const idleMs = Math.max(0, nowMs - atMs)
     if (idleMs < wanted.idleMs) return true

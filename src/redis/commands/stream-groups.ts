@@ -1,4 +1,4 @@
-import { eachInSteps, type Steps } from '../../base/util/index.ts'
+import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import {
   consumerField,
   decodeConsumer,
@@ -68,7 +68,7 @@ export function* removeConsumer(
 ): Steps<number> {
   const found = findGroup(keyspace, { key, group })?.consumers.get(consumer)
   if (found === undefined) return 0
-  const ids = [...found.deliveries].map(({ id }) => id)
+  const ids = yield* mapInSteps(found.deliveries, ({ id }) => id)
   yield* eachInSteps(ids, (id) => keyspace.removeField(key, 'stream', deliveryField(group, id)))
   keyspace.removeField(key, 'stream', consumerField(group, consumer))
   return ids.length
@@ -82,8 +82,8 @@ export function* removeGroup(keyspace: Keyspace, name: GroupName): Steps<boolean
     yield* removeConsumer(keyspace, name, consumer)
     yield
   }
-  const released = found.deliveries.slice(0, found.deliveries.count)
-  yield* eachInSteps(released, ({ id }) =>
+  const released = yield* mapInSteps(found.deliveries, ({ id }) => id)
+  yield* eachInSteps(released, (id) =>
     keyspace.removeField(name.key, 'stream', deliveryField(name.group, id)),
   )
   return keyspace.removeField(name.key, 'stream', groupField(name.group))
@@ -105,7 +105,7 @@ export interface Counted extends StreamState {
 
 export function countsOf(keyspace: Keyspace, key: string): Counted {
   const entries = keyspace.entries(key)
-  return { ...stateOf(keyspace, key), count: entries.count, firstEntry: entries.at(0)?.id ?? firstId }
+  return { ...stateOf(keyspace, key), count: entries.count, firstEntry: entries.ids(0, 1)[0] ?? firstId }
 }
 
 /** The state of a group that has passed one more entry. */

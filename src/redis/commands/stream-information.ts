@@ -4,6 +4,7 @@ import { decodeConsumer, type StreamConsumer, type StreamGroup } from '../struct
 import { type Command, errors } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { itemsOf } from './pages.ts'
 import { entriesIn, showEntry } from './stream.ts'
 import { noGroupFor } from './stream-group-commands.ts'
 import { countsOf, findGroup, groupState, lagOf, showDeliveryCount } from './stream-groups.ts'
@@ -126,7 +127,7 @@ function* describeAll(keyspace: Keyspace, key: string, countMax: number): Steps<
   for (const [name, group] of yield* groupsOf(keyspace, key)) {
     const state = groupState(group)
     const pending = yield* mapInSteps(
-      group.deliveries.slice(0, countMax),
+      itemsOf(group.deliveries, 0, countMax),
       ({ id, consumer, atMs, count }) => [showId(id), consumer, atMs, showDeliveryCount(count)],
     )
     const consumers = yield* mapInSteps(yield* consumersOf(group), ([consumer, { value, deliveries }]) => ({

@@ -1,11 +1,13 @@
-import { eachInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
+import { eachInSteps, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { StreamConsumer, StreamEntry, StreamGroup } from '../structures/index.ts'
+import { deliveryAt, type StreamConsumer, type StreamEntry, type StreamGroup } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { allKeys, newConsumers } from './event-rules.ts'
 import type { Args } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
-import { entriesIn, findEntry, showEachOnce } from './stream.ts'
+import { collectForReply, sliceInSteps } from './pages.ts'
+import { replyTooLarge } from './reply-list.ts'
+import { entriesIn, findEntry, ShownEntries } from './stream.ts'
 import { claimIdle, deliver, saveDelivery } from './stream-claims.ts'
 import {
   afterEntry,
@@ -77,13 +79,14 @@ function* readStreams(keyspace: Keyspace, args: readonly string[]): Steps<Reply>
     yield
   }
   if (reader !== undefined && !keyspace.isOnlyWriter) return errors.noStreams
-  const [found, show] = [[] as Reply[], showEachOnce()]
+  const [found, shown] = [[] as Reply[], new ShownEntries()]
   let count = 0
   for (const stream of streams) {
     if (count > entryCountMax) break
     const entries = yield* reader === undefined
-      ? mapInSteps(entriesAfter(keyspace, stream, request), show)
-      : readForGroup(keyspace, stream, { ...request, reader }, show)
+      ? readAfter(keyspace, stream, request, shown.show)
+      : readForGroup(keyspace, stream, { ...request, reader }, shown.show)
+    if ('error' in entries || shown.isFull) return replyTooLarge
     // With BLOCK, this is the retry of a blocked consumer. It follows each change, so it must make none without entries.
     if (reader !== undefined && (blockMs === undefined || entries.length > 0))
       noteAttempt(keyspace, { key: stream.key, group: reader.group }, reader.consumer)
@@ -116,11 +119,25 @@ function refusalOf(
 
 type Stream = StreamsRequest['streams'][number]
 
+function* readAfter(
+  keyspace: Keyspace,
+  stream: Stream,
+  request: StreamsRequest,
+  show: Show,
+): Steps<readonly Reply[] | Refusal> {
+  const entries = yield* collectForReply(entriesAfter(keyspace, stream, request), sizeOfEntry)
+  return 'error' in entries ? entries : yield* mapInSteps(entries, show)
+}
+
+function sizeOfEntry({ value }: StreamEntry): number {
+  return value.length
+}
+
 function entriesAfter(
   keyspace: Keyspace,
   { key, after }: Stream,
   { countMax }: StreamsRequest,
-): readonly StreamEntry[] {
+): Iterable<StreamEntry> {
   if (after === '+')
     return entriesIn(keyspace, key, { first: firstId, last: lastId, countMax: 1, isReverse: true })
   // All entries so far are older than `$`.
@@ -134,7 +151,7 @@ function* readForGroup(
   stream: Stream,
   request: GroupRequest,
   show: Show,
-): Steps<readonly Reply[]> {
+): Steps<readonly Reply[] | Refusal> {
   const { group, consumer } = request.reader
   const name = { key: stream.key, group }
   if (stream.after !== '>') {
@@ -152,7 +169,8 @@ function* readForGroup(
   )
   if (claimed.length === countMax) return claimed
   const rest = { ...request, countMax: countMax - claimed.length }
-  return claimed.concat(yield* readNew(keyspace, name, rest, (entry) => [...show(entry), 0, 0]))
+  const added = yield* readNew(keyspace, name, rest, (entry) => [...show(entry), 0, 0])
+  return 'error' in added ? added : claimed.concat(added)
 }
 
 /** The entries that the group has not delivered yet. */
@@ -161,10 +179,12 @@ function* readNew(
   name: GroupName,
   request: GroupRequest,
   show: Show,
-): Steps<readonly Reply[]> {
+): Steps<readonly Reply[] | Refusal> {
   const { consumer } = request.reader
   let state = groupState(findGroup(keyspace, name) as StreamGroup)
-  const entries = entriesAfter(keyspace, { key: name.key, after: showId(state.lastId) }, request)
+  const stream = { key: name.key, after: showId(state.lastId) }
+  const entries = yield* collectForReply(entriesAfter(keyspace, stream, request), sizeOfEntry)
+  if ('error' in entries) return entries
   if (entries.length === 0) return []
   const counts = countsOf(keyspace, name.key)
   yield* eachInSteps(entries, ({ id }) => {
@@ -185,8 +205,9 @@ function* readAgain(
 ): Steps<readonly Reply[]> {
   const first = nextId(readId(after) ?? lastId)
   if (consumer === undefined || first === undefined) return []
-  const at = consumer.deliveries.countBefore(({ id }) => id < first)
-  const deliveries = consumer.deliveries.slice(at, countMax === 0 ? Number.POSITIVE_INFINITY : at + countMax)
+  const at = consumer.deliveries.rankOf(deliveryAt(first))
+  const end = countMax === 0 ? consumer.deliveries.count : at + countMax
+  const deliveries = yield* stepsOf(sliceInSteps(consumer.deliveries, at, end))
   return yield* mapInSteps(deliveries, (delivery) => {
     const entry = findEntry(keyspace, name.key, delivery.id)
     // Its consumer can still acknowledge it.

@@ -1,7 +1,7 @@
 // XNACK: a consumer gives pending entries back, and any other can claim them at once.
 import { countInSteps, mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { deliveryCountMax, deliveryField, encodeDelivery } from '../structures/index.ts'
+import { deliveryAt, deliveryCountMax, deliveryField, encodeDelivery } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { noEvents } from './event-rules.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -52,7 +52,7 @@ function* release(
   const ids = yield* mapInSteps(request.ids, (arg) => readId(arg))
   if (!ids.every((id) => id !== undefined)) return noId
   return yield* countInSteps(ids, (id) => {
-    const before = found.deliveries.find({ id, consumer: '', atMs: 0, count: 0 })
+    const before = found.deliveries.find(deliveryAt(id))
     if (before === undefined && !(request.isForced && keyspace.has(key, 'stream', id))) return false
     const count = request.count ?? countAfter(before?.count ?? 0)
     const released = { consumer: '', atMs: 0, count, release: found.lastRelease + 1 }

@@ -1,8 +1,9 @@
-import type { Steps } from '../../base/util/index.ts'
+import { type Steps, stepsOf } from '../../base/util/index.ts'
 import type { StreamEntries } from '../structures/index.ts'
 import { errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { sliceInSteps } from './pages.ts'
 import { removeEntries } from './stream.ts'
 import { type Idempotency, readIdempotency } from './stream-idempotency.ts'
 import { noId, readId } from './stream-ids.ts'
@@ -98,8 +99,7 @@ export function trim(
 ): number | Steps<number> {
   if (keep === undefined) return 0
   const entries = keyspace.entries(key)
-  const surplus =
-    typeof keep === 'number' ? Math.max(0, entries.count - keep) : entries.countBefore(({ id }) => id < keep)
+  const surplus = typeof keep === 'number' ? Math.max(0, entries.count - keep) : entries.rankOf(keep)
   const most = isApproximate ? Math.min(surplus, limit) : surplus
   const count = isApproximate && most < entries.count ? countInBatches(entries, most) : most
   if (count === 0) return 0
@@ -111,11 +111,13 @@ export function trim(
 /** How many of the first `most` entries form whole batches. Another entry must follow them. */
 function countInBatches(entries: StreamEntries, most: number): number {
   let [count, bytes] = [0, 0]
-  for (const [at, { value }] of entries.slice(0, most + 1).entries()) {
-    bytes += value.length
+  const sizes = entries.sizes(0, most + 1)
+  for (let at = 0; at < sizes.length; at++) {
+    const size = sizes[at] as number
+    bytes += size
     if (at - count < batchCountMax && bytes < batchBytesMax) continue
     count = at
-    bytes = value.length
+    bytes = size
   }
   return count
 }
@@ -130,7 +132,7 @@ function* removeOldest(
   const ids =
     policy === 'ACKED'
       ? yield* acknowledgedIds(keyspace, key, { count, end })
-      : entries.slice(0, count).map(({ id }) => id)
+      : yield* stepsOf(sliceInSteps({ slice: (first, end) => entries.ids(first, end) }, 0, count))
   if (policy === 'DELREF') yield* removeReferencesTo(keyspace, key, ids)
   yield* removeEntries(keyspace, key, ids)
   return ids.length
@@ -145,7 +147,7 @@ function* acknowledgedIds(
   const readThrough = yield* readByAllThrough(keyspace, key)
   const ids: string[] = []
   for (let at = 0; at < end && ids.length < count; at++) {
-    const id = keyspace.entries(key).at(at)?.id
+    const id = keyspace.entries(key).ids(at, at + 1)[0]
     if (id === undefined || id > readThrough) break
     if (!(yield* isPending(keyspace, key, id))) ids.push(id)
     yield

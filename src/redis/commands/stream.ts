@@ -2,7 +2,9 @@ import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { StreamEntry } from '../structures/index.ts'
 import type { Keyspace } from './keyspace.ts'
-import { firstId, showId } from './stream-ids.ts'
+import { itemsOf, reversedItemsOf } from './pages.ts'
+import { heldBytesMax } from './reply-list.ts'
+import { firstId, lastId, showId } from './stream-ids.ts'
 
 /** A stream's metadata. */
 export interface StreamState {
@@ -39,10 +41,11 @@ function firstValue(packed = ''): string {
 
 /** Each entry also stores the stream's added count. So XADD is a single update, and the last entry carries the state. */
 export function stateOf(keyspace: Keyspace, key: string): StreamState {
-  const [lastId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamValue(key, ''))
+  const [savedId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamValue(key, ''))
   const entries = keyspace.entries(key)
   const last = entries.at(entries.count - 1)
-  if (last === undefined || last.id <= lastId) return { lastId, addedCount: Number(addedCount), deletedId }
+  if (last === undefined || last.id <= savedId)
+    return { lastId: savedId, addedCount: Number(addedCount), deletedId }
   return { lastId: last.id, addedCount: Number(firstValue(last.value)), deletedId }
 }
 
@@ -65,33 +68,42 @@ export interface StreamRange {
   readonly isReverse?: boolean
 }
 
-export function entriesIn(keyspace: Keyspace, key: string, range: StreamRange): readonly StreamEntry[] {
+/** The entries of the stream must not change meanwhile. */
+export function entriesIn(keyspace: Keyspace, key: string, range: StreamRange): Iterable<StreamEntry> {
   const { first, last, countMax = Number.POSITIVE_INFINITY, isReverse = false } = range
   const entries = keyspace.entries(key)
-  const start = entries.countBefore(({ id }) => id < first)
-  if (!isReverse && countMax < entries.count) {
-    return entries.slice(start, start + countMax).filter(({ id }) => id <= last)
-  }
-  const end = entries.countBefore(({ id }) => id <= last)
+  const start = entries.rankOf(first)
+  const end = last === lastId ? entries.count : entries.rankOf(last, 'through')
   return isReverse
-    ? [...entries.slice(Math.max(start, end - countMax), end)].reverse()
-    : entries.slice(start, end)
+    ? reversedItemsOf(entries, Math.max(start, end - countMax), end)
+    : itemsOf(entries, start, Math.min(end, start + countMax))
 }
 
 export function findEntry(keyspace: Keyspace, key: string, id: string): StreamEntry | undefined {
-  return keyspace.entries(key).find({ id, value: '' })
+  return keyspace.entries(key).find(id)
 }
 
 export function showEntry({ id, value }: StreamEntry): readonly Reply[] {
   return [showId(id), unpack(value).slice(1)]
 }
 
-/** A `showEntry` for a request that can name an entry many times. They all share one reply. */
-export function showEachOnce(): (entry: StreamEntry) => readonly Reply[] {
-  const shown = new Map<StreamEntry, readonly Reply[]>()
-  return (entry) => {
-    const reply = shown.get(entry) ?? showEntry(entry)
-    shown.set(entry, reply)
+/** A `showEntry` with a bound, for a request that can name an entry many times. They all share one reply. */
+export class ShownEntries {
+  /** Another stream can have the same id. */
+  readonly #byId = new Map<string, { readonly value: string; readonly reply: readonly Reply[] }>()
+  #bytes = 0
+
+  /** No client could receive the reply. */
+  get isFull(): boolean {
+    return this.#bytes > heldBytesMax
+  }
+
+  readonly show = (entry: StreamEntry): readonly Reply[] => {
+    this.#bytes += entry.value.length
+    const known = this.#byId.get(entry.id)
+    if (known?.value === entry.value) return known.reply
+    const reply = showEntry(entry)
+    this.#byId.set(entry.id, { value: entry.value, reply })
     return reply
   }
 }

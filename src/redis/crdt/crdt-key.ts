@@ -7,7 +7,7 @@ import {
   type Order,
   orderByHash,
   orderByScore,
-  orderEntries,
+  noEntries,
   type Scored,
   type StreamEntries,
   type StreamGroup,
@@ -228,7 +228,7 @@ export class CrdtKey {
   /** A live view of the stream's entries. */
   get entries(): StreamEntries {
     const registers = this.#parts?.get('stream')?.registers
-    return registers instanceof StreamRegisters ? registers.entries : orderEntries()
+    return registers instanceof StreamRegisters ? registers.entries : noEntries
   }
 
   get producers(): StreamProducers | undefined {

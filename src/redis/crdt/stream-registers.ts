@@ -1,6 +1,8 @@
 import { StringMap } from '../../base/util/index.ts'
 import {
+  entriesOf,
   isEntryField,
+  type StreamEntries,
   isProductionField,
   type Order,
   orderEntries,
@@ -28,7 +30,8 @@ class Entry implements StreamEntry {
 
 /** The registers of a stream by their fields: the id of an entry, '' for the stream itself, or one of `stream-groups`. */
 export class StreamRegisters implements Iterable<[string, StringRegister]> {
-  readonly entries: Order<Entry> = orderEntries()
+  readonly #entries: Order<Entry> = orderEntries()
+  readonly entries: StreamEntries = entriesOf(this.#entries)
   /** Undefined until the first idempotent XADD. */
   producers: StreamProducers | undefined
   readonly #groups = new StreamGroups()
@@ -40,16 +43,17 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
   }
 
   get size(): number {
-    return this.entries.count + this.#others.size
+    return this.#entries.count + this.#others.size
   }
 
   get(field: string): StringRegister | undefined {
-    return this.entries.find(new Entry(field))?.register ?? this.#others.get(field)
+    return this.#entries.find(new Entry(field))?.register ?? this.#others.get(field)
   }
 
   set(field: string, register: StringRegister): void {
-    this.delete(field)
-    if (isEntryField(field) && hasValue(register)) this.entries.add(new Entry(field, register))
+    // A Map keeps each deleted entry until it is rebuilt, so deleting a field for each write would make it slower each time.
+    if (isEntryField(field)) this.delete(field)
+    if (isEntryField(field) && hasValue(register)) this.#entries.add(new Entry(field, register))
     else {
       this.#others.set(field, register)
       if (isProductionField(field)) this.producers ??= new StreamProducers()
@@ -59,12 +63,12 @@ export class StreamRegisters implements Iterable<[string, StringRegister]> {
   }
 
   delete(field: string): void {
-    if (!this.#others.delete(field)) this.entries.remove(new Entry(field))
+    if (!this.#others.delete(field)) this.#entries.remove(new Entry(field))
   }
 
   /** A snapshot reads a part at a time while the stream changes, and must miss no entry. */
   *[Symbol.iterator](): Iterator<[string, StringRegister]> {
-    for (const { id, register } of this.entries.slice(0, this.entries.count)) yield [id, register]
+    for (const { id, register } of this.#entries.slice(0, this.#entries.count)) yield [id, register]
     yield* this.#others
   }
 }

@@ -19,7 +19,7 @@ import {
   isEntryField,
   orderByHash,
   orderByScore,
-  orderEntries,
+  noEntries,
   parseInteger,
   parseSmallInteger,
   positionFor,
@@ -31,10 +31,11 @@ import {
   type TypeName,
 } from '../structures/index.ts'
 import type { ChangeLog } from './change-log.ts'
-import { type Collection, isCollection, type Stream } from './collection.ts'
+import { type Collection, isCollection } from './collection.ts'
 import type { EffectKind, Scalar } from './effects.ts'
 import type { Entry } from './key-index.ts'
-import { List } from './list.ts'
+import type { List } from './list.ts'
+import type { Stream } from './stream.ts'
 import type { State } from './state.ts'
 import { markOf, type PagedString, packVersions, Siblings, type Version } from './strings.ts'
 import type { Usage } from './usage.ts'
@@ -76,6 +77,7 @@ const never = Number.POSITIVE_INFINITY
 /** A string up to this size is written whole. */
 const wholeSizeMax = 256
 const fieldsPerStep = 256
+const noElements: ListView = { count: 0, slice: () => [], *[Symbol.iterator]() {} }
 
 /** One logical database. It turns the calls of commands into effects. */
 export class DatasetKeyspace implements Keyspace {
@@ -320,7 +322,8 @@ export class DatasetKeyspace implements Keyspace {
   }
 
   has(key: string, part: FieldsName, field: string): boolean {
-    return this.#item(key, part, field) !== undefined
+    const collection = this.#collection(key, part)
+    return collection !== undefined && !this.#isHidden(collection, field) && collection.has(field)
   }
 
   *fields(key: string, part: FieldsName): Iterable<string> {
@@ -333,7 +336,7 @@ export class DatasetKeyspace implements Keyspace {
     const collection = this.#collection(key, part)
     if (collection === undefined) return orderByHash([])
     if (this.#owner.isWritable) while (this.#expireFields(key, collection, fieldsPerStep) > 0) yield
-    if (this.count(key, part) === collection.items.count) return yield* collection.byHash()
+    if (this.count(key, part) === collection.items.count) return collection.byHash
     const order = orderByHash([])
     yield* eachInSteps(this.fields(key, part), (field) => order.add(hashed(field)))
     return order
@@ -402,7 +405,7 @@ export class DatasetKeyspace implements Keyspace {
   // ---- lists ----------------------------------------------------------------------------------------------
 
   elements(key: string): ListView {
-    return this.#list(key)
+    return (this.#collection(key, 'list')?.items as List | undefined) ?? noElements
   }
 
   pushElement(key: string, side: Side, value: string): void {
@@ -434,18 +437,19 @@ export class DatasetKeyspace implements Keyspace {
     else this.#write('list', key, list.at(index)?.position as number, undefined)
   }
 
+  /** It must exist. */
   #list(key: string): List {
-    return (this.#collection(key, 'list')?.items as List | undefined) ?? new List()
+    return this.#collection(key, 'list')?.items as List
   }
 
   // ---- streams --------------------------------------------------------------------------------------------
 
   entries(key: string): StreamEntries {
-    return this.#stream(key)?.entries ?? orderEntries()
+    return this.#stream(key)?.entries ?? noEntries
   }
 
   groups(key: string): ReadonlyMap<string, StreamGroup> {
-    return this.#stream(key)?.groups.byName ?? new Map()
+    return this.#stream(key)?.groups?.byName ?? new Map()
   }
 
   producers(key: string): StreamProducers | undefined {

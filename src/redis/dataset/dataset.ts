@@ -202,7 +202,7 @@ export class Dataset {
     return sum >>> 0
   }
 
-  /** An estimate of the memory of all keys. It is equal on replicas with equal data. */
+  /** An estimate of the memory of all keys. */
   get usedBytes(): number {
     return this.#shared.state.bytes
   }

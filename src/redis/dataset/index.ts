@@ -10,14 +10,14 @@
  * - logical and physical database: clients name the first, effects the second. SWAPDB changes the mapping between them.
  *
  * Invariants
- * 1. Applying the sealed effects in their order gives the leader's data, checksum and `usedBytes`.
+ * 1. Applying the sealed effects in their order gives the leader's data and checksum.
  * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each place
  *    wins, and a place without a write has not changed.
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
  * 4. Deleting a key, flushing a database, and their undo take constant time. So does the split of a shard.
  *
  * Files in reading order: `effects`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`. The data:
- * `database`, `key-index`, `key-table`, `collection`, `list`, `strings`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`,
+ * `database`, `key-index`, `key-table`, `strings`, and `collection` with `fields`, `scores`, `list` and `stream`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`,
  * `division`.
  */
 export { Dataset, type Effects } from './dataset.ts'

@@ -92,16 +92,13 @@ function runBatch(random: SeededRandom, leader: Replica): Effects {
     leader.nowMs += random.between(0, 2)
     if (random.between(0, 10) > 0) leader.dataset.transact(run)
     else {
-      const before = [leader.dataset.checksum, leader.dataset.usedBytes, leader.dataset.pendingBytes]
+      const before = [leader.dataset.checksum, leader.dataset.pendingBytes]
       const fail = (): never => {
         for (let i = 0; i < 8; i++) leader.dataset.transact(run)
         throw new Error('undo')
       }
       assert.throws(() => leader.dataset.transact(fail), /undo$/)
-      assert.deepEqual(
-        [leader.dataset.checksum, leader.dataset.usedBytes, leader.dataset.pendingBytes],
-        before,
-      )
+      assert.deepEqual([leader.dataset.checksum, leader.dataset.pendingBytes], before)
     }
   }
   leader.dataset.expireSome(random.between(0, 2))

@@ -97,7 +97,7 @@ export class State {
       case 'versions':
         return this.#setValue(effect, new Siblings(value as string))
       case 'create':
-        return this.#setValue(effect, new Collection(value as FieldsName))
+        return this.#setValue(effect, new Collection(value as FieldsName, this.cells))
       case 'delete':
         return database?.delete(key)
       case 'flush':

@@ -8,15 +8,24 @@
 export { finish, hashOfString, mixNumber, mixString, seededHashOf } from './hash.ts'
 export { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
 export { positionFor, spread } from './list-positions.ts'
-export { Order } from './order.ts'
+export { Order, type OrderView } from './order.ts'
 export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
 export { slotCount, slotOf } from './slot.ts'
-export { isEntryField, orderEntries, type StreamEntries, type StreamEntry } from './stream-entries.ts'
+export {
+  entriesOf,
+  isEntryField,
+  noEntries,
+  orderEntries,
+  type StreamEntries,
+  type StreamEntry,
+} from './stream-entries.ts'
 export {
   consumerField,
   type Delivery,
+  type DeliveryOrder,
+  decodeDelivery,
+  deliveryAt,
   decodeConsumer,
-  deliveriesByTime,
   deliveryCountMax,
   deliveryField,
   encodeConsumer,

@@ -7,8 +7,19 @@ export interface StreamEntry {
   readonly value: string
 }
 
-/** The entries by their ids. */
-export type StreamEntries = Pick<Order<StreamEntry>, 'count' | 'at' | 'slice' | 'find' | 'countBefore'>
+/** The entries by their ids, with ranks from 0. */
+export interface StreamEntries {
+  readonly count: number
+  at(rank: number): StreamEntry | undefined
+  find(id: string): StreamEntry | undefined
+  /** The number of entries in front of an id. With 'through', its own entry counts too. */
+  rankOf(id: string, end?: 'through'): number
+  /** The entries with the ranks [first, end). */
+  slice(first: number, end: number): readonly StreamEntry[]
+  /** Their ids, and the lengths of their values. Neither copies a value. */
+  ids(first: number, end: number): readonly string[]
+  sizes(first: number, end: number): readonly number[]
+}
 
 const entryField = /^([a-t][0-9]{1,20}){2}$/
 
@@ -20,3 +31,20 @@ export function isEntryField(field: string): boolean {
 export function orderEntries<One extends StreamEntry>(): Order<One> {
   return new Order<One>((one, other) => (one.id < other.id ? -1 : one.id > other.id ? 1 : 0), [])
 }
+
+/** A live view. */
+export function entriesOf<One extends StreamEntry>(order: Order<One>): StreamEntries {
+  return {
+    get count() {
+      return order.count
+    },
+    at: (rank) => order.at(rank),
+    find: (id) => order.find({ id, value: '' } as One),
+    rankOf: (id, end) => order.countBefore((one) => one.id < id || (end === 'through' && one.id === id)),
+    slice: (first, end) => order.slice(first, end),
+    ids: (first, end) => order.slice(first, end).map(({ id }) => id),
+    sizes: (first, end) => order.slice(first, end).map(({ value }) => value.length),
+  }
+}
+
+export const noEntries: StreamEntries = entriesOf(orderEntries())

@@ -25,7 +25,12 @@ export interface ConsumerTimes {
 }
 
 /** By their ids. */
-export type Deliveries = Order<Delivery>
+type Deliveries = Pick<Order<Delivery>, 'count' | 'at' | 'slice' | 'rankOf' | 'find' | typeof Symbol.iterator>
+
+export type DeliveryOrder = Deliveries & Pick<Order<Delivery>, 'add' | 'remove'>
+
+/** An empty order for deliveries of this group. By time, the released ones come first. */
+type NewOrder = (group: string, by: 'id' | 'time') => DeliveryOrder
 
 export interface StreamConsumer {
   /** The value of its register. Undefined if it does not exist. */
@@ -37,19 +42,14 @@ export interface StreamGroup extends StreamConsumer {
   readonly consumers: ReadonlyMap<string, StreamConsumer>
   /** No entry has a greater `release`. */
   readonly lastRelease: number
-  /** See `deliveriesByTime`. */
-  byTime?: Order<Delivery>
+  /** The oldest first. Few groups need this index, so it is undefined until `indexByTime` has run. */
+  readonly byTime: Deliveries | undefined
+  indexByTime(): Steps<Deliveries>
 }
 
 interface OwnConsumer {
   value: string | undefined
-  readonly deliveries: Deliveries
-}
-
-interface OwnGroup extends OwnConsumer {
-  readonly consumers: Map<string, OwnConsumer>
-  lastRelease: number
-  byTime?: Order<Delivery>
+  readonly deliveries: DeliveryOrder
 }
 
 const consumerStart = /^C([0-9]{1,8}) /
@@ -89,7 +89,12 @@ export function encodeDelivery({ atMs, count, consumer, release }: Omit<Delivery
   return `${release === undefined ? atMs : `0${release}`} ${Math.min(count, deliveryCountMax)} ${consumer}`
 }
 
-function decodeDelivery(id: string, value = ''): Delivery | undefined {
+/** For a search by id. */
+export function deliveryAt(id: string): Delivery {
+  return { id, consumer: '', atMs: 0, count: 0 }
+}
+
+export function decodeDelivery(id: string, value = ''): Delivery | undefined {
   const [start, time = '', count] = deliveryValueStart.exec(value) ?? []
   if (start === undefined) return undefined
   const release = time.length > 1 && time.startsWith('0') ? Number(time) : undefined
@@ -97,80 +102,109 @@ function decodeDelivery(id: string, value = ''): Delivery | undefined {
   return { id, consumer: value.slice(start.length), atMs, count: Number(count), release }
 }
 
-/** The oldest first. Few groups need this index, so it is built on its first use. */
-export function* deliveriesByTime(group: StreamGroup): Steps<Iterable<Delivery>> {
-  if (group.byTime !== undefined) return group.byTime
-  const order = new Order<Delivery>(compareTimes, [])
-  yield* eachInSteps(group.deliveries, (delivery) => order.add(delivery))
-  group.byTime = order
-  return order
-}
-
 /** The groups of a stream by their names. Their registers arrive in any order. */
 export class StreamGroups {
   readonly byName: ReadonlyMap<string, StreamGroup>
-  readonly #groups = new Map<string, OwnGroup>()
+  readonly #groups = new Map<string, Group>()
+  readonly #newOrder: NewOrder
 
-  constructor() {
+  constructor(newOrder: NewOrder = (_, by) => new Order(by === 'id' ? compareIds : compareTimes, [])) {
     this.byName = this.#groups
+    this.#newOrder = newOrder
   }
 
   /** `value` is undefined if the register has no value. */
   set(field: string, value: string | undefined): void {
-    if (field.startsWith('G')) this.#change(field.slice(1), (group) => setValue(group, value))
+    if (field.startsWith('G')) this.#change(field.slice(1), (group) => group.setValue(value))
     const [start, length] = consumerStart.exec(field) ?? []
     if (start !== undefined) {
       const end = start.length + Number(length)
-      const name = field.slice(end)
-      this.#change(field.slice(start.length, end), (group) => {
-        const consumer = consumerOf(group, name)
-        consumer.value = value
-        pruneIfEmpty(group.consumers, name, consumer)
-      })
+      this.#change(field.slice(start.length, end), (group) => group.setConsumer(field.slice(end), value))
     }
     const id = deliveryFieldStart.exec(field)?.[1]
-    if (id !== undefined) this.#change(field.slice(id.length + 1), (group) => setDelivery(group, id, value))
+    if (id !== undefined) this.#change(field.slice(id.length + 1), (group) => group.setDelivery(id, value))
   }
 
-  #change(name: string, change: (group: OwnGroup) => void): void {
-    const group = this.#groups.get(name) ?? { ...newConsumer(), consumers: new Map(), lastRelease: 0 }
+  /** All that `newOrder` has made and that have deliveries. */
+  *orders(): Iterable<DeliveryOrder> {
+    for (const { deliveries, timed, consumers } of this.#groups.values()) {
+      yield deliveries
+      if (timed !== undefined) yield timed
+      for (const consumer of consumers.values()) yield consumer.deliveries
+    }
+  }
+
+  #change(name: string, change: (group: Group) => void): void {
+    const group = this.#groups.get(name) ?? new Group(name, this.#newOrder)
     this.#groups.set(name, group)
     change(group)
     if (group.consumers.size === 0) pruneIfEmpty(this.#groups, name, group)
   }
 }
 
-function setValue(group: OwnGroup, value: string | undefined): void {
-  group.value = value
-}
+class Group implements StreamGroup {
+  value: string | undefined
+  readonly deliveries: DeliveryOrder
+  readonly consumers = new Map<string, OwnConsumer>()
+  lastRelease = 0
+  /** The index by time, also while it is built. It follows each change, so a command may leave it unfinished. */
+  timed: DeliveryOrder | undefined
+  byTime: Deliveries | undefined
+  readonly #name: string
+  readonly #newOrder: NewOrder
 
-function setDelivery(group: OwnGroup, id: string, value: string | undefined): void {
-  const before = group.deliveries.find({ id, consumer: '', atMs: 0, count: 0 })
-  if (before !== undefined) {
-    group.deliveries.remove(before)
-    group.byTime?.remove(before)
+  constructor(name: string, newOrder: NewOrder) {
+    this.deliveries = newOrder(name, 'id')
+    this.#name = name
+    this.#newOrder = newOrder
   }
-  if (before !== undefined && before.release === undefined) {
-    const consumer = consumerOf(group, before.consumer)
-    consumer.deliveries.remove(before)
-    pruneIfEmpty(group.consumers, before.consumer, consumer)
+
+  *indexByTime(): Steps<Deliveries> {
+    if (this.byTime !== undefined) return this.byTime
+    const timed = this.timed ?? this.#newOrder(this.#name, 'time')
+    this.timed = timed
+    yield* eachInSteps(this.deliveries, (one) => timed.find(one) ?? timed.add(one))
+    this.byTime = timed
+    return timed
   }
-  const delivery = decodeDelivery(id, value)
-  if (delivery === undefined) return
-  group.deliveries.add(delivery)
-  group.byTime?.add(delivery)
-  if (delivery.release === undefined) consumerOf(group, delivery.consumer).deliveries.add(delivery)
-  else group.lastRelease = Math.max(group.lastRelease, delivery.release)
-}
 
-function consumerOf({ consumers }: OwnGroup, name: string): OwnConsumer {
-  const consumer = consumers.get(name) ?? newConsumer()
-  consumers.set(name, consumer)
-  return consumer
-}
+  setValue(value: string | undefined): void {
+    this.value = value
+  }
 
-function newConsumer(): OwnConsumer {
-  return { value: undefined, deliveries: new Order<Delivery>(compareIds, []) }
+  setConsumer(name: string, value: string | undefined): void {
+    const consumer = this.#consumer(name)
+    consumer.value = value
+    pruneIfEmpty(this.consumers, name, consumer)
+  }
+
+  setDelivery(id: string, value: string | undefined): void {
+    const before = this.deliveries.find(deliveryAt(id))
+    if (before !== undefined) {
+      this.deliveries.remove(before)
+      this.timed?.remove(before)
+    }
+    if (before !== undefined && before.release === undefined) {
+      const consumer = this.#consumer(before.consumer)
+      consumer.deliveries.remove(before)
+      pruneIfEmpty(this.consumers, before.consumer, consumer)
+    }
+    const delivery = decodeDelivery(id, value)
+    if (delivery === undefined) return
+    this.deliveries.add(delivery)
+    this.timed?.add(delivery)
+    if (delivery.release === undefined) this.#consumer(delivery.consumer).deliveries.add(delivery)
+    else this.lastRelease = Math.max(this.lastRelease, delivery.release)
+  }
+
+  #consumer(name: string): OwnConsumer {
+    const consumer = this.consumers.get(name) ?? {
+      value: undefined,
+      deliveries: this.#newOrder(this.#name, 'id'),
+    }
+    this.consumers.set(name, consumer)
+    return consumer
+  }
 }
 
 function compareTimes(one: Delivery, other: Delivery): number {

@@ -1,0 +1,63 @@
+// Reading the items of a large collection copies them out of their pieces. So it takes steps, and a reply has a bound.
+import { eachInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import type { Refusal } from './command.ts'
+import { heldBytesMax, replyTooLarge } from './reply-list.ts'
+
+const pageSize = 32
+
+interface Sliced<Item> {
+  slice(first: number, end: number): readonly Item[]
+}
+
+/** The items with the ranks [first, end), as far as they exist. The view must not change meanwhile. */
+export function* itemsOf<Item>(view: Sliced<Item>, first: number, end: number): Iterable<Item> {
+  for (let at = Math.max(0, first); at < end; at += pageSize) {
+    const page = view.slice(at, Math.min(end, at + pageSize))
+    yield* page
+    if (page.length < pageSize) return
+  }
+}
+
+/** The same from the last to the first. They must exist. */
+export function* reversedItemsOf<Item>(view: Sliced<Item>, first: number, end: number): Iterable<Item> {
+  for (let at = end; at > first; at -= pageSize)
+    yield* view.slice(Math.max(first, at - pageSize), at).toReversed()
+}
+
+/** The same as an array. One page needs no steps. */
+export function sliceInSteps<Item>(
+  view: Sliced<Item>,
+  first: number,
+  end: number,
+): readonly Item[] | Steps<readonly Item[]> {
+  return end - first <= pageSize ? view.slice(first, end) : collect(itemsOf(view, first, end))
+}
+
+/** The same for a reply, or an error as soon as that is too large. */
+export function sliceForReply<Item>(
+  view: Sliced<Item>,
+  { first, end }: { readonly first: number; readonly end: number },
+  sizeOf: (item: Item) => number,
+): readonly Item[] | Steps<readonly Item[] | Refusal> {
+  return end - first <= pageSize ? view.slice(first, end) : collectForReply(itemsOf(view, first, end), sizeOf)
+}
+
+export function* collectForReply<Item>(
+  items: Iterable<Item>,
+  sizeOf: (item: Item) => number,
+): Steps<readonly Item[] | Refusal> {
+  const found: Item[] = []
+  let bytes = 0
+  const isTooMuch = yield* someInSteps(items, (item) => {
+    found.push(item)
+    bytes += sizeOf(item)
+    return bytes > heldBytesMax
+  })
+  return isTooMuch ? replyTooLarge : found
+}
+
+function* collect<Item>(items: Iterable<Item>): Steps<readonly Item[]> {
+  const found: Item[] = []
+  yield* eachInSteps(items, (item) => found.push(item))
+  return found
+}

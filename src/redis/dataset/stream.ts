@@ -1,0 +1,172 @@
+import { type Item, type Owner, PackedOrder, PieceTree, type Shape } from '../pieces/index.ts'
+import {
+  type Delivery,
+  type DeliveryOrder,
+  decodeDelivery,
+  deliveryField,
+  isEntryField,
+  isProductionField,
+  type StreamEntries,
+  type StreamEntry,
+  StreamGroups,
+  StreamProducers,
+} from '../structures/index.ts'
+import { Fields } from './fields.ts'
+
+const entryShape: Shape = { hasName: true, value: 'text' }
+const idShape: Shape = { hasName: true, value: 'none' }
+/** A number with more digits may not be exact. */
+const exactDigitCountMax = 15
+
+/** The fields of a stream: its entries, and those about itself, its groups and its producers. */
+export class Stream {
+  readonly entries: Entries
+  /** Undefined until the first group. */
+  groups: StreamGroups | undefined
+  /** Undefined until the first idempotent XADD. */
+  producers: StreamProducers | undefined
+  readonly #owner: Owner
+  readonly #others: Fields
+  /** What `freeSome` has left of the groups. */
+  #freeing: Iterator<void> | undefined
+
+  constructor(owner: Owner) {
+    this.entries = new Entries(owner)
+    this.#owner = owner
+    this.#others = new Fields(owner, 'text', 'of arrival')
+  }
+
+  get count(): number {
+    return this.entries.count + this.#others.count
+  }
+
+  has(field: string): boolean {
+    return isEntryField(field) ? this.entries.has(field) : this.#others.has(field)
+  }
+
+  get(field: string): string | undefined {
+    return isEntryField(field)
+      ? this.entries.find(field)?.value
+      : (this.#others.get(field) as string | undefined)
+  }
+
+  put(field: string, value: string | undefined): string | undefined {
+    if (isEntryField(field)) return this.entries.put(field, value)
+    if (isProductionField(field)) {
+      this.producers ??= new StreamProducers()
+      this.producers.set(field, value)
+    } else if (field !== '') {
+      this.groups ??= new StreamGroups((group, by) => this.#orderDeliveries(group, by))
+      // It reads the old value of the field.
+      this.groups.set(field, value)
+    }
+    return this.#others.put(field, value) as string | undefined
+  }
+
+  *fields(): Iterable<string> {
+    for (const [field] of this.walk()) yield field
+  }
+
+  *walk(): Iterable<readonly [string, string]> {
+    for (const { id, value } of this.entries.walk()) yield [id, value]
+    yield* this.#others.walk() as Iterable<readonly [string, string]>
+  }
+
+  freeSome(): boolean {
+    if (this.entries.freeSome() || this.#others.freeSome()) return true
+    this.#freeing ??= freeGroups(this.groups)
+    this.groups = undefined
+    return this.#freeing.next().done !== true
+  }
+
+  /** It has only the ids. The rest of each delivery is in its field. */
+  #orderDeliveries(group: string, by: 'id' | 'time'): DeliveryOrder {
+    const deliveryOf = (id: string): Delivery =>
+      decodeDelivery(id, this.#others.get(deliveryField(group, id)) as string) as Delivery
+    return new PackedOrder<Delivery>(new PieceTree(this.#owner, idShape), {
+      weightOf: by === 'id' ? ({ id }) => weightOfId(id) : weightOfTime,
+      nameOf: ({ id }) => id,
+      read: (item) => deliveryOf(item.name()),
+      probe: (_, nameOf) => deliveryOf(nameOf()),
+    })
+  }
+}
+
+class Entries implements StreamEntries {
+  readonly #tree: PieceTree
+
+  constructor(owner: Owner) {
+    this.#tree = new PieceTree(owner, entryShape)
+  }
+
+  get count(): number {
+    return this.#tree.count
+  }
+
+  at(rank: number): StreamEntry | undefined {
+    return this.#tree.at(rank, entryOf)
+  }
+
+  slice(first: number, end: number): readonly StreamEntry[] {
+    return this.#tree.slice(first, end, entryOf)
+  }
+
+  ids(first: number, end: number): readonly string[] {
+    return this.#tree.slice(first, end, (item) => item.name())
+  }
+
+  sizes(first: number, end: number): readonly number[] {
+    return this.#tree.slice(first, end, (item) => item.valueLength())
+  }
+
+  has(id: string): boolean {
+    return this.#tree.has(weightOfId(id), id)
+  }
+
+  find(id: string): StreamEntry | undefined {
+    const value = this.#tree.get(weightOfId(id), id) as string | undefined
+    return value === undefined ? undefined : { id, value }
+  }
+
+  rankOf(id: string, end?: 'through'): number {
+    return this.#tree.rankOf(weightOfId(id), id, end)
+  }
+
+  put(id: string, value: string | undefined): string | undefined {
+    return this.#tree.put(weightOfId(id), id, value) as string | undefined
+  }
+
+  walk(): Iterable<StreamEntry> {
+    return this.#tree.walk(entryOf)
+  }
+
+  freeSome(): boolean {
+    return this.#tree.freeSome()
+  }
+}
+
+function entryOf(item: Item): StreamEntry {
+  return { id: item.name(), value: item.value() as string }
+}
+
+/** Its milliseconds. Ids with more digits than are exact share one weight. */
+function weightOfId(id: string): number {
+  const digitCount = id.charCodeAt(0) - 96
+  if (digitCount > exactDigitCountMax) return 10 ** exactDigitCountMax
+  let ms = 0
+  for (let at = 1; at <= digitCount; at++) ms = 10 * ms + ((id.charCodeAt(at) - 48) & 15)
+  return ms
+}
+
+/** Released entries come first, in the order of their release. */
+function weightOfTime({ release, atMs }: Delivery): number {
+  return release === undefined ? atMs : release - Number.MAX_SAFE_INTEGER
+}
+
+function* freeGroups(groups: StreamGroups | undefined): Iterator<void> {
+  for (const order of groups?.orders() ?? []) {
+    if (order.count === 0) continue
+    while ((order as PackedOrder<Delivery>).freeSome()) yield
+    yield
+  }
+}

@@ -1,0 +1,365 @@
+/**
+ * A piece is one cell with neighbouring items of a tree: a slotted page. It is never stored or sent.
+ *
+ *   piece = u16 count, u16 offset of the items, u16 size of the garbage, u16 size of a weight, f64 base, slots, room, items
+ *   slot  = weight, u16 offset of its item
+ *   item  = [text name], [text value | number value]
+ *
+ * The slots are sorted. A weight is an i16 or i32 that is added to the base, or an f64. The items grow from the end of the cell,
+ * in any order, and a removed one stays as garbage until the piece is copied. So a change moves only slots.
+ */
+import { assert } from '../../base/util/index.ts'
+import {
+  type Cell,
+  type Cells,
+  copyRange,
+  ItemReader,
+  putNumber,
+  putText,
+  sizeOfNumber,
+  sizeOfText,
+} from '../cells/index.ts'
+
+export type Value = string | number
+
+/** What the items of a tree have besides their weights. A missing name or value reads as ''. */
+export interface Shape {
+  readonly hasName: boolean
+  readonly value: 'none' | 'text' | 'number'
+}
+
+/** An item in its piece. It is valid only during the call that gets it. */
+export interface Item {
+  weight(): number
+  name(): string
+  value(): Value
+  /** These two are for a text, and do not copy it. */
+  valueLength(): number
+  hasValue(text: string): boolean
+}
+
+/** Only a piece with one item is larger. */
+export const pieceSizeMax = 4_096
+
+const [countAt, itemsAt, garbageAt, weightSizeAt, baseAt, headSize] = [0, 2, 4, 6, 8, 16]
+const offsetSize = 2
+/** A short item is copied in words: a loop over its bytes takes several times as long, and so does a native copy. */
+const [wordSize, wordsSizeMax] = [4, 128]
+
+const reader = new ItemReader()
+
+export function sizeOfItem(shape: Shape, name: string, value: Value): number {
+  const nameSize = shape.hasName ? sizeOfText(name) : 0
+  if (shape.value === 'none') return nameSize
+  return nameSize + (typeof value === 'string' ? sizeOfText(value) : sizeOfNumber(value))
+}
+
+/** Measures the items for a new piece. */
+export class Plan {
+  count = 0
+  #itemBytes = 0
+  #low = Number.POSITIVE_INFINITY
+  #high = Number.NEGATIVE_INFINITY
+  #isWhole = true
+
+  add(weight: number, itemSize: number): this {
+    this.count++
+    this.#itemBytes += itemSize
+    if (weight < this.#low) this.#low = weight
+    if (weight > this.#high) this.#high = weight
+    this.#isWhole &&= isWhole(weight)
+    return this
+  }
+
+  /** The items of a piece at the indexes [first, end). */
+  addPart(piece: Piece, first: number, end: number): this {
+    for (piece.index = first; piece.index < end; piece.index++) this.add(piece.weight(), piece.itemSize())
+    return this
+  }
+
+  /** It does not visit the items, so wide weights stay wide. */
+  addAll(piece: Piece): this {
+    this.add(piece.weightAt(0), piece.itemBytes).add(piece.weightAt(piece.count - 1), 0)
+    this.count += piece.count - 2
+    this.#isWhole &&= !piece.hasWideWeights
+    return this
+  }
+
+  get weightSize(): number {
+    const range = this.#high - this.#low
+    return !this.#isWhole || range >= 2 ** 32 ? 8 : range >= 2 ** 16 ? 4 : 2
+  }
+
+  get base(): number {
+    return this.weightSize === 8 ? 0 : this.#low + Math.ceil((this.#high - this.#low) / 2)
+  }
+
+  /** Without room. */
+  get size(): number {
+    return headSize + this.count * (this.weightSize + offsetSize) + this.#itemBytes
+  }
+
+  /** With up to `roomMax` bytes for more items like these. Room for a part of one would be lost. */
+  sizeWith(roomMax: number): number {
+    const { size } = this
+    const usual = Math.ceil((size - headSize) / this.count)
+    const room = Math.max(0, Math.min(roomMax, pieceSizeMax - size))
+    return size + Math.floor(room / usual) * usual
+  }
+}
+
+/** A view of a piece, and a position in it. It is valid until the cell is freed or tidied. */
+export class Piece implements Item {
+  readonly cell: Cell
+  /** That of the cell. */
+  readonly size: number
+  count: number
+  /** The item that the methods read, replace or remove, or in front of which they insert. */
+  index = 0
+  readonly #shape: Shape
+  readonly #bytes: Uint8Array
+  readonly #numbers: DataView
+  readonly #first: number
+  readonly #weightSize: number
+
+  constructor(cells: Cells, shape: Shape, cell: Cell) {
+    const { bytes, numbers } = cells.pageOf(cell)
+    const first = cells.offsetOf(cell)
+    this.cell = cell
+    this.size = cells.sizeOf(cell)
+    this.count = numbers.getUint16(first + countAt, true)
+    this.#shape = shape
+    this.#bytes = bytes
+    this.#numbers = numbers
+    this.#first = first
+    this.#weightSize = numbers.getUint16(first + weightSizeAt, true)
+  }
+
+  /** An empty piece for the planned items. */
+  static create(cells: Cells, shape: Shape, plan: Plan, roomMax: number): Piece {
+    const size = plan.sizeWith(roomMax)
+    assert(size <= pieceSizeMax || plan.count === 1, 'a large item has a piece of its own')
+    const cell = cells.take(size)
+    const { numbers } = cells.pageOf(cell)
+    const first = cells.offsetOf(cell)
+    numbers.setUint16(first + countAt, 0, true)
+    numbers.setUint16(first + garbageAt, 0, true)
+    numbers.setUint16(first + weightSizeAt, plan.weightSize, true)
+    numbers.setFloat64(first + baseAt, plan.base, true)
+    return new Piece(cells, shape, cell)
+  }
+
+  /** Without room and garbage. */
+  get usedSize(): number {
+    return this.size - this.#room() - this.#head(garbageAt)
+  }
+
+  get itemBytes(): number {
+    return this.size - this.#itemsOffset() - this.#head(garbageAt)
+  }
+
+  get hasWideWeights(): boolean {
+    return this.#weightSize === 8
+  }
+
+  weight(): number {
+    return this.weightAt(this.index)
+  }
+
+  weightAt(index: number): number {
+    const numbers = this.#numbers
+    const at = this.#slotAt(index)
+    if (this.#weightSize === 8) return numbers.getFloat64(at, true)
+    return this.#base() + (this.#weightSize === 4 ? numbers.getInt32(at, true) : numbers.getInt16(at, true))
+  }
+
+  name(): string {
+    return this.#shape.hasName ? this.#readItem().text() : ''
+  }
+
+  value(): Value {
+    const kind = this.#shape.value
+    return kind === 'none' ? '' : kind === 'text' ? this.#readValue().text() : this.#readValue().number()
+  }
+
+  valueLength(): number {
+    return this.#readValue().size()
+  }
+
+  hasValue(text: string): boolean {
+    return this.#readValue().isText(text)
+  }
+
+  itemSize(): number {
+    const first = this.#itemAt()
+    return this.#itemEnd(first) - first
+  }
+
+  /** Negative if the item's name comes first, positive if `name` does. */
+  compareName(name: string): number {
+    return this.#shape.hasName ? this.#readItem().compareText(name) : 0
+  }
+
+  /** Moves to the first item that does not come before this one. Returns whether it is this one. */
+  seek(weight: number, name: string): boolean {
+    let low = 0
+    for (let high = this.count; low < high; ) {
+      this.index = (low + high) >>> 1
+      const other = this.weightAt(this.index)
+      const order = other < weight ? -1 : other > weight ? 1 : this.compareName(name)
+      if (order === 0) return true
+      if (order < 0) low = this.index + 1
+      else high = this.index
+    }
+    this.index = low
+    return false
+  }
+
+  canTake(weight: number, itemSize: number): boolean {
+    if (this.#room() < this.#weightSize + offsetSize + itemSize) return false
+    if (this.#weightSize === 8) return true
+    const distance = weight - this.#base()
+    return isWhole(weight) && distance === (this.#weightSize === 4 ? distance | 0 : (distance << 16) >> 16)
+  }
+
+  /** `canTake` must hold. */
+  insert(weight: number, name: string, value: Value, itemSize: number): void {
+    const first = this.#addItem(weight, itemSize)
+    this.#putValue(this.#shape.hasName ? putText(this.#bytes, first, name) : first, value)
+  }
+
+  /** The item must keep its size. */
+  replace(value: Value): void {
+    this.#putValue(this.#readValue().at, value)
+  }
+
+  /** Another item must stay. */
+  remove(): void {
+    const { index } = this
+    const size = this.itemSize()
+    // An item that comes and goes leaves no garbage.
+    const counter = this.#itemAt() === this.#first + this.#head(itemsAt) ? itemsAt : garbageAt
+    this.#setHead(counter, this.#head(counter) + size)
+    if (index + 1 < this.count)
+      this.#bytes.copyWithin(this.#slotAt(index), this.#slotAt(index + 1), this.#slotAt(this.count))
+    this.#setHead(countAt, --this.count)
+  }
+
+  /** Appends the planned items at the indexes [first, end) of another piece. */
+  appendPart(other: Piece, first: number, end: number): this {
+    for (other.index = first; other.index < end; other.index++) {
+      const from = other.#itemAt()
+      const size = other.#itemEnd(from) - from
+      this.index = this.count
+      const to = this.#addItem(other.weight(), size)
+      if (size < wordSize || size > wordsSizeMax) copyRange(other.#bytes, from, from + size, this.#bytes, to)
+      else copyWords(other.#numbers, from, this.#numbers, to, size)
+    }
+    return this
+  }
+
+  /** Without garbage between them, the items move as one block. */
+  appendAll(other: Piece): this {
+    if (other.#head(garbageAt) > 0) return this.appendPart(other, 0, other.count)
+    const from = other.#first + other.#itemsOffset()
+    const offset = this.#itemsOffset() - other.itemBytes
+    this.#setEnds(this.count + other.count, offset)
+    copyRange(other.#bytes, from, from + other.itemBytes, this.#bytes, this.#first + offset)
+    const first = this.count - other.count
+    for (other.index = 0; other.index < other.count; other.index++)
+      this.#setSlot(first + other.index, other.weight(), offset + other.#itemAt() - from)
+    return this
+  }
+
+  /** Returns where it goes. */
+  #addItem(weight: number, itemSize: number): number {
+    const { index, count } = this
+    const offset = this.#itemsOffset() - itemSize
+    this.#setEnds(count + 1, offset)
+    if (index < count)
+      this.#bytes.copyWithin(this.#slotAt(index + 1), this.#slotAt(index), this.#slotAt(count))
+    this.#setSlot(index, weight, offset)
+    return this.#first + offset
+  }
+
+  #setEnds(count: number, itemsOffset: number): void {
+    assert(this.#slotAt(count) <= this.#first + itemsOffset, 'the slots of a piece end before its items')
+    this.count = count
+    this.#setHead(countAt, count)
+    this.#setHead(itemsAt, itemsOffset)
+  }
+
+  #setSlot(index: number, weight: number, offset: number): void {
+    const numbers = this.#numbers
+    const at = this.#slotAt(index)
+    if (this.#weightSize === 8) numbers.setFloat64(at, weight, true)
+    else if (this.#weightSize === 4) numbers.setInt32(at, weight - this.#base(), true)
+    else numbers.setInt16(at, weight - this.#base(), true)
+    numbers.setUint16(at + this.#weightSize, offset, true)
+  }
+
+  #putValue(first: number, value: Value): void {
+    if (this.#shape.value === 'none') return
+    if (typeof value === 'string') putText(this.#bytes, first, value)
+    else putNumber(this.#bytes, first, value)
+  }
+
+  #readItem(): ItemReader {
+    return reader.moveTo(this.#bytes, this.#itemAt())
+  }
+
+  #readValue(): ItemReader {
+    this.#readItem()
+    if (this.#shape.hasName) reader.skipText()
+    return reader
+  }
+
+  #itemAt(): number {
+    return this.#first + this.#numbers.getUint16(this.#slotAt(this.index) + this.#weightSize, true)
+  }
+
+  #itemEnd(first: number): number {
+    reader.moveTo(this.#bytes, first)
+    if (this.#shape.hasName) reader.skipText()
+    if (this.#shape.value === 'text') reader.skipText()
+    else if (this.#shape.value === 'number') reader.skipNumber()
+    return reader.at
+  }
+
+  #slotAt(index: number): number {
+    return this.#first + headSize + index * (this.#weightSize + offsetSize)
+  }
+
+  /** The end of a large cell does not fit into the head. */
+  #itemsOffset(): number {
+    return this.count === 0 ? this.size : this.#head(itemsAt)
+  }
+
+  #room(): number {
+    return this.#first + this.#itemsOffset() - this.#slotAt(this.count)
+  }
+
+  #base(): number {
+    return this.#numbers.getFloat64(this.#first + baseAt, true)
+  }
+
+  #head(at: number): number {
+    return this.#numbers.getUint16(this.#first + at, true)
+  }
+
+  #setHead(at: number, number: number): void {
+    this.#numbers.setUint16(this.#first + at, number, true)
+  }
+}
+
+/** The last word may overlap the one before. */
+function copyWords(source: DataView, from: number, target: DataView, to: number, size: number): void {
+  const last = size - wordSize
+  for (let at = 0; at < last; at += wordSize) target.setInt32(to + at, source.getInt32(from + at, true), true)
+  target.setInt32(to + last, source.getInt32(from + last, true), true)
+}
+
+/** Whether a base and a distance give this weight again. */
+function isWhole(weight: number): boolean {
+  return Number.isSafeInteger(weight) && !Object.is(weight, -0)
+}
