@@ -10,9 +10,12 @@
  * The log of a shard also has splits: `u8 128 | varint child | varint first slot`.
  */
 import {
+  allocateMemory,
   ByteReader,
   ByteWriter,
   concatBytes,
+  copyBytes,
+  freeMemory,
   latin1FromBytes,
   QuorateError,
   Slab,
@@ -53,48 +56,64 @@ export interface PartHead {
 
 export interface PartsOptions extends Omit<PartHead, 'isFirst' | 'isLast'> {
   readonly partBytesMax: number
+  /** The buffer of each part has so many unused bytes before it. Default: none. */
+  readonly spaceBytes?: number
 }
 
 const version = 1
 const splitMark = 128
 const kinds = { continued: 0, effects: 1, result: 2, notice: 3 } as const
-/** The head of a part, and that of one piece. */
-const overheadBytes = 48
+const headBytesMax = 30
+/** A part of this size has a buffer of its own, which can be freed. */
+const ownBufferBytesMin = 2 * 1024
 /** For records until they are copied into their part. */
 const slab = new Slab()
+const smallParts = new Slab()
+/** The pieces of the next part. All units share it: it is empty whenever one of them pauses. */
+const pieces = new ByteWriter()
 
-/** The parts of a commit unit. They are encoded as they are read. */
+/** The parts of a commit unit. They are encoded as they are read. The bytes of a record need to last only until a pause. */
 export function* partsOf(records: Iterable<LogRecord>, options: PartsOptions): Iterable<Uint8Array> {
-  const { term, timeMs, checksum, partBytesMax } = options
+  const { term, timeMs, checksum, partBytesMax, spaceBytes = 0 } = options
   let { sequence } = options
-  let pieces: { readonly kind: number; readonly bytes: Uint8Array }[] = []
   let size = 0
+  const addPiece = (kind: number, bytes: Uint8Array): void => {
+    pieces.u8(kind)
+    pieces.sized(bytes)
+    size += bytes.length
+  }
   const takePart = (isLast: boolean): Uint8Array => {
-    const part = new ByteWriter(size + overheadBytes + 6 * pieces.length)
+    const bytes = spaceBytes + headBytesMax + pieces.size
+    const memory = bytes < ownBufferBytesMin ? smallParts.take(bytes) : allocateMemory(bytes)
+    const part = new ByteWriter(memory.subarray(spaceBytes))
     part.u8(version)
     part.u53(term)
     part.varint(sequence)
     part.u8(Number(sequence++ === options.sequence) | (Number(isLast) << 1))
     part.u53(timeMs)
     part.u32(checksum)
-    for (const { kind, bytes } of pieces) {
-      part.u8(kind)
-      part.sized(bytes)
-    }
-    pieces = []
+    part.raw(pieces.view())
+    pieces.reset()
     size = 0
     return part.view()
   }
+  pieces.reset()
   for (const record of records) {
-    let [kind, bytes] = encodeRecord(record)
-    while (size + bytes.length > partBytesMax) {
-      pieces.push({ kind: kinds.continued, bytes: bytes.subarray(0, partBytesMax - size) })
-      bytes = bytes.subarray(partBytesMax - size)
-      size = partBytesMax
+    const [kind, bytes] = encodeRecord(record)
+    if (size + bytes.length <= partBytesMax) {
+      addPiece(kind, bytes)
+      continue
+    }
+    const kept = copyBytes(bytes)
+    let rest = kept
+    while (size + rest.length > partBytesMax) {
+      const piece = rest.subarray(0, partBytesMax - size)
+      rest = rest.subarray(piece.length)
+      addPiece(kinds.continued, piece)
       yield takePart(false)
     }
-    pieces.push({ kind, bytes })
-    size += bytes.length
+    addPiece(kind, rest)
+    freeMemory(kept)
   }
   yield takePart(true)
 }

@@ -4,7 +4,7 @@ import { Replica } from '../../../test/support/redis-replica.ts'
 import { bytesFromHex, hexFromBytes, latin1FromBytes } from '../../base/util/index.ts'
 import type { Effects } from '../../redis/dataset/index.ts'
 import type { SnapshotSource } from '../../replication/groups/index.ts'
-import { encodeSplit, type LogRecord, partsOf } from './entry.ts'
+import { encodeSplit, type LogRecord, partsOf, recordsOf } from './entry.ts'
 import { RedisMachine } from './machine.ts'
 
 /** A replica whose log the test writes. */
@@ -224,4 +224,22 @@ test('the middle of a shard parts its bytes, or else its slots', () => {
   assert.equal(middle(), 8_192)
   for (const line of [`set b ${'x'.repeat(1_000)}`, 'set c 1', 'set a 1']) data.run(line)
   assert.deepEqual([middle(), data.dataset.slotSizes.usedCount], [7_365, 3])
+})
+
+test('parts have the records as they were, although their memory is used again during each pause', () => {
+  const memory = new Uint8Array(40)
+  function* records(): Iterable<LogRecord> {
+    for (const value of [1, 2]) yield { effects: memory.fill(value) }
+  }
+  const options = { term: 2, sequence: 1, timeMs: 7, checksum: 5, partBytesMax: 16, spaceBytes: 25 }
+  const parts: Uint8Array[] = []
+  for (const part of partsOf(records(), options)) {
+    memory.fill(9)
+    new Uint8Array(part.buffer, part.byteOffset - 25, 25).fill(9)
+    parts.push(part)
+  }
+  assert.deepEqual(
+    [...recordsOf(parts)],
+    [1, 2].map((value) => ({ effects: new Uint8Array(40).fill(value) })),
+  )
 })

@@ -1,12 +1,12 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { assert, isQuorateError, present } from '../../base/util/index.ts'
 import type { Dataset, Effects } from '../../redis/dataset/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
+import { entryHeadBytes, type Group, SentEntries } from '../../replication/groups/index.ts'
 import { type LogRecord, partsOf, type RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 
 export interface UnitWriterOptions {
-  readonly group: Pick<Group<void>, 'propose' | 'term'>
+  readonly group: Pick<Group<void>, 'propose' | 'term' | 'holdsEntry'>
   readonly machine: RedisMachine
   readonly dataset: Dataset
   readonly time: Time
@@ -78,6 +78,7 @@ const recordBytes = 32
 export class UnitWriter {
   readonly #options: UnitWriterOptions
   readonly #term: number
+  readonly #sentEntries = new SentEntries((index) => this.#options.group.holdsEntry(index))
   #open = new CommitUnit()
   #inFlight: CommitUnit | undefined
   /** Of the data after the last unit that is committed, and after the last that is sealed. */
@@ -213,17 +214,20 @@ export class UnitWriter {
       timeMs: nowMs(),
       checksum: this.#sealedChecksum,
     }
-    return partsOf(unit.records(), { ...head, partBytesMax })
+    return partsOf(unit.records(), { ...head, partBytesMax, spaceBytes: entryHeadBytes })
   }
 
   /** Resolves when the part is applied, or with false at the end of the term. It may be in the log twice, and counts once. */
   async #propose(part: Uint8Array): Promise<boolean> {
     const { group, machine, time } = this.#options
     const sequence = machine.sequence + 1
-    while (!this.#isEnded && machine.sequence < sequence) {
+    // Entries never change, so only the first attempt can make its entry in the buffer of the part.
+    for (let hasHeadSpace = true; !this.#isEnded && machine.sequence < sequence; hasHeadSpace = false) {
       try {
         // A deposed leader must not forward its part: each replica would store it, only to ignore it.
-        await group.propose(part, { timeoutMs: waitMsMax, leaderTerm: this.#term })
+        const options = { timeoutMs: waitMsMax, leaderTerm: this.#term, hasHeadSpace }
+        const { index } = await group.propose(part, options)
+        if (hasHeadSpace) this.#sentEntries.applied(index, part)
         this.#advancedMs = time.monotonicMs()
         break
       } catch (error) {

@@ -4,8 +4,7 @@
  * Files in reading order:
  * - `partition-groups` starts the groups. `partition-group` is one of them: its log, its state and its files.
  * - Appends: `append-commands` packs batches, `producer-room` limits the producers that they may add, and `batch-inspector` reads
- *   inside them. `sent-entries` frees their memory. `stored-batches` finds the retries of producers that a partition has
- *   forgotten.
+ *   inside them. `stored-batches` finds the retries of producers that a partition has forgotten.
  * - Reads: `read-ahead` (the next batches, before a consumer asks), `replica-reads` (at a follower).
  * - `group-access`: a partition group, here or elsewhere. `coordinators`, `group-slots`: which group has which slots.
  * - `partition-splitter` proposes a split and records it in the catalog. `traffic` has the counters for the metrics.

@@ -14,6 +14,7 @@ import {
   type Group,
   type GroupDefinition,
   type QuorateNode,
+  SentEntries,
 } from '../../../replication/groups/index.ts'
 import { type BatchHeader, readBatchHeader } from '../../codec/index.ts'
 import {
@@ -43,7 +44,6 @@ import {
 import type { SearchedPartition } from './batch-inspector.ts'
 import { slotsOf } from './group-slots.ts'
 import type { ReadAhead, ReadSource } from './read-ahead.ts'
-import { SentEntries } from './sent-entries.ts'
 
 export interface PartitionGroupOptions {
   readonly node: Pick<QuorateNode<unknown>, 'startGroup'>

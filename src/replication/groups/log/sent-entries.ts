@@ -5,7 +5,7 @@ const freedBytesMin = 8 * 1024
 
 /**
  * Frees the large log entries that this node made, as soon as the log no longer has them in memory. The garbage collector would
- * run for every few megabytes that producers send, and take half of the CPU time.
+ * run for every few megabytes that clients send, and take half of the CPU time.
  */
 export class SentEntries {
   /** The log limits what it has in memory, so the queue needs no limit of its own. */
