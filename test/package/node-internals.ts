@@ -21,7 +21,7 @@ await once(socket.resume(), 'close')
 assert.equal(received.join(''), 'ping')
 
 // V8 reports an unknown flag on standard error.
-const gauge = createMemoryGauge(1)
+const gauge = createMemoryGauge(1, { ownsProcess: true })
 gauge.measure()
 await gauge.collect()
 server.close()

@@ -8,6 +8,12 @@ export interface Shortage {
   readonly isRefused: boolean
 }
 
+/** Asks the caches of a node to evict a part of their data. */
+export interface EvictionRequest {
+  /** From 0 to 1. */
+  readonly share: number
+}
+
 /**
  * The memory and the disk space of a node, shared by all protocols. Both are measured, so callers need not report allocations.
  * Every method is cheap enough for each request.
@@ -24,6 +30,10 @@ export interface NodeBudget {
   readonly memoryBytesMax: number
   /** What may be used before producers or Redis clients are refused. Undefined: the disk does not tell. */
   spare?(): { readonly diskBytes: number | undefined; readonly memoryBytes: number }
+  /** The same for data that may become objects on the V8 heap. */
+  spareHeapBytes?(): number
+  /** The latest one, while memory is short. Each is a new object, and a cache follows it once. */
+  evictionRequest?(): EvictionRequest | undefined
   /** More data could end the process. A node then also refuses what other nodes have accepted, if it can get that later. */
   isMemoryExhausted?(): boolean
 }

@@ -6,7 +6,13 @@
 
 export { advertisedAs, isLoopback } from './addresses.ts'
 export { Backoff, type BackoffPolicy, backoffMs } from './backoff.ts'
-export { type NodeBudget, type Shortage, unlimitedBudget, type Writer } from './budget.ts'
+export {
+  type EvictionRequest,
+  type NodeBudget,
+  type Shortage,
+  unlimitedBudget,
+  type Writer,
+} from './budget.ts'
 export type { DatagramSocket, Datagrams } from './datagrams.ts'
 export type { Disk, DiskFile, OpenOptions } from './disk.ts'
 export { type Entropy, randomU32, randomU64, randomUnit } from './entropy.ts'

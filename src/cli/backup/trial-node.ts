@@ -18,7 +18,7 @@ export async function runTrialNode([directory = '', revision = '']: readonly str
   const server = await startServer(
     config,
     { failed: endWithError },
-    { ...createEnvironment(config), logger: silentLogger },
+    { ...createEnvironment(config), logger: silentLogger, ownsProcess: true },
   )
   // Leases may have expired since the start.
   const keys = finish(

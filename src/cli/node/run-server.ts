@@ -41,7 +41,7 @@ export async function runServer(
     () => stop(abandonedTimeoutMs),
   )
   for (const note of config.notes) environment.logger.log('warn', 'configuration-note', { note })
-  server = await startServer(config, { failed: fail }, environment)
+  server = await startServer(config, { failed: fail }, { ...environment, ownsProcess: true })
   return server
 }
 

@@ -18,7 +18,7 @@ export function isBacklogTooLarge(
   budget: NodeBudget | undefined,
 ): boolean {
   if (backlogBytes <= backlogBytesMin || budget?.spare === undefined) return false
-  return backlogBytes * memberCount > budget.spare().memoryBytes
+  return backlogBytes * memberCount > (budget.spareHeapBytes?.() ?? budget.spare().memoryBytes)
 }
 
 /** Whether this node must leave the updates with its peer for now. It always takes tombstones, which free memory. */

@@ -88,20 +88,20 @@ test('an eviction ends with its settings', () => {
   assert.equal(finish(new Evictor().evict(dataOf(keys), 10, settings, () => keys.size === 97)), 3)
 })
 
-test('a shortage lowers the limit by a tenth every two seconds, and its end lifts it', () => {
+test('a shortage stops the growth of the data, each request shrinks it once, and two calm seconds lift the limit', () => {
   const limit = new ShortageLimit()
-  const after = (isShort: boolean, usedBytes: number, nowMs: number): number => {
-    limit.update(isShort, usedBytes, nowMs)
+  const after = (...facts: Parameters<ShortageLimit['update']>): number => {
+    limit.update(...facts)
     return limit.bytes
   }
-  assert.deepEqual(
-    [
-      after(true, 1_000, 0),
-      after(false, 900, 1),
-      after(true, 900, 1_999),
-      after(true, 900, 2_000),
-      after(false, 810, 4_000),
-    ],
-    [900, 900, 900, 810, never],
-  )
+  const [first, second] = [{ share: 0.1 }, { share: 0.1 }]
+  assert.equal(after(true, undefined, 1_000, 0), 1_000)
+  assert.equal(after(true, undefined, 1_001, 1_000), 1_000)
+  assert.equal(after(true, first, 1_000, 2_000), 900)
+  assert.equal(after(true, first, 900, 3_000), 900)
+  assert.equal(after(true, second, 900, 4_000), 810)
+  assert.equal(after(false, undefined, 810, 5_999), 810)
+  assert.equal(after(false, undefined, 810, 6_000), never)
+  assert.equal(after(true, undefined, 500, 7_000), 500)
+  assert.equal(after(true, undefined, 2_000, 60_000), 2_000, 'the data has grown under another leader')
 })

@@ -1,3 +1,4 @@
+import type { EvictionRequest } from '../../base/io/index.ts'
 import type { Steps } from '../../base/util/index.ts'
 import type { CurrentSettings } from './settings.ts'
 import type { EvictionPolicy } from './settings-table.ts'
@@ -118,19 +119,25 @@ function scoreOf({ idleMs, frequency, expiresAt }: Candidate, policy: EvictionPo
   return policy.endsWith('-lfu') ? Math.min(idleMs, idleMsMax - 1) - frequency * idleMsMax : idleMs
 }
 
-/** The budget sees freed memory only after a garbage collection, and that of other nodes only after gossip. */
-const settleMs = 2_000
-const keptShare = 0.9
+/** A shortage at its level comes and goes with the garbage. It is over when it has stayed away this long. */
+const calmMs = 2_000
 
-/** Turns a shortage of the node's memory into a limit for the data: a tenth less than it has, again and again while it lasts. */
+/**
+ * Turns a shortage of the nodes' memory into a limit for the data. The data stops growing at once. It shrinks only as the budget
+ * requests, because the shortage itself lasts until the next garbage collection, whatever was evicted.
+ */
 export class ShortageLimit {
   /** Infinity: there has been no shortage of late. */
   bytes: number = Number.POSITIVE_INFINITY
   #untilMs = Number.NEGATIVE_INFINITY
+  #followed: EvictionRequest | undefined
 
-  update(isShort: boolean, usedBytes: number, nowMs: number): void {
-    if (nowMs < this.#untilMs) return
-    this.bytes = isShort ? Math.floor(usedBytes * keptShare) : Number.POSITIVE_INFINITY
-    if (isShort) this.#untilMs = nowMs + settleMs
+  update(isShort: boolean, request: EvictionRequest | undefined, usedBytes: number, nowMs: number): void {
+    if (nowMs >= this.#untilMs) this.bytes = isShort ? usedBytes : Number.POSITIVE_INFINITY
+    if (!isShort) return
+    this.#untilMs = nowMs + calmMs
+    if (request === undefined || request === this.#followed) return
+    this.#followed = request
+    this.bytes = Math.min(this.bytes, Math.floor(usedBytes * (1 - request.share)))
   }
 }

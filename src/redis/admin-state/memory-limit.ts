@@ -26,7 +26,7 @@ export interface MeasuredData extends EvictableData {
   readonly counts: KeyCounts
   /** It is called after each removal, and must not run requests. */
   removed: (database: number, key: string, why: Removal) => void
-  /** Keys can share a string on this node, so the data may take far more memory on another one, or after a restart. */
+  /** Long strings can share their runs of zeros, so the data may take far more memory after a restart. */
   readonly sharesStrings?: true
   /** With `database`, only keys of that one. */
   sample(among: Among, count: number, database?: number): Steps<readonly Candidate[]>
@@ -81,8 +81,9 @@ export class MemoryLimit {
     this.#measuredTask = task
     const shortage = this.#budget.shortage('redis')
     const isShort = shortage?.isRefused === true && shortage.resource === 'memory'
-    if (isShort || Number.isFinite(this.#ofShortage.bytes))
-      this.#ofShortage.update(isShort, this.data.usedBytes(), this.#time.monotonicMs())
+    if (!isShort && !Number.isFinite(this.#ofShortage.bytes)) return
+    const request = this.#budget.evictionRequest?.()
+    this.#ofShortage.update(isShort, request, this.data.usedBytes(), this.#time.monotonicMs())
   }
 
   /** Whether `evict` has work, by the last `measure`. */

@@ -69,7 +69,9 @@ test('LFU keeps the keys that are read, and a lower limit is reached without fur
 
 test('a node that is short of memory evicts instead of refusing, but not for its disk', async (t) => {
   let shortage: Shortage | undefined
-  const client = await (await serveRedis(t, { budget: { ...unlimitedBudget, shortage: () => shortage } }))()
+  const request = { share: 0.1 }
+  const budget = { ...unlimitedBudget, shortage: () => shortage, evictionRequest: () => request }
+  const client = await (await serveRedis(t, { budget }))()
   await client.run('CONFIG SET maxmemory-policy allkeys-lru', ...writes('k', 100))
   shortage = { resource: 'memory', isRefused: true }
   assert.doesNotMatch(await client.run(...writes('more', 50)), /OOM/)

@@ -13,6 +13,8 @@ export const noShortages: Shortages = { redis: undefined, kafka: undefined, etcd
 export const memoryLevels = {
   /** V8 collects garbage before this level, so that the next ones count live data. */
   collected: 0.7,
+  /** A cache evicts down to this level when it has reached the next. */
+  evicted: 0.73,
   redisRefused: 0.75,
   producersThrottled: 0.85,
   producersRefused: 0.95,
@@ -57,6 +59,11 @@ export function unconfirmedMemoryShortages(use: {
   readonly heapShare: number
 }): Shortages {
   return memoryShortages(use.share < memoryLevels.producersThrottled ? use.heapShare : use.share)
+}
+
+/** The part of their data that caches should evict, if a collection leaves `share` of the budget in use. */
+export function excessOf(share: number): number {
+  return 1 - memoryLevels.evicted / share
 }
 
 export function isMemoryExhausted(use: { readonly share: number; readonly heapShare: number }): boolean {

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'node:test'
 import { ManualTime } from '../../../test/support/etcd-api.ts'
+import { sleep } from '../../base/io/index.ts'
+import { ShortageLimit } from '../../redis/admin-rules/index.ts'
 import { budgetConfigOf } from '../config/budget-config.ts'
 import { parseFlags } from '../config/flags.ts'
 import { createDiskGauge } from '../gauges/index.ts'
@@ -27,6 +29,7 @@ class Member {
   garbageShare = 0
   heapShare = 0
   collection: Promise<void> | undefined
+  collectionMs = 0
   freeGibibytes = 100
   /** Default: no `--disk-budget`. */
   volumeGibibytes: number | undefined
@@ -37,7 +40,7 @@ class Member {
     voters: members,
   }))
 
-  constructor(bytesMax = 8 * gibibyte) {
+  constructor(bytesMax = 8 * gibibyte, heapBytesMax = bytesMax) {
     this.budget = new MeasuredBudget({
       time: this.time,
       logger: { log: (_, event, fields) => this.log.push(`${event}: ${fields?.effect}`) },
@@ -48,6 +51,7 @@ class Member {
       }),
       memory: {
         bytesMax,
+        heapBytesMax,
         measure: () => ({
           usedBytes: 0,
           share: this.memoryShare + this.garbageShare,
@@ -55,6 +59,7 @@ class Member {
         }),
         collect: async () => {
           if (this.collection !== undefined) await this.collection
+          if (this.collectionMs > 0) await sleep(this.time, this.collectionMs)
           this.garbageShare = 0
         },
         stop: () => undefined,
@@ -149,6 +154,61 @@ test('a node that was nearly full after its last collection refuses during the n
   assert.equal(await member.after({}), 'ok, ok')
   const collection = new Promise<void>(() => undefined)
   assert.equal(await member.after({ garbageShare: 0.05, collection }), 'refused memory, ok')
+})
+
+test('garbage that grows quickly is collected again without a pause', async () => {
+  const member = new Member()
+  await member.after({ memoryShare: 0.4, garbageShare: 0.4, collectionMs: 900 })
+  await member.after({})
+  await member.after({ garbageShare: 0.4 })
+  assert.equal(await member.after({}), 'ok, ok')
+})
+
+/** The part of its data that a cache has after a minute. What it evicts is garbage until the next collection. */
+async function keptBy(member: Member, meanwhile = (_ms: number): void => undefined): Promise<number> {
+  const scale = 1e6
+  const [limit, firstShare] = [new ShortageLimit(), member.memoryShare]
+  for (let ms = 0; ms < 60_000; ms += 100) {
+    meanwhile(ms)
+    await member.time.advance(100)
+    const isShort = member.budget.shortage('redis') !== undefined
+    limit.update(isShort, member.budget.evictionRequest(), scale * member.memoryShare, ms)
+    const evictedShare = Math.max(0, member.memoryShare - limit.bytes / scale)
+    member.memoryShare -= evictedShare
+    member.garbageShare += evictedShare
+  }
+  return Math.round((100 * member.memoryShare) / firstShare) / 100
+}
+
+test('a cache evicts what exceeds the budget, however rare collections are, and nothing for garbage', async () => {
+  const keptWith = (memoryShare: number, garbageShare: number): Promise<number> =>
+    keptBy(Object.assign(new Member(), { memoryShare, garbageShare, collectionMs: 700 }))
+  assert.equal(await keptWith(0.76, 0.05), 0.96)
+  assert.equal(await keptWith(0.9, 0), 0.81)
+  assert.equal(await keptWith(0.7, 0.2), 1)
+})
+
+test('a cache shrinks slowly while another member is short of memory', async () => {
+  const member = Object.assign(new Member(), { memoryShare: 0.5 })
+  const kept = await keptBy(member, (ms) => {
+    member.peers = [peer(2n, ms < 9_000 ? 'redis:memory' : '')]
+  })
+  assert.equal(kept, 0.95)
+})
+
+test('a small heap limit bounds buffers and what may become objects, but not the budget', async () => {
+  const member = new Member(8 * gibibyte, 100 * mebibyte)
+  await member.after({ memoryShare: 0.25, heapShare: 0.25 })
+  const { budget } = member
+  assert.deepEqual(
+    [
+      budget.memoryBytesMax,
+      budget.spare().memoryBytes,
+      budget.spareHeapBytes(),
+      budget.bufferBytesMax(256 * mebibyte),
+    ],
+    [8 * gibibyte, 4 * gibibyte, 50 * mebibyte, 16 * mebibyte],
+  )
 })
 
 test('one member without memory stops Redis writes on the others, while it answers', async () => {

@@ -1,4 +1,12 @@
-import type { Logger, NodeBudget, Shortage, Time, Timer, Writer } from '../../base/io/index.ts'
+import type {
+  EvictionRequest,
+  Logger,
+  NodeBudget,
+  Shortage,
+  Time,
+  Timer,
+  Writer,
+} from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
 import type { GossipMember } from '../../cluster/liveness/index.ts'
 import type { QuorateNode } from '../../replication/groups/index.ts'
@@ -8,6 +16,7 @@ import {
   diskLevels,
   diskReserveBytesMax,
   diskShortages,
+  excessOf,
   isMemoryExhausted,
   keptBytes,
   memoryLevels,
@@ -63,6 +72,12 @@ const diskBytesPerMsMax = 2 * 1024 * 1024
 const checkMs = { min: 25, max: 500 }
 /** While memory is short, garbage is collected at this interval, or at a multiple of the time that it took. */
 const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000, doubtMsMax: 1_500 }
+/** It is collected sooner when the use has risen by this share of the budget. */
+const collectedRise = 0.1
+/** V8 frees buffers in the background, for up to so long after a collection. */
+const sweepMs = 200
+/** Another member tells only that it is short, and may see freed memory much later. So caches shrink slowly for it. */
+const evictionForPeers = { share: 0.01, pauseMs: 2_000 }
 /** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
 const calmMs = 10_000
 /** The node hears of its disk at this interval, and when a shortage begins or ends. */
@@ -74,6 +89,8 @@ const gossipKey = 'refuses'
 export class MeasuredBudget implements NodeBudget {
   readonly memoryBytesMax: number
   readonly #options: MeasuredBudgetOptions
+  /** The smaller of the budget and the heap limit. */
+  readonly #heapBytesMax: number
   #memory: MemoryUse = { usedBytes: 0, share: 0, heapShare: 0 }
   #memoryMs = Number.NEGATIVE_INFINITY
   #disk: DiskSpace | undefined
@@ -84,7 +101,12 @@ export class MeasuredBudget implements NodeBudget {
   #announced = ''
   /** When each shortage that the log has reported was last seen. */
   readonly #logged = new Map<string, number>()
-  #nextCollectionMs = 0
+  /** During a shortage, the next collection begins at this time or at this use. */
+  #nextCollection = { atMs: 0, share: 0 }
+  /** The lowest use since the last collection, until that has freed all it will. */
+  #sweep: { share: number; readonly endMs: number } | undefined
+  #evictionRequest: EvictionRequest | undefined
+  #nextPeerEvictionMs = 0
   /** The use has been below the level of garbage collections since the last one began. */
   #hasHadRoom = false
   /** Until then, the running collection may show that the excess was garbage. */
@@ -96,6 +118,7 @@ export class MeasuredBudget implements NodeBudget {
   constructor(options: MeasuredBudgetOptions) {
     this.#options = options
     this.memoryBytesMax = options.memory.bytesMax
+    this.#heapBytesMax = Math.min(this.memoryBytesMax, options.memory.heapBytesMax ?? this.memoryBytesMax)
   }
 
   /** Resolves after the first measurement, so that no write is accepted without one. */
@@ -110,17 +133,27 @@ export class MeasuredBudget implements NodeBudget {
 
   bufferBytesMax(usualBytes: number): number {
     this.#measureMemory()
-    return bufferBytesMax(usualBytes, { bytesMax: this.memoryBytesMax, share: this.#memory.share })
+    return bufferBytesMax(usualBytes, { bytesMax: this.#heapBytesMax, share: this.#memory.share })
   }
 
   spare(): { readonly diskBytes: number | undefined; readonly memoryBytes: number } {
     const { memory, disk } = this.status()
-    // By the share, because `usedBytes` includes buffers, which do not count where the heap is the limit.
+    // By the share, because the heap can be fuller than the budget.
     const memoryBytes = (memoryLevels.redisRefused - memory.share) * memory.bytesMax
     return {
       diskBytes: disk && disk.freeBytes - diskLevels.producersRefused * disk.reserveBytes,
       memoryBytes,
     }
+  }
+
+  spareHeapBytes(): number {
+    const { memoryBytes } = this.spare()
+    const { heapBytesMax = this.memoryBytesMax } = this.#options.memory
+    return Math.min(memoryBytes, (memoryLevels.redisRefused - this.#memory.heapShare) * heapBytesMax)
+  }
+
+  evictionRequest(): EvictionRequest | undefined {
+    return this.#evictionRequest
   }
 
   isMemoryExhausted(): boolean {
@@ -146,14 +179,16 @@ export class MeasuredBudget implements NodeBudget {
     this.#memoryMs = nowMs
     this.#memory = this.#options.memory.measure()
     const measured = memoryShortages(this.#memory.share)
-    if (measured.redis !== undefined && nowMs >= this.#nextCollectionMs) void this.#collect(nowMs)
+    const isDue = nowMs >= this.#nextCollection.atMs || this.#memory.share >= this.#nextCollection.share
+    if (measured.redis !== undefined && isDue) void this.#collect(nowMs)
     this.#ofMemory = nowMs < this.#doubtEndMs ? unconfirmedMemoryShortages(this.#memory) : measured
     this.#shortages = strictest(this.#ofMemory, this.#ofCheck)
+    this.#requestEviction(nowMs)
     if (this.#memory.share < memoryLevels.collected) this.#hasHadRoom = true
   }
 
   async #collect(startMs: number): Promise<void> {
-    this.#nextCollectionMs = Number.POSITIVE_INFINITY
+    this.#nextCollection = { atMs: Number.POSITIVE_INFINITY, share: Number.POSITIVE_INFINITY }
     // Only once after a time with room: data just below the level must not grow past it during each collection.
     if (this.#hasHadRoom) this.#doubtEndMs = startMs + collection.doubtMsMax
     this.#hasHadRoom = false
@@ -161,8 +196,23 @@ export class MeasuredBudget implements NodeBudget {
     this.#doubtEndMs = 0
     const endMs = this.#options.time.monotonicMs()
     const { pauseMsMin, pauseFactor, pauseMsMax } = collection
-    this.#nextCollectionMs =
-      endMs + Math.min(Math.max(pauseMsMin, pauseFactor * (endMs - startMs)), pauseMsMax)
+    const pauseMs = Math.min(Math.max(pauseMsMin, pauseFactor * (endMs - startMs)), pauseMsMax)
+    this.#memoryMs = Number.NEGATIVE_INFINITY
+    this.#measureMemory()
+    const { share } = this.#memory
+    this.#nextCollection = { atMs: endMs + pauseMs, share: share + collectedRise }
+    this.#sweep = { share, endMs: endMs + sweepMs }
+  }
+
+  /** Once for each collection: only that shows what the last eviction has freed, and what was garbage. */
+  #requestEviction(nowMs: number): void {
+    const sweep = this.#sweep
+    if (sweep !== undefined) sweep.share = Math.min(sweep.share, this.#memory.share)
+    if (sweep !== undefined && nowMs >= sweep.endMs) {
+      this.#sweep = undefined
+      if (sweep.share > memoryLevels.evicted) this.#evictionRequest = { share: excessOf(sweep.share) }
+    }
+    if (this.#shortages.redis?.resource !== 'memory') this.#evictionRequest = undefined
   }
 
   async #check(cluster: BudgetCluster): Promise<void> {
@@ -183,6 +233,7 @@ export class MeasuredBudget implements NodeBudget {
     refuseKeys?.(this.#ofCheck.etcd !== undefined)
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
+    if (this.#ofCheck.redis?.resource === 'memory') this.#evictForPeers()
     const own = strictest(this.#ofMemory, ofDisk)
     this.#announce(cluster, encodeRefusals({ ...own, etcd: measured.etcd }))
     this.#log(own)
@@ -190,6 +241,13 @@ export class MeasuredBudget implements NodeBudget {
       [this.#ofMemory, ofDisk].flatMap(({ kafka }) => (kafka?.isRefused ? kafka.resource : [])),
     )
     this.#timer = this.#options.time.startTimer(delayMsFor(disk), () => void this.#check(cluster))
+  }
+
+  #evictForPeers(): void {
+    const nowMs = this.#options.time.monotonicMs()
+    if (nowMs < this.#nextPeerEvictionMs) return
+    this.#nextPeerEvictionMs = nowMs + evictionForPeers.pauseMs
+    this.#evictionRequest = { share: evictionForPeers.share }
   }
 
   /** Only writes lead to snapshots, so without this the log alone could keep producers refused for ever. */

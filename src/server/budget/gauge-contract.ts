@@ -9,8 +9,10 @@ export interface MemoryUse {
 }
 
 export interface MemoryGauge {
-  /** The budget, or what the V8 heap allows if that is less. */
+  /** The budget, for the V8 heap and all buffers. Redis data is mostly in buffers. */
   readonly bytesMax: number
+  /** What the V8 heap allows. Default: the budget. */
+  readonly heapBytesMax?: number
   /** Takes some microseconds. */
   measure(): MemoryUse
   /** Resolves after the next full garbage collection, which it causes. An idle process would never notice freed data. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import { oldGenerationBytesMax } from './heap-limit.ts'
 
@@ -27,10 +28,22 @@ test('otherwise the young generation is taken to be as large as it can be', () =
   assert.equal(limitOf(1_024, '--max-heap-size=1024 --max-semi-space-size=256'), 256)
 })
 
-test('the gauge of a process with a small heap stays below the size at which V8 aborts', () => {
+/** In MiB, of a process with this heap limit. */
+function gaugedLimitOf(heapMiB: number): number {
   const gauge = JSON.stringify(new URL('memory-gauge.ts', import.meta.url))
-  const program = `import(${gauge}).then((module) => console.log(module.createMemoryGauge(Infinity).bytesMax))`
-  const env = { ...process.env, NODE_OPTIONS: '--max-old-space-size=96' }
-  const bytesMax = Number(execFileSync(process.execPath, ['--eval', program], { env, encoding: 'utf8' }))
-  assert.equal(Math.floor(bytesMax / mebibyte), 86)
+  const program = `import(${gauge}).then((module) => console.log(module.createMemoryGauge(Infinity).heapBytesMax))`
+  const env = { ...process.env, NODE_OPTIONS: `--max-old-space-size=${heapMiB}` }
+  return Math.floor(
+    Number(execFileSync(process.execPath, ['--eval', program], { env, encoding: 'utf8' })) / mebibyte,
+  )
+}
+
+test('the gauge of a process with a small heap stays below the size at which V8 aborts', () => {
+  assert.equal(gaugedLimitOf(96), 86)
+})
+
+test('the gauge of a process with a large heap stays below the memory mappings of the kernel', () => {
+  const mappableMiB = Number(readFileSync('/proc/sys/vm/max_map_count', 'utf8')) / 4
+  const heapMiB = Math.min(Math.floor(2 * mappableMiB), 1_000_000)
+  assert.ok(gaugedLimitOf(heapMiB) < 0.8 * mappableMiB)
 })

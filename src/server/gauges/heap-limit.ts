@@ -1,7 +1,7 @@
 /**
  * The size at which V8 aborts the process: the limit of its old generation. V8 reports only the sum with the young generation,
  * which holds no lasting data and has up to 192 MiB, also beside an old generation of 96 MiB. So the options of the process say
- * how that sum divides.
+ * how that sum divides. V8 also aborts when the kernel refuses it another memory mapping.
  */
 
 const mebibyte = 1024 * 1024
@@ -9,6 +9,10 @@ const mebibyte = 1024 * 1024
 const youngBytesMax = 192 * mebibyte
 /** The young generation is two semi-spaces, and as much as one of them for large objects. */
 const semiSpacesPerYoungGeneration = 3
+/** Each page of the heap is a memory mapping. */
+const pageBytes = 256 * 1024
+/** For the young generation, code, threads, files and buffers. */
+const otherMappingsShare = 1 / 8
 
 export interface HeapSettings {
   /** `heap_size_limit` of V8: both generations. */
@@ -31,6 +35,10 @@ export function oldGenerationBytesMax(settings: HeapSettings): number {
   if (semiSpaceMiB === undefined) return estimate
   const rest = heapBytesMax - semiSpacesPerYoungGeneration * semiSpaceMiB * mebibyte
   return rest > 0 ? rest : estimate
+}
+
+export function mappableHeapBytes(mappingCountMax: number): number {
+  return (1 - otherMappingsShare) * mappingCountMax * pageBytes
 }
 
 /** The last value counts, and 0 leaves the choice to V8. V8 takes an underscore for a hyphen. */

@@ -2,37 +2,40 @@
  * Measures the memory of this process against a budget: the V8 heap and the buffers outside of it. The resident size would not
  * do, because it includes the pages of the store that the kernel caches and can drop.
  *
- * A measurement includes garbage, and V8 lets the heap grow to four times the live data. A forced collection would stop the event
- * loop for seconds. So the gauge lowers V8's growth factor as the budget fills, and V8 collects concurrently, in time.
- *
- * New buffers count as growth too. With a small heap, V8 would mark all of it for every few megabytes that pass through, such as
- * the log entries of a follower. So a small heap with many buffers gets the highest factor that the budget allows.
+ * A measurement includes garbage. In a process of its own, the gauge tells V8 when to collect that: see `heap-growth`. In
+ * another program it sets no flag, and garbage can last until the budget asks for a collection.
  *
  * The processes of a node share one budget, and each measures the sum. Fixed parts would refuse Redis writes while the part for
  * topics is unused.
  */
+import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { measureMemory } from 'node:vm'
 import { resourceLimits } from 'node:worker_threads'
 import { type MemoryGauge, memoryLevels } from '../budget/index.ts'
-import { oldGenerationBytesMax } from './heap-limit.ts'
+import { bufferCountingOf, type HeapGrowth, heapGrowthOf } from './heap-growth.ts'
+import { mappableHeapBytes, oldGenerationBytesMax } from './heap-limit.ts'
 
 /** The other processes of the node. */
-export interface SharedMemory {
+interface SharedMemory {
   /** With this one. */
   readonly processCount: number
   /** What they have last reported of `processMemoryBytes`, in all. */
   otherBytes(): number
 }
 
+export interface GaugeOptions {
+  /** Default: this process has the budget to itself. */
+  readonly sharedMemory?: SharedMemory | undefined
+  /** No other program runs in this process, so the gauge may set flags of V8. */
+  readonly ownsProcess?: boolean | undefined
+}
+
 const alone: SharedMemory = { processCount: 1, otherBytes: () => 0 }
 const mebibyte = 1024 * 1024
 /** The rest of the old generation is lost to fragmentation. */
 const usableHeapShare = 0.9
-/** Below `min`, V8 would collect all the time. At `max`, its own choice is never higher. */
-const growthPercent = { min: 10, max: 300, step: 10 }
-const smallHeapBytesMax = 64 * mebibyte
 /** An eager collection finishes a running one in a single pause, which only a small heap can afford. */
 const eagerHeapBytesMax = 256 * mebibyte
 
@@ -41,43 +44,32 @@ export function machineMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
 }
 
-interface HeapSizes {
-  readonly heapBytes: number
-  readonly bufferBytes: number
-  readonly budgetBytes: number
-  readonly heapBytesMax: number
-}
-
-/** How much the heap may grow before its next collection. Zero is V8's own choice. */
-export function heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes, heapBytesMax }: HeapSizes): number {
-  const { collected } = memoryLevels
-  const roomBytes = Math.min(collected * budgetBytes - bufferBytes, collected * heapBytesMax) - heapBytes
-  const { min, max, step } = growthPercent
-  const percent = Math.max(min, step * Math.floor((100 * roomBytes) / heapBytes / step))
-  const isMostlyBuffers = heapBytes <= Math.min(bufferBytes, smallHeapBytesMax)
-  return percent < max || isMostlyBuffers ? Math.min(percent, max) : 0
-}
-
 /** What this process counts against the budget. */
 export function processMemoryBytes(): number {
   return oldGenerationBytes() + getHeapStatistics().external_memory
 }
 
-export function createMemoryGauge(budgetBytes: number, shared: SharedMemory = alone): MemoryGauge {
+export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {}): MemoryGauge {
+  const { sharedMemory: shared = alone, ownsProcess = false } = options
   const limit = oldGenerationBytesMax({
     heapBytesMax: getHeapStatistics().heap_size_limit,
     options: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
     machineBytes: machineMemoryBytes(),
     workerOldMiBMax: resourceLimits.maxOldGenerationSizeMb,
   })
-  const heapBytesMax = Math.floor(usableHeapShare * limit)
-  let growth = 0
-  const setGrowth = (percent: number): void => {
-    if (percent !== growth) setFlagsFromString(`--heap-growing-percent=${percent}`)
-    growth = percent
+  const heapBytesMax = Math.floor(usableHeapShare * Math.min(limit, mappableHeapBytes(mappingCountMax())))
+  const counting = bufferCountingOf(process.versions.v8)
+  const usual: HeapGrowth = { percent: 0, countsBuffers: counting === 'always' }
+  let growth = usual
+  const setGrowth = (next: HeapGrowth): void => {
+    if (next.percent !== growth.percent) setFlagsFromString(`--heap-growing-percent=${next.percent}`)
+    if (next.countsBuffers !== growth.countsBuffers)
+      setFlagsFromString(`--${next.countsBuffers ? '' : 'no-'}external-memory-accounted-in-global-limit`)
+    growth = next
   }
   return {
-    bytesMax: Math.min(budgetBytes, heapBytesMax),
+    bytesMax: budgetBytes,
+    heapBytesMax,
     measure() {
       const heapBytes = oldGenerationBytes()
       const bufferBytes = getHeapStatistics().external_memory
@@ -86,7 +78,8 @@ export function createMemoryGauge(budgetBytes: number, shared: SharedMemory = al
       // All processes can grow at once, so each gets its part of the room for garbage.
       const roomBytes = (memoryLevels.collected * budgetBytes - usedBytes) / shared.processCount
       const ownBudgetBytes = (ownBytes + roomBytes) / memoryLevels.collected
-      setGrowth(heapGrowthPercent({ heapBytes, bufferBytes, budgetBytes: ownBudgetBytes, heapBytesMax }))
+      const sizes = { heapBytes, bufferBytes, budgetBytes: ownBudgetBytes, heapBytesMax }
+      if (ownsProcess) setGrowth(heapGrowthOf(sizes, counting))
       const heapShare = heapBytes / heapBytesMax
       return { usedBytes, share: Math.max(usedBytes / budgetBytes, heapShare), heapShare }
     },
@@ -94,7 +87,16 @@ export function createMemoryGauge(budgetBytes: number, shared: SharedMemory = al
       const execution = oldGenerationBytes() <= eagerHeapBytesMax ? 'eager' : 'default'
       await withoutWarning(() => measureMemory({ execution }))
     },
-    stop: () => setGrowth(0),
+    stop: () => setGrowth(usual),
+  }
+}
+
+/** Only Linux has such a limit. */
+function mappingCountMax(): number {
+  try {
+    return Number(readFileSync('/proc/sys/vm/max_map_count', 'utf8')) || Number.POSITIVE_INFINITY
+  } catch {
+    return Number.POSITIVE_INFINITY
   }
 }
 

@@ -18,13 +18,13 @@ import { openLmdbStore } from '../../replication/lmdb/index.ts'
 import type { StoreBackend } from '../../replication/tables/index.ts'
 import type { ProcessRestarts } from '../checkup/index.ts'
 import type { ServerConfig } from '../config/index.ts'
-import type { SharedMemory } from '../gauges/index.ts'
+import type { GaugeOptions } from '../gauges/index.ts'
 
 type LogConfig = Pick<ServerConfig, 'logLevel' | 'logOutputs' | 'logFormat'>
 type Members = () => readonly { readonly id: NodeId; readonly name: string }[]
 
 /** The I/O of a server. `createEnvironment` returns the real one; an embedded node in memory replaces the disk. */
-export interface ServerEnvironment {
+export interface ServerEnvironment extends GaugeOptions {
   readonly disk: Disk
   readonly network: Network
   /** Listens for Redis clients without TLS. Default: `network`. */
@@ -36,8 +36,6 @@ export interface ServerEnvironment {
   nameMembers?(members: Members): void
   /** `startServer` sets it for the parts that it starts. Default: no limits. */
   readonly budget?: NodeBudget | undefined
-  /** Default: this process has the memory budget to itself. */
-  readonly sharedMemory?: SharedMemory | undefined
   /** The processes of this node that its supervisor has restarted. Default: none. */
   restarts?(): readonly ProcessRestarts[]
   /** Gives the listeners for etcd clients their ports. Default: from the system. */

@@ -120,7 +120,7 @@ export async function startServer(
       supervised?.directories.length,
     )
     const fitted = { ...config, segmentBytesMax }
-    const memory = createMemoryGauge(config.memoryBudgetBytes, environment.sharedMemory)
+    const memory = createMemoryGauge(config.memoryBudgetBytes, environment)
     const budget = parts.add(new MeasuredBudget({ ...environment, memory, disk }))
     const server = await open(fitted, { ...environment, budget, failed }, parts)
     // The last steps can succeed without the node. Their listeners came after the stop, and would stay open.
