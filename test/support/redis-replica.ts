@@ -1,4 +1,5 @@
 import { SeededRandom } from '../../src/base/util/index.ts'
+import { Cells } from '../../src/redis/cells/index.ts'
 import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
 import { execute, type Keyspace } from '../../src/redis/commands/index.ts'
 import { slotCount } from '../../src/redis/crdt/index.ts'
@@ -11,7 +12,9 @@ export class Replica implements DatasetOwner {
   firstDatabase: number = 0
   readonly stringSizeMax: number = 64 * 1024 * 1024
   readonly isShard: boolean = true
-  readonly dataset: Dataset = new Dataset(this, 1)
+  /** Those of the dataset until it gets the keys of a split. */
+  readonly cells: Cells = new Cells({ isPoisoned: true })
+  readonly dataset: Dataset = new Dataset(this, 1, () => this.cells)
   /** The database of `reply` and `run`. */
   selected: number = 0
   /** The calls of `changed` and `expired`, if the test sets it. */
@@ -52,7 +55,7 @@ export class Replica implements DatasetOwner {
     Object.assign(this, { nowMs: Number.NEGATIVE_INFINITY, isWritable: false })
     const databases = Array.from({ length: systemDatabase + 1 }, (_, number) => {
       const { keys, expiring } = dataset.counts(number)
-      return [{ keys, expiring }, keys === 0 ? [] : contentsOf(dataset.keyspace(number))]
+      return [keys, expiring, keys === 0 ? [] : contentsOf(dataset.keyspace(number))]
     })
     Object.assign(this, { nowMs, isWritable })
     return { databases, checksum: dataset.checksum }

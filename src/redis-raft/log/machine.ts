@@ -257,6 +257,7 @@ export class RedisMachine implements StateMachine<void> {
           data.moveTo(machine.#dataset)
           sink.finish()
         },
+        release: () => data.release(),
       }
       this.#listener.hasSplit?.()
     }
@@ -275,10 +276,10 @@ export class RedisMachine implements StateMachine<void> {
 
   flushed(): void {}
 
-  /** It asks for no further turn: the snapshots after a split visit all keys, and so do most of the division. */
+  /** The division asks for no further turn: the snapshots after a split visit all keys, and so do most of it. */
   maintain(): boolean {
     this.#dataset.divideSome()
-    return false
+    return this.#dataset.tidySome()
   }
 
   get usedBytes(): number {

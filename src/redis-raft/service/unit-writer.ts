@@ -61,6 +61,10 @@ export class CommitUnit {
     }
   }
 
+  commit(): void {
+    for (const item of this.items) if ('undo' in item) item.commit()
+  }
+
   undo(): void {
     for (const item of this.items.toReversed()) if ('undo' in item) item.undo()
   }
@@ -139,6 +143,7 @@ export class UnitWriter {
     const unit = present(this.#inFlight, 'a commit of this term is that of the unit in flight')
     this.#inFlight = undefined
     this.#committedChecksum = this.#sealedChecksum
+    unit.commit()
     unit.settle('committed')
   }
 

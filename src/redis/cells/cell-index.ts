@@ -6,6 +6,8 @@ const entryCountMin = 4
 const noEntries = new Int32Array(2)
 /** The memory of a smaller table is left to the garbage collector. */
 const freedBytesMin = 4_096
+/** If a table has so many entries, the others have about as many. */
+const evenCountMin = 8
 
 /**
  * An open-addressing hash index of cells, with linear probing. An entry is a hash and a cell plus one, so that zeroed memory is
@@ -28,6 +30,55 @@ export class CellIndex {
     let at = before === noCell ? homeOf(table, hash) : nextOf(table, positionOf(table, hash, before))
     while (table[at + 1] !== 0 && table[at] !== hash) at = nextOf(table, at)
     return (table[at + 1] as number) - 1
+  }
+
+  has(number: number, hash: number, cell: Cell): boolean {
+    const table = this.#tables[number] as Int32Array
+    const at = positionOf(table, hash, cell)
+    return table[at + 1] !== 0 && table[at] === hash
+  }
+
+  countOf(number: number): number {
+    return this.#counts[number] as number
+  }
+
+  /** The hash and the cell of each entry whose hash begins with the `bitCount` bits of `prefix`. */
+  entriesOf(number: number, bitCount: number, prefix: number): number[] {
+    const table = this.#tables[number] as Int32Array
+    const entries: number[] = []
+    for (let at = 0; at < table.length; at += 2) {
+      const hash = table[at] as number
+      if (hash >>> (32 - bitCount) === prefix && table[at + 1] !== 0)
+        entries.push(hash, (table[at + 1] as number) - 1)
+    }
+    return entries
+  }
+
+  /** Empties a table. Returns its cells. */
+  takeAll(number: number): Cell[] {
+    const table = this.#tables[number] as Int32Array
+    const cells: Cell[] = []
+    for (let at = 1; at < table.length; at += 2) if (table[at] !== 0) cells.push((table[at] as number) - 1)
+    this.#counts[number] = 0
+    this.#replace(number, noEntries)
+    return cells
+  }
+
+  /** Each cell has about the same chance. `noCell` if there is none. */
+  random(random: () => number): Cell {
+    const counts = this.#counts
+    let number = Math.floor(random() * counts.length)
+    if ((counts[number] as number) < evenCountMin) {
+      let rank = Math.floor(random() * counts.reduce((sum, count) => sum + count, 0))
+      for (number = 0; number < counts.length && rank >= (counts[number] as number); number++)
+        rank -= counts[number] as number
+      if (number === counts.length) return noCell
+    }
+    const table = this.#tables[number] as Int32Array
+    for (;;) {
+      const entry = table[2 * Math.floor((random() * table.length) / 2) + 1] as number
+      if (entry !== 0) return entry - 1
+    }
   }
 
   /** Prefetches the start of the probe sequence. */
@@ -72,6 +123,11 @@ export class CellIndex {
     for (let at = 0; at < old.length; at += 2) {
       if (old[at + 1] !== 0) put(table, old[at] as number, (old[at + 1] as number) - 1)
     }
+    this.#replace(number, table)
+  }
+
+  #replace(number: number, table: Int32Array): void {
+    const old = this.#tables[number] as Int32Array
     this.#tables[number] = table
     if (old.byteLength >= freedBytesMin) freeMemory(old)
   }

@@ -26,6 +26,8 @@ export function costOf(size: number): number {
  * and return it. Thus freed memory serves later records of any size.
  */
 export class Cells {
+  /** Changes whenever the page, offset or size of some cell does, so that a reader can keep these meanwhile. */
+  moveCount = 0
   readonly #places = new Places()
   readonly #classes: (SizeClass | undefined)[] = []
   readonly #pages: (CellPage | undefined)[] = []
@@ -60,6 +62,7 @@ export class Cells {
   free(cell: Cell): void {
     this.#vacate(cell, this.#pageOf(cell), this.offsetOf(cell))
     this.#places.free(cell)
+    this.#noteMove()
   }
 
   pageOf(cell: Cell): Page {
@@ -113,6 +116,7 @@ export class Cells {
     const spot = places.spotOf(one)
     places.set(one, places.pageOf(other), places.spotOf(other))
     places.set(other, page, spot)
+    this.#noteMove()
   }
 
   /** Prefetches both ends of a cell. */
@@ -184,6 +188,11 @@ export class Cells {
 
   #setPlace(cell: Cell, page: CellPage, offset: number, size: number): void {
     this.#places.set(cell, page.number, ((offset >> 2) << slackBits) | (page.capacity - size))
+    this.#noteMove()
+  }
+
+  #noteMove(): void {
+    this.moveCount = (this.moveCount + 1) | 0
   }
 
   #vacate(cell: Cell, page: CellPage, offset: number): void {

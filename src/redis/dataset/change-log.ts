@@ -1,7 +1,8 @@
 import { assert, type Steps, transact } from '../../base/util/index.ts'
 import { changeBytes, isTooMuchWritten, tooMuchWritten } from '../commands/index.ts'
 import { type Effect, type Scalar, sizeOfEffect } from './effects.ts'
-import type { Before, State } from './state.ts'
+import { type Before, release, type State } from './state.ts'
+import type { Values } from './values.ts'
 
 /** An effect with its undo. */
 export interface Change extends Effect {
@@ -10,6 +11,7 @@ export interface Change extends Effect {
 }
 
 const undoneInStep = 64
+const releasedInStep = 64
 
 /** Performs the changes of commands, and keeps those since the last seal. */
 export class ChangeLog {
@@ -32,8 +34,8 @@ export class ChangeLog {
     this.#state = state
   }
 
-  /** Errors: `TooLargeError`, only in a transaction. */
-  perform(change: Change): void {
+  /** Returns what the change has replaced. Errors: `TooLargeError`, only in a transaction. */
+  perform(change: Change): Before {
     change.before = this.#state.perform(change)
     let bytes = sizeOfEffect(change)
     const last = this.#first >= 0 && this.#changes.length > this.#first ? this.#changes.at(-1) : undefined
@@ -41,12 +43,14 @@ export class ChangeLog {
     if (last !== undefined && overwrites(change, last)) {
       bytes -= sizeOfEffect(last)
       last.value = change.value
+      release(this.#state.values, change.kind, change.before)
       this.#writtenBytes -= changeBytes
     } else this.#changes.push(change)
     this.bytes += bytes
-    if (this.#first < 0 || change.value === undefined) return
+    if (this.#first < 0 || change.value === undefined) return change.before
     this.#writtenBytes += changeBytes + bytes
     if (this.isTooMuch(this.#writtenBytes)) throw tooMuchWritten()
+    return change.before
   }
 
   isTooMuch(bytes: number): boolean {
@@ -94,6 +98,21 @@ export class ChangeLog {
     this.bytes = 0
     this.hasHidden = false
     return changes
+  }
+
+  /** Frees what the changes have replaced, in steps. `values` is the memory in which they were performed. */
+  commit(changes: readonly Change[], values: Values): void {
+    let first = 0
+    values.cells.drop({
+      freeSome() {
+        const end = Math.min(first + releasedInStep, changes.length)
+        for (; first < end; first++) {
+          const { kind, before } = changes[first] as Change
+          release(values, kind, before)
+        }
+        return end < changes.length
+      },
+    })
   }
 
   /** All later changes must be undone already. */

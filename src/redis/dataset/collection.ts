@@ -103,8 +103,3 @@ export class Collection implements Owner, Dropped {
     return this.items.freeSome() || (this.expiries?.freeSome() ?? false)
   }
 }
-
-/** Most values are strings, and `instanceof` alone is slow for these. */
-export function isCollection(value: unknown): value is Collection {
-  return typeof value === 'object' && value instanceof Collection
-}

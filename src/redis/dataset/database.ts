@@ -1,171 +1,176 @@
-import { assert, present } from '../../base/util/index.ts'
-import { hashOfString } from '../structures/index.ts'
-import { isCollection } from './collection.ts'
+import { assert, present, type Steps } from '../../base/util/index.ts'
+import { type Cell, type Dropped, noCell } from '../cells/index.ts'
 import { Division } from './division.ts'
-import { type Entry, KeyIndex } from './key-index.ts'
+import { heapEntryBytes } from './expiry-heap.ts'
+import { KeyIndex } from './key-index.ts'
 import type { SlotSizes } from './slot-sizes.ts'
-import { Siblings } from './strings.ts'
-import { mix, sumOfScalar, sumOfText } from './sums.ts'
+import { mix, sumOfScalar } from './sums.ts'
+import type { Values } from './values.ts'
 
-/** The memory of a key and of its TTL, besides their strings. */
-const [keyBytes, expiryBytes] = [140, 70]
-const prefetchedSizeMax = 256
+/** An entry of the table has 8 bytes, and a table is about half full. */
+const tableEntryBytes = 16
+const freedPerStep = 64
 
 /** The keys of one physical database, including expired ones. */
-export class Database {
+export class Database implements Dropped {
   count = 0
   sum = 0
   bytes = 0
   /** The keys that have a TTL. */
   expiringCount = 0
+  readonly values: Values
   /** During a division, that of the parent has too many keys, and that of the child too few. The totals are always exact. */
-  readonly index: KeyIndex = new KeyIndex()
+  readonly index: KeyIndex
   /** Set after a split, until each key is in the right index. */
   division: Division | undefined
   /** Only in a shard. */
   readonly slots: SlotSizes | undefined
+  /** The total of all databases, which follows `bytes`. */
+  total: { bytes: number } = { bytes: 0 }
   /** Caches the last lookup, even a miss: a command looks up the same key several times. */
   #lastKey: string | undefined
-  #lastHash = 0
-  #lastEntry: Entry | undefined
-  /** The keys of the last `prefetch` and their hashes. The lookups of those from `#nextAt` on have not come yet. */
-  #next: readonly string[] = []
-  #nextHashes: readonly number[] = []
-  #nextAt = 0
-  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
-  prefetched = 0
+  #lastCell = noCell
+  /** Whoever creates a database holds it. */
+  #holderCount = 1
+  /** Taken out of the table by `freeSome`. */
+  #unfreed: Cell[] = []
 
-  constructor(slots: SlotSizes | undefined) {
+  constructor(values: Values, slots: SlotSizes | undefined) {
+    this.values = values
+    this.index = new KeyIndex(values)
     this.slots = slots
   }
 
-  entry(key: string): Entry | undefined {
+  /** `noCell` if the key does not exist. A key has the same cell as long as it exists. */
+  cellOf(key: string): Cell {
     if (key !== this.#lastKey) {
+      assert(this.#holderCount > 0, 'a database is not read after it was released')
+      this.division?.moveKey(key)
       this.#lastKey = key
-      const isExpected = this.#nextAt < this.#next.length && key === this.#next[this.#nextAt]
-      this.#lastHash = isExpected ? (this.#nextHashes[this.#nextAt++] as number) : hashOfString(key)
-      this.division?.moveKey(key, this.#lastHash)
-      this.#lastEntry = this.index.table.get(key, this.#lastHash)
+      this.#lastCell = this.index.table.find(key)
     }
-    return this.#lastEntry
+    return this.#lastCell
+  }
+
+  /** Undefined if the key has none, or does not exist. */
+  expiryOf(key: string): number | undefined {
+    const cell = this.cellOf(key)
+    return cell === noCell ? undefined : this.values.key.open(cell).expiry()
+  }
+
+  /** That of the key or of one of its fields. Infinity for none. */
+  firstExpiryOf(key: string): number {
+    const never = Number.POSITIVE_INFINITY
+    const cell = this.cellOf(key)
+    if (cell === noCell) return never
+    const ofFields = this.values.largeOf(cell)?.expiries?.order.at(0)?.score ?? never
+    return Math.min(this.values.key.open(cell).expiry() ?? never, ofFields)
   }
 
   /** Those in a slot of the table. A copy, so the database may change while the caller goes through it. */
-  entriesIn(slot: number): Entry[] {
+  keysIn(slot: number): string[] {
     this.division?.moveSlot(slot)
-    return this.index.table.slot(slot)
+    return this.index.table.keysIn(slot)
   }
 
-  /** A random entry. Undefined only if there is none. */
-  sample(among: 'all' | 'expiring', random: () => number): Entry | undefined {
+  /** As `KeyTable.cellsIn`. */
+  cellsIn(slot: number): Iterable<Cell> {
+    this.division?.moveSlot(slot)
+    return this.index.table.mayHaveKeysIn(slot) ? this.index.table.cellsIn(slot) : []
+  }
+
+  /** A random key. Undefined only if there is none. */
+  sample(among: 'all' | 'expiring', random: () => number): string | undefined {
     const { table, expiring } = this.index
     if ((among === 'all' ? this.count : this.expiringCount) === 0) return undefined
     for (; ; this.divideSome()) {
-      const key =
-        among === 'all'
-          ? table.random(random)?.key
-          : expiring.at(Math.floor(random() * expiring.count))?.member
-      const entry = key === undefined ? undefined : this.entry(key)
-      if (entry !== undefined || this.division === undefined) return entry
+      let cell = noCell
+      if (among === 'all') cell = table.random(random)
+      else if (expiring.count > 0) cell = expiring.cellAt(Math.floor(random() * expiring.count))
+      const key = cell === noCell ? undefined : this.values.key.open(cell).key()
+      if (this.division === undefined || (key !== undefined && this.cellOf(key) !== noCell)) return key
     }
   }
 
-  /** The CPU overlaps reads that are close together and independent, so each loop takes one step for all keys. */
-  prefetch(keys: readonly string[]): void {
-    const next: string[] = []
-    const hashes: number[] = []
-    let last = this.#lastKey
-    for (const key of keys) {
-      if (key === last || key.length > prefetchedSizeMax) continue
-      last = key
-      next.push(key)
-      hashes.push(hashOfString(key))
+  *countExpired(nowMs: number): Steps<number> {
+    while (this.division?.moveExpired(nowMs) === false && this.divideSome()) yield
+    let count = 0
+    yield* this.index.expiring.visitExpired(nowMs, () => count++)
+    return count
+  }
+
+  /** The memory of a key, with its share of the index. */
+  bytesOf(cell: Cell): number {
+    const bytes = tableEntryBytes + this.values.bytesOf(cell)
+    return this.values.key.open(cell).hasExpiry ? bytes + heapEntryBytes : bytes
+  }
+
+  /**
+   * The key gets the value and expiry of a cell that is in no database. A key that exists keeps what is known of its uses.
+   * Returns a cell with the old content, which `put` can bring back, or `noCell`.
+   */
+  put(key: string, content: Cell): Cell {
+    const cell = this.cellOf(key)
+    if (cell === noCell) {
+      this.index.add(key, content)
+      this.#lastCell = content
+      this.tally(key, content, 1)
+      return noCell
     }
-    const entries = hashes.map((hash) => this.index.table.headOf(hash))
-    let sum = 0
-    for (const entry of entries) if (entry !== undefined) sum ^= entry.hash ^ entry.frequency
-    for (let at = 0; at < entries.length; at++) {
-      let entry = entries[at]
-      while (entry !== undefined && entry.hash !== hashes[at]) entry = entry.next
-      entries[at] = entry
-    }
-    for (const entry of entries)
-      if (entry !== undefined)
-        sum ^= entry.key.length ^ entry.frequency ^ Number(typeof entry.value === 'string')
-    this.prefetched = sum
-    this.#next = next
-    this.#nextHashes = hashes
-    this.#nextAt = 0
+    this.tally(key, cell, -1)
+    const cursor = this.values.key.open(cell)
+    const usedAt = cursor.usedAt()
+    const frequency = cursor.frequency()
+    cursor.open(content).setUse(usedAt, frequency)
+    this.index.exchange(key, cell, content)
+    this.tally(key, cell, 1)
+    return content
   }
 
-  hashOf(key: string): number {
-    this.entry(key)
-    return this.#lastHash
+  /** Returns the key's cell, which `put` can bring back, or `noCell`. */
+  delete(key: string): Cell {
+    const cell = this.cellOf(key)
+    if (cell === noCell) return noCell
+    this.index.delete(key, cell)
+    this.#lastCell = noCell
+    this.tally(key, cell, -1)
+    return cell
   }
 
-  /** The key must not exist. */
-  add(entry: Entry): void {
-    this.index.add(entry)
-    this.#lastKey = entry.key
-    this.#lastHash = entry.hash
-    this.#lastEntry = entry
-    this.#countKeys(entry.key, 1, Number(entry.expiry !== undefined))
-    entry.sum = 0
-    entry.bytes = 0
-    this.recount(entry)
-  }
-
-  /** Returns the entry, which `add` can put back. */
-  delete(key: string): Entry | undefined {
-    const entry = this.entry(key)
-    if (entry === undefined) return undefined
-    this.index.delete(entry)
-    this.#lastEntry = undefined
-    this.#countKeys(key, -1, entry.expiry === undefined ? 0 : -1)
-    this.#countContent(key, -entry.bytes, -entry.sum | 0)
-    return entry
-  }
-
-  /** Returns the old expiry. Undefined for none. */
-  setExpiry(entry: Entry, expiresAt: number | undefined): number | undefined {
-    const before = entry.expiry
-    if (before !== undefined) this.index.expiring.remove(before)
-    entry.expiry = expiresAt === undefined ? undefined : { member: entry.key, score: expiresAt }
-    if (entry.expiry !== undefined) this.index.expiring.add(entry.expiry)
-    this.#countKeys(entry.key, 0, Number(expiresAt !== undefined) - Number(before !== undefined))
-    return before?.score
-  }
-
-  /** Updates the totals after a change of the entry. */
-  recount(entry: Entry): void {
-    const { key, value, expiry } = entry
-    let sum: number
-    let bytes = keyBytes + key.length
-    if (isCollection(value)) {
-      sum = mix(value.sum, value.expiries?.sum ?? 0)
-      bytes += value.bytes + (value.expiries?.bytes ?? 0)
-    } else {
-      const text = value instanceof Siblings ? value.packed : value
-      sum = sumOfText(text)
-      bytes += text.length
-    }
-    if (expiry !== undefined) {
-      sum = mix(sum, sumOfScalar(expiry.score))
-      bytes += expiryBytes
-    }
-    sum = mix(entry.hash, sum)
-    this.#countContent(key, bytes - entry.bytes, (sum - entry.sum) | 0)
-    entry.sum = sum
-    entry.bytes = bytes
+  /** Takes a key out of the totals before its cell changes, or adds it to them afterwards. */
+  tally(key: string, cell: Cell, sign: 1 | -1): void {
+    const { values } = this
+    const expiresAt = values.key.open(cell).expiry()
+    const valueSum = values.sumOf(cell)
+    const term = mix(
+      values.hasher.of(key).hash,
+      expiresAt === undefined ? valueSum : mix(valueSum, sumOfScalar(expiresAt)),
+    )
+    const sum = Math.imul(sign, term)
+    const bytes = sign * this.bytesOf(cell)
+    const expiringCount = expiresAt === undefined ? 0 : sign
+    this.count += sign
+    this.expiringCount += expiringCount
+    this.sum = (this.sum + sum) | 0
+    this.bytes += bytes
+    this.total.bytes += bytes
+    this.slots?.addKeys(key, sign, expiringCount)
+    this.slots?.addContent(key, bytes, sum)
   }
 
   /** Gives the keys from this slot of Redis Cluster on to a new database. Its time does not depend on their number. */
   split(firstSlot: number): Database {
     assert(this.division === undefined, 'a database is in one division at a time')
     const slots = present(this.slots, 'only a shard splits')
-    const child = new Database(slots.split(firstSlot))
+    const child = new Database(this.values, slots.split(firstSlot))
     for (const half of [this, child]) Object.assign(half, half.slots?.totals())
-    this.division = new Division(this.index, child.index, firstSlot, child.count)
+    this.total.bytes -= child.bytes
+    this.division = new Division(
+      this.values,
+      { parent: this.index, child: child.index },
+      firstSlot,
+      child.count,
+    )
     child.division = this.division
     this.#lastKey = undefined
     return child
@@ -178,15 +183,29 @@ export class Database {
     return this.division !== undefined
   }
 
-  #countKeys(key: string, count: number, expiringCount: number): void {
-    this.count += count
-    this.expiringCount += expiringCount
-    this.slots?.addKeys(key, count, expiringCount)
+  /** Keeps the keys from being freed, until a call of `release`. */
+  hold(): void {
+    assert(this.#holderCount > 0, 'a database is not held after it was released')
+    this.#holderCount++
   }
 
-  #countContent(key: string, bytes: number, sum: number): void {
-    this.bytes += bytes
-    this.sum = (this.sum + sum) | 0
-    this.slots?.addContent(key, bytes, sum)
+  /** After the last holder's call, the keys are freed in steps. */
+  release(): void {
+    assert(this.#holderCount > 0, 'each holder releases a database once')
+    if (--this.#holderCount > 0) return
+    this.#lastKey = undefined
+    this.values.cells.drop(this)
+  }
+
+  /** The other half of a division gets its keys first. */
+  freeSome(): boolean {
+    if (this.divideSome()) return true
+    for (let left = freedPerStep; left > 0; left--) {
+      if (this.#unfreed.length === 0) this.#unfreed = this.index.table.takeSome()
+      const cell = this.#unfreed.pop()
+      if (cell === undefined) return false
+      this.values.free(cell)
+    }
+    return true
   }
 }

@@ -1,4 +1,5 @@
-import { assert, eachInSteps, type Steps } from '../../base/util/index.ts'
+import { assert, eachInSteps, present, type Steps } from '../../base/util/index.ts'
+import { type Cell, noCell } from '../cells/index.ts'
 import type { Seen } from '../clocks/index.ts'
 import {
   type Databases,
@@ -31,13 +32,15 @@ import {
   type TypeName,
 } from '../structures/index.ts'
 import type { ChangeLog } from './change-log.ts'
-import { type Collection, isCollection } from './collection.ts'
+import type { Collection } from './collection.ts'
 import type { EffectKind, Scalar } from './effects.ts'
-import type { Entry } from './key-index.ts'
+import { forms, type KeyCell } from './key-cell.ts'
 import type { List } from './list.ts'
+import { latestOf, markOf, packVersions, unpackVersions, type Version } from './siblings.ts'
+import type { SmallCollection } from './small-collection.ts'
+import type { Before, State } from './state.ts'
 import type { Stream } from './stream.ts'
-import type { State } from './state.ts'
-import { markOf, type PagedString, packVersions, Siblings, type Version } from './strings.ts'
+import { sliceString, stringSize } from './strings.ts'
 import type { Usage } from './usage.ts'
 
 /** The node that runs the commands. */
@@ -73,6 +76,9 @@ export interface Shared {
   readonly usage: Usage
 }
 
+/** Either is valid only until the next change of its key, which may turn one into the other. */
+type AnyCollection = Collection | SmallCollection
+
 const never = Number.POSITIVE_INFINITY
 /** A string up to this size is written whole. */
 const wholeSizeMax = 256
@@ -88,8 +94,9 @@ export class DatasetKeyspace implements Keyspace {
   readonly databases: Databases
   readonly fieldExpiries: FieldExpiries = {
     get: (key, field) => (this.#collection(key)?.expiries?.get(field) as number | undefined) ?? never,
-    set: (key, field, expiresAt) =>
-      this.#write('fieldExpiry', key, field, expiresAt === never ? undefined : expiresAt),
+    set: (key, field, expiresAt) => {
+      this.#write('fieldExpiry', key, field, expiresAt === never ? undefined : expiresAt)
+    },
   }
   readonly #number: number
   readonly #owner: DatasetOwner
@@ -122,19 +129,21 @@ export class DatasetKeyspace implements Keyspace {
   // ---- keys -----------------------------------------------------------------------------------------------
 
   typeOf(key: string): TypeName | undefined {
-    const entry = this.#live(key)
-    if (entry !== undefined && this.#owner.isNoTouch !== true && this.#usage.use(entry))
+    const cell = this.#live(key)
+    if (cell === noCell) return undefined
+    const type = this.#state.values.typeOf(cell)
+    if (this.#owner.isNoTouch !== true && this.#usage.use(this.#open(cell)))
       this.#owner.used?.(this.#number, key)
-    return typeIn(entry)
+    return type
   }
 
   peekType(key: string): TypeName | undefined {
-    return typeIn(this.#live(key))
+    const cell = this.#live(key)
+    return cell === noCell ? undefined : this.#state.values.typeOf(cell)
   }
 
   describe(key: string): KeySample | undefined {
-    const entry = this.#live(key)
-    return entry && this.#usage.describe(key, entry)
+    return this.isTaken(key) ? this.#usage.describe(this.#state.database(this.#number), key) : undefined
   }
 
   idleSeconds(key: string): number {
@@ -142,11 +151,11 @@ export class DatasetKeyspace implements Keyspace {
   }
 
   setUse(key: string, idleSeconds: number, frequency: number | undefined): void {
-    this.#usage.set(this.#live(key) as Entry, idleSeconds, frequency)
+    this.#usage.set(this.#open(this.#live(key)), idleSeconds, frequency)
   }
 
   isTaken(key: string): boolean {
-    return this.#live(key) !== undefined
+    return this.#live(key) !== noCell
   }
 
   takenString(key: string): string {
@@ -154,20 +163,20 @@ export class DatasetKeyspace implements Keyspace {
   }
 
   expiryOf(key: string): number | undefined {
-    const entry = this.#live(key)
-    return entry && (entry.expiry?.score ?? never)
+    const cell = this.#live(key)
+    return cell === noCell ? undefined : (this.#open(cell).expiry() ?? never)
   }
 
   setExpiry(key: string, expiresAt: number): void {
     // Not `#live`: a command that has just set an expiry in the past may still correct it.
-    const entry = this.#state.database(this.#number)?.entry(key)
-    if (entry === undefined || (expiresAt === never && entry.expiry === undefined)) return
+    const cell = this.#cellOf(key)
+    if (cell === noCell || (expiresAt === never && !this.#open(cell).hasExpiry)) return
     this.#write('expiry', key, '', expiresAt === never ? undefined : expiresAt)
   }
 
   // biome-ignore lint/correctness/useYield: a key of any size is deleted at once
   *remove(key: string): Steps<boolean> {
-    if (this.#live(key) === undefined) return false
+    if (this.#live(key) === noCell) return false
     this.#write('delete', key, '', undefined)
     return true
   }
@@ -179,17 +188,20 @@ export class DatasetKeyspace implements Keyspace {
   *removeReplaced(): Steps<void> {}
 
   keysOf(slot: number): Iterable<readonly string[]> {
-    const entries = this.#state.database(this.#number)?.entriesIn(slot) ?? []
-    if (entries.length === 0) return []
-    const keys = entries.filter((entry) => !this.#isExpired(entry)).map(({ key }) => key)
-    if (keys.length < entries.length) this.#noteHidden()
-    return [keys]
+    const keys: string[] = []
+    for (const cell of this.#state.database(this.#number)?.cellsIn(slot) ?? []) {
+      if (this.#isExpired(cell)) this.#noteHidden()
+      else keys.push(this.#open(cell).key())
+    }
+    return keys.length === 0 ? [] : [keys]
   }
 
   *keyCount(): Steps<number> {
     const database = this.#state.database(this.#number)
-    if (database?.division !== undefined) yield* database.division.moveExpired(this.nowMs)
-    return database === undefined ? 0 : database.count - this.#hiddenCount(database.index.expiring)
+    if (database === undefined) return 0
+    const expiredCount = yield* database.countExpired(this.nowMs)
+    if (expiredCount > 0) this.#noteHidden()
+    return database.count - expiredCount
   }
 
   *flush(): Steps<void> {
@@ -204,13 +216,10 @@ export class DatasetKeyspace implements Keyspace {
     const database = this.#state.database(this.#number)
     if (database === undefined) return 0
     let count = 0
-    for (const order of [database.index.expiring, database.index.expiringHashes]) {
-      while (count < countMax && order.count > 0) {
-        const first = order.at(0)
-        if (first === undefined || first.score > this.nowMs) break
-        const hash = this.#collection(first.member)
-        count += hash === undefined ? 1 : this.#expireFields(first.member, hash, countMax - count)
-      }
+    while (count < countMax) {
+      const key = database.index.firstExpired(this.nowMs)
+      if (key === undefined) break
+      count += this.isTaken(key) ? this.#expireFields(key, countMax - count) : 1
     }
     return count
   }
@@ -219,26 +228,27 @@ export class DatasetKeyspace implements Keyspace {
 
   string(key: string): string | undefined {
     const text = this.#text(key)
-    return typeof text === 'object' ? text.text : text
+    return typeof text === 'object' ? sliceString(text, 0, stringSize(text)) : text
   }
 
   setString(key: string, value: string, expiresAt: number | 'keep' = never): void {
     if (value.length > this.stringSizeMax)
       throw new TooLargeError('ERR string exceeds maximum allowed size (proto-max-bulk-len)')
-    const entry = this.#live(key)
+    const cell = this.#live(key)
     // With 'keep', the command has read the string, which was the access.
-    if (entry !== undefined && expiresAt !== 'keep') this.#usage.use(entry)
+    if (cell !== noCell && expiresAt !== 'keep') this.#usage.use(this.#open(cell))
     this.#write('string', key, '', value)
-    if (expiresAt !== 'keep' && (expiresAt !== never || entry?.expiry !== undefined))
-      this.setExpiry(key, expiresAt)
+    if (expiresAt !== 'keep') this.setExpiry(key, expiresAt)
   }
 
   stringSize(key: string): number {
-    return this.#text(key)?.length ?? 0
+    const text = this.#text(key)
+    return typeof text === 'object' ? stringSize(text) : (text?.length ?? 0)
   }
 
   stringRange(key: string, first: number, end: number): string {
-    return this.#text(key)?.slice(first, end) ?? ''
+    const text = this.#text(key)
+    return typeof text === 'object' ? sliceString(text, first, end) : (text?.slice(first, end) ?? '')
   }
 
   setRange(key: string, offset: number, part: string): void {
@@ -252,8 +262,8 @@ export class DatasetKeyspace implements Keyspace {
       )
       return
     }
-    const value = this.#live(key)?.value
-    if (value === undefined || value instanceof Siblings) this.#write('string', key, '', value?.text ?? '')
+    const text = this.#text(key)
+    if (typeof text !== 'object') this.#write('string', key, '', text ?? '')
     this.#write('range', key, offset, part)
   }
 
@@ -291,12 +301,11 @@ export class DatasetKeyspace implements Keyspace {
 
   /** The time of a string that another command has written is not known. */
   #versions(key: string): Version[] {
-    const value = this.#live(key)?.value
-    return value instanceof Siblings
-      ? value.versions
-      : value === undefined
-        ? []
-        : [[this.takenString(key), 0]]
+    const cell = this.#live(key)
+    if (cell === noCell) return []
+    const text = this.#open(cell)
+    if (text.form !== forms.versions) return [[this.takenString(key), 0]]
+    return unpackVersions(sliceString(text, 0, stringSize(text)))
   }
 
   #unseen(key: string, seen: readonly Seen[]): Version[] {
@@ -306,10 +315,13 @@ export class DatasetKeyspace implements Keyspace {
     })
   }
 
-  #text(key: string): string | PagedString | undefined {
-    const value = this.#live(key)?.value
-    if (typeof value !== 'object') return value
-    return isCollection(value) ? undefined : value instanceof Siblings ? value.text : value
+  /** The open cell of a plain string, or the latest of several versions. */
+  #text(key: string): KeyCell | string | undefined {
+    const cell = this.#live(key)
+    if (cell === noCell) return undefined
+    const text = this.#open(cell)
+    if (text.form === forms.string) return text
+    return text.form === forms.versions ? latestOf(sliceString(text, 0, stringSize(text))) : undefined
   }
 
   // ---- hashes, sets and sorted sets -----------------------------------------------------------------------
@@ -333,9 +345,9 @@ export class DatasetKeyspace implements Keyspace {
   }
 
   *byHash(key: string, part: FieldsName): Steps<HashOrder> {
+    if (this.#owner.isWritable) while (this.#expireFields(key, fieldsPerStep) > 0) yield
     const collection = this.#collection(key, part)
     if (collection === undefined) return orderByHash([])
-    if (this.#owner.isWritable) while (this.#expireFields(key, collection, fieldsPerStep) > 0) yield
     if (this.count(key, part) === collection.items.count) return collection.byHash
     const order = orderByHash([])
     yield* eachInSteps(this.fields(key, part), (field) => order.add(hashed(field)))
@@ -360,10 +372,10 @@ export class DatasetKeyspace implements Keyspace {
   setField(key: string, field: string, value: string, expiry?: 'keep'): boolean {
     const hash = this.#prepare(key, 'hash')
     const isHidden = this.#isHidden(hash, field)
-    const { count } = hash.items
-    this.#write('hash', key, field, value)
-    if (hash.expiries !== undefined && (isHidden || expiry !== 'keep')) this.#clearFieldExpiry(key, field)
-    return isHidden || hash.items.count > count
+    const hasExpiries = hash.expiries !== undefined
+    const isNew = this.#write('hash', key, field, value) === undefined
+    if (hasExpiries && (isHidden || expiry !== 'keep')) this.#clearFieldExpiry(key, field)
+    return isHidden || isNew
   }
 
   addMember(key: string, member: string): boolean {
@@ -418,13 +430,13 @@ export class DatasetKeyspace implements Keyspace {
       const { first, positions } = spread(list, index)
       const values = list.slice(first, first + positions.length)
       yield* eachInSteps(values, () =>
-        this.#write('list', key, list.at(first)?.position as number, undefined),
+        this.#write('list', key, this.#list(key).at(first)?.position as number, undefined),
       )
       yield* eachInSteps(positions.entries(), ([i, position]) =>
         this.#write('list', key, position, values[i]),
       )
     }
-    this.#write('list', key, positionFor(list, index) as number, value)
+    this.#write('list', key, positionFor(this.#list(key), index) as number, value)
   }
 
   replaceElement(key: string, index: number, value: string): void {
@@ -477,12 +489,12 @@ export class DatasetKeyspace implements Keyspace {
   // ---- lookups, expiry and changes ------------------------------------------------------------------------
 
   /** The leader deletes an expired key that it comes across, so no later leader with an earlier clock can show it again. */
-  #live(key: string): Entry | undefined {
-    const entry = this.#state.database(this.#number)?.entry(key)
-    if (entry === undefined || !this.#isExpired(entry)) return entry
+  #live(key: string): Cell {
+    const cell = this.#cellOf(key)
+    if (cell === noCell || !this.#isExpired(cell)) return cell
     if (this.#owner.isWritable) {
       // A watch knows the expiry of its key, and a key that had expired before WATCH breaks none.
-      if ((entry.expiry?.score ?? never) <= this.nowMs) {
+      if (this.#open(cell).isExpiredAt(this.nowMs)) {
         this.#writeUnwatched('delete', key, '', undefined)
         this.#owner.expired?.(this.#number, key, 'key')
       } else {
@@ -490,35 +502,40 @@ export class DatasetKeyspace implements Keyspace {
         this.#owner.expired?.(this.#number, key, 'last fields')
       }
     }
-    return undefined
+    return noCell
+  }
+
+  /** Also of a key that has expired. */
+  #cellOf(key: string): Cell {
+    return this.#state.database(this.#number)?.cellOf(key) ?? noCell
+  }
+
+  #open(cell: Cell): KeyCell {
+    return this.#state.values.key.open(cell)
   }
 
   /** A hash also expires with its last field. */
-  #isExpired({ value, expiry }: Entry): boolean {
-    if (expiry !== undefined && expiry.score <= this.#owner.nowMs) return true
-    if (!isCollection(value) || value.expiries?.items.count !== value.items.count) return false
-    return (value.expiries.order.at(value.items.count - 1)?.score ?? never) <= this.nowMs
+  #isExpired(cell: Cell): boolean {
+    if (this.#open(cell).isExpiredAt(this.#owner.nowMs)) return true
+    const large = this.#state.values.largeOf(cell)
+    if (large?.expiries === undefined || large.expiries.items.count !== large.items.count) return false
+    return (large.expiries.order.at(large.items.count - 1)?.score ?? never) <= this.nowMs
   }
 
-  #collection(key: string, type: FieldsName = 'hash'): Collection | undefined {
-    const value = this.#live(key)?.value
-    return isCollection(value) && value.type === type ? value : undefined
+  #collection(key: string, type: FieldsName = 'hash'): AnyCollection | undefined {
+    const cell = this.#live(key)
+    const collection = cell === noCell ? undefined : this.#state.values.collectionOf(cell)
+    return collection?.type === type ? collection : undefined
   }
 
   /** The collection for a write. The caller adds an item, because no collection stays empty. */
-  #prepare(key: string, type: FieldsName): Collection {
-    let entry = this.#live(key)
-    if (entry === undefined) {
-      this.#write('create', key, '', type)
-      entry = this.#live(key)
-    }
-    const value = entry?.value
-    assert(isCollection(value) && value.type === type, 'a command checks the type before it writes')
-    return value
+  #prepare(key: string, type: FieldsName): AnyCollection {
+    if (this.#live(key) === noCell) this.#write('create', key, '', type)
+    return present(this.#collection(key, type), 'a command checks the type before it writes')
   }
 
   /** Expired fields stay until active expiry deletes them: a million can expire at once, and a read must not wait for that. */
-  #isHidden({ expiries }: Collection, field: string): boolean {
+  #isHidden({ expiries }: AnyCollection, field: string): boolean {
     if (expiries === undefined || ((expiries.get(field) as number | undefined) ?? never) > this.nowMs)
       return false
     this.#noteHidden()
@@ -536,7 +553,8 @@ export class DatasetKeyspace implements Keyspace {
   }
 
   /** Returns how many fields it has deleted. The hash must have a field that stays. */
-  #expireFields(key: string, { expiries }: Collection, countMax: number): number {
+  #expireFields(key: string, countMax: number): number {
+    const expiries = this.#collection(key)?.expiries
     if (expiries === undefined) return 0
     const expired = expiries.order.slice(0, Math.min(countMax, this.#hiddenCount(expiries.order)))
     for (const { member } of expired) {
@@ -547,20 +565,22 @@ export class DatasetKeyspace implements Keyspace {
     return expired.length
   }
 
-  #write(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): void {
+  /** For an item of a collection, it returns the old value. */
+  #write(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): Before {
     this.#watches.touch(key, this.#number)
-    this.#writeUnwatched(kind, key, field, value)
+    return this.#writeUnwatched(kind, key, field, value)
   }
 
-  #writeUnwatched(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): void {
+  #writeUnwatched(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): Before {
     if (kind === 'stream') this.#watches.touchGroups(key, this.#number)
-    this.#perform(kind, key, field, value)
+    const before = this.#perform(kind, key, field, value)
     this.#owner.changed(this.#number, key)
+    return before
   }
 
-  #perform(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): void {
+  #perform(kind: EffectKind, key: string, field: Scalar, value: Scalar | undefined): Before {
     assert(this.#owner.isWritable, 'only the leader writes')
-    this.journal.perform({
+    return this.journal.perform({
       kind,
       database: this.#state.physicalOf(this.#number),
       key,
@@ -579,8 +599,4 @@ function sumOf(text: string, amount: bigint): number | bigint | 'no integer' | '
   if (number === undefined) return 'no integer'
   const sum = number + amount
   return BigInt.asIntN(64, sum) === sum ? sum : 'overflow'
-}
-
-function typeIn(entry: Entry | undefined): TypeName | undefined {
-  return entry === undefined ? undefined : isCollection(entry.value) ? entry.value.type : 'string'
 }

@@ -1,24 +1,27 @@
 import { assert, SeededRandom, type Steps, someInSteps } from '../../base/util/index.ts'
+import { Cells } from '../cells/index.ts'
 import { type KeySample, type Keyspace, type Lfu, type Watch, Watches } from '../commands/index.ts'
 import { slotCount, slotOf } from '../structures/index.ts'
 import { ChangeLog } from './change-log.ts'
-import { isCollection } from './collection.ts'
-import type { Database } from './database.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
-import { type Effect, EffectDecoder, encodeEffects } from './effects.ts'
+import { EffectDecoder } from './effect-decoder.ts'
+import { encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
-import type { Entry } from './key-index.ts'
+import { KeyLoader } from './key-loader.ts'
 import { SlotSizes } from './slot-sizes.ts'
-import { checkEffect, effectsOfEach, State, systemDatabase } from './state.ts'
+import { effectsOf } from './snapshot.ts'
+import { checkEffects, State, systemDatabase } from './state.ts'
 import { mix } from './sums.ts'
 import { Usage } from './usage.ts'
+import { Values } from './values.ts'
 
-/** The changes between two seals. */
+/** The changes between two seals. They keep what they have replaced, until one call of `undo` or `commit`. */
 export interface Effects {
   /** For `Dataset.apply`, which must get all of them in this order. They can be read lazily, while later commands run. */
   chunks(): Iterable<Uint8Array>
   /** All later changes must be sealed and undone already. */
   undo(): void
+  commit(): void
 }
 
 /** They include expired keys that are not deleted yet. */
@@ -29,18 +32,21 @@ export interface DatabaseCounts {
   readonly bytes: number
 }
 
-/** What a split has taken out of a shard: keys, and a copy of the system database. Use one of the two methods. */
+/** What a split has taken out of a shard: keys, and a copy of the system database. Use one of the first two methods. */
 export interface Detached {
   /** For `Dataset.apply`. */
   chunks(): Iterable<Uint8Array>
   /** Gives the keys to an empty dataset, without copying them. */
   moveTo(child: Dataset): void
+  /** Neither will be called again. Frees the keys, unless a dataset has them. */
+  release(): void
 }
 
 /** What a frozen dataset may copy before its reader has taken it. */
 const frozenBytesMax = 256 * 1024 * 1024
 
-const prefetchedCount = 32
+/** A step of tidying frees about 64 cells. So the steps after some changes free more than these have taken. */
+const [changesPerStep, tidyStepCountMax] = [16, 32]
 const noKeys = new SlotSizes()
 
 /** The consistent databases of one replica. */
@@ -50,19 +56,22 @@ export class Dataset {
   readonly #shared: Shared
   readonly #keyspaces: (DatasetKeyspace | undefined)[] = []
   readonly #decoder = new EffectDecoder()
+  readonly #loader = new KeyLoader(this.#decoder)
+  readonly #newValues: () => Values
   readonly #random: () => number
   /** Counts the changes that no replay of the log repeats. */
   #rollbackCount = 0
   /** The database at which `expireSome` continues. */
   #expiryDatabase = 0
 
-  /** `seed` is for eviction. The data does not depend on it. */
-  constructor(owner: DatasetOwner, seed: number) {
+  /** `seed` is for eviction and the hash tables, and must be secret. The data does not depend on it. */
+  constructor(owner: DatasetOwner, seed: number, newCells: () => Cells = () => new Cells()) {
+    this.#newValues = () => new Values(newCells(), seed)
     const random = new SeededRandom(seed)
     this.#random = () => random.unit()
     const usage = new Usage(owner, this.#random)
-    const state = new State(usage, owner.isShard)
-    const watches = new Watches((key, database) => state.database(database)?.entry(key)?.expiry?.score)
+    const state = new State(this.#newValues(), usage, owner.isShard)
+    const watches = new Watches((key, database) => state.database(database)?.expiryOf(key))
     this.#shared = { owner, state, log: new ChangeLog(state), watches, usage }
   }
 
@@ -103,37 +112,45 @@ export class Dataset {
   }
 
   seal(): Effects {
-    const changes = this.#shared.log.take()
+    const { log, state } = this.#shared
+    const { values } = state
+    const changes = log.take()
+    let isSettled = false
+    const settle = (): boolean => {
+      assert(!isSettled, 'effects are undone or committed, once')
+      isSettled = true
+      return changes.length > 0
+    }
     return {
       chunks: () => encodeEffects(changes),
       undo: () => {
-        if (changes.length === 0) return
+        if (!settle()) return
         assert(this.pendingBytes === 0, 'later changes are undone first')
-        this.#shared.log.undo(changes)
+        assert(values === state.values, 'no effect is undone after a clear')
+        log.undo(changes)
         this.#noteRollback()
+      },
+      commit: () => {
+        if (!settle()) return
+        log.commit(changes, values)
+        tidyAfter(values.cells, changes.length)
       },
     }
   }
 
   /** Keeps no reference to the chunk. Errors: frame-malformed or format-unsupported, and then no key has changed. */
   apply(chunk: Uint8Array): void {
-    const { state, watches } = this.#shared
-    const effects = this.#decoder.decode(chunk)
-    for (const effect of effects) checkEffect(effect)
-    for (let at = 0; at < effects.length; at++) {
-      if (at % prefetchedCount === 0) state.prefetch(effects.slice(at, at + prefetchedCount))
-      const effect = effects[at] as Effect
-      const { kind, database, key } = effect
-      state.perform(effect)
-      const number = state.logicalOf(database)
-      const isWhole = kind === 'reset' || kind === 'flush' || kind === 'mapping'
-      this.applied(number, isWhole ? undefined : key)
-      if (kind === 'reset') this.#noteRollback()
-      else if (isWhole) watches.touchAll()
-      else {
-        state.use(effect)
-        if (!watches.isEmpty) watches.touch(key, number)
+    const rows = this.#decoder
+    try {
+      rows.read(chunk)
+      checkEffects(rows)
+      for (let row = 0, prefetchedEnd = 0; row < rows.count; ) {
+        if (row >= prefetchedEnd) prefetchedEnd = this.#shared.state.prefetch(rows, row)
+        row = this.#applyFrom(row)
       }
+      tidyAfter(this.#shared.state.values.cells, rows.count)
+    } finally {
+      rows.forget()
     }
   }
 
@@ -145,7 +162,7 @@ export class Dataset {
   *snapshot(chunkSize?: number): Iterable<Uint8Array> {
     for (let rollbackCount = -1; rollbackCount !== this.#rollbackCount; ) {
       rollbackCount = this.#rollbackCount
-      for (const chunk of encodeEffects(this.#shared.state.effects(), chunkSize)) {
+      for (const chunk of encodeEffects(this.#shared.state.effects(chunkSize), chunkSize)) {
         yield chunk
         if (rollbackCount !== this.#rollbackCount) break
       }
@@ -174,10 +191,14 @@ export class Dataset {
     return { keys, system: keyspaceOf(systemDatabase) }
   }
 
-  /** Also drops the effects since the last seal. Sealed ones can no longer be undone. */
+  /**
+   * Also drops the effects since the last seal. Sealed ones can no longer be undone. The old memory goes with the next garbage
+   * collection, or is freed by the other shards that share it.
+   */
   clear(): void {
-    this.#shared.log.take()
-    this.#shared.state.perform({ kind: 'reset', database: 0, key: '', field: '', value: undefined })
+    const { log, state } = this.#shared
+    log.commit(log.take(), state.values)
+    state.restart(this.#newValues())
     this.#noteRollback()
   }
 
@@ -202,9 +223,14 @@ export class Dataset {
     return sum >>> 0
   }
 
-  /** An estimate of the memory of all keys. */
+  /** The memory of all keys. It also depends on past changes, so replicas may differ a little. */
   get usedBytes(): number {
     return this.#shared.state.bytes
+  }
+
+  /** The memory of all cells, with unused room and what is not freed yet. Shards that were split on this node share it. */
+  get heldBytes(): number {
+    return this.#shared.state.values.cells.heldBytes
   }
 
   bytesOf(database: number): number {
@@ -213,7 +239,7 @@ export class Dataset {
 
   /** Brings keys into the CPU cache. Only the speed depends on it. */
   prefetch(database: number, keys: readonly string[]): void {
-    this.#shared.state.database(database)?.prefetch(keys)
+    this.#shared.state.database(database)?.index.table.prefetch(keys)
   }
 
   counts(database: number): DatabaseCounts {
@@ -234,8 +260,8 @@ export class Dataset {
   *keysIn(slot: number, countMax: number): Steps<readonly string[]> {
     const keys: string[] = []
     const count = Math.min(countMax, this.countIn(slot))
-    const isLast = ({ key }: Entry): boolean => slotOf(key) === slot && keys.push(key) === count
-    if (count > 0) yield* someInSteps(this.#shared.state.entriesOf(0), isLast)
+    const isLast = (key: string): boolean => slotOf(key) === slot && keys.push(key) === count
+    if (count > 0) yield* someInSteps(keysOf(this.#shared.state), isLast)
     return keys
   }
 
@@ -247,7 +273,7 @@ export class Dataset {
     const { state, usage } = this.#shared
     while (this.divideSome()) yield
     const system: Uint8Array[] = []
-    for (const chunk of encodeEffects(effectsOfEach(systemDatabase, state.entriesOf(systemDatabase)))) {
+    for (const chunk of encodeEffects(effectsOf(systemDatabase, () => state.database(systemDatabase)))) {
       system.push(chunk)
       yield
     }
@@ -257,13 +283,14 @@ export class Dataset {
     return {
       *chunks() {
         yield* system
-        if (keys !== undefined) yield* encodeEffects(effectsOfEach(0, entriesOf(keys)))
+        yield* encodeEffects(effectsOf(0, () => keys))
       },
       moveTo(child) {
         child.#shared.usage.continueFrom(usage)
+        if (keys !== undefined) child.#shared.state.adopt(keys)
         for (const chunk of system) child.apply(chunk)
-        child.#shared.state.adopt(keys)
       },
+      release: () => keys?.release(),
     }
   }
 
@@ -272,36 +299,56 @@ export class Dataset {
     return this.#shared.state.database(0)?.divideSome() ?? false
   }
 
+  /** Background work: frees what was dropped, and returns unused memory. Returns false if none is left. */
+  tidySome(): boolean {
+    return tidy(this.#shared.state.values.cells, tidyStepCountMax)
+  }
+
   /** A random key, which may have expired. This is no access. */
   sample(database: number, among: 'all' | 'expiring'): KeySample | undefined {
-    const entry = this.#shared.state.database(database)?.sample(among, this.#random)
-    return entry && this.#shared.usage.describe(entry.key, entry)
+    const key = this.#shared.state.database(database)?.sample(among, this.#random)
+    return key === undefined ? undefined : this.describe(database, key)
   }
 
   /** Also of a key that has expired. This is no access. */
   describe(database: number, key: string): KeySample | undefined {
-    const entry = this.#shared.state.database(database)?.entry(key)
-    return entry && this.#shared.usage.describe(key, entry)
+    return this.#shared.usage.describe(this.#shared.state.database(database), key)
   }
 
   /** When the key or the first of its fields expires, or has expired. Infinity if that is never. This is no access. */
   firstExpiryOf(database: number, key: string): number {
-    const never = Number.POSITIVE_INFINITY
-    const entry = this.#shared.state.database(database)?.entry(key)
-    if (entry === undefined) return never
-    const field = isCollection(entry.value) ? entry.value.expiries?.order.at(0) : undefined
-    return Math.min(entry.expiry?.score ?? never, field?.score ?? never)
+    return this.#shared.state.database(database)?.firstExpiryOf(key) ?? Number.POSITIVE_INFINITY
   }
 
   /** Counts an access that another replica has served. */
   use(database: number, key: string): void {
-    const entry = this.#shared.state.database(database)?.entry(key)
-    if (entry !== undefined) this.#shared.usage.use(entry)
+    const { state } = this.#shared
+    state.use(state.physicalOf(database), key)
   }
 
   /** Undefined, the default: accesses are not counted. */
   set lfu(options: Lfu | undefined) {
     this.#shared.usage.lfu = options
+  }
+
+  /** Returns the next row of the decoder. */
+  #applyFrom(row: number): number {
+    const { state, watches } = this.#shared
+    const rows = this.#decoder
+    const kind = rows.kindAt(row)
+    const database = rows.databaseAt(row)
+    const key = rows.keys[row] as string
+    const next = state.apply(rows, row, this.#loader)
+    const number = state.logicalOf(database)
+    const isWhole = kind === 'reset' || kind === 'flush' || kind === 'mapping'
+    this.applied(number, isWhole ? undefined : key)
+    if (kind === 'reset') this.#noteRollback()
+    else if (isWhole) watches.touchAll()
+    else {
+      state.use(database, key)
+      if (!watches.isEmpty) watches.touch(key, number)
+    }
+    return next
   }
 
   #keyspace(own: number): DatasetKeyspace {
@@ -338,6 +385,17 @@ export class Dataset {
   }
 }
 
-function* entriesOf(database: Database): Iterable<Entry> {
-  for (let slot = 0; slot < slotCount; slot++) yield* database.entriesIn(slot)
+/** Those of database 0, which may change meanwhile. */
+function* keysOf(state: State): Iterable<string> {
+  for (let slot = 0; slot < slotCount; slot++) yield* state.database(0)?.keysIn(slot) ?? []
+}
+
+function tidyAfter(cells: Cells, changeCount: number): void {
+  tidy(cells, Math.min(tidyStepCountMax, Math.ceil(changeCount / changesPerStep)))
+}
+
+/** Returns false if nothing is left to do. */
+function tidy(cells: Cells, stepCount: number): boolean {
+  for (let left = stepCount; left > 0; left--) if (!cells.tidySome()) return false
+  return true
 }

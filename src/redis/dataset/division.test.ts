@@ -57,7 +57,13 @@ for (const stepChance of [0, 0.05])
         replica.nowMs++
         const [reply, effects] = [replica.run(line), dataset.seal()]
         if (isUndone) effects.undo()
-        return [reply, dataset.checksum, dataset.counts(0), dataset.slotSizes.usedCount]
+        return [
+          reply,
+          dataset.checksum,
+          dataset.counts(0).keys,
+          dataset.counts(0).expiring,
+          dataset.slotSizes.usedCount,
+        ]
       }
       assert.deepEqual(outcomeOn(halves[sideOf(key)]), outcomeOn(models[sideOf(key)]), `${step}: ${line}`)
       if (random.chance(stepChance)) random.pick(halves).dataset.divideSome()

@@ -1,15 +1,18 @@
-import { assert, eachInSteps, type Steps } from '../../base/util/index.ts'
-import { hashOfString, slotCount, slotOf } from '../structures/index.ts'
-import type { Entry, KeyIndex } from './key-index.ts'
+import { assert } from '../../base/util/index.ts'
+import { type Cell, noCell } from '../cells/index.ts'
+import { slotCount, slotOf } from '../structures/index.ts'
+import type { KeyIndex } from './key-index.ts'
+import type { Values } from './values.ts'
 
 /** A step visits about so many keys. An empty slot of the table counts as a quarter. */
 const keysPerStep = 128
 
 /**
- * Moves the entries of a child from its parent's index to its own after a split, as a hash table rehashes incrementally. Both
- * databases move what they are about to look at, so neither sees that the rest has not moved yet.
+ * Moves the keys of a child from its parent's index to its own after a split, as a hash table rehashes incrementally. Both
+ * databases move what they are about to look at, so neither sees that the rest has not moved yet. The cells stay where they are.
  */
 export class Division {
+  readonly #values: Values
   readonly #parent: KeyIndex
   readonly #child: KeyIndex
   /** The child has the slots of Redis Cluster from here on. */
@@ -19,9 +22,15 @@ export class Division {
   #position = 0
 
   /** `count` keys have to move. */
-  constructor(parent: KeyIndex, child: KeyIndex, firstSlot: number, count: number) {
-    this.#parent = parent
-    this.#child = child
+  constructor(
+    values: Values,
+    indexes: { parent: KeyIndex; child: KeyIndex },
+    firstSlot: number,
+    count: number,
+  ) {
+    this.#values = values
+    this.#parent = indexes.parent
+    this.#child = indexes.child
     this.#firstSlot = firstSlot
     this.#leftCount = count
   }
@@ -37,29 +46,31 @@ export class Division {
     }
   }
 
-  moveKey(key: string, hash: number): void {
-    const entry = this.#parent.table.get(key, hash)
-    if (entry !== undefined) this.#move(entry)
+  /** Once it is done, the parent's keys may be freed, so it must not look at them. */
+  moveKey(key: string): void {
+    if (this.isDone || slotOf(key) < this.#firstSlot) return
+    const cell = this.#parent.table.find(key)
+    if (cell === noCell) return
+    this.#parent.delete(key, cell)
+    this.#child.add(key, cell)
+    this.#leftCount--
   }
 
   /** For a slot of the table. Returns how many keys it has visited. */
   moveSlot(slot: number): number {
-    if (slot < this.#position) return 0
-    const entries = this.#parent.table.slot(slot)
-    for (const entry of entries) this.#move(entry)
-    return entries.length
+    if (this.isDone || slot < this.#position) return 0
+    const keys = this.#parent.table.keysIn(slot)
+    for (const key of keys) this.moveKey(key)
+    return keys.length
   }
 
-  moveExpired(nowMs: number): Steps<void> {
-    const { expiring } = this.#parent
-    const count = expiring.countBefore(({ score }) => score <= nowMs)
-    return eachInSteps(expiring.slice(0, count), ({ member }) => this.moveKey(member, hashOfString(member)))
-  }
-
-  #move(entry: Entry): void {
-    if (slotOf(entry.key) < this.#firstSlot) return
-    this.#parent.delete(entry)
-    this.#child.add(entry)
-    this.#leftCount--
+  /** Returns false, and moves nothing, if the parent's index has too many expired keys for one step. */
+  moveExpired(nowMs: number): boolean {
+    if (this.isDone) return true
+    const expired: Cell[] = []
+    if (this.#parent.expiring.visitExpired(nowMs, (cell) => expired.push(cell)).next().done !== true)
+      return false
+    for (const cell of expired) this.moveKey(this.#values.key.open(cell).key())
+    return true
   }
 }

@@ -1,5 +1,5 @@
 // The format of effects. docs/internals/formats/redis-effects.md has its grammar.
-import { ByteReader, ByteWriter, latin1FromRange, QuorateError } from '../../base/util/index.ts'
+import { ByteWriter, QuorateError } from '../../base/util/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 
 /** A kind that is named after a type writes one item of a collection with that type. */
@@ -30,7 +30,10 @@ export interface Effect {
   readonly value: Scalar | undefined
 }
 
-interface Layout {
+/** Whole effects in the form that they have in a chunk. The first has its key. */
+export type Encoded = Uint8Array
+
+export interface Layout {
   readonly kind: EffectKind
   readonly field?: 'text' | 'number'
   readonly value?: 'text' | 'number'
@@ -38,7 +41,7 @@ interface Layout {
 }
 
 /** The index is the code in a chunk. */
-const layouts: readonly Layout[] = [
+export const layouts: readonly Layout[] = [
   { kind: 'reset' },
   { kind: 'mapping', value: 'text' },
   { kind: 'flush' },
@@ -57,10 +60,13 @@ const layouts: readonly Layout[] = [
 ]
 const codes: ReadonlyMap<EffectKind, number> = new Map(layouts.map(({ kind }, code) => [kind, code]))
 
-const formatVersion = 1
-const [codeMask, pieceCode, sameKeyFlag, valueFlag] = [0x3f, 0x3f, 0x40, 0x80]
+export const formatVersion = 1
+export const codeMask = 0x3f
+export const pieceCode = 0x3f
+export const sameKeyFlag = 0x40
+export const valueFlag = 0x80
 /** A longer string travels in pieces in front of its effect. */
-const inlineSizeMax = 20 * 1024
+export const inlineSizeMax: number = 20 * 1024
 const pieceSize = 64 * 1024
 /** With one more effect or piece, a chunk still has at most 256 KiB. */
 const fullChunkSize = 191 * 1024
@@ -80,20 +86,27 @@ function sizeOf(scalar: Scalar): number {
 
 /** Reads `effects` only as far as the next chunk needs. */
 export function* encodeEffects(
-  effects: Iterable<Effect>,
+  effects: Iterable<Effect | Encoded>,
   chunkSize: number = fullChunkSize,
 ): Iterable<Uint8Array> {
   let last: Effect | undefined
   let code = 0
   writer.reset()
   for (const effect of effects) {
-    const { key, field, value } = effect
-    const isSameKey =
-      last?.key === key && last.database === effect.database && !isLong(field) && !isLong(value)
-    if (!isSameKey && (isLong(key) || isLong(field) || isLong(value))) yield* writePieces([key, field, value])
-    if (effect.kind !== last?.kind) code = codes.get(effect.kind) as number
-    writeEffect(effect, code, isSameKey)
-    last = effect
+    if ('kind' in effect) {
+      const { key, field, value } = effect
+      const isSameKey =
+        last?.key === key && last.database === effect.database && !isLong(field) && !isLong(value)
+      if (!isSameKey && (isLong(key) || isLong(field) || isLong(value)))
+        yield* writePieces([key, field, value])
+      if (effect.kind !== last?.kind) code = codes.get(effect.kind) as number
+      writeEffect(effect, code, isSameKey)
+      last = effect
+    } else {
+      if (writer.size === 0) writer.u8(formatVersion)
+      writer.raw(effect)
+      last = undefined
+    }
     if (writer.size < chunkSize) continue
     last = undefined
     yield takeChunk()
@@ -162,75 +175,10 @@ function takeChunk(): Uint8Array {
   return chunk
 }
 
-/** Decodes chunks in their order. Between two of them, it keeps only the pieces of a long string. */
-export class EffectDecoder {
-  /** Of the next effect's key, field and value. */
-  readonly #pieces = ['', '', '']
-
-  /** Errors: frame-malformed, format-unsupported. */
-  decode(chunk: Uint8Array): Effect[] {
-    const reader = new ByteReader(chunk)
-    if (reader.u8() !== formatVersion) throw unsupported('version')
-    const effects: Effect[] = []
-    while (reader.remaining > 0) {
-      const head = reader.u8()
-      if (head === pieceCode) {
-        this.#readPiece(reader, chunk)
-        continue
-      }
-      const layout = layouts[head & codeMask]
-      if (layout === undefined) throw unsupported('kind')
-      const last = head & sameKeyFlag ? effects.at(-1) : undefined
-      if (head & sameKeyFlag && last === undefined) throw malformed('no first key')
-      const hasValue = (head & valueFlag) !== 0
-      if (hasValue !== (layout.value !== undefined) && !layout.isValueOptional)
-        throw malformed('a wrong value flag')
-      const database = last?.database ?? reader.u8()
-      const key = last?.key ?? this.#readText(reader, chunk, 0)
-      let field: Scalar = ''
-      if (layout.field !== undefined)
-        field = layout.field === 'text' ? this.#readText(reader, chunk, 1) : readNumber(reader)
-      let value: Scalar | undefined
-      if (hasValue) value = layout.value === 'text' ? this.#readText(reader, chunk, 2) : readNumber(reader)
-      effects.push({ kind: layout.kind, database, key, field, value })
-    }
-    return effects
-  }
-
-  #readPiece(reader: ByteReader, chunk: Uint8Array): void {
-    const [place, offset] = [reader.u8(), reader.varint()]
-    const before = offset === 0 ? '' : this.#pieces[place]
-    if (place >= this.#pieces.length || before?.length !== offset) throw malformed('a piece out of order')
-    this.#pieces[place] = before + readLatin1(reader, chunk, reader.varint())
-  }
-
-  #readText(reader: ByteReader, chunk: Uint8Array, place: number): string {
-    const size = reader.varint()
-    if (size <= inlineSizeMax) return readLatin1(reader, chunk, size)
-    const text = this.#pieces[place]
-    if (text?.length !== size) throw malformed('a long string without its pieces')
-    this.#pieces[place] = ''
-    return text
-  }
-}
-
-function readLatin1(reader: ByteReader, chunk: Uint8Array, size: number): string {
-  reader.skip(size)
-  return latin1FromRange(chunk, reader.position - size, reader.position)
-}
-
-function readNumber(reader: ByteReader): number {
-  double.setUint32(0, reader.u32(), true)
-  double.setUint32(4, reader.u32(), true)
-  const number = double.getFloat64(0, true)
-  if (Number.isNaN(number)) throw malformed('NaN')
-  return number
-}
-
 export function malformed(what: string): QuorateError {
   return new QuorateError('frame-malformed', `a chunk of Redis effects has ${what}`)
 }
 
-function unsupported(what: string): QuorateError {
+export function unsupported(what: string): QuorateError {
   return new QuorateError('format-unsupported', `a chunk of Redis effects has an unknown ${what}`)
 }

@@ -1,7 +1,8 @@
 import { finish, QuorateError, type Steps, StringSet } from '../../base/util/index.ts'
+import { noCell } from '../cells/index.ts'
 import { copyValue, type Keyspace } from '../commands/index.ts'
 import type { Value } from '../rdb/index.ts'
-import { slotCount } from '../structures/index.ts'
+import { hashOfString, slotCount } from '../structures/index.ts'
 import type { Database } from './database.ts'
 import { type State, systemDatabase } from './state.ts'
 
@@ -26,10 +27,13 @@ interface Copy {
 
 /** The memory of a key's mark, besides its name. */
 const markBytes = 64
+/** What a copy takes on the heap beyond its packed form: for the key, and for each item. */
+const [copyBytes, itemBytes] = [160, 80]
 
 /**
  * The keys of the clients at one moment, by copy on write: a key that has not been read yet is copied before its first change.
- * A flush only drops a database, so the frozen one stays as it is. Expired keys and fields are included.
+ * A flush only drops a database, so the frozen one stays as it is until `close`.
+ * Expired keys and fields are included.
  */
 export class FrozenDataset {
   readonly hasFieldTtls: boolean
@@ -58,8 +62,9 @@ export class FrozenDataset {
     this.#bytesMax = bytesMax
     for (let number = 0; number < systemDatabase; number++) {
       const database = states.frozen.database(number)
-      if (database !== undefined)
-        this.#sources.set(database, { number, database, keyspace: keyspaceOf(number) })
+      if (database === undefined) continue
+      database.hold()
+      this.#sources.set(database, { number, database, keyspace: keyspaceOf(number) })
     }
     this.hasFieldTtls = [...this.#sources.keys()].some(({ index }) => index.expiringHashes.count > 0)
     this.#live.beforeChange.add(this.#beforeChange)
@@ -75,7 +80,7 @@ export class FrozenDataset {
       if (copied !== undefined) return copied
       const source = this.#currentSource()
       if (source === undefined) return undefined
-      this.#keys ??= source.database.entriesIn(this.#position % slotCount).map(({ key }) => key)
+      this.#keys ??= source.database.keysIn(this.#position % slotCount)
       const key = this.#keys.pop()
       if (key === undefined) this.#leaveSlot()
       else if (this.#mark(source, key)) {
@@ -89,6 +94,7 @@ export class FrozenDataset {
   close(): void {
     this.#isClosed = true
     this.#live.beforeChange.delete(this.#beforeChange)
+    for (const database of this.#sources.keys()) database.release()
     this.#sources.clear()
     this.#marks.clear()
     this.#copies.length = 0
@@ -121,8 +127,8 @@ export class FrozenDataset {
   }
 
   /** Returns false if the key needs no copy any more. */
-  #mark({ number, database }: Source, key: string): boolean {
-    const position = number * slotCount + (database.hashOf(key) % slotCount)
+  #mark({ number }: Source, key: string): boolean {
+    const position = number * slotCount + (hashOfString(key) % slotCount)
     if (position < this.#position) return false
     const marks = this.#marks.get(position) ?? { keys: new StringSet(), bytes: 0 }
     if (marks.keys.has(key)) return false
@@ -135,10 +141,12 @@ export class FrozenDataset {
 
   *#copyKey({ number, database, keyspace }: Source, key: string): Steps<void> {
     const value = yield* copyValue(keyspace, key)
-    const entry = database.entry(key)
-    if (value === undefined || entry === undefined) return
-    const expiresAt = entry.expiry?.score ?? Number.POSITIVE_INFINITY
-    this.#copies.push([{ database: number, key, value, expiresAt }, entry.bytes])
-    this.#heldBytes += entry.bytes
+    const cell = database.cellOf(key)
+    if (value === undefined || cell === noCell) return
+    const { values } = database
+    const expiresAt = values.key.open(cell).expiry() ?? Number.POSITIVE_INFINITY
+    const bytes = values.bytesOf(cell) + copyBytes + itemBytes * (values.collectionOf(cell)?.items.count ?? 0)
+    this.#copies.push([{ database: number, key, value, expiresAt }, bytes])
+    this.#heldBytes += bytes
   }
 }

@@ -15,13 +15,16 @@
  *    wins, and a place without a write has not changed.
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
  * 4. Deleting a key, flushing a database, and their undo take constant time. So does the split of a shard.
+ * 5. Each cell has one owner: a database, the undo of an effect, or the queue of what is freed in steps.
  *
- * Files in reading order: `effects`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`. The data:
- * `database`, `key-index`, `key-table`, `strings`, and `collection` with `fields`, `scores`, `list` and `stream`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`,
- * `division`.
+ * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`.
+ * Keys: `key-cell`, `database`, `key-index`, `key-table`, `key-hasher`, `expiry-heap`.
+ * Values: `values`, `strings`, `siblings`, `small-collection`, and `collection` with `fields`, `scores`, `list`, `stream`.
+ * Snapshots: `snapshot`, `key-loader`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`, `division`.
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
-export { type Effect, EffectDecoder, encodeEffects, joinChunks, sizeOfEffect } from './effects.ts'
+export { EffectDecoder } from './effect-decoder.ts'
+export { type Effect, encodeEffects, joinChunks, sizeOfEffect } from './effects.ts'
 export type { FrozenDataset } from './frozen-dataset.ts'
 export { systemDatabase } from './state.ts'

@@ -1,48 +1,83 @@
 import { StringMap } from '../../base/util/index.ts'
+import type { Cell } from '../cells/index.ts'
 import { type Order, orderByScore, type Scored } from '../structures/index.ts'
-import { type Collection, isCollection } from './collection.ts'
-import { KeyTable, type Linked } from './key-table.ts'
-import type { PagedString, Siblings } from './strings.ts'
+import { ExpiryHeap } from './expiry-heap.ts'
+import { KeyTable } from './key-table.ts'
+import type { Values } from './values.ts'
 
-export type Value = string | PagedString | Siblings | Collection
-
-/** What a database has for a key. */
-export interface Entry extends Linked<Entry> {
-  value: Value
-  /** Its item in `KeyIndex.expiring`. */
-  expiry: Scored | undefined
-  /** Its share of the database's totals. */
-  sum: number
-  bytes: number
-  /** For eviction, and not replicated: see `usage`. */
-  usedAt: number
-  frequency: number
-}
-
-/** The entries of a database, by key and by expiry. */
+/** The cells of a database's keys, by name and by expiry. */
 export class KeyIndex {
-  readonly table: KeyTable<Entry> = new KeyTable()
-  /** The keys that have a TTL, with their expiries as scores. */
-  readonly expiring: Order<Scored> = orderByScore([])
+  readonly table: KeyTable
+  readonly expiring: ExpiryHeap
   /** The hashes that have fields with a TTL, by the first expiry. */
   readonly expiringHashes: Order<Scored> = orderByScore([])
   readonly #hashExpiries = new StringMap<Scored>()
+  readonly #values: Values
 
-  add(entry: Entry): void {
-    this.table.add(entry)
-    if (entry.expiry !== undefined) this.expiring.add(entry.expiry)
-    this.listHash(entry.key, entry.value)
+  constructor(values: Values) {
+    this.table = new KeyTable(values)
+    this.expiring = new ExpiryHeap(values.cells)
+    this.#values = values
   }
 
-  delete(entry: Entry): void {
-    this.table.delete(entry)
-    if (entry.expiry !== undefined) this.expiring.remove(entry.expiry)
-    this.listHash(entry.key, '')
+  add(key: string, cell: Cell): void {
+    this.table.add(key, cell)
+    const expiresAt = this.#values.key.open(cell).expiry()
+    if (expiresAt !== undefined) this.expiring.add(cell, expiresAt)
+    this.listHash(key, cell)
+  }
+
+  delete(key: string, cell: Cell): void {
+    this.table.delete(key, cell)
+    if (this.#values.key.open(cell).hasExpiry) this.expiring.remove(cell)
+    this.#list(key, undefined)
+  }
+
+  /** The key's cell gets the content of `other`, with its expiry, and `other` gets the old content. */
+  exchange(key: string, cell: Cell, other: Cell): void {
+    const { key: cursor, cells } = this.#values
+    const expiresAt = cursor.open(other).expiry()
+    const position = this.#leave(cell, expiresAt)
+    cells.exchange(cell, other)
+    this.#enter(position, cell, expiresAt)
+    this.listHash(key, cell)
+  }
+
+  setExpiry(cell: Cell, expiresAt: number | undefined): void {
+    const position = this.#leave(cell, expiresAt)
+    this.#values.key.open(cell).setExpiry(expiresAt)
+    this.#enter(position, cell, expiresAt)
   }
 
   /** Updates `expiringHashes` for the key's present value. */
-  listHash(key: string, value: Value): void {
-    const score = isCollection(value) ? value.expiries?.order.at(0)?.score : undefined
+  listHash(key: string, cell: Cell): void {
+    this.#list(key, this.#values.largeOf(cell)?.expiries?.order.at(0)?.score)
+  }
+
+  /** A key that has expired, or a hash with a field that has. */
+  firstExpired(nowMs: number): string | undefined {
+    const { expiring, expiringHashes } = this
+    if (expiring.count > 0 && expiring.timeAt(0) <= nowMs)
+      return this.#values.key.open(expiring.cellAt(0)).key()
+    const first = expiringHashes.at(0)
+    return first !== undefined && first.score <= nowMs ? first.member : undefined
+  }
+
+  /** Before the expiry in a cell changes. Returns the key's position in the heap if it stays there. */
+  #leave(cell: Cell, expiresAt: number | undefined): number | undefined {
+    if (!this.#values.key.open(cell).hasExpiry) return undefined
+    if (expiresAt !== undefined) return this.expiring.positionOf(cell)
+    this.expiring.remove(cell)
+    return undefined
+  }
+
+  #enter(position: number | undefined, cell: Cell, expiresAt: number | undefined): void {
+    if (expiresAt === undefined) return
+    if (position === undefined) this.expiring.add(cell, expiresAt)
+    else this.expiring.update(position, cell, expiresAt)
+  }
+
+  #list(key: string, score: number | undefined): void {
     const before = this.expiringHashes.count === 0 ? undefined : this.#hashExpiries.get(key)
     if (before?.score === score) return
     if (before !== undefined) this.expiringHashes.remove(before)

@@ -1,126 +1,122 @@
-import { StringMap } from '../../base/util/index.ts'
+import { type Cell, CellIndex, noCell } from '../cells/index.ts'
 import { slotCount } from '../structures/index.ts'
+import type { Values } from './values.ts'
 
-/** What the table keeps in each of its items. */
-export interface Linked<Item> {
-  readonly key: string
-  /** `hashOfString` of the key. */
-  readonly hash: number
-  next: Item | undefined
-}
-
-type Buckets<Item> = (Item | undefined)[]
-
-/** Each shard grows on its own, so that no resize stalls the node. */
-const [shardBits, shardCount] = [10, 1_024]
-/** A shard has at least a bucket for each of its slots. */
-const slotsPerShard = slotCount / shardCount
-/** Chance does not make a longer chain, but a client that knows the hash function can. */
-const chainSizeMax = 16
-/** After so many empty buckets, `random` takes the next slot with keys. */
-const randomTriesMax = 32
+/** Neighbouring slots share a table. The top bits of an entry's hash tell them apart. */
+const slotBits = 4
+const tableCount = slotCount >> slotBits
+const prefetchedSizeMax = 256
 
 /**
- * A hash table with chaining, for millions of keys. A lookup has half the cache misses of one in a Map for each slot.
+ * The cells of keys by their names.
  *
  * The low bits of a key's hash are its slot, which is the same on all nodes, so a cursor of SCAN survives a failover. Hash tags
- * do not count: they would fill one slot.
+ * do not count: they would fill one slot. The place within a table depends on a secret hash, so no choice of keys makes lookups
+ * slow.
  */
-export class KeyTable<Item extends Linked<Item>> {
-  readonly #shards: (Buckets<Item> | undefined)[] = []
-  readonly #counts: number[] = []
-  /** By slot: the items whose chains were full. A Map has a secret seed. */
-  readonly #overflow = new Map<number, StringMap<Item>>()
+export class KeyTable {
+  /** Without a use of what `prefetch` reads, V8 could leave out the reads. */
+  prefetched = 0
+  readonly #values: Values
+  readonly #index = new CellIndex(tableCount)
+  /** The tables before this one were taken by `takeSome`. */
+  #takenCount = 0
 
-  get(key: string, hash: number): Item | undefined {
-    let item = this.headOf(hash)
-    while (item !== undefined && (item.hash !== hash || item.key !== key)) item = item.next
-    return item !== undefined || this.#overflow.size === 0
-      ? item
-      : this.#overflow.get(hash % slotCount)?.get(key)
+  constructor(values: Values) {
+    this.#values = values
   }
 
-  /** The first item of the chain for this hash. */
-  headOf(hash: number): Item | undefined {
-    const buckets = this.#shards[hash % shardCount]
-    return buckets?.[(hash >>> shardBits) & (buckets.length - 1)]
+  /** `noCell` if there is none. */
+  find(key: string): Cell {
+    const { hash, secret } = this.#values.hasher.of(key)
+    const table = tableOf(hash)
+    const mark = markOf(hash, secret)
+    let cell = this.#index.find(table, mark)
+    while (cell !== noCell && !this.#values.key.open(cell).hasKey(key))
+      cell = this.#index.find(table, mark, cell)
+    return cell
   }
 
-  /** Its key must not be in the table. */
-  add(item: Item): void {
-    const shard = item.hash % shardCount
-    const count = (this.#counts[shard] ?? 0) + 1
-    this.#counts[shard] = count
-    const buckets = this.#shards[shard] ?? []
-    this.#link(
-      count > buckets.length ? this.#resize(shard, Math.max(slotsPerShard, 2 * buckets.length)) : buckets,
-      item,
+  /** The key must not be in the table. */
+  add(key: string, cell: Cell): void {
+    const { hash, secret } = this.#values.hasher.of(key)
+    this.#index.add(tableOf(hash), markOf(hash, secret), cell)
+  }
+
+  /** The key must be in the table. */
+  delete(key: string, cell: Cell): void {
+    const { hash, secret } = this.#values.hasher.of(key)
+    this.#index.remove(tableOf(hash), markOf(hash, secret), cell)
+  }
+
+  /** The table may change meanwhile. Each key that stays is visited, and each cell is in the table when it is yielded. */
+  *cellsIn(slot: number): Iterable<Cell> {
+    const [index, table] = [this.#index, tableOf(slot)]
+    const entries = index.entriesOf(table, slotBits, slot % 2 ** slotBits)
+    for (let at = 1; at < entries.length; at += 2)
+      this.prefetched ^= this.#values.cells.offsetOf(entries[at] as Cell)
+    for (let at = 1; at < entries.length; at += 2)
+      this.prefetched ^= this.#values.cells.touch(entries[at] as Cell)
+    for (let at = 0; at < entries.length; at += 2) {
+      const cell = entries[at + 1] as Cell
+      if (index.has(table, entries[at] as number, cell)) yield cell
+    }
+  }
+
+  keysIn(slot: number): string[] {
+    const entries = this.#index.entriesOf(tableOf(slot), slotBits, slot % 2 ** slotBits)
+    const keys: string[] = []
+    for (let at = 1; at < entries.length; at += 2) keys.push(this.#values.key.open(entries[at] as Cell).key())
+    return keys
+  }
+
+  /** A quick test, because most slots of a small database have no keys. */
+  mayHaveKeysIn(slot: number): boolean {
+    return this.#index.countOf(tableOf(slot)) > 0
+  }
+
+  /** Each key has about the same chance. */
+  random(random: () => number): Cell {
+    return this.#index.random(random)
+  }
+
+  /** The CPU overlaps reads that are close together and independent, so each loop takes one step for all keys. */
+  prefetch(keys: readonly string[]): void {
+    const { cells, hasher } = this.#values
+    const index = this.#index
+    const hashes = hasher.announce(
+      keys.filter((key, at) => key.length <= prefetchedSizeMax && (at === 0 || key !== keys[at - 1])),
     )
-  }
-
-  /** It must be in the table. */
-  delete(item: Item): void {
-    const [shard, slot] = [item.hash % shardCount, item.hash % slotCount]
-    const buckets = this.#shards[shard] as Buckets<Item>
-    const at = (item.hash >>> shardBits) & (buckets.length - 1)
-    let before = buckets[at]
-    while (before !== undefined && before !== item && before.next !== item) before = before.next
-    if (before === item) buckets[at] = item.next
-    else if (before !== undefined) before.next = item.next
-    else if (this.#overflow.get(slot)?.delete(item.key) && this.#overflow.get(slot)?.size === 0)
-      this.#overflow.delete(slot)
-    item.next = undefined
-    const count = (this.#counts[shard] as number) - 1
-    this.#counts[shard] = count
-    if (buckets.length > slotsPerShard && count < buckets.length / 8) this.#resize(shard, buckets.length / 2)
-  }
-
-  /** A copy, so the table may change while the caller goes through it. */
-  slot(slot: number): Item[] {
-    const overflow = this.#overflow.get(slot)
-    const items = overflow === undefined ? [] : [...overflow.values()]
-    const buckets = this.#shards[slot % shardCount]
-    if (buckets === undefined) return items
-    for (let at = slot >>> shardBits; at < buckets.length; at += slotsPerShard)
-      for (let item = buckets[at]; item !== undefined; item = item.next) items.push(item)
-    return items
-  }
-
-  /** Each item has about the same chance. */
-  random(random: () => number): Item | undefined {
-    const below = (count: number): number => Math.floor(random() * count)
-    let items: Item[] = []
-    for (let tries = 0; tries < randomTriesMax && items.length === 0; tries++) {
-      const buckets = this.#shards[below(shardCount)]
-      for (let item = buckets?.[below(buckets.length)]; item !== undefined; item = item.next) items.push(item)
+    const found: Cell[] = []
+    let sum = 0
+    for (let at = 0; at < hashes.length; at += 2) {
+      const hash = hashes[at] as number
+      sum ^= index.touch(tableOf(hash), markOf(hash, hashes[at + 1] as number))
     }
-    const first = below(slotCount)
-    for (let i = 0; i < slotCount && items.length === 0; i++) items = this.slot((first + i) % slotCount)
-    return items[below(items.length)]
+    for (let at = 0; at < hashes.length; at += 2) {
+      const hash = hashes[at] as number
+      const cell = index.find(tableOf(hash), markOf(hash, hashes[at + 1] as number))
+      if (cell !== noCell) found.push(cell)
+    }
+    for (const cell of found) sum ^= cells.offsetOf(cell)
+    for (const cell of found) sum ^= cells.touch(cell)
+    this.prefetched = sum
   }
 
-  #link(buckets: Buckets<Item>, item: Item): void {
-    const at = (item.hash >>> shardBits) & (buckets.length - 1)
-    let size = 0
-    for (let other = buckets[at]; other !== undefined; other = other.next) size++
-    item.next = size < chainSizeMax ? buckets[at] : undefined
-    if (size < chainSizeMax) buckets[at] = item
-    else {
-      const slot = item.hash % slotCount
-      this.#overflow.set(slot, (this.#overflow.get(slot) ?? new StringMap<Item>()).set(item.key, item))
+  /** Takes a part of the cells out of the table. Empty if none is left. */
+  takeSome(): Cell[] {
+    while (this.#takenCount < tableCount) {
+      const cells = this.#index.takeAll(this.#takenCount++)
+      if (cells.length > 0) return cells
     }
+    return []
   }
+}
 
-  #resize(shard: number, size: number): Buckets<Item> {
-    const buckets: Buckets<Item> = new Array(size).fill(undefined)
-    for (let item of this.#shards[shard] ?? []) {
-      while (item !== undefined) {
-        const { next } = item
-        this.#link(buckets, item)
-        item = next
-      }
-    }
-    this.#shards[shard] = buckets
-    return buckets
-  }
+function tableOf(hash: number): number {
+  return (hash & (slotCount - 1)) >> slotBits
+}
+
+function markOf(hash: number, secret: number): number {
+  return (hash << (32 - slotBits)) | (secret >>> slotBits)
 }

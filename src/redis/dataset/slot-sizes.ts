@@ -18,9 +18,12 @@ export class SlotSizes {
   readonly #pages: (Float64Array | undefined)[] = new Array(slotCount / pageSlots).fill(undefined)
   /** The slots that have keys. */
   usedCount = 0
+  /** A change of a key comes in several calls. */
+  #lastKey = ''
+  #lastSlot = slotOf('')
 
   addKeys(key: string, count: number, expiringCount: number): void {
-    const slot = slotOf(key)
+    const slot = this.#slotOf(key)
     const before = this.countIn(slot)
     this.#set(slot, countAt, before + count)
     this.#set(slot, expiringAt, this.#get(slot, expiringAt) + expiringCount)
@@ -28,7 +31,7 @@ export class SlotSizes {
   }
 
   addContent(key: string, bytes: number, sum: number): void {
-    const slot = slotOf(key)
+    const slot = this.#slotOf(key)
     this.#set(slot, bytesAt, this.#get(slot, bytesAt) + bytes)
     this.#set(slot, sumAt, (this.#get(slot, sumAt) + sum) | 0)
   }
@@ -75,6 +78,12 @@ export class SlotSizes {
       if (gap < best.gap || (gap === best.gap && 2 * slot <= first + end)) best = { slot, gap }
     }
     return best.slot
+  }
+
+  #slotOf(key: string): number {
+    if (key !== this.#lastKey) this.#lastSlot = slotOf(key)
+    this.#lastKey = key
+    return this.#lastSlot
   }
 
   #get(slot: number, position: number): number {

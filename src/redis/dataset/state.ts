@@ -1,13 +1,16 @@
-import { Cells } from '../cells/index.ts'
+import { type Cell, noCell } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
-import { slotCount } from '../structures/index.ts'
-import { Collection, isCollection, isFieldsName } from './collection.ts'
+import { isFieldsName } from './collection.ts'
 import { Database } from './database.ts'
-import { type Effect, type EffectKind, malformed, type Scalar } from './effects.ts'
-import type { Entry, Value } from './key-index.ts'
+import { type EffectDecoder, places } from './effect-decoder.ts'
+import { type Effect, type EffectKind, type Encoded, malformed, type Scalar } from './effects.ts'
+import { forms } from './key-cell.ts'
+import { type KeyLoader, smallTypeAt } from './key-loader.ts'
 import { SlotSizes } from './slot-sizes.ts'
-import { PagedString, Siblings } from './strings.ts'
+import { effectsOf } from './snapshot.ts'
+import { sliceString, stringSize, writeString } from './strings.ts'
 import type { Usage } from './usage.ts'
+import type { Values } from './values.ts'
 
 /** Holds the state of the server, such as scripts. Clients cannot select it. */
 export const systemDatabase = 16
@@ -16,35 +19,37 @@ export const systemDatabase = 16
 const firstMapping = String.fromCharCode(...Array.from({ length: systemDatabase + 1 }, (_, number) => number))
 /** The longest string that Redis has. */
 const rangeEndMax = 512 * 1024 * 1024
-const snapshotRangeSize = 16 * 1024
+const prefetchedCount = 32
 
 interface OldRange {
   readonly part: string
   readonly length: number
 }
 
-/** What an effect has replaced. Its kind tells which of these it is. */
-export type Before = Value | Scalar | Entry | Database | OldRange | undefined
+/** What an effect has replaced. Its kind tells which of these it is. It must be passed to `revert` or to `release`, once. */
+export type Before = Cell | Scalar | Database | OldRange | undefined
 
 /** All databases, and what each effect does to them. */
 export class State {
   mapping: string = firstMapping
   /** The memory of all databases. */
-  readonly cells: Cells = new Cells()
+  bytes = 0
+  values: Values
   /** They hear of a key before it changes. */
   readonly beforeChange: Set<(database: Database, key: string) => void> = new Set()
   #databases: (Database | undefined)[] = []
   readonly #usage: Usage
   readonly #isShard: boolean
 
-  constructor(usage: Usage, isShard = false) {
+  constructor(values: Values, usage: Usage, isShard = false) {
+    this.values = values
     this.#usage = usage
     this.#isShard = isShard
   }
 
-  /** A state with the same databases. It does not follow flushes and swaps. */
+  /** A state with the same databases, for reads. It does not follow flushes and swaps, and does not hold the databases. */
   shallowCopy(): State {
-    const copy = new State(this.#usage)
+    const copy = new State(this.values, this.#usage)
     copy.mapping = this.mapping
     copy.#databases = [...this.#databases]
     return copy
@@ -60,22 +65,27 @@ export class State {
       : this.mapping.indexOf(String.fromCharCode(physical))
   }
 
-  /** A hint that these effects come next. Most neighbours are in the same database. */
-  prefetch(effects: readonly Effect[]): void {
-    if (effects.length > 1)
-      this.#databases[(effects[0] as Effect).database]?.prefetch(effects.map(({ key }) => key))
+  /** A hint that the effects from this row on come next. Most neighbours are in the same database. Returns the row after them. */
+  prefetch(rows: EffectDecoder, first: number): number {
+    const keys: string[] = []
+    let end = first
+    for (; end < rows.count && keys.length < prefetchedCount; end++)
+      if (!rows.continuesAt(end)) keys.push(rows.keys[end] as string)
+    if (keys.length > 1) this.#databases[rows.databaseAt(first)]?.index.table.prefetch(keys)
+    return end
   }
 
-  /** The memory of all databases. */
-  get bytes(): number {
-    let bytes = 0
-    for (const database of this.#databases) if (database !== undefined) bytes += database.bytes
-    return bytes
+  /** Drops all data, and continues in this memory. */
+  restart(values: Values): void {
+    this.#reset()
+    this.values = values
   }
 
-  /** The keys of a shard that has none yet. */
-  adopt(keys: Database | undefined): void {
-    this.#databases[0] = keys
+  /** The keys of a shard that has no data yet. It continues in their memory. */
+  adopt(keys: Database): void {
+    this.restart(keys.values)
+    keys.hold()
+    this.#replace(0, keys)
   }
 
   /** Undefined if it was never written, or flushed. */
@@ -90,151 +100,169 @@ export class State {
   perform(effect: Effect): Before {
     const { kind, key, value } = effect
     const database = this.#databases[effect.database]
-    if (this.beforeChange.size > 0) this.#announce(effect)
+    if (this.beforeChange.size > 0) this.#announce(effect.database, key)
     switch (kind) {
       case 'string':
-        return this.#setValue(effect, value as string)
       case 'versions':
-        return this.#setValue(effect, new Siblings(value as string))
-      case 'create':
-        return this.#setValue(effect, new Collection(value as FieldsName, this.cells))
+      case 'create': {
+        const target = database ?? this.#create(effect.database)
+        const expiresAt = target.expiryOf(key)
+        const content =
+          kind === 'create'
+            ? this.values.newCollection(key, value as FieldsName, expiresAt)
+            : this.values.newString(key, forms[kind], value as string, expiresAt)
+        return this.#put(target, key, content)
+      }
       case 'delete':
-        return database?.delete(key)
+        return database?.delete(key) ?? noCell
       case 'flush':
-        this.#databases[effect.database] = undefined
-        return database
+        return this.#replace(effect.database, undefined)
       case 'mapping': {
         const before = this.mapping
         this.mapping = value as string
         return before
       }
       case 'reset':
-        this.mapping = firstMapping
-        this.#databases = []
+        this.#reset()
         return undefined
     }
-    const entry = database?.entry(key)
-    if (database === undefined || entry === undefined) return undefined
-    const before = changePart(database, entry, effect)
-    database.recount(entry)
+    const cell = database?.cellOf(key) ?? noCell
+    if (database === undefined || cell === noCell) return undefined
+    database.tally(key, cell, -1)
+    const before = changePart(database, cell, effect)
+    database.tally(key, cell, 1)
     return before
   }
 
+  /** Performs the effect in this row for good, and perhaps some that follow on the same key. Returns the row after them. */
+  apply(rows: EffectDecoder, row: number, loader: KeyLoader): number {
+    const kind = rows.kindAt(row)
+    if (kind === 'string' || kind === 'create') {
+      const [number, key] = [rows.databaseAt(row), rows.keys[row] as string]
+      if (this.beforeChange.size > 0) this.#announce(number, key)
+      const database = this.#databases[number] ?? this.#create(number)
+      const content = loader.load(row, this.values.key, database.expiryOf(key))
+      if (content !== noCell) {
+        release(this.values, kind, this.#put(database, key, content))
+        return loader.end
+      }
+    }
+    release(this.values, kind, this.perform(rows.effectAt(row)))
+    return row + 1
+  }
+
   /** A write counts as an access on a follower too, so that it knows what to evict when it leads. */
-  use({ database, key }: Effect): void {
-    const entry = this.#databases[database]?.entry(key)
-    if (entry !== undefined) this.#usage.use(entry)
+  use(database: number, key: string): void {
+    const cell = this.#databases[database]?.cellOf(key) ?? noCell
+    if (cell !== noCell) this.#usage.use(this.values.key.open(cell))
   }
 
   /** Undoes the last effect that is not undone yet. */
   revert(effect: Effect, before: Before): void {
     const { kind, key, field } = effect
     const database = this.#databases[effect.database] as Database
-    if (this.beforeChange.size > 0) this.#announce(effect)
-    if (kind === 'flush') this.#databases[effect.database] = before as Database | undefined
-    else if (kind === 'delete') database.add(before as Entry)
-    else if (kind === 'string' || kind === 'versions' || kind === 'create') {
-      if (before === undefined) database.delete(key)
-      else this.#setValue(effect, before as Value)
+    if (this.beforeChange.size > 0) this.#announce(effect.database, key)
+    if (kind === 'flush') this.#replace(effect.database, before as Database | undefined)?.release()
+    else if (isWholeKey(kind)) {
+      const undone = before === noCell ? database.delete(key) : database.put(key, before as Cell)
+      release(this.values, kind, undone)
     } else if (kind === 'range') {
       const { part, length } = before as OldRange
-      const entry = database.entry(key) as Entry
-      const text = entry.value as PagedString
-      text.write(field as number, part)
-      text.resize(length)
-      database.recount(entry)
+      const cell = database.cellOf(key)
+      database.tally(key, cell, -1)
+      writeString(this.values.key.open(cell), field as number, part, length)
+      database.tally(key, cell, 1)
     } else this.perform({ kind, database: effect.database, key, field, value: before as Scalar | undefined })
   }
 
   /** Effects that rebuild everything. The data may change meanwhile: what does not change is among them. */
-  *effects(): Iterable<Effect> {
+  *effects(chunkSize: number | undefined): Iterable<Effect | Encoded> {
     yield { kind: 'reset', database: 0, key: '', field: '', value: undefined }
     yield { kind: 'mapping', database: 0, key: '', field: '', value: this.mapping }
-    for (let database = 0; database <= systemDatabase; database++)
-      yield* effectsOfEach(database, this.entriesOf(database))
+    for (let number = 0; number <= systemDatabase; number++)
+      yield* effectsOf(number, () => this.#databases[number], chunkSize)
   }
 
-  /** Those of a physical database, which may change meanwhile. */
-  *entriesOf(database: number): Iterable<Entry> {
-    for (let slot = 0; slot < slotCount && this.#databases[database] !== undefined; slot++)
-      yield* this.#databases[database]?.entriesIn(slot) ?? []
-  }
-
-  #announce({ database: number, key }: Effect): void {
+  #announce(number: number, key: string): void {
     const database = this.#databases[number]
     if (database !== undefined) for (const listener of this.beforeChange) listener(database, key)
   }
 
-  /** The key keeps its TTL. */
-  #setValue({ database: number, key }: Effect, value: Value): Value | undefined {
-    this.#databases[number] ??= new Database(this.#isShard && number === 0 ? new SlotSizes() : undefined)
-    const database = this.#databases[number]
-    const entry = database.entry(key)
-    if (entry === undefined) {
-      database.add(this.#usage.newEntry(key, database.hashOf(key), value))
-      return undefined
-    }
-    const before = entry.value
-    entry.value = value
-    database.recount(entry)
-    database.index.listHash(key, value)
+  #put(database: Database, key: string, content: Cell): Cell {
+    const before = database.put(key, content)
+    if (before === noCell) this.#usage.begin(this.values.key.open(content))
     return before
+  }
+
+  #create(number: number): Database {
+    const database = new Database(this.values, this.#isShard && number === 0 ? new SlotSizes() : undefined)
+    this.#replace(number, database)
+    return database
+  }
+
+  /** Returns the old database, which the caller now holds. */
+  #replace(number: number, database: Database | undefined): Database | undefined {
+    const before = this.#databases[number]
+    this.#databases[number] = database
+    this.bytes += (database?.bytes ?? 0) - (before?.bytes ?? 0)
+    if (database !== undefined) database.total = this
+    return before
+  }
+
+  #reset(): void {
+    this.mapping = firstMapping
+    for (let number = 0; number < this.#databases.length; number++)
+      this.#replace(number, undefined)?.release()
   }
 }
 
-function changePart(database: Database, entry: Entry, { kind, key, field, value }: Effect): Before {
-  const old = entry.value
-  if (kind === 'expiry') return database.setExpiry(entry, value as number | undefined)
-  if (isCollection(old)) {
-    if (kind === old.type) return old.put(field, value)
-    if (kind !== 'fieldExpiry' || old.type !== 'hash') return undefined
-    const before = old.putExpiry(field, value)
-    database.index.listHash(key, old)
+/** Frees what an effect has replaced, because it will not be undone. `values` is the memory in which it was performed. */
+export function release(values: Values, kind: EffectKind, before: Before): void {
+  if (kind === 'flush') (before as Database | undefined)?.release()
+  else if (before !== noCell && isWholeKey(kind)) values.free(before as Cell)
+}
+
+function isWholeKey(kind: EffectKind): boolean {
+  return kind === 'string' || kind === 'delete' || kind === 'create' || kind === 'versions'
+}
+
+function changePart({ values, index }: Database, cell: Cell, { kind, key, field, value }: Effect): Before {
+  if (kind === 'expiry') {
+    const before = values.key.open(cell).expiry()
+    index.setExpiry(cell, value as number | undefined)
     return before
   }
-  if (kind !== 'range' || old instanceof Siblings) return undefined
+  const type = values.typeOf(cell)
+  if (kind === type) return values.putItem(cell, field, value)
+  if (kind === 'fieldExpiry' && type === 'hash') {
+    const before = values.putFieldExpiry(cell, field, value)
+    index.listHash(key, cell)
+    return before
+  }
+  const text = values.key.open(cell)
+  if (kind !== 'range' || text.form !== forms.string) return undefined
   const [offset, part] = [field as number, value as string]
-  const text = typeof old === 'string' ? new PagedString(old) : old
-  const before = { part: text.slice(offset, offset + part.length), length: text.length }
-  text.write(offset, part)
-  entry.value = text
+  const before = { part: sliceString(text, offset, offset + part.length), length: stringSize(text) }
+  writeString(text, offset, part, Math.max(before.length, offset + part.length))
   return before
 }
 
-export function* effectsOfEach(database: number, entries: Iterable<Entry>): Iterable<Effect> {
-  for (const entry of entries) yield* effectsOf(database, entry)
-}
-
-function* effectsOf(database: number, { key, value, expiry }: Entry): Iterable<Effect> {
-  const effect = (kind: EffectKind, field: Scalar, value: Scalar): Effect => ({
-    kind,
-    database,
-    key,
-    field,
-    value,
-  })
-  if (typeof value === 'string') yield effect('string', '', value)
-  else if (value instanceof Siblings) yield effect('versions', '', value.packed)
-  else if (value instanceof PagedString) {
-    yield effect('string', '', '')
-    for (let at = 0; at < value.length; at += snapshotRangeSize)
-      yield effect('range', at, value.slice(at, at + snapshotRangeSize))
-  } else {
-    yield effect('create', '', value.type)
-    for (const [field, item] of value.items.walk()) yield effect(value.type, field, item)
-    for (const [field, expiresAt] of value.expiries?.items.walk() ?? [])
-      yield effect('fieldExpiry', field, expiresAt)
+/** Errors: frame-malformed, if `perform` cannot take one of the effects. */
+export function checkEffects(rows: EffectDecoder): void {
+  for (let row = 0; row < rows.count; row++) {
+    const kind = rows.kindAt(row)
+    if (rows.databaseAt(row) > systemDatabase) throw malformed('an unknown database')
+    if (
+      kind === 'create' &&
+      smallTypeAt(rows, row) === undefined &&
+      !isFieldsName(rows.textAt(row, places.value))
+    )
+      throw malformed('an unknown type')
+    if (kind === 'mapping' && [...rows.textAt(row, places.value)].sort().join('') !== firstMapping)
+      throw malformed('a wrong mapping')
+    if (kind !== 'range' && kind !== 'list') continue
+    const at = rows.numberAt(row, places.field)
+    const isValid = kind === 'range' ? at >>> 0 === at && at <= rangeEndMax : Math.abs(at) < 2 ** 52
+    if (!isValid) throw malformed('a position out of range')
   }
-  if (expiry !== undefined) yield effect('expiry', '', expiry.score)
-}
-
-/** Errors: frame-malformed, if `perform` cannot take the effect. */
-export function checkEffect({ kind, database, field, value }: Effect): void {
-  if (database > systemDatabase) throw malformed('an unknown database')
-  if (kind === 'create' && !isFieldsName(value)) throw malformed('an unknown type')
-  if (kind === 'mapping' && [...(value as string)].sort().join('') !== firstMapping)
-    throw malformed('a wrong mapping')
-  if (typeof field !== 'number') return
-  const isValid = kind === 'range' ? field >>> 0 === field && field <= rangeEndMax : Math.abs(field) < 2 ** 52
-  if (!isValid) throw malformed('a position out of range')
 }

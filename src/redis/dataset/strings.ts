@@ -1,98 +1,174 @@
-import { bytesFromLatin1, crc32c } from '../../base/util/index.ts'
-import type { Seen } from '../clocks/index.ts'
-import { pack, unpack } from '../commands/index.ts'
-import { sumOfText } from './sums.ts'
+/**
+ * Strings in cells. One of up to `pageSize` bytes is the value in its key's cell. A longer one has a cell for each page, so a
+ * write copies only what it touches, and its value is `u32 size | i32 cell of each page`. A page of zeros needs no cell.
+ *
+ * Each function takes the open cell of the key.
+ */
+import {
+  allocateMemory,
+  assert,
+  freeMemory,
+  latin1FromBytes,
+  latin1FromRange,
+  putLatin1,
+} from '../../base/util/index.ts'
+import { type Cell, copyRange, costOf, noCell } from '../cells/index.ts'
+import type { KeyCell } from './key-cell.ts'
+import { sumOfBytes, sumOfText } from './sums.ts'
 
-const pageSize = 4_096
-const zeroPage = '\0'.repeat(pageSize)
+export const pageSize: number = 16 * 1024
+const wordSize = 4
+const freedPerStep = 64
 
-/** A long string that is changed in place: a write copies only the pages that it touches. */
-export class PagedString {
-  length = 0
-  /** All but the last are full. */
-  #pages: string[] = []
-  /** The whole string, until the next change. The pages are slices of it, and so share its memory. */
-  #whole: string | undefined
+/** The room that `fillString` needs in a new cell. */
+export function roomFor(text: string): number {
+  return text.length <= pageSize ? text.length : 0
+}
 
-  constructor(text: string) {
-    this.#split(text)
+export function fillString(key: KeyCell, text: string): void {
+  if (text.length > pageSize) resize(key, text.length)
+  put(key, 0, text)
+  key.setSum(sumOf(key))
+}
+
+export function stringSize(key: KeyCell): number {
+  return key.isPaged ? key.numbers.getUint32(key.valueFirst, true) : key.valueEnd - key.valueFirst
+}
+
+/** The memory outside the key's cell. Pages of zeros count, because any write may fill them. */
+export function pageBytes(key: KeyCell): number {
+  const size = stringSize(key)
+  const rest = size % pageSize
+  return Math.floor(size / pageSize) * costOf(pageSize) + (rest === 0 ? 0 : costOf(rest))
+}
+
+/** The bytes [first, end), as far as the string has them. */
+export function sliceString(key: KeyCell, first: number, wantedEnd: number): string {
+  assert(first >= 0, 'a slice begins within its string')
+  const end = Math.min(wantedEnd, stringSize(key))
+  if (first >= end) return ''
+  if (!key.isPaged) return latin1FromRange(key.bytes, key.valueFirst + first, key.valueFirst + end)
+  const { cells } = key
+  const single = end - first <= pageSize - (first % pageSize) ? pageAt(key, first) : noCell
+  if (single !== noCell) {
+    const offset = cells.offsetOf(single) + (first % pageSize)
+    return latin1FromRange(cells.pageOf(single).bytes, offset, offset + end - first)
   }
-
-  get text(): string {
-    return this.#whole ?? this.#split(this.#pages.join(''))
-  }
-
-  charCodeAt(index: number): number {
-    return (this.#pages[Math.floor(index / pageSize)] as string).charCodeAt(index % pageSize)
-  }
-
-  slice(first: number, end: number): string {
-    if (this.#whole !== undefined) return this.#whole.slice(first, end)
-    const page = Math.floor(first / pageSize)
-    const text = this.#pages.slice(page, Math.ceil(end / pageSize)).join('')
-    return text.slice(first - page * pageSize, end - page * pageSize)
-  }
-
-  /** Grows as needed, with zero bytes. */
-  write(offset: number, part: string): void {
-    if (offset + part.length > this.length) this.resize(offset + part.length)
-    this.#whole = undefined
-    for (let done = 0; done < part.length; ) {
-      const [index, first] = [Math.floor((offset + done) / pageSize), (offset + done) % pageSize]
-      const page = this.#pages[index] as string
-      const piece = part.slice(done, done + pageSize - first)
-      // Unlike `+`, `join` copies, so the new page does not keep the old one alive.
-      this.#pages[index] = [page.slice(0, first), piece, page.slice(first + piece.length)].join('')
-      done += piece.length
+  const joined = allocateMemory(end - first)
+  for (let at = first; at < end; ) {
+    const size = Math.min(end - at, pageSize - (at % pageSize))
+    const page = pageAt(key, at)
+    if (page === noCell) joined.fill(0, at - first, at - first + size)
+    else {
+      const offset = cells.offsetOf(page) + (at % pageSize)
+      copyRange(cells.pageOf(page).bytes, offset, offset + size, joined, at - first)
     }
+    at += size
   }
+  const text = latin1FromBytes(joined)
+  if (joined.length > pageSize) freeMemory(joined)
+  return text
+}
 
-  resize(length: number): void {
-    const pages = this.#pages
-    const count = Math.ceil(length / pageSize)
-    pages.length = Math.min(pages.length, count)
-    for (let index = Math.max(0, pages.length - 1); index < count; index++) {
-      const size = Math.min(pageSize, length - index * pageSize)
-      const page = pages[index] ?? zeroPage
-      pages[index] = page.length < size ? page + zeroPage.slice(0, size - page.length) : page.slice(0, size)
+/** Gives the string this size, with zeros for new bytes, and writes as much of the part as fits. */
+export function writeString(key: KeyCell, offset: number, part: string, size: number): void {
+  resize(key, size)
+  put(key, offset, part.slice(0, Math.max(0, size - offset)))
+  key.setSum(sumOf(key))
+}
+
+/** Frees the pages from this one on, in steps. */
+export function dropPages(key: KeyCell, firstPage: number): void {
+  const { cells } = key
+  const pages: Cell[] = []
+  for (let at = firstPage * pageSize; at < stringSize(key); at += pageSize) pages.push(pageAt(key, at))
+  cells.drop({
+    freeSome() {
+      for (const page of pages.splice(-freedPerStep)) if (page !== noCell) cells.free(page)
+      return pages.length > 0
+    },
+  })
+}
+
+function resize(key: KeyCell, size: number): void {
+  const before = stringSize(key)
+  if (size === before) return
+  if (size > pageSize !== key.isPaged) changeForm(key, size)
+  else if (key.isPaged) resizePages(key, before, size)
+  else {
+    const kept = Math.min(before, size)
+    const first = key.splice(key.valueFirst + kept, before - kept, size - kept)
+    key.bytes.fill(0, first, key.valueEnd)
+  }
+}
+
+function changeForm(key: KeyCell, size: number): void {
+  const kept = sliceString(key, 0, size)
+  if (key.isPaged) dropPages(key, 0)
+  key.setForm(key.form, !key.isPaged)
+  key.clearValue(key.isPaged ? wordSize : size)
+  if (key.isPaged) resizePages(key, 0, size)
+  put(key, 0, kept)
+}
+
+function resizePages(key: KeyCell, before: number, size: number): void {
+  const [countBefore, count] = [Math.ceil(before / pageSize), Math.ceil(size / pageSize)]
+  const keptCount = Math.min(countBefore, count)
+  if (count < countBefore) dropPages(key, count)
+  const first = key.splice(
+    key.valueFirst + wordSize * (1 + keptCount),
+    wordSize * (countBefore - keptCount),
+    wordSize * (count - keptCount),
+  )
+  for (let at = first; at < key.valueEnd; at += wordSize) key.numbers.setInt32(at, noCell, true)
+  key.numbers.setUint32(key.valueFirst, size, true)
+  const lastAt = (keptCount - 1) * pageSize
+  const last = keptCount === 0 ? noCell : pageAt(key, lastAt)
+  if (last === noCell) return
+  const { cells } = key
+  const [oldSize, newSize] = [cells.sizeOf(last), Math.min(pageSize, size - lastAt)]
+  cells.resize(last, newSize)
+  cells.pageOf(last).bytes.fill(0, cells.offsetOf(last) + oldSize, cells.offsetOf(last) + newSize)
+}
+
+/** The string must have the room. */
+function put(key: KeyCell, offset: number, part: string): void {
+  if (!key.isPaged) {
+    putLatin1(key.bytes, key.valueFirst + offset, part)
+    return
+  }
+  const { cells } = key
+  for (let done = 0; done < part.length; ) {
+    const at = offset + done
+    const piece = part.slice(done, done + pageSize - (at % pageSize))
+    let page = pageAt(key, at)
+    if (page === noCell) {
+      const size = Math.min(pageSize, stringSize(key) - at + (at % pageSize))
+      page = cells.take(size)
+      key.numbers.setInt32(wordOf(key, at), page, true)
+      if (piece.length < size)
+        cells.pageOf(page).bytes.fill(0, cells.offsetOf(page), cells.offsetOf(page) + size)
     }
-    this.length = length
-    this.#whole = undefined
-  }
-
-  #split(text: string): string {
-    this.#pages = []
-    for (let at = 0; at < text.length; at += pageSize) this.#pages.push(text.slice(at, at + pageSize))
-    this.length = text.length
-    this.#whole = text
-    return text
+    putLatin1(cells.pageOf(page).bytes, cells.offsetOf(page) + (at % pageSize), piece)
+    done += piece.length
   }
 }
 
-export type Version = readonly [value: string, writtenAtMs: number]
-
-/** A string that VSET has written: the values that no later write has seen, from the earliest to the latest. */
-export class Siblings {
-  readonly packed: string
-  /** The latest value, which other commands see. */
-  readonly text: string
-
-  constructor(packed: string) {
-    this.packed = packed
-    this.text = unpack(packed).at(-1) ?? ''
+function sumOf(key: KeyCell): number {
+  if (!key.isPaged) return sumOfBytes(key.bytes, key.valueFirst, key.valueEnd)
+  const { cells } = key
+  const charCodeAt = (at: number): number => {
+    const page = pageAt(key, at)
+    return page === noCell ? 0 : (cells.pageOf(page).bytes[cells.offsetOf(page) + (at % pageSize)] as number)
   }
-
-  get versions(): Version[] {
-    const parts = unpack(this.packed)
-    return parts.flatMap((value, at) => (at % 2 === 1 ? [[value, Number(parts[at - 1])] as const] : []))
-  }
+  return sumOfText({ length: stringSize(key), charCodeAt })
 }
 
-export function packVersions(versions: readonly Version[]): string {
-  return pack(versions.flatMap(([value, writtenAtMs]) => [`${writtenAtMs}`, value]))
+/** The page with this byte of the string. */
+function pageAt(key: KeyCell, at: number): Cell {
+  return key.numbers.getInt32(wordOf(key, at), true)
 }
 
-/** A context names a version by its time and by 53 bits of its content, so plain strings need no version number. */
-export function markOf([value, writtenAtMs]: Version): Seen {
-  return { actor: (sumOfText(value) >>> 11) * 2 ** 32 + crc32c(bytesFromLatin1(value)), through: writtenAtMs }
+function wordOf(key: KeyCell, at: number): number {
+  return key.valueFirst + wordSize * (1 + Math.floor(at / pageSize))
 }

@@ -19,6 +19,15 @@ export function sumOfText(text: Text): number {
   return sum
 }
 
+/** The same for the bytes in [first, end). */
+export function sumOfBytes(bytes: Uint8Array, first: number, end: number): number {
+  const length = end - first
+  const stride = ((length + sampleCount - 1) / sampleCount) | 0
+  let sum = length
+  for (let at = end - 1; at >= first; at -= stride) sum = Math.imul(sum ^ (bytes[at] as number), 0x01000193)
+  return sum
+}
+
 export function sumOfScalar(scalar: Scalar): number {
   if (typeof scalar === 'string') return sumOfText(scalar)
   double.setFloat64(0, scalar)

@@ -1,5 +1,7 @@
+import { noCell } from '../cells/index.ts'
 import { type KeySample, type Lfu, newKeyFrequency, raisedFrequency } from '../commands/index.ts'
-import type { Entry, Value } from './key-index.ts'
+import type { Database } from './database.ts'
+import type { KeyCell } from './key-cell.ts'
 
 /** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
 const tickMs = 100
@@ -25,56 +27,54 @@ export class Usage {
     this.#firstTick = other.#firstTick
   }
 
-  newEntry(key: string, hash: number, value: Value): Entry {
-    return {
-      key,
-      hash,
-      next: undefined,
-      value,
-      expiry: undefined,
-      sum: 0,
-      bytes: 0,
-      usedAt: this.#tick(),
-      frequency: newKeyFrequency,
-    }
+  /** For a new key. */
+  begin(key: KeyCell): void {
+    key.setUse(this.#tick(), newKeyFrequency)
   }
 
   /** Returns false if this use makes no difference: uses are not counted, and the last one was in the same tick. */
-  use(entry: Entry): boolean {
-    const before = entry.usedAt
-    if (this.lfu !== undefined)
-      entry.frequency = raisedFrequency(this.#frequencyOf(entry), this.lfu, this.#random())
-    entry.usedAt = this.#tick()
-    return this.lfu !== undefined || entry.usedAt !== before
+  use(key: KeyCell): boolean {
+    const { lfu } = this
+    const tick = this.#tick()
+    if (lfu === undefined && tick === key.usedAt()) return false
+    key.setUse(
+      tick,
+      lfu === undefined ? key.frequency() : raisedFrequency(this.#frequencyOf(key), lfu, this.#random()),
+    )
+    return true
   }
 
-  set(entry: Entry, idleSeconds: number, frequency: number = entry.frequency): void {
-    entry.usedAt = (this.#tick() - Math.min((idleSeconds * 1_000) / tickMs, 2 ** 30)) | 0
-    entry.frequency = frequency
+  set(key: KeyCell, idleSeconds: number, frequency: number = key.frequency()): void {
+    key.setUse((this.#tick() - Math.min((idleSeconds * 1_000) / tickMs, 2 ** 30)) | 0, frequency)
   }
 
-  describe(key: string, entry: Entry): KeySample {
+  /** Undefined if the database does not have the key. */
+  describe(database: Database | undefined, name: string): KeySample | undefined {
+    const cell = database?.cellOf(name) ?? noCell
+    if (database === undefined || cell === noCell) return undefined
+    const bytes = database.bytesOf(cell)
+    const key = database.values.key.open(cell)
     return {
-      key,
-      idleMs: this.#idleMsOf(entry),
-      frequency: this.#frequencyOf(entry),
+      key: name,
+      idleMs: this.#idleMsOf(key),
+      frequency: this.#frequencyOf(key),
       isCounted: this.lfu !== undefined,
-      expiresAt: entry.expiry?.score ?? Number.POSITIVE_INFINITY,
-      bytes: entry.bytes,
+      expiresAt: key.expiry() ?? Number.POSITIVE_INFINITY,
+      bytes,
     }
   }
 
   /** It falls by one at the end of each period, also between accesses that are less than a period apart. */
-  #frequencyOf(entry: Entry): number {
+  #frequencyOf(key: KeyCell): number {
     const periodMs = (this.lfu?.decayMinutes ?? 0) * 60_000
-    if (periodMs === 0) return entry.frequency
+    if (periodMs === 0) return key.frequency()
     const nowMs = Math.floor(this.#clock.nowMs / tickMs) * tickMs
-    const periods = Math.floor(nowMs / periodMs) - Math.floor((nowMs - this.#idleMsOf(entry)) / periodMs)
-    return Math.max(0, entry.frequency - periods)
+    const periods = Math.floor(nowMs / periodMs) - Math.floor((nowMs - this.#idleMsOf(key)) / periodMs)
+    return Math.max(0, key.frequency() - periods)
   }
 
-  #idleMsOf({ usedAt }: Entry): number {
-    return Math.max(0, (this.#tick() - usedAt) | 0) * tickMs
+  #idleMsOf(key: KeyCell): number {
+    return Math.max(0, (this.#tick() - key.usedAt()) | 0) * tickMs
   }
 
   #tick(): number {

@@ -13,6 +13,31 @@ export function seededHashOf(seed: number, text: string): number {
   return finish(hash ^ text.length)
 }
 
+/** `hashOfString` and `seededHashOf` in one pass, which takes little longer than one of them. */
+export class TwoHashes {
+  plain = 0
+  seeded = 0
+  readonly #seed: number
+
+  constructor(seed: number) {
+    this.#seed = seed | 0
+  }
+
+  of(text: string): this {
+    let plain = mixNumber(0, text.length)
+    let seeded = this.#seed
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i)
+      plain = Math.imul(plain ^ code, 0x01000193)
+      seeded = Math.imul(seeded ^ code, 0x9e3779b1)
+      seeded ^= seeded >>> 15
+    }
+    this.plain = finish(plain) >>> 1
+    this.seeded = finish(seeded ^ text.length)
+    return this
+  }
+}
+
 export function mixString(seed: number, text: string): number {
   let hash = mixNumber(seed, text.length)
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)

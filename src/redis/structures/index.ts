@@ -5,7 +5,7 @@
  * `stream-groups` and `stream-producers`, then `list-positions`.
  */
 
-export { finish, hashOfString, mixNumber, mixString, seededHashOf } from './hash.ts'
+export { finish, hashOfString, mixNumber, mixString, seededHashOf, TwoHashes } from './hash.ts'
 export { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
 export { positionFor, spread } from './list-positions.ts'
 export { Order, type OrderView } from './order.ts'

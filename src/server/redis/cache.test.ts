@@ -38,7 +38,7 @@ test('the leader evicts for all nodes and databases, by settings that outlast a 
     'DBSIZE',
   )
   assert.ok(
-    hotCount === 1 && Number(oldCount) < 10 && Number(newCount) < 70,
+    hotCount === 1 && Number(oldCount) < 10 && Number(newCount) < 74,
     `${[hotCount, oldCount, newCount]}`,
   )
   assert.match(

@@ -88,6 +88,8 @@ export interface Split {
   handOver?(child: StateMachine<unknown>, position: { readonly index: number; readonly term: number }): void
   /** Called at once instead of `chunks` if this replica does not seed the child. The files of the part are then deleted. */
   discard?(): void
+  /** Called last, when nothing will ask for the part again. Not called if the group stops before that. */
+  release?(): void
 }
 
 /** A state machine that keeps its state in a store, and parts of it only in memory. */

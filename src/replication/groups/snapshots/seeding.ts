@@ -53,7 +53,7 @@ export class Seeding {
 
   /** Called in the turn that has applied the split entry. */
   applied(split: Split, entry: EntryId): void {
-    const { members, seeds, childrenChanged, failed } = this.#options
+    const { members, seeds, childrenChanged, failed, isStopped } = this.#options
     const { configuration } = members
     this.lastIndex = entry.index
     const mark = { end: childBaseAt(entry), configuration, configurationIndex: entry.index }
@@ -62,6 +62,7 @@ export class Seeding {
       .catch((error: unknown) => (isQuorateError(error, 'stopped') ? undefined : failed(error)))
       .then(() => {
         seeds.writing.delete(split)
+        if (!isStopped()) split.release?.()
         if (this.#writing === writing) this.#writing = undefined
         childrenChanged?.()
       })

@@ -1,0 +1,194 @@
+import { ByteReader, emptyBytes, latin1FromRange } from '../../base/util/index.ts'
+import {
+  codeMask,
+  type Effect,
+  type EffectKind,
+  formatVersion,
+  inlineSizeMax,
+  type Layout,
+  layouts,
+  malformed,
+  pieceCode,
+  type Scalar,
+  sameKeyFlag,
+  unsupported,
+  valueFlag,
+} from './effects.ts'
+
+/** The parts of an effect, numbered as in its pieces. */
+export const places = { key: 0, field: 1, value: 2 } as const
+export type Place = typeof places.field | typeof places.value
+
+/** A row has the head and database, and then the first and end offsets of the field and the value. */
+const rowSize = 6
+const doubleSize = 8
+/** The first offset of a text that has come in pieces. */
+const inPieces = -1
+const noNumbers: DataView = new DataView(emptyBytes.buffer)
+
+/**
+ * Decodes chunks in their order. It finds the effects of a chunk without making an object for each, or strings of their fields
+ * and values. Between two chunks, it keeps only the pieces of a long string.
+ */
+export class EffectDecoder {
+  /** The last chunk and the number of its effects, which are called rows. */
+  bytes: Uint8Array = emptyBytes
+  count = 0
+  /** By row. */
+  keys: string[] = []
+  #numbers = noNumbers
+  #rows = new Int32Array(16 * rowSize)
+  /** The texts that have come in pieces, by the index of their first offset in `#rows`. */
+  readonly #longTexts = new Map<number, string>()
+  /** Of the next effect's key, field and value. */
+  readonly #pieces = ['', '', '']
+
+  /** Errors: frame-malformed, format-unsupported. */
+  decode(chunk: Uint8Array): Effect[] {
+    this.read(chunk)
+    const effects = this.keys.map((_, row) => this.effectAt(row))
+    this.forget()
+    return effects
+  }
+
+  /** Makes the chunk's effects the rows. Errors: those of `decode`. */
+  read(chunk: Uint8Array): void {
+    this.forget()
+    const reader = new ByteReader(chunk)
+    if (reader.u8() !== formatVersion) throw unsupported('version')
+    this.bytes = chunk
+    this.#numbers = new DataView(chunk.buffer, chunk.byteOffset, chunk.length)
+    while (reader.remaining > 0) {
+      const head = reader.u8()
+      if (head === pieceCode) this.#readPiece(reader)
+      else this.#readEffect(reader, head)
+    }
+  }
+
+  /** Drops all references to the chunk. */
+  forget(): void {
+    this.bytes = emptyBytes
+    this.#numbers = noNumbers
+    this.count = 0
+    this.keys = []
+    if (this.#longTexts.size > 0) this.#longTexts.clear()
+  }
+
+  kindAt(row: number): EffectKind {
+    return this.#layoutAt(row).kind
+  }
+
+  databaseAt(row: number): number {
+    return this.#rows[row * rowSize + 1] as number
+  }
+
+  hasValueAt(row: number): boolean {
+    return ((this.#rows[row * rowSize] as number) & valueFlag) !== 0
+  }
+
+  /** Whether the chunk says that the row has the key of the one before. */
+  continuesAt(row: number): boolean {
+    return row < this.count && ((this.#rows[row * rowSize] as number) & sameKeyFlag) !== 0
+  }
+
+  /** The offset of a field or value in `bytes`. Only for a text of up to `inlineSizeMax` bytes. */
+  firstOf(row: number, place: Place): number {
+    return this.#rows[row * rowSize + 2 * place] as number
+  }
+
+  sizeOf(row: number, place: Place): number {
+    return (this.#rows[row * rowSize + 2 * place + 1] as number) - this.firstOf(row, place)
+  }
+
+  numberAt(row: number, place: Place): number {
+    return this.#numbers.getFloat64(this.firstOf(row, place), true)
+  }
+
+  textAt(row: number, place: Place): string {
+    const first = this.firstOf(row, place)
+    if (first === inPieces) return this.#longTexts.get(row * rowSize + 2 * place) as string
+    return latin1FromRange(this.bytes, first, first + this.sizeOf(row, place))
+  }
+
+  hasTextAt(row: number, place: Place, text: string): boolean {
+    const first = this.firstOf(row, place)
+    if (this.sizeOf(row, place) !== text.length || first === inPieces) return false
+    for (let i = 0; i < text.length; i++) if (this.bytes[first + i] !== text.charCodeAt(i)) return false
+    return true
+  }
+
+  effectAt(row: number): Effect {
+    const { kind, field, value } = this.#layoutAt(row)
+    return {
+      kind,
+      database: this.databaseAt(row),
+      key: this.keys[row] as string,
+      field: field === undefined ? '' : this.#scalarAt(row, places.field, field),
+      value: this.hasValueAt(row) ? this.#scalarAt(row, places.value, value) : undefined,
+    }
+  }
+
+  #layoutAt(row: number): Layout {
+    return layouts[(this.#rows[row * rowSize] as number) & codeMask] as Layout
+  }
+
+  #scalarAt(row: number, place: Place, type: Layout['value']): Scalar {
+    return type === 'text' ? this.textAt(row, place) : this.numberAt(row, place)
+  }
+
+  #readEffect(reader: ByteReader, head: number): void {
+    const layout = layouts[head & codeMask]
+    if (layout === undefined) throw unsupported('kind')
+    const row = this.count
+    const isSameKey = (head & sameKeyFlag) !== 0
+    if (isSameKey && row === 0) throw malformed('no first key')
+    const hasValue = (head & valueFlag) !== 0
+    if (hasValue !== (layout.value !== undefined) && !layout.isValueOptional)
+      throw malformed('a wrong value flag')
+    if (row * rowSize === this.#rows.length) this.#growRows()
+    this.#rows[row * rowSize] = head
+    this.#rows[row * rowSize + 1] = isSameKey ? this.databaseAt(row - 1) : reader.u8()
+    this.keys.push(isSameKey ? (this.keys[row - 1] as string) : this.#readKey(reader))
+    if (layout.field !== undefined) this.#readScalar(reader, row, places.field, layout.field)
+    if (hasValue) this.#readScalar(reader, row, places.value, layout.value)
+    this.count++
+  }
+
+  #readKey(reader: ByteReader): string {
+    const size = reader.varint()
+    if (size > inlineSizeMax) return this.#takePieces(places.key, size)
+    reader.skip(size)
+    return latin1FromRange(this.bytes, reader.position - size, reader.position)
+  }
+
+  #readScalar(reader: ByteReader, row: number, place: Place, type: Layout['value']): void {
+    const at = row * rowSize + 2 * place
+    const size = type === 'text' ? reader.varint() : doubleSize
+    const first = size > inlineSizeMax ? inPieces : reader.position
+    if (first === inPieces) this.#longTexts.set(at, this.#takePieces(place, size))
+    else reader.skip(size)
+    this.#rows[at] = first
+    this.#rows[at + 1] = first + size
+    if (type !== 'text' && Number.isNaN(this.numberAt(row, place))) throw malformed('NaN')
+  }
+
+  #readPiece(reader: ByteReader): void {
+    const [place, offset] = [reader.u8(), reader.varint()]
+    const before = offset === 0 ? '' : this.#pieces[place]
+    if (place >= this.#pieces.length || before?.length !== offset) throw malformed('a piece out of order')
+    this.#pieces[place] = before + reader.sizedLatin1()
+  }
+
+  #takePieces(place: number, size: number): string {
+    const text = this.#pieces[place]
+    if (text?.length !== size) throw malformed('a long string without its pieces')
+    this.#pieces[place] = ''
+    return text
+  }
+
+  #growRows(): void {
+    const rows = new Int32Array(2 * this.#rows.length)
+    rows.set(this.#rows)
+    this.#rows = rows
+  }
+}

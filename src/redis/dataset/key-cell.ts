@@ -1,0 +1,171 @@
+import { emptyBytes } from '../../base/util/index.ts'
+import { type Cell, type Cells, ItemReader, noCell, putText, sizeOfText } from '../cells/index.ts'
+
+/** What the value in a key's cell is. The forms of small collections follow, one for each type. */
+export const forms = { string: 0, versions: 1, collection: 2, firstSmall: 3 } as const
+export type Form = number
+
+/**
+ * The layout of a key's cell:
+ *
+ *   u8 form and flags | u8 frequency | i32 usedAt | i32 sum | text key | value | [f64 expiresAt | i32 position in the heap]
+ */
+const at = { flags: 0, frequency: 1, usedAt: 2, sum: 6, key: 10 } as const
+const [formMask, pagedFlag, expiryFlag] = [0x0f, 0x40, 0x80]
+const [expirySize, positionSize] = [12, 4]
+
+const reader = new ItemReader()
+
+/**
+ * A cursor on the cell of one key. All code shares it, so an object for each key is never needed. Its offsets are valid until
+ * the next `open` or `create`, so a caller opens its cell again after it has called other code.
+ */
+export class KeyCell {
+  readonly cells: Cells
+  cell: Cell = noCell
+  bytes: Uint8Array = emptyBytes
+  numbers: DataView = new DataView(emptyBytes.buffer)
+  form: Form = forms.string
+  /** The value is a string that has its content in other cells. */
+  isPaged = false
+  hasExpiry = false
+  valueFirst = 0
+  valueEnd = 0
+  /** The item of a small collection that was found last, or 0. A command often asks for that one or the next. */
+  foundAt = 0
+  #first = 0
+  #moveCount = -1
+
+  constructor(cells: Cells) {
+    this.cells = cells
+  }
+
+  open(cell: Cell): this {
+    if (cell !== this.cell || this.cells.moveCount !== this.#moveCount) this.#read(cell)
+    return this
+  }
+
+  /** Opens a new cell. The caller writes its value and sum. */
+  create(key: string, form: Form, valueSize: number, expiresAt: number | undefined): this {
+    const { cells } = this
+    const cell = cells.take(at.key + sizeOfText(key) + valueSize + (expiresAt === undefined ? 0 : expirySize))
+    const { bytes } = cells.pageOf(cell)
+    const first = cells.offsetOf(cell)
+    bytes[first + at.flags] = expiresAt === undefined ? form : form | expiryFlag
+    putText(bytes, first + at.key, key)
+    this.#read(cell)
+    if (expiresAt !== undefined) this.numbers.setFloat64(this.valueEnd, expiresAt, true)
+    return this
+  }
+
+  key(): string {
+    return reader.moveTo(this.bytes, this.#first + at.key).text()
+  }
+
+  hasKey(key: string): boolean {
+    return reader.moveTo(this.bytes, this.#first + at.key).isText(key)
+  }
+
+  /** The key is a packed text from here to `valueFirst`. */
+  keyFirst(): number {
+    return this.#first + at.key
+  }
+
+  setForm(form: Form, isPaged: boolean): void {
+    this.form = form
+    this.isPaged = isPaged
+    this.#writeFlags()
+  }
+
+  /** Replaces bytes of the value from offset `first` on with bytes of any content. Returns the new offset of these. */
+  splice(first: number, removedSize: number, addedSize: number): number {
+    if (removedSize === addedSize) return first
+    const position = first - this.#first
+    this.cells.splice(this.cell, position, removedSize, addedSize)
+    this.#read(this.cell)
+    return this.#first + position
+  }
+
+  /** Replaces the value with bytes of any content. */
+  clearValue(size: number): void {
+    this.splice(this.valueFirst, this.valueEnd - this.valueFirst, size)
+    this.foundAt = 0
+  }
+
+  /** Undefined for none. */
+  expiry(): number | undefined {
+    return this.hasExpiry ? this.numbers.getFloat64(this.valueEnd, true) : undefined
+  }
+
+  isExpiredAt(nowMs: number): boolean {
+    return this.hasExpiry && this.numbers.getFloat64(this.valueEnd, true) <= nowMs
+  }
+
+  /** The caller keeps the heap of expiries up to date. */
+  setExpiry(expiresAt: number | undefined): void {
+    if (this.hasExpiry !== (expiresAt !== undefined)) {
+      this.hasExpiry = !this.hasExpiry
+      this.#writeFlags()
+      this.splice(this.valueEnd, this.hasExpiry ? 0 : expirySize, this.hasExpiry ? expirySize : 0)
+    }
+    if (expiresAt !== undefined) this.numbers.setFloat64(this.valueEnd, expiresAt, true)
+  }
+
+  /** The value's term of the checksum. */
+  sum(): number {
+    return this.numbers.getInt32(this.#first + at.sum, true)
+  }
+
+  setSum(sum: number): void {
+    this.numbers.setInt32(this.#first + at.sum, sum, true)
+  }
+
+  /** For eviction, and not replicated: see `usage`. */
+  usedAt(): number {
+    return this.numbers.getInt32(this.#first + at.usedAt, true)
+  }
+
+  frequency(): number {
+    return this.bytes[this.#first + at.frequency] as number
+  }
+
+  setUse(usedAt: number, frequency: number): void {
+    this.numbers.setInt32(this.#first + at.usedAt, usedAt, true)
+    this.bytes[this.#first + at.frequency] = frequency
+  }
+
+  #read(cell: Cell): void {
+    const { cells } = this
+    const { bytes, numbers } = cells.pageOf(cell)
+    const first = cells.offsetOf(cell)
+    const flags = bytes[first + at.flags] as number
+    this.cell = cell
+    this.bytes = bytes
+    this.numbers = numbers
+    this.form = flags & formMask
+    this.isPaged = (flags & pagedFlag) !== 0
+    this.hasExpiry = (flags & expiryFlag) !== 0
+    reader.moveTo(bytes, first + at.key).skipText()
+    this.valueFirst = reader.at
+    this.valueEnd = first + cells.sizeOf(cell) - (this.hasExpiry ? expirySize : 0)
+    this.foundAt = 0
+    this.#first = first
+    this.#moveCount = cells.moveCount
+  }
+
+  #writeFlags(): void {
+    this.bytes[this.#first + at.flags] =
+      this.form | (this.isPaged ? pagedFlag : 0) | (this.hasExpiry ? expiryFlag : 0)
+  }
+}
+
+/** Of a key with an expiry. This and `setHeapPosition` leave the cursor where it is. */
+export function heapPositionOf(cells: Cells, cell: Cell): number {
+  return cells.pageOf(cell).numbers.getInt32(cells.offsetOf(cell) + cells.sizeOf(cell) - positionSize, true)
+}
+
+export function setHeapPosition(cells: Cells, cell: Cell, position: number): void {
+  cells
+    .pageOf(cell)
+    .numbers.setInt32(cells.offsetOf(cell) + cells.sizeOf(cell) - positionSize, position, true)
+}

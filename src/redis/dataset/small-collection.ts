@@ -1,0 +1,298 @@
+import { assert } from '../../base/util/index.ts'
+import { type Cell, ItemReader, putNumber, putText, sizeOfNumber, sizeOfText } from '../cells/index.ts'
+import type { FieldsName, Side } from '../commands/index.ts'
+import { type HashOrder, orderByHash, type Scored, type ScoreOrder } from '../structures/index.ts'
+import type { Scalar } from './effects.ts'
+import { type Form, forms, type KeyCell } from './key-cell.ts'
+import { mix, sumOfScalar } from './sums.ts'
+
+export type SmallType = Exclude<FieldsName, 'stream'>
+
+/** A search reads the items one by one, and a change may copy them all. */
+export const smallCountMax = 64
+export const smallSizeMax = 4_096
+/** The count stands in front of the items. */
+export const countSize = 1
+
+export const smallTypes: readonly SmallType[] = ['hash', 'set', 'sortedSet', 'list']
+
+const reader = new ItemReader()
+
+/**
+ * A view of a collection that is the value in its key's cell: `u8 count | items`. It has the methods of a `Collection`.
+ *
+ * | type       | item                         | order            |
+ * | ---------- | ---------------------------- | ---------------- |
+ * | hash       | text field, text value       | of insertion     |
+ * | set        | text member                  | of insertion     |
+ * | sorted set | text member, number score    | by score, member |
+ * | list       | number position, text value  | by position      |
+ */
+export class SmallCollection {
+  readonly type: SmallType
+  readonly expiries: undefined = undefined
+  readonly #key: KeyCell
+  readonly #cell: Cell
+
+  constructor(type: SmallType, key: KeyCell, cell: Cell) {
+    this.type = type
+    this.#key = key
+    this.#cell = cell
+  }
+
+  get items(): this {
+    return this
+  }
+
+  get count(): number {
+    const { bytes, valueFirst } = this.#open()
+    return bytes[valueFirst] as number
+  }
+
+  /** Not for lists. */
+  get(field: string): Scalar | undefined {
+    return this.#find(this.#open(), field) < 0 ? undefined : this.#readValue()
+  }
+
+  /** Not for lists. */
+  has(field: string): boolean {
+    return this.#find(this.#open(), field) >= 0
+  }
+
+  /** Whether it stays small with this change. */
+  fits(field: Scalar, value: Scalar | undefined): boolean {
+    if (value === undefined) return true
+    if (this.count === smallCountMax || (this.type === 'set' && value !== '')) return false
+    const { valueFirst, valueEnd } = this.#key
+    return valueEnd - valueFirst + this.#sizeOf(field, value) <= smallSizeMax
+  }
+
+  /** The change must fit. Undefined removes the item. Returns the old value. */
+  put(field: Scalar, value: Scalar | undefined): Scalar | undefined {
+    const key = this.#open()
+    const found = typeof field === 'string' ? this.#find(key, field) : findPosition(key, field)
+    const before = found < 0 ? undefined : this.#readValue()
+    const first = found < 0 ? ~found : found
+    const oldSize = found < 0 ? 0 : reader.at - first
+    const fieldSum = sumOfScalar(field)
+    let sum = key.sum()
+    if (before !== undefined) sum -= mix(fieldSum, sumOfScalar(before))
+    if (value === undefined) key.splice(first, oldSize, 0)
+    else {
+      sum += mix(fieldSum, sumOfScalar(value))
+      const size = this.#sizeOf(field, value)
+      let at = key.splice(first, oldSize, size)
+      if (typeof value === 'number') at = moveGap(key, at, size, { member: field as string, score: value })
+      at = putScalar(key.bytes, at, field)
+      if (this.type !== 'set') putScalar(key.bytes, at, value)
+    }
+    key.setSum(sum | 0)
+    const added = Number(value !== undefined) - Number(before !== undefined)
+    key.bytes[key.valueFirst] = (key.bytes[key.valueFirst] as number) + added
+    return before
+  }
+
+  /** A copy of all items. */
+  walk(): (readonly [field: Scalar, value: Scalar])[] {
+    return this.#read(0, smallCountMax, () => [
+      this.type === 'list' ? reader.number() : reader.text(),
+      this.#readValue(),
+    ])
+  }
+
+  /** Not for lists. */
+  fields(): Iterable<string> {
+    return this.#read(0, smallCountMax, () => {
+      const field = reader.text()
+      this.#skipValue()
+      return field
+    })
+  }
+
+  get byHash(): HashOrder {
+    return orderByHash(this.fields())
+  }
+
+  // ---- sorted sets ----------------------------------------------------------------------------------------
+
+  get order(): ScoreOrder {
+    return new SmallOrder(this)
+  }
+
+  scoredSlice(first: number, end: number): Scored[] {
+    return this.#read(first, end, () => ({ member: reader.text(), score: reader.number() }))
+  }
+
+  // ---- lists ----------------------------------------------------------------------------------------------
+
+  /** The position for a push. */
+  positionBeyond(side: Side): number {
+    const position = this.at(side === 'LEFT' ? 0 : this.count - 1)?.position
+    if (position === undefined) return 0
+    return side === 'LEFT' ? Math.ceil(position) - 1 : Math.floor(position) + 1
+  }
+
+  at(index: number): { readonly position: number } | undefined {
+    return this.#read(index, index + 1, () => ({ position: reader.number() }))[0]
+  }
+
+  slice(first: number, end: number): readonly string[] {
+    return this.#read(first, end, () => {
+      reader.skipNumber()
+      return reader.text()
+    })
+  }
+
+  [Symbol.iterator](): Iterator<string> {
+    return this.slice(0, smallCountMax).values()
+  }
+
+  // ---- items ----------------------------------------------------------------------------------------------
+
+  #open(): KeyCell {
+    const key = this.#key.open(this.#cell)
+    assert(smallTypeOf(key.form) === this.type, 'a view is not used after its collection was replaced')
+    return key
+  }
+
+  /** The items at the indexes [first, end). `readItem` leaves the reader at the next one. */
+  #read<Item>(first: number, end: number, readItem: () => Item): Item[] {
+    const { bytes, valueFirst, valueEnd } = this.#open()
+    const items: Item[] = []
+    reader.moveTo(bytes, valueFirst + countSize)
+    for (let index = 0; index < end && reader.at < valueEnd; index++) {
+      if (index >= first) items.push(readItem())
+      else {
+        if (this.type === 'list') reader.skipNumber()
+        else reader.skipText()
+        this.#skipValue()
+      }
+    }
+    assert(reader.at <= valueEnd, 'items end within their cell')
+    return items
+  }
+
+  /** The offset of the item, with the reader at its value. Otherwise the complement of the offset for a new item. */
+  #find(key: KeyCell, field: string): number {
+    const { bytes, valueFirst, valueEnd, foundAt } = key
+    let at = foundAt === 0 ? valueFirst + countSize : foundAt
+    for (let left = bytes[valueFirst] as number; left > 0; left--) {
+      if (reader.moveTo(bytes, at).isText(field)) {
+        // A sorted set can move its items without a splice.
+        if (this.type !== 'sortedSet') key.foundAt = at
+        return at
+      }
+      this.#skipValue()
+      at = reader.at === valueEnd ? valueFirst + countSize : reader.at
+    }
+    return ~valueEnd
+  }
+
+  #readValue(): Scalar {
+    return this.type === 'set' ? '' : this.type === 'sortedSet' ? reader.number() : reader.text()
+  }
+
+  #skipValue(): void {
+    if (this.type === 'sortedSet') reader.skipNumber()
+    else if (this.type !== 'set') reader.skipText()
+  }
+
+  #sizeOf(field: Scalar, value: Scalar): number {
+    return sizeOfScalar(field) + (this.type === 'set' ? 0 : sizeOfScalar(value))
+  }
+}
+
+export function formOf(type: SmallType): Form {
+  return forms.firstSmall + smallTypes.indexOf(type)
+}
+
+export function smallTypeOf(form: Form): SmallType | undefined {
+  return form < forms.firstSmall ? undefined : smallTypes[form - forms.firstSmall]
+}
+
+/** A small sorted set by score. */
+class SmallOrder implements ScoreOrder {
+  readonly #set: SmallCollection
+
+  constructor(set: SmallCollection) {
+    this.#set = set
+  }
+
+  get count(): number {
+    return this.#set.count
+  }
+
+  at(position: number): Scored | undefined {
+    return this.slice(position, position + 1)[0]
+  }
+
+  slice(first: number, end: number): readonly Scored[] {
+    return this.#set.scoredSlice(first, end)
+  }
+
+  countBefore(isBefore: (one: Scored) => boolean): number {
+    let [low, high] = [0, this.count]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (isBefore(this.at(middle) as Scored)) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  rankOf({ member, score }: Scored): number {
+    return this.countBefore(
+      (other) => other.score < score || (other.score === score && other.member < member),
+    )
+  }
+
+  [Symbol.iterator](): Iterator<Scored> {
+    return this.slice(0, smallCountMax).values()
+  }
+}
+
+/** As `SmallCollection.#find`, for the element of a list. */
+function findPosition({ bytes, valueFirst, valueEnd }: KeyCell, position: number): number {
+  for (let at = valueFirst + countSize; at < valueEnd; at = reader.at) {
+    const other = reader.moveTo(bytes, at).number()
+    if (other >= position) return other === position ? at : ~at
+    reader.skipText()
+  }
+  return ~valueEnd
+}
+
+/** Moves a gap between the members of a sorted set to the place of this one. Returns its new offset. */
+function moveGap(
+  { bytes, valueFirst, valueEnd }: KeyCell,
+  gap: number,
+  size: number,
+  scored: Scored,
+): number {
+  let next = valueFirst + countSize
+  while (next < valueEnd) {
+    if (next === gap) next += size
+    else if (isBefore(bytes, next, scored)) next = reader.at
+    else break
+  }
+  if (next < gap) {
+    bytes.copyWithin(next + size, next, gap)
+    return next
+  }
+  if (next > gap + size) bytes.copyWithin(gap, gap + size, next)
+  return next - size
+}
+
+/** Whether the member at this offset comes before the other one. If so, the reader is at the next. */
+function isBefore(bytes: Uint8Array, at: number, { member, score }: Scored): boolean {
+  const order = reader.moveTo(bytes, at).compareText(member)
+  const own = reader.number()
+  return own < score || (own === score && order < 0)
+}
+
+function sizeOfScalar(scalar: Scalar): number {
+  return typeof scalar === 'string' ? sizeOfText(scalar) : sizeOfNumber(scalar)
+}
+
+function putScalar(bytes: Uint8Array, at: number, scalar: Scalar): number {
+  return typeof scalar === 'string' ? putText(bytes, at, scalar) : putNumber(bytes, at, scalar)
+}

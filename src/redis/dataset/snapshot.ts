@@ -1,0 +1,147 @@
+// The effects that rebuild a database. The data may change meanwhile: what does not change is among them.
+import { type Cell, copyRange, ItemReader, noCell, putSize, putText } from '../cells/index.ts'
+import { slotCount } from '../structures/index.ts'
+import type { Collection } from './collection.ts'
+import type { Database } from './database.ts'
+import {
+  type Effect,
+  type EffectKind,
+  type Encoded,
+  layouts,
+  type Scalar,
+  sameKeyFlag,
+  valueFlag,
+} from './effects.ts'
+import { forms, type KeyCell } from './key-cell.ts'
+import { countSize, type SmallCollection, type SmallType, smallTypeOf } from './small-collection.ts'
+import { pageSize, sliceString, stringSize } from './strings.ts'
+
+/** Small keys are encoded straight from their cells, until they have so many bytes. */
+const runSizeMax = 16 * 1024
+const copiedKeySizeMax = 1_024
+const doubleSize = 8
+
+/** The head of each kind of effect, with a value. */
+const heads = Object.fromEntries(layouts.map(({ kind }, code) => [kind, code | valueFlag])) as Record<
+  EffectKind,
+  number
+>
+/** Shared by all snapshots: the encoder has copied it before any of them goes on. It has room for one more key. */
+const run = new Uint8Array(runSizeMax + 2 * pageSize)
+const runNumbers = new DataView(run.buffer)
+const reader = new ItemReader()
+
+/** `current` returns the physical database with this number as it is now. */
+export function* effectsOf(
+  number: number,
+  current: () => Database | undefined,
+  chunkSize: number = runSizeMax,
+): Iterable<Effect | Encoded> {
+  let size = 0
+  for (let slot = 0; slot < slotCount; slot++) {
+    const database = current()
+    if (database === undefined) break
+    for (const cell of database.cellsIn(slot)) {
+      const key = database.values.key.open(cell)
+      const name = isCopied(key) ? undefined : key.key()
+      if (name === undefined) size = putKey(size, number, key)
+      if (size >= Math.min(chunkSize, runSizeMax) || (size > 0 && name !== undefined)) {
+        yield run.subarray(0, size)
+        size = 0
+      }
+      if (name !== undefined) yield* effectsOfKey(number, current, name)
+    }
+  }
+  if (size > 0) yield run.subarray(0, size)
+}
+
+function isCopied(key: KeyCell): boolean {
+  return key.form !== forms.collection && !key.isPaged && key.valueFirst - key.keyFirst() <= copiedKeySizeMax
+}
+
+/** Adds the effects of a key to the run. Returns its new size. */
+function putKey(size: number, database: number, key: KeyCell): number {
+  const { bytes, valueFirst, valueEnd } = key
+  const type = smallTypeOf(key.form)
+  run[size] = type !== undefined ? heads.create : key.form === forms.string ? heads.string : heads.versions
+  run[size + 1] = database
+  let at = putRange(size + 2, bytes, key.keyFirst(), valueFirst)
+  if (type !== undefined) at = putItems(putText(run, at, type), type, key)
+  else at = putRange(putSize(run, at, valueEnd - valueFirst), bytes, valueFirst, valueEnd)
+  const expiresAt = key.expiry()
+  if (expiresAt === undefined) return at
+  run[at] = heads.expiry | sameKeyFlag
+  return putDouble(at + 1, expiresAt)
+}
+
+/** A packed text has the form of a string in a chunk. */
+function putItems(first: number, type: SmallType, { bytes, valueFirst, valueEnd }: KeyCell): number {
+  const head = heads[type] | sameKeyFlag
+  let at = first
+  reader.moveTo(bytes, valueFirst + countSize)
+  while (reader.at < valueEnd) {
+    run[at++] = head
+    if (type === 'list') at = putDouble(at, reader.number())
+    const textsFirst = reader.at
+    reader.skipText()
+    if (type === 'hash') reader.skipText()
+    at = putRange(at, bytes, textsFirst, reader.at)
+    if (type === 'set') at = putSize(run, at, 0)
+    else if (type === 'sortedSet') at = putDouble(at, reader.number())
+  }
+  return at
+}
+
+function putRange(at: number, bytes: Uint8Array, first: number, end: number): number {
+  copyRange(bytes, first, end, run, at)
+  return at + end - first
+}
+
+function putDouble(at: number, number: number): number {
+  runNumbers.setFloat64(at, number, true)
+  return at + doubleSize
+}
+
+/** For any key. If it is deleted or replaced meanwhile, the effects may end early: the replay then does that too. */
+function* effectsOfKey(number: number, current: () => Database | undefined, name: string): Iterable<Effect> {
+  const effect = (kind: EffectKind, field: Scalar, value: Scalar): Effect => ({
+    kind,
+    database: number,
+    key: name,
+    field,
+    value,
+  })
+  const open = (): KeyCell | undefined => {
+    const cell: Cell = current()?.cellOf(name) ?? noCell
+    return cell === noCell ? undefined : current()?.values.key.open(cell)
+  }
+  const [values, key] = [current()?.values, open()]
+  if (values === undefined || key === undefined) return
+  const [expiresAt, large] = [key.expiry(), values.largeOf(key.cell)]
+  const small =
+    large === undefined ? (values.collectionOf(key.cell) as SmallCollection | undefined) : undefined
+  if (large !== undefined) yield* values.whileLarge(large, effectsOfLarge(large, effect))
+  else if (small !== undefined) {
+    const items = small.walk()
+    yield effect('create', '', small.type)
+    for (const [field, value] of items) yield effect(small.type, field, value)
+  } else if (key.form === forms.versions) yield effect('versions', '', sliceString(key, 0, stringSize(key)))
+  else {
+    yield effect('string', '', sliceString(key, 0, pageSize))
+    for (let at = pageSize, now = open(); now?.form === forms.string && at < stringSize(now); now = open()) {
+      yield effect('range', at, sliceString(now, at, at + pageSize))
+      at += pageSize
+    }
+  }
+  if (expiresAt !== undefined) yield effect('expiry', '', expiresAt)
+}
+
+function* effectsOfLarge(
+  large: Collection,
+  effect: (kind: EffectKind, field: Scalar, value: Scalar) => Effect,
+): Iterable<Effect> {
+  yield effect('create', '', large.type)
+  for (const [field, value] of large.items.walk()) yield effect(large.type, field, value)
+  for (const [field, expiresAt] of large.expiries?.items.walk() ?? [])
+    yield effect('fieldExpiry', field, expiresAt)
+}

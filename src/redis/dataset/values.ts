@@ -1,0 +1,190 @@
+import { assert } from '../../base/util/index.ts'
+import { type Cell, type Cells, costOf } from '../cells/index.ts'
+import type { FieldsName } from '../commands/index.ts'
+import type { TypeName } from '../structures/index.ts'
+import { Collection } from './collection.ts'
+import type { Scalar } from './effects.ts'
+import { type Form, forms, KeyCell } from './key-cell.ts'
+import { KeyHasher } from './key-hasher.ts'
+import {
+  countSize,
+  formOf,
+  SmallCollection,
+  type SmallType,
+  smallCountMax,
+  smallSizeMax,
+  smallTypeOf,
+} from './small-collection.ts'
+import { dropPages, fillString, pageBytes, roomFor } from './strings.ts'
+import { mix, sumOfScalar } from './sums.ts'
+
+/** The value of a key with a `Collection` is `i32 number of the object | f64 its bytes at the last change`. */
+const [referenceSize, bytesAt] = [12, 4]
+/** Well below the limits of a small collection, so that a size that goes up and down causes few conversions. */
+const [shrunkCountMax, shrunkBytesMax] = [smallCountMax / 4, smallSizeMax]
+
+/**
+ * The memory of a dataset: the cells of its keys, and the values in them in all forms. A cell need not be in a database: it may
+ * be on its way there, or be kept for an undo. After a split, both shards have the same `Values`.
+ */
+export class Values {
+  readonly cells: Cells
+  readonly key: KeyCell
+  readonly hasher: KeyHasher
+  readonly #collections: (Collection | undefined)[] = []
+  readonly #freeNumbers: number[] = []
+  /** How many snapshots have paused within each. */
+  readonly #walkCounts = new WeakMap<Collection, number>()
+
+  /** `seed` must be secret, or clients could choose colliding keys. */
+  constructor(cells: Cells, seed: number) {
+    this.cells = cells
+    this.key = new KeyCell(cells)
+    this.hasher = new KeyHasher(seed)
+  }
+
+  newString(name: string, form: Form, text: string, expiresAt: number | undefined): Cell {
+    const key = this.key.create(name, form, roomFor(text), expiresAt)
+    fillString(key, text)
+    return key.cell
+  }
+
+  newCollection(name: string, type: FieldsName, expiresAt: number | undefined): Cell {
+    const key = this.key.create(
+      name,
+      forms.collection,
+      type === 'stream' ? referenceSize : countSize,
+      expiresAt,
+    )
+    if (type === 'stream') this.#refer(key.cell, new Collection(type, this.cells))
+    else beginSmall(key, type)
+    return key.cell
+  }
+
+  /** Frees a key's cell, and in steps what its value has elsewhere. */
+  free(cell: Cell): void {
+    const key = this.key.open(cell)
+    if (key.isPaged) dropPages(key, 0)
+    else if (key.form === forms.collection) this.#dropCollection(cell)
+    this.cells.free(cell)
+  }
+
+  /** The memory of a key's cell and of its value. */
+  bytesOf(cell: Cell): number {
+    const key = this.key.open(cell)
+    const own = costOf(this.cells.sizeOf(cell))
+    if (key.isPaged) return own + pageBytes(key)
+    return key.form === forms.collection ? own + key.numbers.getFloat64(key.valueFirst + bytesAt, true) : own
+  }
+
+  /** The value's term of the checksum. A small collection has no fields with a TTL. */
+  sumOf(cell: Cell): number {
+    const key = this.key.open(cell)
+    return smallTypeOf(key.form) === undefined ? key.sum() : mix(key.sum(), 0)
+  }
+
+  typeOf(cell: Cell): TypeName {
+    const { form } = this.key.open(cell)
+    if (form === forms.string || form === forms.versions) return 'string'
+    return smallTypeOf(form) ?? (this.largeOf(cell) as Collection).type
+  }
+
+  /** Undefined for a string. The view of a small collection is valid until the next change. */
+  collectionOf(cell: Cell): Collection | SmallCollection | undefined {
+    const type = smallTypeOf(this.key.open(cell).form)
+    return type === undefined ? this.largeOf(cell) : new SmallCollection(type, this.key, cell)
+  }
+
+  largeOf(cell: Cell): Collection | undefined {
+    const { form, numbers, valueFirst } = this.key.open(cell)
+    return form === forms.collection ? this.#collections[numbers.getInt32(valueFirst, true)] : undefined
+  }
+
+  /** The key must have a collection. Undefined removes the item. Returns the old value. */
+  putItem(cell: Cell, field: Scalar, value: Scalar | undefined): Scalar | undefined {
+    const items = this.collectionOf(cell) as Collection | SmallCollection
+    if (items instanceof SmallCollection && items.fits(field, value)) return items.put(field, value)
+    const large = items instanceof SmallCollection ? this.#grow(cell, items) : items
+    const before = large.put(field, value)
+    this.#settle(cell, large, value === undefined)
+    return before
+  }
+
+  /** The key must have a hash. Returns the old expiry. */
+  putFieldExpiry(cell: Cell, field: Scalar, expiresAt: Scalar | undefined): Scalar | undefined {
+    const hash = this.collectionOf(cell) as Collection | SmallCollection
+    const large = hash instanceof SmallCollection ? this.#grow(cell, hash) : hash
+    const before = large.putExpiry(field, expiresAt)
+    this.#settle(cell, large, expiresAt === undefined)
+    return before
+  }
+
+  /** Yields what `walk` does. Meanwhile the collection does not become small, which would end the walk too early. */
+  *whileLarge<Item>(large: Collection, walk: Iterable<Item>): Iterable<Item> {
+    this.#walkCounts.set(large, (this.#walkCounts.get(large) ?? 0) + 1)
+    try {
+      yield* walk
+    } finally {
+      this.#walkCounts.set(large, (this.#walkCounts.get(large) as number) - 1)
+    }
+  }
+
+  #grow(cell: Cell, small: SmallCollection): Collection {
+    const large = new Collection(small.type, this.cells)
+    for (const [field, value] of small.walk()) large.put(field, value)
+    const key = this.key.open(cell)
+    assert(large.sum === key.sum(), 'a collection has the same sum in both forms')
+    key.clearValue(referenceSize)
+    this.#refer(cell, large)
+    return large
+  }
+
+  #settle(cell: Cell, large: Collection, hasRemoved: boolean): void {
+    if (hasRemoved && this.#isShrunk(large)) this.#shrink(cell, large)
+    else this.#noteTotals(cell, large)
+  }
+
+  #isShrunk(large: Collection): boolean {
+    const { type, items, bytes, expiries } = large
+    if (items.count > shrunkCountMax || bytes > shrunkBytesMax) return false
+    return type !== 'stream' && expiries === undefined && (this.#walkCounts.get(large) ?? 0) === 0
+  }
+
+  #shrink(cell: Cell, large: Collection): void {
+    const items = [...large.items.walk()]
+    this.#dropCollection(cell)
+    const key = this.key.open(cell)
+    key.clearValue(countSize)
+    beginSmall(key, large.type as SmallType)
+    for (const [field, value] of items) this.putItem(cell, field, value)
+  }
+
+  #refer(cell: Cell, large: Collection): void {
+    const number = this.#freeNumbers.pop() ?? this.#collections.length
+    this.#collections[number] = large
+    const key = this.key.open(cell)
+    key.setForm(forms.collection, false)
+    key.numbers.setInt32(key.valueFirst, number, true)
+    this.#noteTotals(cell, large)
+  }
+
+  #noteTotals(cell: Cell, { sum, bytes, expiries }: Collection): void {
+    const key = this.key.open(cell)
+    key.setSum(mix(sum, expiries?.sum ?? 0))
+    key.numbers.setFloat64(key.valueFirst + bytesAt, bytes + (expiries?.bytes ?? 0), true)
+  }
+
+  #dropCollection(cell: Cell): void {
+    const { numbers, valueFirst } = this.key.open(cell)
+    const number = numbers.getInt32(valueFirst, true)
+    this.cells.drop(this.#collections[number] as Collection)
+    this.#collections[number] = undefined
+    this.#freeNumbers.push(number)
+  }
+}
+
+function beginSmall(key: KeyCell, type: SmallType): void {
+  key.setForm(formOf(type), false)
+  key.bytes[key.valueFirst] = 0
+  key.setSum(sumOfScalar(type))
+}
