@@ -30,6 +30,20 @@ test('the search for a long part of a pattern reads each byte of the text about 
   }
 })
 
+test('the size of an intersection is counted only up to its limit', (t) => {
+  const member = new Member()
+  const names = Array.from({ length: 100 }, (_, at) => `${at}`)
+  member.run('SADD', 'set', ...names.slice(0, 60))
+  member.run('SADD', 'other', ...names.slice(10))
+  member.run('ZADD', 'scores', ...names.slice(20).flatMap((name) => ['1', name]))
+  assert.equal(member.run('SINTERCARD', '3', 'set', 'other', 'set'), ':50')
+  assert.equal(member.run('ZINTERCARD', '3', 'other', 'scores', 'set', 'LIMIT', '41'), ':40')
+  assert.equal(member.run('ZINTERCARD', '2', 'scores', 'missing'), ':0')
+  const lookups = t.mock.method(member.keyspace, 'has')
+  assert.equal(member.run('ZINTERCARD', '2', 'other', 'scores', 'LIMIT', '3'), ':3')
+  assert.equal(lookups.mock.callCount(), 3)
+})
+
 test('a request that deletes many small keys works in short steps', () => {
   const member = new Member()
   const keys = Array.from({ length: 1_000 }, (_, at) => `${at}`)

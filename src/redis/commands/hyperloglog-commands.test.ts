@@ -14,6 +14,21 @@ test('PFCOUNT knows about how many different elements there were', () => {
   assert.equal(member.run('PFCOUNT', 'monday', 'tuesday'), ':2001')
 })
 
+test('PFADD changes a dense HyperLogLog in place, with the same result', () => {
+  const replica = new Replica()
+  const users = Array.from({ length: 5_000 }, (_, i) => `user ${i}`)
+  replica.reply('PFADD', 'whole', ...users)
+  replica.reply('PFADD', 'parts', ...users.slice(0, 4_700))
+  // Redis has cached a count.
+  replica.reply('SETRANGE', 'parts', '8', '\x07\0\0\0\0\0\0\0')
+  replica.dataset.seal()
+  const replies = users.slice(4_700).map((user) => replica.reply('PFADD', 'parts', user))
+  assert.deepEqual(new Set(replies), new Set([0, 1]))
+  assert.equal(replica.reply('PFADD', 'parts', ...users.slice(-200)), 0)
+  assert.ok(replica.dataset.pendingBytes < 300 * 32)
+  assert.equal(replica.reply('GET', 'parts'), replica.reply('GET', 'whole'))
+})
+
 test('another string is no HyperLogLog, and a made-up one has a count, too', () => {
   const member = new Member()
   member.run('SET', 'text', 'hello')

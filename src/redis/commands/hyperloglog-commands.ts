@@ -3,10 +3,16 @@ import type { Reply } from '../codec/index.ts'
 import { type Command, ok, type Refusal } from './command.ts'
 import { adds, allKeys, hasResult } from './event-rules.ts'
 import {
+  denseHeader,
   encode,
   encodeEarly,
+  groupOffsetOf,
+  groupSize,
   hasRedisEncoding,
+  headerSize,
+  isDense,
   mergeInto,
+  raisedGroup,
   registerCount,
   runMax,
 } from './hyperloglog-encoding.ts'
@@ -21,6 +27,9 @@ import { distinct } from './set-commands.ts'
  * Source: Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", algorithm 6.
  */
 const indexBits = 14n
+
+/** For more elements, it is cheaper to decode all registers. */
+const inPlaceCountMax = 256
 
 const mask = 2n ** 64n - 1n
 const factor = 0xc6a4a7935bd1e995n
@@ -65,6 +74,10 @@ export const hyperLogLogCommands: Readonly<Record<string, Command>> = {
 }
 
 function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): Steps<Reply> {
+  // The always-writable database writes a whole string for each range.
+  const isInPlace = keyspace.databases !== undefined && elements.length <= inPlaceCountMax
+  if (isInPlace && isDense(keyspace.stringRange(key, 0, headerSize), keyspace.stringSize(key)))
+    return yield* addInPlace(keyspace, key, elements)
   const registers = yield* merged(keyspace, [key])
   if ('error' in registers) return registers
   let isChanged = keyspace.typeOf(key) === undefined
@@ -75,6 +88,22 @@ function* add(keyspace: Keyspace, [key = '', ...elements]: readonly string[]): S
     isChanged = true
   }
   if (isChanged) save(keyspace, key, registers)
+  return Number(isChanged)
+}
+
+function* addInPlace(keyspace: Keyspace, key: string, elements: readonly string[]): Steps<Reply> {
+  let isChanged = false
+  for (const element of elements) {
+    const { index, run } = registerOf(yield* hashOf(element))
+    const offset = groupOffsetOf(index)
+    const group = raisedGroup(keyspace.stringRange(key, offset, offset + groupSize), index, run)
+    if (group === undefined) continue
+    keyspace.setRange(key, offset, group)
+    isChanged = true
+  }
+  // A string from Redis can have a cached count.
+  if (isChanged && keyspace.stringRange(key, 0, headerSize) !== denseHeader)
+    keyspace.setRange(key, 0, denseHeader)
   return Number(isChanged)
 }
 

@@ -19,7 +19,10 @@ export const runMax = 50
 const [denseMark, sparseMark, earlySparseMark, earlyDenseMark] = ['HYLL\0', 'HYLL\x01', 'HYLLf', 'HYLLa']
 /** The top bit says that no count is cached. */
 const headerRest = `${'\0'.repeat(10)}\x80`
-const headerSize = 16
+export const headerSize = 16
+export const denseHeader: string = denseMark + headerRest
+/** The bytes of four registers in the dense encoding. */
+export const groupSize = 3
 const denseSize = (registerCount * 6) / 8
 /** Redis' default of `hll-sparse-max-bytes`. */
 const sparseSizeMax = 3_000
@@ -41,15 +44,38 @@ export function mergeInto(registers: Uint8Array, value: string): Refusal | undef
       raise(value.charCodeAt(i) * 256 + value.charCodeAt(i + 1), value.charCodeAt(i + 2))
   } else if (value.startsWith(earlyDenseMark)) {
     for (let i = at; i < value.length; i++) raise(i - at, value.charCodeAt(i))
-  } else if (value.startsWith(denseMark) && value.length === headerSize + denseSize) {
-    for (let index = 0; index < registerCount; index++) {
-      const first = headerSize + ((index * 6) >> 3)
-      raise(index, ((value.charCodeAt(first) | (value.charCodeAt(first + 1) << 8)) >> ((index * 6) & 7)) & 63)
+  } else if (isDense(value, value.length)) {
+    for (let index = 0, first = headerSize; index < registerCount; index += 4, first += groupSize) {
+      const bits = bitsAt(value, first)
+      for (let i = 0; i < 4; i++) raise(index + i, (bits >> (6 * i)) & 63)
     }
   } else if (value.startsWith(sparseMark) && value.length >= headerSize) {
     return readSparse(value, raise) ? undefined : corrupted
   } else return notValid
   return undefined
+}
+
+/** `header` is the beginning of a string with `size` bytes. */
+export function isDense(header: string, size: number): boolean {
+  return size === headerSize + denseSize && header.startsWith(denseMark)
+}
+
+/** Where a dense string has the group of a register. */
+export function groupOffsetOf(index: number): number {
+  return headerSize + (index >> 2) * groupSize
+}
+
+/** The group with its register raised to `run`. Undefined if that changes nothing. */
+export function raisedGroup(group: string, index: number, run: number): string | undefined {
+  const [before, shift] = [bitsAt(group, 0), 6 * (index & 3)]
+  const old = (before >> shift) & 63
+  if (old >= run && old <= runMax + 1) return undefined
+  const bits = (before & ~(63 << shift)) | (run << shift)
+  return String.fromCharCode(bits & 255, (bits >> 8) & 255, bits >> 16)
+}
+
+function bitsAt(value: string, first: number): number {
+  return value.charCodeAt(first) | (value.charCodeAt(first + 1) << 8) | (value.charCodeAt(first + 2) << 16)
 }
 
 /** Returns whether it has exactly all registers. */
@@ -85,7 +111,8 @@ function encodeSparse(registers: Uint8Array): string | undefined {
   const codes: number[] = []
   for (let index = 0, count = 1; index < registerCount; index += count) {
     const run = registers[index] as number
-    for (count = 1; registers[index + count] === run && (run === 0 || count < 4); ) count++
+    const countMax = Math.min(registerCount - index, run === 0 ? registerCount : 4)
+    for (count = 1; count < countMax && registers[index + count] === run; ) count++
     if (run > 0) codes.push(0x80 | ((run - 1) << 2) | (count - 1))
     else if (count <= 64) codes.push(count - 1)
     else codes.push(0x40 | ((count - 1) >> 8), (count - 1) & 255)
@@ -101,7 +128,7 @@ function encodeDense(registers: Uint8Array): string {
     for (let i = 0; i < 4; i++) bits |= (registers[index + i] as number) << (6 * i)
     for (let i = 0; i < 3; i++) bytes[at++] = bits >> (8 * i)
   }
-  return denseMark + headerRest + latin1FromBytes(bytes)
+  return denseHeader + latin1FromBytes(bytes)
 }
 
 export function encodeEarly(registers: Uint8Array): string {

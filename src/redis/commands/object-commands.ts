@@ -96,9 +96,8 @@ function encodingOf(keyspace: Keyspace, key: string): string {
     case 'stream':
       return 'stream'
   }
-  const value = keyspace.string(key) ?? ''
-  if (parseInteger(value) !== undefined) return 'int'
-  return value.length <= embeddedSizeMax ? 'embstr' : 'raw'
+  if (keyspace.stringSize(key) > embeddedSizeMax) return 'raw'
+  return parseInteger(keyspace.string(key) ?? '') === undefined ? 'embstr' : 'int'
 }
 
 function hasOnly(

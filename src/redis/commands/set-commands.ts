@@ -19,6 +19,8 @@ import { listOf } from './reply-list.ts'
 
 type Combine = (keyspace: Keyspace, keys: readonly string[]) => Steps<readonly string[]>
 
+const lookupsPerStep = 16
+
 const { read, fastRead, insertion, storing, removal, extraction, transfer } = presets({
   group: 'set',
   type: 'set',
@@ -193,6 +195,27 @@ function* intersectionCount(keyspace: Keyspace, [count = '', ...args]: readonly 
   const most = limit === undefined ? 0 : parseIndex(limit)
   if (most === undefined || most < 0) return { error: "ERR LIMIT can't be negative" }
   if (yield* someInSteps(keys, (key) => (keyspace.typeOf(key) ?? 'set') !== 'set')) return errors.wrongType
-  const found = (yield* intersection(keyspace, keys)).length
-  return most === 0 ? found : Math.min(found, most)
+  return yield* countCommon(keyspace, keys, most)
+}
+
+/** How many members all of these sets and sorted sets have. It stops at `limit`, unless that is 0. */
+export function* countCommon(keyspace: Keyspace, keys: readonly string[], limit: number): Steps<number> {
+  const sets = yield* mapInSteps(yield* distinct(keys), (key) => {
+    const type = keyspace.peekType(key) === 'sortedSet' ? 'sortedSet' : 'set'
+    return { key, type, count: keyspace.count(key, type) } as const
+  })
+  const smallest = sets.reduce((one, other) => (other.count < one.count ? other : one))
+  const others = sets.filter((set) => set !== smallest)
+  let [count, lookupCount] = [0, 0]
+  for (const member of keyspace.fields(smallest.key, smallest.type)) {
+    let isCommon = true
+    for (const { key, type } of others) {
+      if (++lookupCount % lookupsPerStep === 0) yield
+      isCommon = keyspace.has(key, type, member)
+      if (!isCommon) break
+    }
+    if (isCommon && ++count === limit) break
+    if (++lookupCount % lookupsPerStep === 0) yield
+  }
+  return count
 }

@@ -14,7 +14,7 @@ import { stores } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
 import { countedKeys, presets } from './presets.ts'
-import { distinct, subtract } from './set-commands.ts'
+import { countCommon, distinct, subtract } from './set-commands.ts'
 import { scoredReply } from './sorted-set-commands.ts'
 
 /** Members with their scores, before they are in order. */
@@ -99,14 +99,9 @@ function* calculate(
   command: string,
   combine: Combine,
 ): Steps<{ readonly scores: Scores } | Refusal> {
-  const number = parseIndex(count)
-  if (number === undefined) return errors.notInteger
-  if (number < 1) return { error: `ERR at least 1 input key is needed for '${command}' command` }
-  if (number > args.length) return errors.syntax
-  const keys = args.slice(0, number)
-  if (yield* someInSteps(keys, (key) => !/^(set|sortedSet)$/.test(keyspace.typeOf(key) ?? 'set')))
-    return errors.wrongType
-  const options = readOptions(args.slice(number), number, command)
+  const keys = yield* readKeys(keyspace, count, args, command)
+  if ('error' in keys) return keys
+  const options = readOptions(args.slice(keys.length), keys.length, command)
   if ('error' in options) return options
   const seen = new StringSet()
   let [at, repeatedCount] = [0, 0]
@@ -121,16 +116,31 @@ function* calculate(
   return { scores: yield* combine(keyspace, sources, options.join) }
 }
 
-function* intersectionCount(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
-  const end = 1 + Math.max(0, parseIndex(args[0] as string) ?? 0)
-  const [option, limit, ...rest] = args.slice(end)
-  const result = yield* calculate(keyspace, args.slice(0, end), 'zintercard', intersection)
-  if ('error' in result) return result
+/** The first `count` arguments, which must name sets or sorted sets. */
+function* readKeys(
+  keyspace: Keyspace,
+  count: string,
+  args: readonly string[],
+  command: string,
+): Steps<readonly string[] | Refusal> {
+  const number = parseIndex(count)
+  if (number === undefined) return errors.notInteger
+  if (number < 1) return { error: `ERR at least 1 input key is needed for '${command}' command` }
+  if (number > args.length) return errors.syntax
+  const keys = args.slice(0, number)
+  const hasOtherType = (key: string): boolean => !/^(set|sortedSet)$/.test(keyspace.typeOf(key) ?? 'set')
+  return (yield* someInSteps(keys, hasOtherType)) ? errors.wrongType : keys
+}
+
+function* intersectionCount(keyspace: Keyspace, [count = '', ...args]: readonly string[]): Steps<Reply> {
+  const keys = yield* readKeys(keyspace, count, args, 'zintercard')
+  if ('error' in keys) return keys
+  const [option, limit, ...rest] = args.slice(keys.length)
   if (option !== undefined && (option.toUpperCase() !== 'LIMIT' || limit === undefined || rest.length > 0))
     return errors.syntax
   const most = limit === undefined ? 0 : parseIndex(limit)
   if (most === undefined || most < 0) return { error: "ERR LIMIT can't be negative" }
-  return most === 0 ? result.scores.size : Math.min(result.scores.size, most)
+  return yield* countCommon(keyspace, keys, most)
 }
 
 function readOptions(
