@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { type Send, Story } from '../../../test/support/consistent-story.ts'
-import { SeededRandom } from '../../base/util/index.ts'
+import { present, SeededRandom } from '../../base/util/index.ts'
+import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
+import { plainAuthenticator } from '../../testing/simulator/cluster/authenticator.ts'
 
 /** Returns the replies in one line. */
 type Way = (send: Send, requests: readonly string[]) => Promise<string>
@@ -86,6 +88,42 @@ for (const [seed, events] of [
       for (const send of [local, forwarded]) assert.deepEqual(await story.end(outcomeOf(way, send)), expected)
   })
 }
+
+/** The session looks for these once for each pipeline, and otherwise lets its requests pass. */
+test('a pipeline heeds a skipped reply, a pause and permissions', async () => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  const [operator, client] = [await story.clientAt(leader), await story.clientAt(leader)]
+  // Each reply goes to the oldest call, so the last two calls get none.
+  const skipping = await story.clientAt(leader)
+  const calls = ['blpop none 0.05', 'client reply skip', 'incr n', 'incr n'].map((line) =>
+    skipping(line).catch(String),
+  )
+  assert.deepEqual(await story.end(Promise.all(calls.slice(0, 2))), ['$-1', ':2'])
+
+  assert.equal(await story.end(operator('client pause 100000 write')), '+OK')
+  const paused = inPipeline(client, ['get n', 'incr n'])
+  await story.pass(200)
+  assert.equal(await story.end(operator('get n', 'client unpause')), '2 +OK')
+  assert.equal(await story.end(paused), '2 :3')
+
+  const { catalog } = present(leader.wired, 'it runs')
+  const credentials = await plainAuthenticator({ user: () => undefined }).hashPassword('secret')
+  const requests: readonly AccessRequest[] = [
+    { kind: 'addUser', user: 'root', credentials },
+    { kind: 'grantRole', user: 'root', role: 'root' },
+    { kind: 'enable' },
+  ]
+  for (const request of requests)
+    await story.end(
+      catalog.commit(planAccessChange(catalog, request, new Uint8Array(32)).changes, { timeoutMs: 5_000 }),
+    )
+  assert.equal(await story.end(operator('auth root secret', 'acl setuser ann on nopass ~n +@all')), '+OK +OK')
+  assert.match(
+    await story.end(client('auth ann any', 'incr n', 'incr other', 'incr n')),
+    /^\+OK :4 -NOPERM .* :5$/,
+  )
+})
 
 /** Every other one has only quick requests. */
 function randomPipelines(random: SeededRandom): readonly (readonly string[])[] {

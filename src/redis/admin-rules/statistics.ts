@@ -18,13 +18,15 @@ export class CommandStatistics {
   #lastMs = 0
   #lastBucket = 0
 
+  /** The call that is added next has taken so long. */
+  timed(durationMs: number): void {
+    const bucket = Math.ceil(Math.log2(Math.max(1, durationMs * 1_000)) * bucketsPerDoubling)
+    this.#lastMs = durationMs
+    this.#lastBucket = Math.min(bucket, bucketCount - 1)
+  }
+
   /** Counts a call. One that was not timed counts as long as the last one that was. */
-  add(durationMs: number | undefined, tracksLatency: boolean): void {
-    if (durationMs !== undefined) {
-      const bucket = Math.ceil(Math.log2(Math.max(1, durationMs * 1_000)) * bucketsPerDoubling)
-      this.#lastMs = durationMs
-      this.#lastBucket = Math.min(bucket, bucketCount - 1)
-    }
+  add(tracksLatency: boolean): void {
     this.calls++
     this.totalMs += this.#lastMs
     if (!tracksLatency) return

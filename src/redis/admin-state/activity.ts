@@ -48,7 +48,8 @@ export class Activity {
   readonly #time: Time
   readonly #settings: Settings
   /** Each call of a command asks twice, and most repeat the command before. */
-  #last: { readonly name: string; readonly statistics: CommandStatistics } | undefined
+  #lastName = ''
+  #last = new CommandStatistics()
 
   constructor(time: Time, settings: Settings) {
     this.#time = time
@@ -57,17 +58,23 @@ export class Activity {
 
   /** `name` must be that of a known command. */
   statisticsOf(name: string): CommandStatistics {
-    if (this.#last?.name === name) return this.#last.statistics
-    const statistics = this.commands.get(name) ?? new CommandStatistics()
+    if (name !== this.#lastName) {
+      this.#last = this.commands.get(name) ?? this.#begin(name)
+      this.#lastName = name
+    }
+    return this.#last
+  }
+
+  #begin(name: string): CommandStatistics {
+    const statistics = new CommandStatistics()
     this.commands.set(name, statistics)
-    this.#last = { name, statistics }
     return statistics
   }
 
   /** CONFIG RESETSTAT. */
   reset(): void {
     this.commands.clear()
-    this.#last = undefined
+    this.#lastName = ''
     this.errors.clear()
   }
 

@@ -33,10 +33,13 @@ export type Reply =
 
 export const ok: Reply = { status: 'OK' }
 
+/** Making the head of a short string costs more than the rest of its reply. */
+const shortHeads: readonly string[] = Array.from({ length: 257 }, (_, size) => bulkHead(size))
+
 /** The bytes of a reply. `version` is that of the protocol: 2, or 3 after HELLO 3. */
 export function writeReply(reply: Reply, version: 2 | 3): string {
   if (reply === ok) return '+OK\r\n'
-  if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`
+  if (typeof reply === 'string') return `${shortHeads[reply.length] ?? bulkHead(reply.length)}${reply}\r\n`
   if (typeof reply === 'number' || typeof reply === 'bigint') return `:${reply}\r\n`
   if (reply === null) return version === 2 ? '$-1\r\n' : '_\r\n'
   if (isList(reply)) return writeList('*', reply, version)
@@ -74,6 +77,10 @@ export function listIn(reply: Aggregate, version: 2 | 3): [type: string, items: 
   if ('pairs' in reply) return ['*', version === 2 ? reply.pairs : inPairs(reply.pairs)]
   if ('named' in reply) return version === 2 ? ['*', inPairs(reply.named)] : ['%', reply.named]
   return [version === 2 ? '*' : '>', reply.push]
+}
+
+function bulkHead(size: number): string {
+  return `$${size}\r\n`
 }
 
 export function headOf(type: string, items: readonly Reply[]): string {

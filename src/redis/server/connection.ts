@@ -146,6 +146,7 @@ export class ClientConnection {
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
       borrowsData: true,
+      gathersReads: true,
       onDrain: () => {
         this.#isBehind = false
         this.measure()
@@ -331,23 +332,26 @@ export class ClientConnection {
 
   /** The next work: a request, or the pipeline that the session has gathered. */
   #gather(): Request | 'pipeline' | undefined {
-    const session = this.#session
+    const { pipeline } = this.#session
     // Held pushes wait for an empty pipeline, so it must not grow.
-    const isDraining = this.#heldPushes !== '' && !session.pipeline.isEmpty
-    while (session.pipeline.hasRoom && !isDraining) {
-      const request = this.#parsed ?? this.#nextRequest()
-      this.#parsed = undefined
-      if (request === undefined) break
-      if (session.gather(request)) continue
-      if (session.pipeline.isEmpty) return request
-      this.#parsed = request
-      break
+    if (this.#heldPushes === '' || pipeline.isEmpty) {
+      this.#prefetch()
+      const request = this.#session.gather(this.#next)
+      if (pipeline.isEmpty) return request
+      this.#parsed ??= request
     }
-    return session.pipeline.isEmpty || this.#isClosed ? undefined : 'pipeline'
+    return this.#isClosed ? undefined : 'pipeline'
+  }
+
+  readonly #next = (): Request | undefined => {
+    const parsed = this.#parsed
+    if (parsed === undefined) return this.#nextRequest()
+    this.#parsed = undefined
+    return parsed
   }
 
   #nextRequest(): Request | undefined {
-    const args = this.#next()
+    const args = this.#reader.next()
     if (args === undefined) return undefined
     const request = this.#parse(args)
     if (request.command.kind === 'unknown' && isHttp(args)) {
@@ -359,13 +363,11 @@ export class ClientConnection {
     return request
   }
 
-  #next(): readonly string[] | undefined {
-    // No read-ahead before a login, because the login changes the limits.
-    if (this.#reader.limits === limits && !this.client.isConsistent) {
-      const coming = this.#reader.readAhead(aheadCountMax)
-      if (coming.length > 1) this.#storage.prefetch(coming)
-    }
-    return this.#reader.next()
+  /** A leader prefetches for itself. There is no read-ahead before a login, because the login changes the limits. */
+  #prefetch(): void {
+    if (this.#reader.limits !== limits || this.client.isConsistent) return
+    const coming = this.#reader.readAhead(aheadCountMax)
+    if (coming.length > 1) this.#storage.prefetch(coming)
   }
 
   #peek(): readonly string[] {

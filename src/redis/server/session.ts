@@ -26,6 +26,7 @@ import {
 import { needsLease } from './lease-checks.ts'
 import { Pipeline, usesConnection } from './pipeline.ts'
 import {
+  alone,
   alwaysWritableSizeRefusal,
   type Batch,
   consistentSizeRefusal,
@@ -112,13 +113,15 @@ export class Session {
     return script.replyTo(this.client, request)
   }
 
+  #hasLease(): boolean {
+    const { login, server } = this.client
+    const { taskCount } = server.turns
+    if (this.#leasedTask !== taskCount && login.hasLease()) this.#leasedTask = taskCount
+    return this.#leasedTask === taskCount
+  }
+
   #lacksLease(request: Request): boolean {
-    const { client } = this
-    const { taskCount } = client.server.turns
-    if (this.#leasedTask === taskCount) return false
-    if (!client.login.hasLease()) return this.#runWith(request).some((one) => needsLease(client, one))
-    this.#leasedTask = taskCount
-    return false
+    return !this.#hasLease() && this.#runWith(request).some((one) => needsLease(this.client, one))
   }
 
   async #runAfterLease(request: Request): Promise<readonly Reply[]> {
@@ -172,26 +175,61 @@ export class Session {
 
   #check(request: Request): Replies {
     const { login, server } = this.client
-    if (request.args.length <= checkedAtOnceMax) return this.#admit(request, login.refusalOf(request))
+    if (request.args.length <= checkedAtOnceMax) return this.#checked(request, login.refusalOf(request))
     const refusal = server.turns.run(() => login.check(request))
-    if (!(refusal instanceof Promise)) return this.#admit(request, refusal)
-    return refusal.then((found) => server.turns.run(() => this.#admit(request, found)))
+    if (!(refusal instanceof Promise)) return this.#checked(request, refusal)
+    return refusal.then((found) => server.turns.run(() => this.#checked(request, found)))
   }
 
-  /** Adds the request to the pipeline if it can travel with others. Its reply is then among those of `Pipeline.flush`. */
-  gather(request: Request): boolean {
-    if (!(this.client.isConsistent ? this.#canTravel(request) : this.#hasSameDestination(request)))
-      return false
+  #checked(request: Request, refusal: Reply | undefined): Replies {
+    const { client } = this
+    if (refusal === undefined) return this.#admit(request, client.isConsistent)
+    if (this.#transaction === undefined) client.server.tracking.of(client)?.next(request)
+    // Most libraries log in only when they connect, so an expired login closes the connection.
+    client.isEnding = client.login.hasExpired
+    return this.#refuse(request, refusal)
+  }
+
+  /**
+   * Moves requests into the pipeline until it is full or `next` has none. Their replies are among those of `Pipeline.flush`.
+   * Returns the request that has ended this early, because it cannot travel with the others.
+   */
+  gather(next: () => Request | undefined): Request | undefined {
+    const { client, pipeline } = this
+    // No request that travels changes this state, so one look serves them all.
+    const { isConsistent } = client
+    let hasRestrictions: boolean | undefined
+    while (pipeline.hasRoom) {
+      const request = next()
+      if (request === undefined) break
+      if (!(isConsistent ? this.#canTravel(request) : this.#hasSameDestination(request))) return request
+      hasRestrictions ??= this.#hasRestrictions()
+      if (hasRestrictions && this.#isHeldBack(request)) return request
+      this.#isGathering = true
+      const replies = this.#admit(request, isConsistent)
+      this.#isGathering = false
+      if (replies === noReplies) continue
+      assert(isReady(replies), 'a gathered request waits only in the pipeline')
+      pipeline.add(replies)
+    }
+    return undefined
+  }
+
+  /** False only if `#isHeldBack` is false for every request. */
+  #hasRestrictions(): boolean {
+    const { status, login, server } = this.client
+    return (
+      status.mutedCount > 0 || server.admin.pause.mode !== undefined || login.isChecked || !this.#hasLease()
+    )
+  }
+
+  /** Whether the request must pass `run`, to wait or be refused. */
+  #isHeldBack(request: Request): boolean {
+    const { status, login } = this.client
     // CLIENT REPLY SKIP counts its request, which must therefore run alone.
-    const { mutedCount } = this.client.status
-    if ((mutedCount > 0 && Number.isFinite(mutedCount)) || this.#isPaused(request)) return false
-    if (this.#lacksLease(request) || this.client.login.refusalOf(request) !== undefined) return false
-    this.#isGathering = true
-    const replies = this.#admit(request, undefined)
-    this.#isGathering = false
-    assert(isReady(replies), 'a gathered request waits only in the pipeline')
-    if (replies !== noReplies) this.pipeline.add(replies)
-    return true
+    const { mutedCount } = status
+    if ((mutedCount > 0 && Number.isFinite(mutedCount)) || this.#isPaused(request)) return true
+    return this.#lacksLease(request) || login.refusalOf(request) !== undefined
   }
 
   #hasSameDestination(request: Request): boolean {
@@ -232,44 +270,38 @@ export class Session {
     this.#unwatch()
   }
 
-  #admit(request: Request, refusal: Reply | undefined): Replies {
+  /** Takes a request that its user may make. */
+  #admit(request: Request, isConsistent: boolean): Replies {
     const { client } = this
-    const { isConsistent } = client
     const { command } = request
-    if (this.#transaction === undefined) client.server.tracking.of(client)?.next(request)
-    if (refusal !== undefined) {
-      // Most libraries log in only when they connect, so an expired login closes the connection.
-      client.isEnding = client.login.hasExpired
-      return this.#refuse(request, refusal)
-    }
-    const tooLarge = isConsistent ? undefined : alwaysWritableSizeRefusal(request.args)
-    if (tooLarge !== undefined) return this.#refuse(request, tooLarge)
+    const transaction = this.#transaction
+    if (transaction === undefined) client.server.tracking.of(client)?.next(request)
     // The leader of the consistent databases checks its own memory.
-    const shortage =
-      command.access === 'write' && !isConsistent ? client.shortageFor(request.args) : undefined
-    if (shortage !== undefined) {
-      // Each transaction first deletes expired keys, and nothing else may free memory now.
-      client.server.databaseOf(0).atOnce(() => undefined)
-      return this.#refuse(request, shortage)
-    }
-    if (client.version === 2 && client.subscriptions.count > 0 && !command.flags.has('subscribed')) {
-      const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context'
-      return [{ error: `ERR Can't execute '${command.name.toLowerCase()}': only ${allowed}` }]
-    }
-    if (client.sharding !== undefined) {
-      const redirect = refusalAtNode(client.sharding, request, client, this.#transaction !== undefined)
-      if (redirect !== undefined) return this.#refuse(request, redirect)
-    }
-    if (this.#transaction !== undefined && !command.flags.has('unqueued'))
-      return this.#queue(this.#transaction, request)
-    if (command.kind !== 'session' || (isConsistent && command.flags.has('atLeader')))
-      return this.#execute({ requests: [request], isTransaction: false })
-    const { problem } = request
-    return problem === undefined ? this.#observeSessionCommand(request) : this.#refuse(request, problem)
+    const shortage = isConsistent ? undefined : this.#alwaysWritableRefusal(request)
+    if (shortage !== undefined) return this.#refuse(request, shortage)
+    if (client.subscriptions.count > 0 && client.version === 2 && !command.flags.has('subscribed'))
+      return [notForSubscribers(request)]
+    const redirect =
+      client.sharding && refusalAtNode(client.sharding, request, client, transaction !== undefined)
+    if (redirect !== undefined) return this.#refuse(request, redirect)
+    if (transaction !== undefined && !command.flags.has('unqueued')) return this.#queue(transaction, request)
+    const isOwn = command.kind === 'session' && !(isConsistent && command.flags.has('atLeader'))
+    return isOwn ? this.#observeSessionCommand(request) : this.#execute(alone(request))
+  }
+
+  #alwaysWritableRefusal({ args, command }: Request): Reply | undefined {
+    const tooLarge = alwaysWritableSizeRefusal(args)
+    if (tooLarge !== undefined || command.access !== 'write') return tooLarge
+    const shortage = this.client.shortageFor(args)
+    // Each transaction first deletes expired keys, and nothing else may free memory now.
+    if (shortage !== undefined) this.client.server.databaseOf(0).atOnce(() => undefined)
+    return shortage
   }
 
   #observeSessionCommand(request: Request): Replies {
     const { client } = this
+    const { problem } = request
+    if (problem !== undefined) return this.#refuse(request, problem)
     return client.server.turns.run(() => observed(client, request, () => this.#runSessionCommand(request)))
   }
 
@@ -288,7 +320,7 @@ export class Session {
   }
 
   #send(batch: Batch): Replies {
-    if (!this.client.isConsistent && !this.#isGathering) return this.#runHere(batch)
+    if (!this.#isGathering && !this.client.isConsistent) return this.#runHere(batch)
     const problem = batch.isTransaction ? undefined : batch.requests[0]?.problem
     if (problem !== undefined) return this.#refuse(batch.requests[0] as Request, problem)
     if (!this.#isGathering) return this.pipeline.runAlone(batch)
@@ -459,4 +491,9 @@ export class Session {
     client.login.end()
     return [{ status: 'RESET' }]
   }
+}
+
+function notForSubscribers({ command }: Request): Reply {
+  const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context'
+  return { error: `ERR Can't execute '${command.lowerName}': only ${allowed}` }
 }

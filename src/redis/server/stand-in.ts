@@ -1,8 +1,8 @@
-import { isSteps, type NodeId, present, type Steps, stepsOf } from '../../base/util/index.ts'
+import { afterSteps, isSteps, type NodeId, present, type Steps } from '../../base/util/index.ts'
 import type { MemoryLimit } from '../admin-state/index.ts'
 import { type Reply, sizeOfReply } from '../codec/index.ts'
 import type { Login } from './access/index.ts'
-import { Client, type Link, type Presence, rejected, type ServerState } from './clients/index.ts'
+import { Client, hasWrite, type Link, type Presence, rejected, type ServerState } from './clients/index.ts'
 import { Executor } from './executor.ts'
 import {
   type Batch,
@@ -142,18 +142,15 @@ export class StandIn {
   }
 
   #execute(batch: Batch, watchCount: number): Work {
-    const hasRoom = this.client.hasRoom()
-    const limit = hasRoom ? undefined : this.#evictionBefore(batch)
-    const work =
-      limit === undefined
-        ? this.#start(batch, watchCount, hasRoom)
-        : this.#evictAndStart(limit, batch, watchCount)
+    const needsRoom = hasWrite(batch) && !this.client.hasRoom()
+    const work = needsRoom ? this.#makeRoomAndStart(batch, watchCount) : this.#start(batch, watchCount, true)
     return this.#executor.thenUnblock(work)
   }
 
-  *#evictAndStart(limit: MemoryLimit, batch: Batch, watchCount: number): Steps<Replies> {
-    yield* limit.evict()
-    return yield* stepsOf(this.#start(batch, watchCount, false))
+  #makeRoomAndStart(batch: Batch, watchCount: number): Work {
+    return afterSteps<void, Replies>(this.#evictionBefore(batch)?.evict(), () =>
+      this.#start(batch, watchCount, false),
+    )
   }
 
   /** The counts of the watches differ if another leader has taken one, and then changes may have gone unnoticed. */
@@ -163,11 +160,8 @@ export class StandIn {
       if (watchCount === 0 && this.isWatching) this.unwatch()
       if (watchCount !== this.#watchCount) return [watchBroken]
     } else if (requests[0]?.command.name === 'WATCH') return this.#watch(requests[0], watchCount)
-    const shortage = hasRoom ? undefined : this.#shortageFor(requests)
-    if (shortage === undefined) return this.#executor.start(batch)
-    return [
-      isTransaction ? { error: `EXECABORT Transaction discarded because of: ${shortage.error}` } : shortage,
-    ]
+    const shortage = hasRoom ? undefined : this.#shortageFor(batch)
+    return shortage === undefined ? this.#executor.start(batch) : [shortage]
   }
 
   #watch({ args }: Request, watchCount: number): Work {
@@ -185,12 +179,14 @@ export class StandIn {
     return undefined
   }
 
-  #shortageFor(requests: readonly Request[]): { readonly error: string } | undefined {
+  #shortageFor({ requests, isTransaction }: Batch): Reply | undefined {
     for (const request of requests) {
       const shortage = request.command.access === 'write' ? this.client.shortageFor(request.args) : undefined
       if (shortage === undefined) continue
       rejected(this.client, request, shortage, 'toplevel')
-      return shortage
+      return isTransaction
+        ? { error: `EXECABORT Transaction discarded because of: ${shortage.error}` }
+        : shortage
     }
     return undefined
   }

@@ -27,8 +27,8 @@ export class Visit {
     const { client, pipeline } = session
     const waiting = requests.map((args) => new Request(args)).reverse()
     const next = (): Replies => {
-      while (waiting.length > 0 && pipeline.hasRoom && session.gather(waiting.at(-1) as Request))
-        waiting.pop()
+      const left = session.gather(() => waiting.pop())
+      if (left !== undefined) waiting.push(left)
       if (pipeline.isEmpty) return session.run(waiting.pop() as Request)
       const { promise, resolve } = Promise.withResolvers<readonly Reply[]>()
       return pipeline.flush(resolve) ?? promise

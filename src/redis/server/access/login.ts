@@ -151,9 +151,14 @@ export class Login {
     return latin1FromBytes(utf8Encode(this.user ?? defaultUser))
   }
 
+  /** False: every request is allowed. */
+  get isChecked(): boolean {
+    return this.access?.control.isEnabled === true
+  }
+
   /** The client must log in before it can do anything. */
   get isMissing(): boolean {
-    return this.access?.control.isEnabled === true && this.user === undefined
+    return this.isChecked && this.user === undefined
   }
 
   /** The client had logged in, and that login no longer holds. */

@@ -231,17 +231,24 @@ export class Client implements Subscriber {
     return limit.isDue() ? limit : undefined
   }
 
-  /** True only if `evictionBefore` and `shortageFor` would find nothing. It is false until the latter has run in this task. */
+  /** True only if `evictionBefore` and `shortageFor` would find nothing. */
   hasRoom(): boolean {
-    return this.server.turns.taskCount === this.#taskWithRoom && this.memoryLimit?.hasRoom() !== false
+    const limit = this.memoryLimit
+    limit?.measure(this.server.turns.taskCount)
+    return this.#nodeShortage() === undefined && limit?.hasRoom() !== false
+  }
+
+  /** The budget reads the clock, so the writes of one task share its verdict if that is good. */
+  #nodeShortage(): ReturnType<NodeBudget['shortage']> {
+    const { budget, turns } = this.server
+    const shortage = turns.taskCount === this.#taskWithRoom ? undefined : budget.shortage('redis')
+    if (shortage === undefined) this.#taskWithRoom = turns.taskCount
+    return shortage
   }
 
   /** The error for a request that can add data while disk space is short, or memory that no eviction can free. */
   shortageFor(args: readonly string[]): { readonly error: string } | undefined {
-    const { budget, turns } = this.server
-    // The budget reads the clock, so the writes of one task share its verdict if that is good.
-    const shortage = turns.taskCount === this.#taskWithRoom ? undefined : budget.shortage('redis')
-    if (shortage === undefined) this.#taskWithRoom = turns.taskCount
+    const shortage = this.#nodeShortage()
     const limit = this.memoryLimit
     const resource = shortage?.isRefused === true ? shortage.resource : undefined
     if ((resource === undefined && limit?.isExceeded() !== true) || !mayGrow(args)) return undefined

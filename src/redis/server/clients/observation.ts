@@ -52,19 +52,24 @@ function countPending(
 }
 
 function count(client: Client, request: Request, beganMs: number, reply: Reply | undefined): void {
-  const { admin } = client.server
   if (!isRecorded(client, request)) return
   const statistics = statisticsOf(client, request)
-  const isFailed = reply !== undefined && isError(reply)
-  if (isFailed && reply.error.startsWith('ERR wrong number') && request.problem !== undefined) {
-    statistics.rejected++
-    return
+  if (reply !== undefined && isError(reply)) {
+    if (reply.error.startsWith('ERR wrong number') && request.problem !== undefined) {
+      statistics.rejected++
+      return
+    }
+    noteFailure(client, request, reply)
   }
-  if (isFailed) noteFailure(client, request, reply)
-  const { tracksLatency, slowMs, spikeMs } = admin.settings.current
-  const nowMs = beganMs === untimed ? undefined : admin.options.time.monotonicMs()
-  statistics.add(nowMs === undefined ? undefined : nowMs - beganMs, tracksLatency)
-  if (nowMs === undefined) return
+  if (beganMs !== untimed) statistics.timed(noteDuration(client, request, beganMs))
+  statistics.add(client.server.admin.settings.current.tracksLatency)
+}
+
+/** Returns how long the command has run, and logs it if that is long. */
+function noteDuration(client: Client, request: Request, beganMs: number): number {
+  const { admin } = client.server
+  const { slowMs, spikeMs } = admin.settings.current
+  const nowMs = admin.options.time.monotonicMs()
   const durationMs = nowMs - beganMs
   admin.sample(nowMs)
   // The commands of a transaction have their own entries.
@@ -80,6 +85,7 @@ function count(client: Client, request: Request, beganMs: number, reply: Reply |
       flagsOf(request.fullName).includes('fast') ? 'fast-command' : 'command',
       durationMs,
     )
+  return durationMs
 }
 
 /** A monitor does not see its own commands. */
