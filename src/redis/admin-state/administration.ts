@@ -72,6 +72,7 @@ export class Administration {
   #base: Partial<Totals> = {}
   #samples: readonly [earlier: TrafficSample, latest: TrafficSample]
   #peakBytes = 0
+  #peakMs = 0
   #runId: string | undefined
 
   /** `respond` handles the requests of other nodes. */
@@ -119,10 +120,13 @@ export class Administration {
   }
 
   /** An estimate of the memory of all databases, and the most that a sample has found. */
-  memory(): { readonly usedBytes: number; readonly peakBytes: number } {
+  memory(): { readonly usedBytes: number; readonly peakBytes: number; readonly peakMs: number } {
     const usedBytes = this.allLimits.reduce((sum, { data }) => sum + data.usedBytes(), emptyDataBytes)
-    this.#peakBytes = Math.max(this.#peakBytes, usedBytes)
-    return { usedBytes, peakBytes: this.#peakBytes }
+    if (usedBytes > this.#peakBytes) {
+      this.#peakBytes = usedBytes
+      this.#peakMs = this.options.time.wallMs()
+    }
+    return { usedBytes, peakBytes: this.#peakBytes, peakMs: this.#peakMs }
   }
 
   /** Commands call it with a time that they have read anyway, so an idle node needs no timer. */

@@ -262,7 +262,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
   REPLICAOF: { ...refused, arity: 3, refusal: replication },
   SLAVEOF: { ...refused, arity: 3, refusal: replication },
   LOLWUT: { ...server, categories: ['read'], arity: -1, flags: ['fast', 'anyUser', 'inScripts'] },
-  LASTSAVE: { ...server, categories: ['admin'], arity: 1, flags: ['fast', 'dangerous'] },
+  LASTSAVE: { ...server, categories: ['admin'], arity: 1, flags: ['fast', 'dangerous', 'inScripts'] },
   TIME: { ...server, arity: 1, flags: ['fast', 'anyUser', 'inScripts'] },
   MULTI: { ...transaction, arity: 1, flags: ['fast', 'anyUser', 'unqueued'] },
   EXEC: { ...transaction, arity: 1, flags: ['anyUser', 'unqueued'] },
@@ -292,6 +292,7 @@ const records: Readonly<Record<string, ServerCommand>> = {
     kind: 'pubsub',
     group: 'pubsub',
     arity: -2,
+    flags: ['inScripts'],
     needs: ([, action = '', ...names]) =>
       /^(shard)?numsub$/i.test(action)
         ? { kind: 'read', of: 'channels', names }

@@ -6,12 +6,15 @@ const numberForm = new RegExp(
   'i',
 )
 
+const integerForm = /^-?[0-9]+$/
+
 /** No sensible numeral is longer. Without a limit, a script could parse a huge one repeatedly at the cost of one step. */
 const numberSizeMax = 2_000
 
 /** The number that a string stands for, as `strtod` of C reads it, or undefined. */
 export function parseNumber(text: string): number | undefined {
   if (text.length > numberSizeMax) return undefined
+  if (integerForm.test(text)) return Number(text)
   const match = numberForm.exec(text)
   if (match === null) return undefined
   const [, sign, hexadecimal, decimal, infinity] = match

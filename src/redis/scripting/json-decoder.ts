@@ -14,6 +14,7 @@ export interface DecodeOptions {
   readonly takesInvalidNumbers: boolean
   /** The value of `null`. */
   readonly missing: Userdata
+  readonly arrayMetatable: Table | undefined
 }
 
 const unescapes: Readonly<Record<string, string>> = {
@@ -90,7 +91,10 @@ class Decoder {
       throw this.#machine.error(
         `Found too many nested data structures (${depth}) at character ${this.#position}`,
       )
-    return token === 'T_OBJ_BEGIN' ? this.#object(depth) : this.#list(depth)
+    if (token === 'T_OBJ_BEGIN') return this.#object(depth)
+    const list = this.#list(depth)
+    list.metatable = this.#options.arrayMetatable
+    return list
   }
 
   #object(depth: number): Table {

@@ -18,6 +18,10 @@ import { decodeJson } from './json-decoder.ts'
 const levelMax = 1_000
 const integerMax = 2 ** 31 - 1
 const missing = new Userdata('userdata')
+const arrayMark = '__is_cjson_array'
+const arrayMetatable = new Table()
+arrayMetatable.set(arrayMark, true)
+arrayMetatable.isReadonly = true
 const escapes: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
@@ -45,6 +49,8 @@ export interface JsonSettings {
   /** NaN and the infinities. */
   encodesInvalidNumbers: boolean | 'null'
   decodesInvalidNumbers: boolean
+  /** Decoded arrays get a metatable, so that an empty one is encoded as an array again. */
+  marksArrays: boolean
 }
 
 type SettingOf<Type> = {
@@ -62,6 +68,7 @@ export function defaultJsonSettings(): JsonSettings {
     keepsBuffer: true,
     encodesInvalidNumbers: false,
     decodesInvalidNumbers: true,
+    marksArrays: false,
   }
 }
 
@@ -100,11 +107,12 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
     },
     decode: (args) => {
       if (args.values.length !== 1) throw args.wrong(1, 'expected 1 argument')
-      const { decodeDepthMax, decodesInvalidNumbers: takesInvalidNumbers } = settings()
+      const { decodeDepthMax, decodesInvalidNumbers: takesInvalidNumbers, marksArrays } = settings()
       return decodeJson(machine, args.string(1), {
         depthMax: Math.min(levelMax, decodeDepthMax),
         takesInvalidNumbers,
         missing,
+        arrayMetatable: marksArrays ? arrayMetatable : undefined,
       })
     },
     encode_sparse_array: (args) => [
@@ -117,6 +125,7 @@ export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings):
     decode_max_depth: (args) => integer(args, 1, 'decodeDepthMax', [1, integerMax]),
     encode_keep_buffer: (args) => flag(args, 'keepsBuffer'),
     decode_invalid_numbers: (args) => flag(args, 'decodesInvalidNumbers'),
+    decode_array_with_array_mt: (args) => flag(args, 'marksArrays'),
     encode_invalid_numbers: (args) => {
       if (args.has(1)) settings().encodesInvalidNumbers = args.value(1) === 'null' ? 'null' : isOn(args)
       return settings().encodesInvalidNumbers
@@ -150,8 +159,9 @@ class Encoder {
       throw this.#machine.error(`Cannot serialise ${typeName(value)}: type not supported`)
     if (level >= Math.min(levelMax, this.#settings.encodeDepthMax))
       throw this.#machine.error(`Cannot serialise, excessive nesting (${level + 1})`)
-    const size = this.#listSize(value)
-    if (size > 0) {
+    const isMarked = value.metatable !== undefined && this.#machine.is(this.#machine.index(value.metatable, arrayMark, ''))
+    const size = isMarked ? value.list.length : this.#listSize(value)
+    if (isMarked || size > 0) {
       const items: string[] = []
       for (let at = 1; at <= size; at++) items.push(this.encode(value.get(at), level + 1))
       return `[${joinStrings(this.#machine, items, ',')}]`

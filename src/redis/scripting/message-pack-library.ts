@@ -148,18 +148,21 @@ class Reader {
     throw this.#machine.error('Bad data format in input.')
   }
 
+  /** Returns the position before. */
+  #skip(size: number): number {
+    const first = this.position
+    if (first + size > this.#text.length) throw this.#machine.error('Missing bytes in input.')
+    this.position += size
+    return first
+  }
+
   #take(size: number): string {
-    const end = this.position + size
-    if (end > this.#text.length) throw this.#machine.error('Missing bytes in input.')
-    const text = this.#text.slice(this.position, end)
-    this.position = end
-    return text
+    return this.#text.slice(this.#skip(size), this.position)
   }
 
   #unsigned(size: number): number {
     let number = 0
-    const bytes = this.#take(size)
-    for (let at = 0; at < size; at++) number = number * 256 + bytes.charCodeAt(at)
+    for (let at = this.#skip(size); at < this.position; at++) number = number * 256 + this.#text.charCodeAt(at)
     return number
   }
 

@@ -1,7 +1,6 @@
 import type { Reply } from '../codec/index.ts'
 import { redisVersion, redisVersionNumber } from '../commands/index.ts'
 import {
-  type Arguments,
   costs,
   type Frame,
   joinStrings,
@@ -32,8 +31,9 @@ export interface RedisHost {
 /** The library `redis`. */
 export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost): Table {
   const fail = (text: string): LuaError => new LuaError(errorTable(`ERR ${text}`), machine.location)
-  const call = (args: Arguments, isProtected: boolean): Result => {
-    const request = requestOf(args)
+  const call = (values: Value[], isProtected: boolean): Result => {
+    machine.meter.spend(costs.libraryCall + 4 * values.length)
+    const request = requestIn(machine, values)
     const reply = typeof request === 'string' ? { error: `ERR ${request}` } : run().call(request)
     return reply === undefined ? machine.defer(afterPauses(isProtected)) : resultOf(reply, isProtected)
   }
@@ -45,19 +45,15 @@ export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost
     }
   }
   const resultOf = (reply: Reply, isProtected: boolean): Value => {
-    // The step count of a command is only an estimate, so the limit is checked after each.
-    machine.meter.checkNow()
     const value = valueFromReply(machine, reply, run().version)
     if (!isProtected && errorMessage(value) !== undefined) throw new LuaError(value, machine.location)
     return value
   }
-  return makeLibrary(machine, {
+  const library = makeLibrary(machine, {
     ...levels,
     ...replicationFlags,
     REDIS_VERSION: redisVersion,
     REDIS_VERSION_NUM: redisVersionNumber,
-    call: (args) => call(args, false),
-    pcall: (args) => call(args, true),
     error_reply: ({ values }) => {
       const [text] = values
       if (values.length !== 1 || typeof text !== 'string')
@@ -107,7 +103,7 @@ export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost
       return []
     },
     acl_check_cmd: (args) => {
-      const request = requestOf(args)
+      const request = requestIn(machine, [...args.values])
       if (typeof request === 'string') throw fail(request)
       for (const arg of request) machine.meter.spend(4 * costs.conversion + arg.length)
       const isAllowed = run().mayCall(request)
@@ -117,22 +113,24 @@ export function makeRedisLibrary(machine: Machine, { run, log, sha1 }: RedisHost
     breakpoint: () => false,
     debug: () => [],
   })
+  // These are most of the calls of a script, so they do without `Arguments`.
+  library.set('call', (...values) => call(values, false))
+  library.set('pcall', (...values) => call(values, true))
+  return library
 }
 
-/** The request in a script's arguments, or an error message. */
-function requestOf({ values, machine }: Arguments): readonly string[] | string {
+/** Turns a script's arguments into a request, in place. Or returns an error message. */
+function requestIn(machine: Machine, values: Value[]): readonly string[] | string {
   if (values.length === 0) return 'Please specify at least one argument for this redis lib call'
-  const request: string[] = []
-  for (const value of values) {
-    if (typeof value === 'string') request.push(value)
-    else if (typeof value !== 'number') return 'Lua redis lib command arguments must be strings or integers'
-    else if (Number.isSafeInteger(value)) request.push(`${value}`)
-    else {
-      machine.meter.spend(6 * costs.conversion)
-      request.push(numberArgument(value))
-    }
+  for (let at = 0; at < values.length; at++) {
+    const value = values[at]
+    if (typeof value === 'string') continue
+    if (typeof value !== 'number') return 'Lua redis lib command arguments must be strings or integers'
+    const isInteger = Number.isSafeInteger(value)
+    if (!isInteger) machine.meter.spend(6 * costs.conversion)
+    values[at] = isInteger ? `${value}` : numberArgument(value)
   }
-  return request
+  return values as string[]
 }
 
 function integerOf(value: Value): number | undefined {

@@ -94,35 +94,53 @@ function tableWith(key: string, value: Value): Table {
 
 /** Converts a script's result to a reply. Errors: `LimitError`, also for a cyclic table. */
 export function replyFromValue(meter: Meter, result: Value, version: 2 | 3): Reply {
-  let bytes = 0
-  const counted = (text: string): string => {
-    bytes += text.length + elementBytesMin
-    if (bytes > replyBytesMax) throw aborted('its reply has more than 32 MiB')
-    meter.spend(elementSteps + text.length)
-    return text
+  return new ReplyBuilder(meter, version).convert(result, 0)
+}
+
+class ReplyBuilder {
+  readonly #meter: Meter
+  readonly #version: 2 | 3
+  #bytes = 0
+
+  constructor(meter: Meter, version: 2 | 3) {
+    this.#meter = meter
+    this.#version = version
   }
-  const convert = (value: Value, level: number): Reply => {
-    if (typeof value === 'string') return counted(value)
-    counted('')
+
+  convert(value: Value, level: number): Reply {
+    if (typeof value === 'string') return this.#counted(value)
+    this.#counted('')
     if (typeof value === 'number') return integerFrom(value)
-    if (typeof value === 'boolean') return version === 3 ? { boolean: value } : value ? 1 : null
+    if (typeof value === 'boolean') return this.#version === 3 ? { boolean: value } : value ? 1 : null
     if (!(value instanceof Table)) return null
     if (level > levelMax) return { error: 'ERR reached lua stack limit' }
-    const inner = (item: Value): Reply => convert(item, level + 1)
-    const special = value.map && scalarFrom(value, counted)
+    const special = value.map && this.#special(value, level)
     if (special !== undefined) return special
-    const [map, set] = [value.get('map'), value.get('set')]
-    if (map instanceof Table) return { map: entriesOf(meter, map).flatMap((entry) => entry.map(inner)) }
-    if (set instanceof Table) return { set: entriesOf(meter, set).map(([member]) => inner(member)) }
     const items: Reply[] = []
     // As in Redis, an array ends at its first nil.
     for (const item of value.list) {
       if (item === undefined) break
-      items.push(inner(item))
+      items.push(this.convert(item, level + 1))
     }
     return items
   }
-  return convert(result, 0)
+
+  /** The reply of a table whose key names a type. */
+  #special(table: Table, level: number): Reply | undefined {
+    const scalar = scalarFrom(table, (text) => this.#counted(text))
+    if (scalar !== undefined) return scalar
+    const inner = (item: Value): Reply => this.convert(item, level + 1)
+    const [map, set] = [table.get('map'), table.get('set')]
+    if (map instanceof Table) return { map: entriesOf(this.#meter, map).flatMap((entry) => entry.map(inner)) }
+    return set instanceof Table ? { set: entriesOf(this.#meter, set).map(([member]) => inner(member)) } : undefined
+  }
+
+  #counted(text: string): string {
+    this.#bytes += text.length + elementBytesMin
+    if (this.#bytes > replyBytesMax) throw aborted('its reply has more than 32 MiB')
+    this.#meter.spend(elementSteps + text.length)
+    return text
+  }
 }
 
 /** The reply that a table such as `{ok = 'OK'}` stands for. */

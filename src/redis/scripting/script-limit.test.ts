@@ -68,13 +68,13 @@ test('a script may store a value of nearly 16 MiB', () => {
 
 test('work that no step has counted ends a script by its CPU time', () => {
   const { run } = startScripts({ monotonicMs: ticking(400), cpuMs: ticking(600) })
-  assert.deepEqual(run("for i = 1, 10 do redis.call('keys', '*') end"), tooLong)
+  assert.deepEqual(run("for i = 1, 99 do redis.call('keys', '*') end"), tooLong)
 })
 
 test('a script is aborted when it takes more memory than the budget has for it', () => {
   const used = ticking(100 * 1024 * 1024)
   const options = { monotonicMs: ticking(1), freeBytes: () => 2 ** 40 - used() }
-  const source = "for i = 1, 5 do redis.call('set', 'a', i) end"
+  const source = "for i = 1, 80 do redis.call('set', 'a', i) end"
   assert.equal(startScripts(options).run(source), null)
   const { run } = startScripts({ ...options, budget: { bufferBytesMax: () => 200 * 1024 * 1024 } })
   assert.match(JSON.stringify(run(source)), /too much memory/)

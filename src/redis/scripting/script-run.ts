@@ -57,6 +57,8 @@ const commandSteps = 600
 const argumentSteps = 60
 const writtenArgumentSteps = 400
 const stepsPerYield = 3_000
+/** These costs are only estimates, so the limit is checked at least so often. Each check reads the clock. */
+const commandsPerCheck = 16
 
 const sources = { random: ['math.random'], clock: ['os.clock'] } as const
 
@@ -72,6 +74,7 @@ export class ScriptRun {
   /** Undefined unless the script may have to run again. */
   #history: History | undefined
   #command: LongCommand | undefined
+  #commandCount = 0
   #hasWritten = false
   /** The state of `drand48`, once the script has seeded it. */
   #randomState: bigint | undefined
@@ -170,6 +173,7 @@ export class ScriptRun {
     for (const arg of args) bytes += arg.length
     const steps = args.length * (isWrite ? writtenArgumentSteps : argumentSteps)
     this.#spend(commandSteps + steps + Math.ceil(bytes * costs.copiedByte), isWrite)
+    if (++this.#commandCount % commandsPerCheck === 0) this.#options.meter.checkNow()
     this.#hasWritten ||= isWrite
     return this.caller.call(args)
   }

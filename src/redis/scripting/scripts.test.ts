@@ -101,3 +101,13 @@ test('the cache shrinks with the budget of the node', () => {
   const [first, second] = ['a', 'b'].map((letter) => scripts.load(`-- ${letter.repeat(600)}`) as string)
   assert.deepEqual([scripts.has(first as string), scripts.has(second as string)], [false, true])
 })
+
+test('with decode_array_with_array_mt, an empty array stays one, as in Redis 8.8', () => {
+  const { run } = start()
+  const roundTrip = "return cjson.encode(cjson.decode('[[],{},[1]]'))"
+  assert.equal(run(roundTrip), '[{},{},[1]]')
+  assert.equal(run(`cjson.decode_array_with_array_mt(true) ${roundTrip}`), '[[],{},[1]]')
+  assert.equal(run("local t = cjson.decode('[1]') t.x = 1 return cjson.encode(t)"), '[1]')
+  assert.equal(run('return cjson.encode(setmetatable({}, {__is_cjson_array = true}))'), '[]')
+  assert.match(JSON.stringify(run("getmetatable(cjson.decode('[]')).x = 1")), /readonly table/)
+})

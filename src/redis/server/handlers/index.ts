@@ -5,7 +5,8 @@
  * Files in reading order:
  * - `session-commands` finds the handler, and `subcommands` that of a subcommand.
  * - `channel-commands`, `blocking-commands`, `tracking-commands`, `cluster-command`, `sync-command`.
- * - Scripts: `script-commands`, `script-cache-commands`, `function-commands`, `replicated-scripts`, `busy-script`.
+ * - Scripts: `script-commands` with `script-caller`, `script-cache-commands`, `function-commands`, `replicated-scripts`,
+ *   `busy-script`.
  * - MIGRATE: `migrate-request`, `migration`.
  * - Administration: `admin-commands` and `everywhere`, then `config-command`, `information`, `command-statistics`,
  *   `diagnosis-commands`, `client-command`, `command-command`, `acl-command` with `acl-changes`.

@@ -128,7 +128,7 @@ function clientFields({ admin, counts, clients, tracking }: ServerState): Fields
 
 /** `used_memory` is what `maxmemory` limits. Without that setting, the limit is the budget of the node. */
 function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
-  const { usedBytes, peakBytes } = admin.memory()
+  const { usedBytes, peakBytes, peakMs } = admin.memory()
   const { maxmemory, policy } = admin.settings.current
   const process = memory()
   const budgetBytes = Number.isFinite(budget.memoryBytesMax) ? Math.floor(budget.memoryBytesMax) : 0
@@ -136,18 +136,27 @@ function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
     ...withHuman('used_memory', usedBytes),
     ...withHuman('used_memory_rss', process.residentBytes),
     ...withHuman('used_memory_peak', peakBytes),
+    used_memory_peak_time: Math.floor(peakMs / 1_000),
+    used_memory_peak_perc: percentage(usedBytes, peakBytes),
     used_memory_overhead: emptyDataBytes,
     used_memory_dataset: usedBytes - emptyDataBytes,
+    used_memory_dataset_perc: percentage(usedBytes - emptyDataBytes, usedBytes),
     ...withHuman('maxmemory', maxmemory || budgetBytes),
     maxmemory_policy: policy,
     allocator_allocated: process.usedBytes,
+    allocator_resident: process.residentBytes,
     mem_fragmentation_ratio:
       process.usedBytes === 0 ? undefined : (process.residentBytes / process.usedBytes).toFixed(2),
+    mem_fragmentation_bytes: process.residentBytes - process.usedBytes,
     mem_clients_normal: counts.heldBytes,
     // Deleted values are garbage at once.
     lazyfree_pending_objects: 0,
     lazyfreed_objects: 0,
   }
+}
+
+function percentage(part: number, whole: number): string {
+  return `${((100 * part) / whole).toFixed(2)}%`
 }
 
 function persistenceFields({ peers }: ServerState): Fields {

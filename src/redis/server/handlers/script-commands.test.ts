@@ -83,3 +83,24 @@ test('scripts have the name server for redis, the version, and of os only the cl
   assert.equal(await client.run(`EVAL "return {${values}}" 0`), '*4 :1 :1 :1 :1')
   assert.match(await client.run('EVAL "os.clock = 1" 0'), /readonly table/)
 })
+
+test('a script counts subscribers with PUBSUB', async (t) => {
+  const open = await serveRedis(t)
+  const [client, subscriber] = [await open(), await open()]
+  subscriber.send('SUBSCRIBE room\r\n')
+  await subscriber.read(':1\r\n')
+  const call = (args: string): Promise<string> => client.run(`EVAL_RO "return redis.pcall('pubsub', ${args})" 0`)
+  assert.equal(await call("'numsub', 'room'"), '*2 $4 room :1')
+  assert.equal(await call("'channels'"), '*1 $4 room')
+  assert.equal(await call("'nothing'"), '-ERR Unknown Redis command called from script')
+  assert.equal(await call("'numpat', 1"), '-ERR Wrong number of args calling Redis command from script')
+})
+
+test('the commands of a script are counted, also those with steps and those that fail', async (t) => {
+  const client = await (await serveRedis(t))()
+  const fill = "local t = {} for i = 1, 99 do t[i] = i end redis.call('sadd', 's', unpack(t))"
+  await client.run(`EVAL "${fill} redis.call('del', 'a', 'b') redis.pcall('get', 's')" 0`)
+  const statistics = await client.run('INFO commandstats')
+  for (const line of [/cmdstat_sadd:calls=1,/, /cmdstat_del:calls=1,/, /cmdstat_get:calls=1,\S*failed_calls=1/])
+    assert.match(statistics, line)
+})

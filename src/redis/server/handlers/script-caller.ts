@@ -1,0 +1,173 @@
+import { afterSteps, assert, finish, isSteps, type Steps } from '../../../base/util/index.ts'
+import type { Reply } from '../../codec/index.ts'
+import { whyLeftOut } from '../../commands/index.ts'
+import { slotOf } from '../../crdt/index.ts'
+import { LimitError } from '../../lua/index.ts'
+import type { Caller, SystemKeys } from '../../scripting/index.ts'
+import { keyNeedsOf } from '../access/index.ts'
+import { beginning, type Call, type Client, ended, rejected } from '../clients/index.ts'
+import { isError, isReady, type Replies, Request, refusalInScript, type Work } from '../requests/index.ts'
+import { pausesOf } from './busy-script.ts'
+import { migrateIsNotAtomic } from './migrate-request.ts'
+import { systemKeysOf } from './replicated-scripts.ts'
+
+/** Runs a command that is not about data as it runs for a client. */
+export type Start = (call: Call, request: Request, context: 'lua') => Work
+
+const otherSlot: Reply = {
+  error:
+    'ERR Other members keep other keys, so a script can only use keys in the slot of those that it names',
+}
+const otherMode: Reply = {
+  error:
+    'ERR A script in a consistent database cannot empty the always-writable database 0: call FLUSHALL outside of it',
+}
+const wrongCount: Reply = { error: 'ERR Wrong number of args calling Redis command from script' }
+
+/** The client of one script. It checks, runs and records the commands that the script calls. */
+export class ScriptCaller implements Caller {
+  readonly user: string | undefined
+  readonly isAlone: boolean
+  readonly system: SystemKeys | undefined
+  readonly pause: Caller['pause']
+  readonly #call: Call
+  readonly #client: Client
+  readonly #script: Request
+  readonly #start: Start
+  /** This node has only some of the slots. */
+  readonly #isSharded: boolean
+  /** Of the first key, if that matters. */
+  readonly #slot: number | undefined
+  #areKeysChecked = false
+
+  constructor(call: Call, script: Request, start: Start) {
+    const { client } = call
+    const { args } = script
+    this.user = client.login.user
+    this.isAlone = client.server.peers.isAlone()
+    this.system = systemKeysOf(client)
+    this.pause = pausesOf(client, script)
+    this.#call = call
+    this.#client = client
+    this.#script = script
+    this.#start = start
+    this.#isSharded = client.sharding !== undefined || client.server.peers.isSharded()
+    this.#slot = this.#isSharded && Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
+  }
+
+  call(args: readonly string[]): Reply | Steps<Reply> {
+    const request = new Request(args)
+    const { command } = request
+    const refusal = this.#slotRefusalOf(request) ?? this.#denialOf(request) ?? problemOf(request)
+    if (refusal !== undefined) return refusal
+    if (command.data === undefined) return afterSteps(this.#start(this.#call, request, 'lua'), replyIn)
+    return command.name === 'FLUSHALL' ? this.#flushAll(request) : this.#runOnData(request)
+  }
+
+  refused(args: readonly string[], refusal: Reply): void {
+    rejected(this.#client, new Request(args), refusal, 'lua')
+  }
+
+  mayCall(args: readonly string[]): boolean | undefined {
+    const request = new Request(args)
+    return request.command.kind === 'unknown' ? undefined : this.#client.login.refusalOf(request) === undefined
+  }
+
+  shortageFor(args: readonly string[]): Reply | undefined {
+    return this.#client.shortageFor(args)
+  }
+
+  atOnce<Result>(run: () => Result): Result {
+    return this.#call.database.atOnce(run)
+  }
+
+  /** Most commands with steps end in their first, and then need no further generator. */
+  #runOnData(request: Request): Reply | Steps<Reply> {
+    const beganMs = beginning(this.#client, request, 'lua')
+    const work = this.#call.database.start(request)
+    if (!isSteps(work)) return this.#ended(request, beganMs, work)
+    const first = work.next()
+    return first.done === true ? this.#ended(request, beganMs, first.value) : this.#runRest(request, beganMs, work)
+  }
+
+  *#runRest(request: Request, beganMs: number, steps: Steps<Reply>): Steps<Reply> {
+    return this.#ended(request, beganMs, yield* steps)
+  }
+
+  #ended(request: Request, beganMs: number, reply: Reply): Reply {
+    void ended(this.#client, request, beganMs, [reply])
+    return reply
+  }
+
+  /** It empties one mode. The other follows before the reply only if the script runs on its client's node, which must see that. */
+  #flushAll(request: Request): Reply | Steps<Reply> {
+    const { isConsistent, server } = this.#client
+    if (isConsistent && server.consistent?.isConsistent(0) === false) return otherMode
+    return afterSteps(this.#runOnData(request), (reply: Reply) => {
+      this.#script.hasFlushedAll ||= !isConsistent && !isError(reply)
+      return reply
+    })
+  }
+
+  #slotRefusalOf(request: Request): Reply | undefined {
+    if (!this.#isSharded) return undefined
+    if (this.#client.sharding !== undefined) return refusalInScript(request, this.#slot)
+    return isOutside(request, this.#slot) ? otherSlot : undefined
+  }
+
+  /**
+   * Redis checks the declared keys before a script begins. Here that waits for the first refusal, so a script that stays within
+   * its permissions runs, whatever it declares.
+   */
+  #denialOf(request: Request): Reply | undefined {
+    const refusal = this.#client.login.refusalOf(request)
+    if (refusal === undefined) return undefined
+    rejected(this.#client, request, refusal, 'lua')
+    if (!this.#areKeysChecked) this.#abortIfKeyIsForbidden()
+    this.#areKeysChecked = true
+    return refusal
+  }
+
+  /** Undoes the script, as if it had not begun. */
+  #abortIfKeyIsForbidden(): void {
+    const script = this.#script
+    const refusal = script.keys === undefined ? undefined : finish(this.#client.login.check(script, keyNeedsOf))
+    if (refusal !== undefined) throw new LimitError(refusal.error)
+  }
+}
+
+/** Whether a request can touch keys of other slots. */
+function isOutside(request: Request, slot: number | undefined): boolean {
+  if (request.command.data === undefined || request.problem !== undefined) return false
+  return request.keys?.some((key) => slotOf(key) !== slot) ?? true
+}
+
+/** Why no script may make this request. */
+function problemOf(request: Request): Reply | undefined {
+  const { command } = request
+  if (command.kind === 'data') return request.hasRightArity ? undefined : wrongCount
+  if (command.kind === 'unknown') return unknownCommand(command.name)
+  if (command.name === 'MIGRATE') return migrateIsNotAtomic
+  if (command.data === undefined && !command.flags.has('inScripts'))
+    return { error: 'ERR This Redis command is not allowed from script' }
+  if (!request.hasRightArity) return wrongCount
+  if (command.kind === 'pubsub') return subcommandProblemOf(request)
+  if (request.blockMs === undefined) return undefined
+  return { error: `ERR ${command.lowerName} command is not allowed with BLOCK option from scripts` }
+}
+
+function subcommandProblemOf({ args, command, subcommand }: Request): Reply | undefined {
+  if (subcommand === undefined) return unknownCommand(command.name)
+  return subcommand.arity > 0 && args.length !== subcommand.arity ? wrongCount : undefined
+}
+
+function unknownCommand(name: string): Reply {
+  const reason = whyLeftOut(name)
+  const error = 'ERR Unknown Redis command called from script'
+  return { error: reason === undefined ? error : `${error}: ${reason}` }
+}
+
+function replyIn(replies: Replies): Reply {
+  assert(isReady(replies), 'the commands that scripts may call do not wait')
+  return replies[0] as Reply
+}
