@@ -38,20 +38,26 @@ export function lineOf(args: readonly string[], { reply, events }: Observed): st
   return [`${args.join(' ')} => ${shown}`, ...events].join(' | ')
 }
 
-export function observe(keyspace: Keyspace, args: readonly string[]): Observed {
+export function observe(
+  keyspace: Keyspace,
+  args: readonly string[],
+  setting: string = eventSetting,
+): Observed {
   const events: string[] = []
+  const classes = new EventClasses(setting)
   const steps = runWithEvents(
     {
       record: present(findCommand(args[0] ?? ''), 'a known command'),
       args,
       run: () => start(keyspace, args),
       probe: (read) => start(keyspace, read),
-      *raise({ name, key }) {
-        events.push(`${name} ${key}`)
+      *raise(event) {
+        for (const { channel, text } of classes.messagesOf(event, 0))
+          events.push(`${channel.replace(/.*?__:/, '')} ${text}`)
         yield
       },
     },
-    new EventClasses(eventSetting),
+    classes,
   )
   return { reply: writeReply(finish(steps), 2), events }
 }

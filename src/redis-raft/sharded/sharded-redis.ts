@@ -252,9 +252,9 @@ export class ShardedRedis implements ConsistentDatabases, ShardRoutes {
     this.held.add(shard)
     const { measured } = shard.replica
     measured.countUses(this.#measured.lfu)
-    measured.removed = (database, key, why) => {
+    measured.removed = (database, key, why, fields) => {
       this.#options.server.tracking.writer?.removed.push(key)
-      shard.leadership()?.server.publisher.removed(database, key, why)
+      shard.leadership()?.server.publisher.removed(database, key, why, fields)
     }
     const replica = await shard.start(shape)
     this.#learn()

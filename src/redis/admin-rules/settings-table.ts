@@ -45,7 +45,7 @@ const effective: Readonly<Record<string, Setting>> = {
   'notify-keyspace-events': {
     initial: '',
     parse: (text) =>
-      normalEventClasses(text) ?? { problem: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'." },
+      normalEventClasses(text) ?? { problem: "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'." },
   },
   'tracking-table-max-keys': integer(1_000_000),
   'slowlog-log-slower-than': integer(10_000, -1),

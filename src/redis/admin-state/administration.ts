@@ -3,7 +3,13 @@ import { hexFromBytes, type NodeId } from '../../base/util/index.ts'
 import { Settings, type SettingTexts } from '../admin-rules/index.ts'
 import { Activity } from './activity.ts'
 import { type AdminCluster, noCluster, nodeNumbers, type Responder } from './admin-cluster.ts'
-import { emptyDataBytes, type MeasuredData, MemoryLimit, type Removal } from './memory-limit.ts'
+import {
+  emptyDataBytes,
+  type MeasuredData,
+  MemoryLimit,
+  type Removal,
+  type RemovedFields,
+} from './memory-limit.ts'
 import { Monitors } from './monitors.ts'
 import { Pause } from './pause.ts'
 
@@ -57,8 +63,13 @@ export class Administration {
   readonly cluster: AdminCluster
   readonly settings: Settings
   /** Gets each key that expiry or eviction has changed on this node. */
-  removed: (mode: keyof Administration['limits'], database: number, key: string, why: Removal) => void = () =>
-    undefined
+  removed: (
+    mode: keyof Administration['limits'],
+    database: number,
+    key: string,
+    why: Removal,
+    fields?: RemovedFields,
+  ) => void = () => undefined
   readonly activity: Activity
   readonly pause: Pause
   readonly monitors: Monitors
@@ -93,7 +104,7 @@ export class Administration {
   /** Limits and measures the data of a replication mode from now on. */
   measure(mode: keyof Administration['limits'], data: MeasuredData): void {
     const { budget = unlimitedBudget, time } = this.options
-    data.removed = (database, key, why) => this.removed(mode, database, key, why)
+    data.removed = (database, key, why, fields) => this.removed(mode, database, key, why, fields)
     this.limits[mode] = new MemoryLimit(data, this.settings, budget, time)
   }
 

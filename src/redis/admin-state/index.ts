@@ -17,5 +17,6 @@ export {
   type MeasuredData,
   type MemoryLimit,
   type Removal,
+  type RemovedFields,
 } from './memory-limit.ts'
 export type { Monitor } from './monitors.ts'

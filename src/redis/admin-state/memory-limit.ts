@@ -21,11 +21,14 @@ export interface DatabaseSize {
 /** What has gone without a command: a key or fields of a hash by their TTL, or a key by eviction. */
 export type Removal = 'key' | 'fields' | 'last fields' | 'evicted'
 
+/** The expired fields of a hash. They can be many, and are listed only on demand, during the call that has passed this. */
+export type RemovedFields = () => Iterable<string>
+
 /** This node's copy of the databases of one replication mode. */
 export interface MeasuredData extends EvictableData {
   readonly counts: KeyCounts
   /** It is called after each removal, and must not run requests. */
-  removed: (database: number, key: string, why: Removal) => void
+  removed: (database: number, key: string, why: Removal, fields?: RemovedFields) => void
   /** Long strings can share their runs of zeros, so the data may take far more memory after a restart. */
   readonly sharesStrings?: true
   /** With `database`, only keys of that one. */

@@ -5,9 +5,9 @@ import { type Args, hasOption } from './facts.ts'
 
 /**
  * The letter of a class in the setting `notify-keyspace-events`: generic, string, list, set, hash, sorted set, expired, evicted,
- * stream, key miss and new key.
+ * stream, key miss, new key, overwritten key and changed type.
  */
-export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 'x' | 'e' | 't' | 'm' | 'n'
+export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 'x' | 'e' | 't' | 'm' | 'n' | 'o' | 'c'
 
 export interface KeyEvent {
   readonly class: EventClass
@@ -15,6 +15,8 @@ export interface KeyEvent {
   readonly key: string
   /** Default: the database of the command. */
   readonly database?: number
+  /** The fields of a hash that it is about. They are right only if the setting asks for them. */
+  readonly fields?: Args
 }
 
 /** What is known about a write that has not failed. */
@@ -26,6 +28,7 @@ export interface Outcome {
   readonly key: string
   existed(key: string): boolean
   exists(key: string): boolean
+  hasChangedType(key: string): boolean
   /** The replies to the `probes` of the rule. */
   readonly before: readonly Reply[]
   readonly after: readonly Reply[]
@@ -34,10 +37,12 @@ export interface Outcome {
 export interface EventRule {
   /** The keys that the command may change. Default: its first argument. `named` are all keys of the request. */
   readonly keys?: (args: Args, named: Args) => Args
+  /** The database of those keys, if the request names one. */
+  readonly database?: (args: Args) => string | undefined
   /** The keys that it reads as a read-only command does, so that a missing one is a `keymiss`. */
   readonly sources?: (args: Args, named: Args) => Args
   /** Reads that run before and after the command, where its reply does not tell what has happened. */
-  readonly probes?: (args: Args) => readonly Args[]
+  readonly probes?: (args: Args, needsFields: boolean) => readonly Args[]
   readonly events: (outcome: Outcome) => Iterable<KeyEvent>
 }
 
@@ -55,9 +60,15 @@ export const noEvents: EventRule = { keys: () => [], events: () => [] }
 export const deletesKeys: EventRule = { keys: allKeys, events: deletions }
 export const expiresKey: EventRule = { events: (outcome) => (hasResult(outcome) ? expiry(outcome) : []) }
 export const renamesKey: EventRule = { keys: firstTwo, events: rename }
-export const copiesKey: EventRule = { sources: firstKey, events: copy }
+export const copiesKey: EventRule = {
+  keys: (args) => args.slice(2, 3),
+  database: databaseOfCopy,
+  sources: firstKey,
+  events: copy,
+}
 export const movesKey: EventRule = { events: move }
 export const restoresKey: EventRule = { events: restore }
+export const swapsString: EventRule = { sources: firstKey, events: (outcome) => setAndExpire(outcome, false) }
 export const setsWithTtl: EventRule = { events: (outcome) => setAndExpire(outcome, true) }
 export const setsVersion: EventRule = { events: (outcome) => setAndExpire(outcome, outcome.args.length > 4) }
 export const setsStrings: EventRule = { keys: allKeys, events: setMany }
@@ -67,8 +78,6 @@ export const getsAndExpires: EventRule = {
   events: getAndExpire,
 }
 export const setsBitFields: EventRule = setsBits(writtenFields)
-export const expiresFields: EventRule = { events: expireFields }
-export const persistsFields: EventRule = adds('h', 'hpersist', ({ reply }) => itemsOf(reply).includes(1))
 export const movesElement: EventRule = { keys: firstTwo, events: moveElement }
 export const movesMember: EventRule = {
   keys: firstTwo,
@@ -98,7 +107,7 @@ export function stores(
   return {
     keys,
     sources,
-    events: (outcome) => (outcome.exists(outcome.key) ? added(outcome, letter, name) : deletions(outcome)),
+    events: (outcome) => (outcome.exists(outcome.key) ? replaced(outcome, letter, name) : deletions(outcome)),
   }
 }
 
@@ -168,6 +177,17 @@ export function removed(
   return exists(key) ? [event] : [event, generic('del', key)]
 }
 
+/** A write that gives its key a whole new value. */
+function replaced(outcome: Outcome, letter: EventClass, name: string): KeyEvent[] {
+  return [...overwritten(outcome, outcome.key), ...added(outcome, letter, name)]
+}
+
+function overwritten({ existed, exists, hasChangedType }: Outcome, key: string): KeyEvent[] {
+  if (!existed(key) || !exists(key)) return []
+  const event = { class: 'o', name: 'overwritten', key } as const
+  return hasChangedType(key) ? [event, { class: 'c', name: 'type_changed', key }] : [event]
+}
+
 function created(key: string): KeyEvent {
   return { class: 'n', name: 'new', key }
 }
@@ -194,13 +214,17 @@ function expiry({ key, exists }: Outcome): KeyEvent[] {
 function rename(outcome: Outcome): KeyEvent[] {
   const [from = '', to = ''] = outcome.keys
   if (from === to || !hasResult(outcome)) return []
-  return [created(to), generic('rename_from', from), generic('rename_to', to)]
+  return [created(to), generic('rename_from', from), generic('rename_to', to), ...overwritten(outcome, to)]
+}
+
+function databaseOfCopy(args: Args): string | undefined {
+  return targetOf(args, 3, /^db$/i)[0]
 }
 
 function copy(outcome: Outcome): KeyEvent[] {
   if (!hasResult(outcome)) return []
-  const [to = '', [database]] = [outcome.args[2], targetOf(outcome.args, 3, /^db$/i)]
-  const events = [created(to), generic('copy_to', to)]
+  const [to, database] = [outcome.key, databaseOfCopy(outcome.args)]
+  const events = [created(to), generic('copy_to', to), ...overwritten(outcome, to)]
   return database === undefined ? events : events.map((event) => ({ ...event, database: Number(database) }))
 }
 
@@ -212,19 +236,23 @@ function move(outcome: Outcome): KeyEvent[] {
 
 function restore(outcome: Outcome): Iterable<KeyEvent> {
   const { key, exists } = outcome
-  return exists(key) ? [created(key), generic('restore', key)] : deletions(outcome)
+  return exists(key)
+    ? [created(key), generic('restore', key), ...overwritten(outcome, key)]
+    : deletions(outcome)
 }
 
 export function setAndExpire(outcome: Outcome, hasExpiry: boolean): KeyEvent[] {
-  const events = added(outcome, '$', 'set')
+  const events = replaced(outcome, '$', 'set')
   return hasExpiry ? [...events, generic('expire', outcome.key)] : events
 }
 
-export function* setMany({ keys, reply, existed }: Outcome, hasExpiry = false): Iterable<KeyEvent> {
+export function* setMany(outcome: Outcome, hasExpiry = false): Iterable<KeyEvent> {
+  const { keys, reply, existed } = outcome
   if (reply === 0) return
   const seen = new StringSet()
   for (const key of keys) {
-    if (!existed(key) && !seen.has(key)) yield created(key)
+    if (seen.has(key)) yield { class: 'o', name: 'overwritten', key }
+    else yield* existed(key) ? overwritten(outcome, key) : [created(key)]
     seen.add(key)
     if (hasExpiry) yield generic('expire', key)
     yield { class: '$', name: 'set', key }
@@ -236,13 +264,6 @@ function getAndExpire(outcome: Outcome): KeyEvent[] {
   if (args.length === 2 || !hasExisted(outcome)) return []
   if (args.length > 3) return expiry(outcome)
   return Number(before[0]) > 0 ? [generic('persist', key)] : []
-}
-
-/** The reply has 1 for a field with a new TTL, and 2 for one that was deleted. */
-function expireFields(outcome: Outcome): KeyEvent[] {
-  const codes = itemsOf(outcome.reply)
-  if (codes.includes(2)) return removed(outcome, 'h', 'hdel')
-  return codes.includes(1) ? added(outcome, 'h', 'hexpire') : []
 }
 
 function moveElement(outcome: Outcome): KeyEvent[] {

@@ -2,8 +2,9 @@
 import { eachInSteps, type Steps, StringSet, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Command } from './command.ts'
-import { added, itemsOf, type KeyEvent, type Outcome, removed, removes } from './event-rules.ts'
+import { itemsOf, type KeyEvent, type Outcome } from './event-rules.ts'
 import type { Args } from './facts.ts'
+import { changed, deleted, distinct, fieldsOfPairs, takesFields } from './field-events.ts'
 import { withExpiries } from './field-expiry-commands.ts'
 import { type FieldsRequest, readFields, readFieldsRequest } from './field-requests.ts'
 import type { FieldExpiries, Keyspace } from './keyspace.ts'
@@ -37,7 +38,7 @@ export const fieldAccessCommands: Readonly<Record<string, Command>> = {
     arity: -5,
     flags: ['fast'],
     merge: 'inexact',
-    events: removes('h', 'hdel', hasValue),
+    events: takesFields,
     run: (keyspace, [key = '', ...args]) => {
       const fields = readFields(args)
       return 'error' in fields ? fields : take(keyspace, key, fields)
@@ -55,7 +56,7 @@ function* setAndExpire(
   const { items, expiry, needsFields, needsKey } = request
   const exists = keyspace.typeOf(key) !== undefined
   if (needsKey !== undefined && needsKey !== exists) return 0
-  const fields = items.filter((_, at) => at % 2 === 0)
+  const fields = fieldsOfPairs(items)
   const fails = (field: string): boolean => keyspace.has(key, 'hash', field) !== needsFields
   if (needsFields !== undefined && (yield* someInSteps(fields, fails))) return 0
   for (const [index, field] of fields.entries()) {
@@ -112,11 +113,15 @@ function probeFirstField(args: Args): readonly Args[] {
 }
 
 function eventsOfSet(outcome: Outcome): readonly KeyEvent[] {
-  const { reply, key, after } = outcome
-  if (reply === 0) return []
-  const events = added(outcome, 'h', 'hset')
+  const { args, reply, key, after } = outcome
+  const request = readFieldsRequest('hsetex', args.slice(2), 0)
+  if (reply === 0 || 'error' in request) return []
+  const fields = fieldsOfPairs(request.items)
+  const events = changed(outcome, 'hset', fields)
   if (after.length === 0) return events
-  return events.concat(after[0] === 0 ? removed(outcome, 'h', 'hdel') : { class: 'h', name: 'hexpire', key })
+  return events.concat(
+    after[0] === 0 ? deleted(outcome, distinct(fields)) : { class: 'h', name: 'hexpire', key, fields },
+  )
 }
 
 function probeExpiries(args: Args): readonly Args[] {
@@ -128,14 +133,17 @@ function probeExpiries(args: Args): readonly Args[] {
 
 /** The probe has a time for a field with a TTL, -1 for one without, and -2 for a missing one. */
 function eventsOfGet(outcome: Outcome): readonly KeyEvent[] {
-  if (outcome.after.length === 0 || !hasValue(outcome)) return []
-  const isTime = (code: Reply): boolean => Number(code) > 0
-  const after = itemsOf(outcome.after[0])
-  if (after.some(isTime)) return added(outcome, 'h', 'hexpire')
-  if (!after.includes(-1)) return removed(outcome, 'h', 'hdel')
-  return itemsOf(outcome.before[0]).some(isTime) ? added(outcome, 'h', 'hpersist') : []
-}
-
-function hasValue({ reply }: Outcome): boolean {
-  return itemsOf(reply).some((value) => value !== null)
+  const fields = expiringRequest('hgetex', outcome.args)?.items ?? []
+  const [before, after] = [itemsOf(outcome.before[0]), itemsOf(outcome.after[0])]
+  const where = (holds: (was: number, is: number) => boolean): Args =>
+    fields.filter((_, at) => holds(Number(before[at]), Number(after[at])))
+  return [
+    ...changed(
+      outcome,
+      'hexpire',
+      where((_, is) => is > 0),
+    ),
+    ...changed(outcome, 'hpersist', distinct(where((was, is) => was > 0 && is === -1))),
+    ...deleted(outcome, distinct(where((was, is) => was !== -2 && is === -2))),
+  ]
 }

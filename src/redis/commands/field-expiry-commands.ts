@@ -2,7 +2,7 @@
 import { mapInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Command, Refusal } from './command.ts'
-import { expiresFields, persistsFields } from './event-rules.ts'
+import { expiresFields, persistsFields } from './field-events.ts'
 import { readFieldExpiry, readFields } from './field-requests.ts'
 import type { FieldExpiries, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'

@@ -2,7 +2,7 @@ import { countInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors, ok } from './command.ts'
-import { adds, hasResult, removes } from './event-rules.ts'
+import { changesField, deletesFields, setsFields, setsNewField } from './field-events.ts'
 import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'
 import { presets } from './presets.ts'
@@ -10,7 +10,7 @@ import { pickRandom } from './random-members.ts'
 import { listOf, pairsOf } from './reply-list.ts'
 
 const { read, fastRead, insertion, update, change, removal } = presets({ group: 'hash', type: 'hash' })
-const setting = { ...update, merge: 'merged', isBlind: true, events: adds('h', 'hset') } as const
+const setting = { ...update, merge: 'merged', isBlind: true, events: setsFields } as const
 
 export const hashCommands: Readonly<Record<string, Command>> = {
   HSET: {
@@ -37,7 +37,7 @@ export const hashCommands: Readonly<Record<string, Command>> = {
     arity: 4,
     flags: ['fast'],
     merge: 'inexact',
-    events: adds('h', 'hset', hasResult),
+    events: setsNewField,
     run: (keyspace, [key = '', field = '', value = '']) => {
       if (keyspace.has(key, 'hash', field)) return 0
       keyspace.setField(key, field, value)
@@ -86,7 +86,7 @@ export const hashCommands: Readonly<Record<string, Command>> = {
     arity: -3,
     flags: ['fast'],
     merge: 'merged',
-    events: removes('h', 'hdel'),
+    events: deletesFields,
     run: (keyspace, [key = '', ...fields]) =>
       countInSteps(fields, (field) => keyspace.removeField(key, 'hash', field)),
   },
@@ -96,7 +96,7 @@ export const hashCommands: Readonly<Record<string, Command>> = {
     flags: ['fast', 'quick'],
     merge: 'inexact',
     isBlind: true,
-    events: adds('h', 'hincrby'),
+    events: changesField('hincrby'),
     run: addInteger,
   },
   HINCRBYFLOAT: {
@@ -104,7 +104,7 @@ export const hashCommands: Readonly<Record<string, Command>> = {
     arity: 4,
     flags: ['fast'],
     merge: 'tried',
-    events: adds('h', 'hincrbyfloat'),
+    events: changesField('hincrbyfloat'),
     run: addFloat,
   },
   HRANDFIELD: {

@@ -11,7 +11,8 @@
  * 3. Work that grows with a request or with the data is done in steps, between which the node does other work.
  * 4. A write states its keys, its memory effect, its merge class and its events, or it does not compile.
  *
- * Files in reading order: `facts`, `command`, `presets`, `event-rules`, `subcommands`, `records`, `keyspace`, `journal`,
+ * Files in reading order: `facts`, `command`, `presets`, `event-rules` with `field-events`, `subcommands`, `records`,
+ * `keyspace`, `journal`,
  * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
  * `reply-list`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with `geohash`.
  * Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs: `server-commands` with

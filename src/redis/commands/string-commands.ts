@@ -10,6 +10,7 @@ import {
   hasResult,
   setsStrings,
   setsWithTtl,
+  swapsString,
 } from './event-rules.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -76,7 +77,7 @@ export const stringCommands: Readonly<Record<string, Command>> = {
     arity: 3,
     flags: ['fast'],
     merge: 'inexact',
-    events: { ...adds('$', 'set'), sources: firstKey },
+    events: swapsString,
     run: (keyspace, [key = '', value = '']) => {
       const before = keyspace.string(key) ?? null
       keyspace.setString(key, value)

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { observe } from '../../../test/support/redis-current.ts'
 import { Member } from '../../../test/support/redis-member.ts'
+import { Replica } from '../../../test/support/redis-replica.ts'
 import { finish, present } from '../../base/util/index.ts'
 import { findCommand, start } from '../commands/index.ts'
 import { runWithEvents } from './command-events.ts'
@@ -164,7 +166,8 @@ test('commands have the events of Redis, in its order', () => {
           args,
           run: () => start(keyspace, args),
           probe: (probe) => start(keyspace, probe),
-          *raise({ name, key, database }) {
+          *raise({ class: letter, name, key, database }) {
+            if (!classes.has(letter)) return
             events.push(`${name} ${key}${database === undefined ? '' : `@${database}`}`)
             yield
           },
@@ -186,11 +189,73 @@ test('the setting is shown in one form, and selects classes and channels', () =>
     'xnEm',
     undefined,
   ])
-  const messages = (setting: string): unknown =>
-    new EventClasses(setting).messagesOf({ class: 'l', name: 'lpop', key: 'a' }, 3)
+  const messages = (setting: string): unknown => [
+    ...new EventClasses(setting).messagesOf({ class: 'l', name: 'lpop', key: 'a' }, 3),
+  ]
   assert.deepEqual(messages('AKE'), [
     { channel: '__keyspace@3__:a', text: 'lpop' },
     { channel: '__keyevent@3__:lpop', text: 'a' },
   ])
   assert.deepEqual([messages('A'), messages('KEg')], [[], []])
+})
+
+/** The events that Redis 8.8.0 published for each request: of the classes `o` and `c`, and on the channel `T`. */
+const recordedNewer = {
+  Eoc$g: `
+SET a 1 => set a
+SET a 2 EX 100 => overwritten a, set a, expire a
+GETSET a 3 => overwritten a, set a
+APPEND a x => append a
+MSET a 1 b 1 b 2 => overwritten a, set a, set b, overwritten b, set b
+RPUSH l 1 2 =>
+RENAME l a => rename_from l, rename_to a, overwritten a, type_changed a
+COPY a b REPLACE => copy_to b, overwritten b, type_changed b
+COPY a b REPLACE => copy_to b, overwritten b
+SET a 1 => overwritten a, type_changed a, set a
+SADD s 1 =>
+SUNIONSTORE a s => overwritten a, type_changed a
+SINTERSTORE a none => del a`,
+  Th: `
+HSET h a 1 b 2 a 3 => hset 1:h|1:a,1:b,1:a
+HSETNX h a 1 =>
+HSETNX h nn 1 => hset 1:h|2:nn
+HINCRBY h a 1 => hincrby 1:h|1:a
+HDEL h nn none nn => hdel 1:h|2:nn
+HEXPIRE h 100 FIELDS 3 a none a => hexpire 1:h|1:a,1:a
+HPERSIST h FIELDS 3 a none b => hpersist 1:h|1:a
+HGETEX h EX 100 FIELDS 3 a none a => hexpire 1:h|1:a,1:a
+HGETEX h PERSIST FIELDS 2 a b => hpersist 1:h|1:a
+HSETEX h PXAT 1 FIELDS 2 z 1 y 2 => hset 1:h|1:z,1:y, hdel 1:h|1:z,1:y
+HGETDEL h FIELDS 3 b none b => hdel 1:h|1:b
+HEXPIRE h 0 FIELDS 2 a none => hdel 1:h|1:a`,
+}
+
+test('overwritten keys, changed types and the fields of hashes have the events of Redis 8.8', () => {
+  for (const [setting, text] of Object.entries(recordedNewer)) {
+    const keyspace = new Replica().dataset.keyspace(0)
+    for (const line of text.trim().split('\n')) {
+      const [request = ''] = line.split(' =>')
+      assert.equal(
+        `${request} => ${observe(keyspace, request.split(' '), setting).events.join(', ')}`.trim(),
+        line,
+      )
+    }
+  }
+})
+
+test('the fields of an event have four kinds of channel', () => {
+  assert.equal(normalEventClasses('VITSmEKcona'), 'anocKEmSTIV')
+  const messages = (key: string): string[] =>
+    Array.from(
+      new EventClasses('hSTIV').messagesOf({ class: 'h', name: 'hset', key, fields: ['a', 'b'] }, 0),
+      ({ channel, text }) => `${channel} ${text}`,
+    )
+  assert.deepEqual(messages('h'), [
+    '__subkeyspace@0__:h hset|1:a,1:b',
+    '__subkeyevent@0__:hset 1:h|1:a,1:b',
+    '__subkeyspaceitem@0__:h\na hset',
+    '__subkeyspaceitem@0__:h\nb hset',
+    '__subkeyspaceevent@0__:hset|h 1:a,1:b',
+  ])
+  assert.equal(messages('h\n').length, 3)
 })

@@ -1,6 +1,6 @@
-import { type Steps, StringSet, stepsOf } from '../../base/util/index.ts'
+import { type Steps, StringMap, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, type KeyEvent, requestKeys } from '../commands/index.ts'
+import { type Command, databaseCount, type KeyEvent, requestKeys } from '../commands/index.ts'
 import type { EventClasses } from './event-classes.ts'
 
 type Work = Reply | Steps<Reply>
@@ -10,8 +10,8 @@ interface ObservedCommand {
   readonly record: Command
   readonly args: readonly string[]
   run(): Work
-  /** Runs a read on the same database. */
-  probe(args: readonly string[]): Work
+  /** Runs a read, by default on the same database. */
+  probe(args: readonly string[], database?: number): Work
   raise(event: KeyEvent): Steps<void>
 }
 
@@ -22,20 +22,23 @@ export function* runWithEvents(command: ObservedCommand, classes: EventClasses):
   const named = requestKeys(args, record) ?? []
   const sources = classes.has('m') ? sourcesOf(command, named) : []
   const keys = rule === undefined ? [] : (rule.keys?.(args, named) ?? args.slice(1, 2))
-  const probes = rule?.probes?.(args) ?? []
-  const existed = yield* existing(command, sources.concat(keys))
+  const probes = rule?.probes?.(args, classes.needsFields) ?? []
+  const database = databaseIn(rule?.database?.(args))
+  const found = yield* typesOf(command, sources)
+  const typesBefore = yield* typesOf(command, keys, database)
   const before = yield* repliesTo(command, probes)
   const reply = yield* stepsOf(command.run())
   if (typeof reply === 'object' && reply !== null && 'error' in reply) return reply
-  for (const key of sources) if (!existed.has(key)) yield* command.raise({ class: 'm', name: 'keymiss', key })
+  for (const key of sources) if (!found.has(key)) yield* command.raise({ class: 'm', name: 'keymiss', key })
   if (rule === undefined || keys[0] === undefined) return reply
-  const exists = yield* existing(command, keys)
+  const types = yield* typesOf(command, keys, database)
   const after = yield* repliesTo(command, probes)
   const outcome = { args, reply, keys, key: keys[0], before, after }
   const events = rule.events({
     ...outcome,
-    existed: (key) => existed.has(key),
-    exists: (key) => exists.has(key),
+    existed: (key) => typesBefore.has(key),
+    exists: (key) => types.has(key),
+    hasChangedType: (key) => types.get(key) !== typesBefore.get(key),
   })
   for (const event of events) yield* command.raise(event)
   return reply
@@ -47,13 +50,22 @@ function sourcesOf({ record, args }: ObservedCommand, named: readonly string[]):
   return record.flags?.includes('noKeyMiss') ? [] : named
 }
 
-/** TYPE leaves the idle time of a key as it is. */
-function* existing({ probe }: ObservedCommand, keys: readonly string[]): Steps<StringSet> {
-  const found = new StringSet()
+/** Undefined also for a wrong number, which the command itself refuses. */
+function databaseIn(text: string | undefined): number | undefined {
+  return /^[0-9]+$/.test(text ?? '') && Number(text) < databaseCount ? Number(text) : undefined
+}
+
+/** Of those keys that exist. TYPE leaves the idle time of a key as it is. */
+function* typesOf(
+  { probe }: ObservedCommand,
+  keys: readonly string[],
+  database?: number,
+): Steps<StringMap<string>> {
+  const found = new StringMap<string>()
   for (const key of keys) {
-    const type = yield* stepsOf(probe(['TYPE', key]))
+    const type = yield* stepsOf(probe(['TYPE', key], database))
     if (typeof type === 'object' && type !== null && 'status' in type && type.status !== 'none')
-      found.add(key)
+      found.set(key, type.status)
     yield
   }
   return found

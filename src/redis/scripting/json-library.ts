@@ -159,7 +159,8 @@ class Encoder {
       throw this.#machine.error(`Cannot serialise ${typeName(value)}: type not supported`)
     if (level >= Math.min(levelMax, this.#settings.encodeDepthMax))
       throw this.#machine.error(`Cannot serialise, excessive nesting (${level + 1})`)
-    const isMarked = value.metatable !== undefined && this.#machine.is(this.#machine.index(value.metatable, arrayMark, ''))
+    const isMarked =
+      value.metatable !== undefined && this.#machine.is(this.#machine.index(value.metatable, arrayMark, ''))
     const size = isMarked ? value.list.length : this.#listSize(value)
     if (isMarked || size > 0) {
       const items: string[] = []

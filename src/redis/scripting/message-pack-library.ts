@@ -162,7 +162,8 @@ class Reader {
 
   #unsigned(size: number): number {
     let number = 0
-    for (let at = this.#skip(size); at < this.position; at++) number = number * 256 + this.#text.charCodeAt(at)
+    for (let at = this.#skip(size); at < this.position; at++)
+      number = number * 256 + this.#text.charCodeAt(at)
     return number
   }
 

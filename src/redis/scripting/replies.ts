@@ -132,7 +132,9 @@ class ReplyBuilder {
     const inner = (item: Value): Reply => this.convert(item, level + 1)
     const [map, set] = [table.get('map'), table.get('set')]
     if (map instanceof Table) return { map: entriesOf(this.#meter, map).flatMap((entry) => entry.map(inner)) }
-    return set instanceof Table ? { set: entriesOf(this.#meter, set).map(([member]) => inner(member)) } : undefined
+    return set instanceof Table
+      ? { set: entriesOf(this.#meter, set).map(([member]) => inner(member)) }
+      : undefined
   }
 
   #counted(text: string): string {

@@ -161,9 +161,9 @@ export class RedisServer {
     this.#stopListening = options.access?.onChange?.(() => {
       if (this.#clients.size > 0) void this.#turns.run(() => closeForbiddenListeners(this.#clients))
     })
-    this.admin.removed = (mode, database, key, why) => {
+    this.admin.removed = (mode, database, key, why, fields) => {
       this.tracking.writer?.removed.push(key)
-      this.#publishers[mode]?.removed(database, key, why)
+      this.#publishers[mode]?.removed(database, key, why, fields)
     }
     this.#keys = new KeyCount(
       () => this.#countKeys(),
@@ -293,7 +293,7 @@ export class RedisServer {
     if (announce !== undefined) this.#publishers.consistent = publisher
     const databases: Database[] = []
     const databaseOf = (number: number): Database => {
-      databases[number] ??= publisher.observe(backend.databaseOf(number), number)
+      databases[number] ??= publisher.observe(backend.databaseOf(number), number, backend.databaseOf)
       return databases[number]
     }
     return {

@@ -168,12 +168,14 @@ async function startBoth(
 async function compare(real: RealRedis, subject: Subject, seed: number): Promise<void> {
   const random = new SeededRandom(seed)
   const requests = Array.from({ length: 200 }, () => drawCurrentRequest(random, subject))
-  const observed = await observeReal(real, requests)
+  // Valkey lacks the classes of Redis 8.
+  const setting = subject === 'valkey' ? eventSetting : `${eventSetting}ocT`
+  const observed = await observeReal(real, requests, setting)
   const consistent = new Replica().dataset.keyspace(0)
   const hasFieldTtls = requests.some(([name]) => name === 'HSETEX')
   for (const keyspace of hasFieldTtls ? [consistent] : [consistent, new Member().keyspace]) {
     for (const [at, args] of requests.entries()) {
-      const [ours, theirs] = [observe(keyspace, args), observed[at] as Observed]
+      const [ours, theirs] = [observe(keyspace, args, setting), observed[at] as Observed]
       // Of two faults in one request, each side may name another one.
       if (ours.reply.startsWith('-WRONGTYPE') && theirs.reply.startsWith('-')) continue
       const [own, expected] = [comparable(args, ours), comparable(args, theirs)]
@@ -183,8 +185,12 @@ async function compare(real: RealRedis, subject: Subject, seed: number): Promise
 }
 
 /** Begins with empty data. A message after each request separates its events from those of the next. */
-async function observeReal(real: RealRedis, requests: readonly Args[]): Promise<readonly Observed[]> {
-  await real.ask([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', eventSetting]])
+async function observeReal(
+  real: RealRedis,
+  requests: readonly Args[],
+  setting: string = eventSetting,
+): Promise<readonly Observed[]> {
+  await real.ask([['FLUSHALL'], ['CONFIG', 'SET', 'notify-keyspace-events', setting]])
   const { replies, messages } = await real.askAndListen(
     requests.flatMap((args) => [args, ['PUBLISH', 'next', '']]),
   )

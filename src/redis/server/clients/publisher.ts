@@ -1,5 +1,5 @@
 import { finish, isSteps, type Steps, stepsOf, transact } from '../../../base/util/index.ts'
-import type { Removal } from '../../admin-state/index.ts'
+import type { Removal, RemovedFields } from '../../admin-state/index.ts'
 import type { Reply } from '../../codec/index.ts'
 import { changeBytes, databaseCount, tooMuchWritten } from '../../commands/index.ts'
 import { EventClasses, type KeyEvent, runWithEvents } from '../../notifications/index.ts'
@@ -156,28 +156,37 @@ export class Publisher {
   }
 
   /** Notifies of a key or fields that were deleted without a command. */
-  removed(database: number, key: string, why: Removal): void {
-    for (const event of removals[why]) finish(this.#raise({ ...event, key }, database))
+  removed(database: number, key: string, why: Removal, fields?: RemovedFields): void {
+    for (const event of removals[why]) {
+      const named = event.class === 'h' && this.classes.needsFields ? [...(fields?.() ?? [])] : []
+      finish(this.#raise({ ...event, key, fields: named }, database))
+    }
   }
 
-  /** The same database, with notifications. The messages of its transactions leave when they commit. */
-  observe(database: Database, number: number): Database {
+  /** The same database, with notifications. The messages of its transactions leave when they commit. COPY looks at others. */
+  observe(database: Database, number: number, databaseOf = (_: number): Database => database): Database {
     return {
       start: (request) =>
         this.classes.setting === ''
           ? database.start(request)
-          : this.#startObserved(database, number, request),
+          : this.#startObserved(databaseOf, number, request),
       atOnce: (run) => this.#atOnce(database, run),
     }
   }
 
-  #startObserved(database: Database, number: number, request: Request): Reply | Steps<Reply> {
+  #startObserved(
+    databaseOf: (number: number) => Database,
+    number: number,
+    request: Request,
+  ): Reply | Steps<Reply> {
+    const database = databaseOf(number)
     const { classes } = this
     const { command, args } = request
     const isObserved = command.access === 'write' ? classes.concernCommands : classes.has('m')
     if (!isObserved || request.isProbe || command.data === undefined) return database.start(request)
     const run = (): Reply | Steps<Reply> => database.start(request)
-    const probe = (read: readonly string[]): Reply | Steps<Reply> => database.start(Request.probe(read))
+    const probe = (read: readonly string[], at: number = number): Reply | Steps<Reply> =>
+      databaseOf(at).start(Request.probe(read))
     const raise = (event: KeyEvent): Steps<void> => this.#raise(event, number)
     return runWithEvents({ record: command.data, args, run, probe, raise }, classes)
   }
@@ -185,7 +194,9 @@ export class Publisher {
   *#raise(event: KeyEvent, database: number): Steps<void> {
     // The hidden database has the state of the server, and no keys of clients.
     if (database >= databaseCount) return
-    for (const message of this.classes.messagesOf(event, database)) yield* this.publish(message)
-    yield
+    for (const message of this.classes.messagesOf(event, database)) {
+      yield* this.publish(message)
+      yield
+    }
   }
 }

@@ -70,7 +70,9 @@ export class ScriptCaller implements Caller {
 
   mayCall(args: readonly string[]): boolean | undefined {
     const request = new Request(args)
-    return request.command.kind === 'unknown' ? undefined : this.#client.login.refusalOf(request) === undefined
+    return request.command.kind === 'unknown'
+      ? undefined
+      : this.#client.login.refusalOf(request) === undefined
   }
 
   shortageFor(args: readonly string[]): Reply | undefined {
@@ -87,7 +89,9 @@ export class ScriptCaller implements Caller {
     const work = this.#call.database.start(request)
     if (!isSteps(work)) return this.#ended(request, beganMs, work)
     const first = work.next()
-    return first.done === true ? this.#ended(request, beganMs, first.value) : this.#runRest(request, beganMs, work)
+    return first.done === true
+      ? this.#ended(request, beganMs, first.value)
+      : this.#runRest(request, beganMs, work)
   }
 
   *#runRest(request: Request, beganMs: number, steps: Steps<Reply>): Steps<Reply> {
@@ -131,7 +135,8 @@ export class ScriptCaller implements Caller {
   /** Undoes the script, as if it had not begun. */
   #abortIfKeyIsForbidden(): void {
     const script = this.#script
-    const refusal = script.keys === undefined ? undefined : finish(this.#client.login.check(script, keyNeedsOf))
+    const refusal =
+      script.keys === undefined ? undefined : finish(this.#client.login.check(script, keyNeedsOf))
     if (refusal !== undefined) throw new LimitError(refusal.error)
   }
 }

@@ -89,7 +89,8 @@ test('a script counts subscribers with PUBSUB', async (t) => {
   const [client, subscriber] = [await open(), await open()]
   subscriber.send('SUBSCRIBE room\r\n')
   await subscriber.read(':1\r\n')
-  const call = (args: string): Promise<string> => client.run(`EVAL_RO "return redis.pcall('pubsub', ${args})" 0`)
+  const call = (args: string): Promise<string> =>
+    client.run(`EVAL_RO "return redis.pcall('pubsub', ${args})" 0`)
   assert.equal(await call("'numsub', 'room'"), '*2 $4 room :1')
   assert.equal(await call("'channels'"), '*1 $4 room')
   assert.equal(await call("'nothing'"), '-ERR Unknown Redis command called from script')
@@ -101,6 +102,17 @@ test('the commands of a script are counted, also those with steps and those that
   const fill = "local t = {} for i = 1, 99 do t[i] = i end redis.call('sadd', 's', unpack(t))"
   await client.run(`EVAL "${fill} redis.call('del', 'a', 'b') redis.pcall('get', 's')" 0`)
   const statistics = await client.run('INFO commandstats')
-  for (const line of [/cmdstat_sadd:calls=1,/, /cmdstat_del:calls=1,/, /cmdstat_get:calls=1,\S*failed_calls=1/])
+  for (const line of [
+    /cmdstat_sadd:calls=1,/,
+    /cmdstat_del:calls=1,/,
+    /cmdstat_get:calls=1,\S*failed_calls=1/,
+  ])
     assert.match(statistics, line)
+})
+
+test('INFO shows the memory as a share of its peak', async (t) => {
+  const client = await (await serveRedis(t))()
+  await client.run(`EVAL "redis.call('set', 'a', ('x'):rep(1e6))" 0`)
+  assert.match(await client.run('INFO memory'), /used_memory_peak_perc:100\.00%/)
+  assert.match(await client.run('DEL a', 'INFO memory'), /used_memory_peak_perc:[0-9]{1,2}\.[0-9]{2}%/)
 })
