@@ -4,6 +4,7 @@ import type { Refusal } from './command.ts'
 import { heldBytesMax, replyTooLarge } from './reply-list.ts'
 
 const pageSize = 32
+const shortSizeMax = 256
 
 interface Sliced<Item> {
   slice(first: number, end: number): readonly Item[]
@@ -39,7 +40,29 @@ export function sliceForReply<Item>(
   { first, end }: { readonly first: number; readonly end: number },
   sizeOf: (item: Item) => number,
 ): readonly Item[] | Steps<readonly Item[] | Refusal> {
-  return end - first <= pageSize ? view.slice(first, end) : collectForReply(itemsOf(view, first, end), sizeOf)
+  return end - first <= pageSize ? view.slice(first, end) : copyPages(view, first, end, sizeOf)
+}
+
+/** Short items come in longer pages. */
+function* copyPages<Item>(
+  view: Sliced<Item>,
+  first: number,
+  end: number,
+  sizeOf: (item: Item) => number,
+): Steps<readonly Item[] | Refusal> {
+  const found: Item[] = []
+  let bytes = 0
+  for (let at = first; at < end; ) {
+    const count = at === first || bytes > shortSizeMax * found.length ? pageSize : 4 * pageSize
+    for (const item of view.slice(at, Math.min(end, at + count))) {
+      found.push(item)
+      bytes += sizeOf(item)
+    }
+    if (bytes > heldBytesMax) return replyTooLarge
+    at += count
+    yield
+  }
+  return found
 }
 
 export function* collectForReply<Item>(

@@ -249,7 +249,7 @@ export function* claimIdle(
 ): Steps<readonly Claim[]> {
   const { nowMs } = keyspace
   const found: Claim[] = []
-  const deliveries = yield* (findGroup(keyspace, name) as StreamGroup).indexByTime()
+  const deliveries = (findGroup(keyspace, name) as StreamGroup).indexByTime()
   yield* someInSteps(deliveries, ({ id, atMs, count }) => {
     const idleMs = Math.max(0, nowMs - atMs)
     if (idleMs < wanted.idleMs) return true

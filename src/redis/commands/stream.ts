@@ -18,17 +18,26 @@ export interface StreamState {
 
 /** Several strings in one: their lengths, then the strings. */
 export function pack(values: readonly string[]): string {
-  return `${values.map(({ length }) => length).join()} ${values.join('')}`
+  let [lengths, joined] = ['', '']
+  for (const value of values) {
+    lengths += lengths === '' ? value.length : `,${value.length}`
+    joined += value
+  }
+  return `${lengths} ${joined}`
 }
 
 export function unpack(packed = ''): readonly string[] {
   let at = packed.indexOf(' ') + 1
   if (at === 0) return []
   const values: string[] = []
-  for (const length of packed.slice(0, at - 1).split(',')) {
-    const end = at + Number(length)
-    values.push(packed.slice(at, end))
-    at = end
+  for (let i = 0, end = at, length = 0; i < end; i++) {
+    const digit = packed.charCodeAt(i) - 0x30
+    if (digit >= 0) length = 10 * length + digit
+    else {
+      values.push(packed.slice(at, at + length))
+      at += length
+      length = 0
+    }
   }
   return values
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { countWork } from '../../../test/support/count-work.ts'
 import { Replica } from '../../../test/support/redis-replica.ts'
-import { finish, SeededRandom } from '../../base/util/index.ts'
+import { SeededRandom } from '../../base/util/index.ts'
 import { Cells } from '../cells/index.ts'
 import {
   consumerField,
@@ -57,8 +58,7 @@ test('a collection of any type frees all its cells', () => {
       encodeDelivery({ atMs: at, count: 1, consumer: `c${at % 5}` }),
     )
   }
-  // A command that is stopped leaves this index unfinished.
-  ;(stream?.items as Stream).groups?.byName.get('g0')?.indexByTime().next()
+  ;(stream?.items as Stream).groups?.byName.get('g0')?.indexByTime()
   for (const collection of filled) cells.drop(collection)
   while (cells.tidySome());
   assert.deepEqual([cells.count, filled.flatMap(({ items }) => [...items.walk()])], [0, []])
@@ -71,7 +71,7 @@ test('the packed pending entries of a stream are those that the heap would have'
   const shown = (group: StreamGroup | undefined): unknown =>
     group && [
       [...group.deliveries],
-      [...finish(group.indexByTime())],
+      [...group.indexByTime()],
       [...group.consumers].map(([name, { value, deliveries }]) => [name, value, [...deliveries]]),
     ]
   for (let step = 1; step <= 3_000; step++) {
@@ -113,4 +113,27 @@ test('a reply that no client could receive is refused before more is copied', ()
       error: 'ERR The reply would be too large. Ask for less at a time.',
     })
   }
+})
+
+test('the first scan, random pick or claim costs no more on a large key', () => {
+  const workOn = (count: number): number[] => {
+    const replica = new Replica()
+    const names = Array.from({ length: count }, (_, at) => `${at + 1}`)
+    replica.reply('SADD', 'set', ...names)
+    replica.reply('ZADD', 'scores', ...names.flatMap((name) => [name, name]))
+    for (const name of names) replica.reply('XADD', 'stream', name, 'f', 'v')
+    replica.run('XGROUP CREATE stream g 0')
+    replica.run('XREADGROUP GROUP g c STREAMS stream >')
+    const lines = [
+      'SSCAN set 0',
+      'ZRANDMEMBER scores',
+      'XREADGROUP GROUP g d COUNT 1 CLAIM 0 STREAMS stream >',
+    ]
+    return lines.map((line) => countWork(() => assert.doesNotMatch(replica.run(line), /^-/)))
+  }
+  const [small, large] = [workOn(600), workOn(3_000)]
+  assert.ok(
+    large.every((work, at) => work < 2.5 * (small[at] as number)),
+    `${small} and ${large}`,
+  )
 })

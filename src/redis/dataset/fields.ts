@@ -1,11 +1,13 @@
 import { type Cell, noCell } from '../cells/index.ts'
 import { type Item, type Owner, PackedOrder, type Packing, PieceTree, type Shape } from '../pieces/index.ts'
-import { type Hashed, type HashOrder, hashOfString } from '../structures/index.ts'
+import { countWhile, type Hashed, type HashOrder, hashOfString } from '../structures/index.ts'
 import type { Scalar } from './effects.ts'
 
 /** Redis keeps the fields of a hash in the order of their arrival up to this number, and programs rely on that. */
 const arrivalCountMax = 512
 const hashSize = 4
+/** A walk copies the values of a larger collection one by one. */
+const copiedBytesMax = 256 * 1024
 
 const shapes: Readonly<Record<Shape['value'], Shape>> = {
   none: { hasName: true, value: 'none' },
@@ -55,17 +57,12 @@ export class Fields {
   }
 
   fields(): Iterable<string> {
-    return this.#arrivals === undefined ? this.#tree.walk(nameOf) : this.#fieldsByArrival(this.#arrivals)
+    return this.#arrivals === undefined ? this.#tree.walk(nameOf) : this.#byArrival(this.#arrivals, nameOf)
   }
 
-  *walk(): Iterable<readonly [string, Scalar]> {
-    if (this.#arrivals === undefined) yield* this.#tree.walk((item) => [item.name(), item.value()] as const)
-    else {
-      for (const field of this.fields()) {
-        const value = this.get(field)
-        if (value !== undefined) yield [field, value]
-      }
-    }
+  walk(): Iterable<readonly [string, Scalar]> {
+    if (this.#arrivals === undefined) return this.#tree.walk(pairOf)
+    return this.#owner.bytes <= copiedBytesMax ? this.#byArrival(this.#arrivals, pairOf) : this.#withValues()
   }
 
   freeSome(): boolean {
@@ -73,20 +70,29 @@ export class Fields {
     return this.#tree.freeSome()
   }
 
-  #fieldsByArrival(arrivals: Cell): string[] {
-    const fields: string[] = []
-    if (arrivals === noCell) return fields
-    const left: (string | undefined)[] = this.#tree.slice(0, this.count, nameOf)
+  *#withValues(): Iterable<readonly [string, Scalar]> {
+    for (const field of this.fields()) {
+      const value = this.get(field)
+      if (value !== undefined) yield [field, value]
+    }
+  }
+
+  #byArrival<T>(arrivals: Cell, read: (item: Item) => T): T[] {
+    if (arrivals === noCell) return []
+    const hashes: number[] = []
+    const left: (T | undefined)[] = []
+    this.#tree.each(0, this.count, (item) => hashes.push(item.weight()) && left.push(read(item)))
     const { numbers } = this.#owner.cells.pageOf(arrivals)
     const first = this.#owner.cells.offsetOf(arrivals)
-    for (let at = 0; at < left.length; at++) {
-      let rank = this.#tree.rankOf(numbers.getInt32(first + at * hashSize, true), '')
+    return hashes.map((_, at) => {
+      const hash = numbers.getInt32(first + at * hashSize, true)
+      let rank = countWhile(hashes.length, (index) => (hashes[index] as number) < hash)
       // Several fields can have this hash.
       while (left[rank] === undefined) rank++
-      fields.push(left[rank] as string)
+      const found = left[rank] as T
       left[rank] = undefined
-    }
-    return fields
+      return found
+    })
   }
 
   /** The tree has gained or lost a field with this hash. */
@@ -119,6 +125,10 @@ export class Fields {
 
 function nameOf(item: Item): string {
   return item.name()
+}
+
+function pairOf(item: Item): readonly [string, Scalar] {
+  return [item.name(), item.value()]
 }
 
 class LazyHashed implements Hashed {

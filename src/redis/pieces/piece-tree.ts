@@ -1,4 +1,5 @@
 import { type Cell, type Cells, costOf } from '../cells/index.ts'
+import { countWhile } from '../structures/index.ts'
 import { addChild, balance, type Child, countUpTo, type Node, removeChild, rootOf } from './nodes.ts'
 import { type Item, Piece, Plan, pieceSizeMax, type Shape, sizeOfItem, type Value } from './piece.ts'
 
@@ -147,7 +148,10 @@ export class PieceTree {
   /** The last child that begins at or before the item, or else the first. A node has no names: they can be of any length. */
   #childAt({ children, weights }: Node, weight: number, name: string): number {
     let low = 0
-    for (let high = children.length - 1; low < high; ) {
+    let high = children.length - 1
+    if (high < 1 || weight < (weights[1] as number)) return 0
+    if (weight > (weights[high] as number)) return high
+    while (low < high) {
       const middle = (low + high + 1) >>> 1
       const other = weights[middle] as number
       if (other === weight ? this.#firstOf(children[middle] as Child).compareName(name) <= 0 : other < weight)
@@ -361,15 +365,4 @@ interface Key {
 
 function keyOf(item: Item): Key {
   return { weight: item.weight(), name: item.name() }
-}
-
-/** Binary search: the number of indexes from 0 on that satisfy `condition`. */
-function countWhile(count: number, condition: (index: number) => boolean): number {
-  let low = 0
-  for (let high = count; low < high; ) {
-    const middle = (low + high) >>> 1
-    if (condition(middle)) low = middle + 1
-    else high = middle
-  }
-  return low
 }

@@ -1,7 +1,8 @@
 /**
  * A piece is one cell with neighbouring items of a tree: a slotted page. It is never stored or sent.
  *
- *   piece = u16 count, u16 offset of the items, u16 size of the garbage, u16 size of a weight, f64 base, slots, room, items
+ *   piece = u16 count, u16 offset of the items, u16 size of the garbage, u16 size of a weight, f64 base, u32 size,
+ *           slots, room, items
  *   slot  = weight, u16 offset of its item
  *   item  = [text name], [text value | number value]
  *
@@ -41,7 +42,7 @@ export interface Item {
 /** Only a piece with one item is larger. */
 export const pieceSizeMax = 4_096
 
-const [countAt, itemsAt, garbageAt, weightSizeAt, baseAt, headSize] = [0, 2, 4, 6, 8, 16]
+const [countAt, itemsAt, garbageAt, weightSizeAt, baseAt, sizeAt, headSize] = [0, 2, 4, 6, 8, 16, 20]
 const offsetSize = 2
 /** A short item is copied in words: a loop over its bytes takes several times as long, and so does a native copy. */
 const [wordSize, wordsSizeMax] = [4, 128]
@@ -111,8 +112,6 @@ export class Plan {
 /** A view of a piece, and a position in it. It is valid until the cell is freed or tidied. */
 export class Piece implements Item {
   readonly cell: Cell
-  /** That of the cell. */
-  readonly size: number
   count: number
   /** The item that the methods read, replace or remove, or in front of which they insert. */
   index = 0
@@ -126,7 +125,6 @@ export class Piece implements Item {
     const { bytes, numbers } = cells.pageOf(cell)
     const first = cells.offsetOf(cell)
     this.cell = cell
-    this.size = cells.sizeOf(cell)
     this.count = numbers.getUint16(first + countAt, true)
     this.#shape = shape
     this.#bytes = bytes
@@ -146,7 +144,12 @@ export class Piece implements Item {
     numbers.setUint16(first + garbageAt, 0, true)
     numbers.setUint16(first + weightSizeAt, plan.weightSize, true)
     numbers.setFloat64(first + baseAt, plan.base, true)
+    numbers.setUint32(first + sizeAt, size, true)
     return new Piece(cells, shape, cell)
+  }
+
+  get size(): number {
+    return this.#numbers.getUint32(this.#first + sizeAt, true)
   }
 
   /** Without room and garbage. */
@@ -167,10 +170,7 @@ export class Piece implements Item {
   }
 
   weightAt(index: number): number {
-    const numbers = this.#numbers
-    const at = this.#slotAt(index)
-    if (this.#weightSize === 8) return numbers.getFloat64(at, true)
-    return this.#base() + (this.#weightSize === 4 ? numbers.getInt32(at, true) : numbers.getInt16(at, true))
+    return readWeight(this.#numbers, this.#slotAt(index), this.#weightSize, this.#base())
   }
 
   name(): string {
@@ -202,14 +202,20 @@ export class Piece implements Item {
 
   /** Moves to the first item that does not come before this one. Returns whether it is this one. */
   seek(weight: number, name: string): boolean {
+    const numbers = this.#numbers
+    const slots = this.#slotAt(0)
+    const weightSize = this.#weightSize
+    const base = this.#base()
     let low = 0
-    for (let high = this.count; low < high; ) {
-      this.index = (low + high) >>> 1
-      const other = this.weightAt(this.index)
+    for (let high = this.count, tried = 0; low < high; tried++) {
+      // Queues and streams change at their ends, so those are tried first.
+      const index = tried > 1 ? (low + high) >>> 1 : tried === 0 ? high - 1 : 0
+      const other = readWeight(numbers, slots + index * (weightSize + offsetSize), weightSize, base)
+      this.index = index
       const order = other < weight ? -1 : other > weight ? 1 : this.compareName(name)
       if (order === 0) return true
-      if (order < 0) low = this.index + 1
-      else high = this.index
+      if (order < 0) low = index + 1
+      else high = index
     }
     this.index = low
     return false
@@ -236,9 +242,10 @@ export class Piece implements Item {
   /** Another item must stay. */
   remove(): void {
     const { index } = this
-    const size = this.itemSize()
+    const first = this.#itemAt()
+    const size = this.#itemEnd(first) - first
     // An item that comes and goes leaves no garbage.
-    const counter = this.#itemAt() === this.#first + this.#head(itemsAt) ? itemsAt : garbageAt
+    const counter = first === this.#first + this.#head(itemsAt) ? itemsAt : garbageAt
     this.#setHead(counter, this.#head(counter) + size)
     if (index + 1 < this.count)
       this.#bytes.copyWithin(this.#slotAt(index), this.#slotAt(index + 1), this.#slotAt(this.count))
@@ -350,6 +357,11 @@ export class Piece implements Item {
   #setHead(at: number, number: number): void {
     this.#numbers.setUint16(this.#first + at, number, true)
   }
+}
+
+function readWeight(numbers: DataView, at: number, size: number, base: number): number {
+  if (size === 8) return numbers.getFloat64(at, true)
+  return base + (size === 4 ? numbers.getInt32(at, true) : numbers.getInt16(at, true))
 }
 
 /** The last word may overlap the one before. */

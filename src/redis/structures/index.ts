@@ -8,7 +8,7 @@
 export { finish, hashOfString, mixNumber, mixString, seededHashOf, TwoHashes } from './hash.ts'
 export { type Hashed, type HashOrder, hashed, orderByHash, pageOf } from './hash-order.ts'
 export { positionFor, spread } from './list-positions.ts'
-export { Order, type OrderView } from './order.ts'
+export { countWhile, Order, type OrderView } from './order.ts'
 export { orderByScore, type Scored, type ScoreOrder } from './score-order.ts'
 export { slotCount, slotOf } from './slot.ts'
 export {

@@ -83,7 +83,7 @@ export class Order<T> implements OrderView<T> {
     let count = 0
     for (let node = this.#root; ; ) {
       const { items, children } = node
-      const end = countWhile(items, isBefore)
+      const end = countWhile(items.length, (at) => isBefore(items[at] as T))
       if (children === undefined || end === 0) return count + end
       for (let at = 0; at < end - 1; at++) count += (children[at] as Node<T>).count
       node = children[end - 1] as Node<T>
@@ -223,13 +223,12 @@ function collect<T>({ items, children }: Node<T>, first: number, end: number, fo
   }
 }
 
-/** Binary search: the length of the prefix that satisfies `condition`. */
-function countWhile<T>(items: readonly T[], condition: (item: T) => boolean): number {
+/** Binary search: the number of indexes from 0 on that satisfy `condition`. */
+export function countWhile(count: number, condition: (index: number) => boolean): number {
   let low = 0
-  let high = items.length
-  while (low < high) {
+  for (let high = count; low < high; ) {
     const middle = (low + high) >>> 1
-    if (condition(items[middle] as T)) low = middle + 1
+    if (condition(middle)) low = middle + 1
     else high = middle
   }
   return low

@@ -1,4 +1,3 @@
-import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import { Order } from './order.ts'
 
 /** A pending entry: delivered to a consumer, and not acknowledged. */
@@ -42,15 +41,18 @@ export interface StreamGroup extends StreamConsumer {
   readonly consumers: ReadonlyMap<string, StreamConsumer>
   /** No entry has a greater `release`. */
   readonly lastRelease: number
-  /** The oldest first. Few groups need this index, so it is undefined until `indexByTime` has run. */
+  /** The oldest first. Few groups need this index, so one with few deliveries has none until `indexByTime`. */
   readonly byTime: Deliveries | undefined
-  indexByTime(): Steps<Deliveries>
+  indexByTime(): Deliveries
 }
 
 interface OwnConsumer {
   value: string | undefined
   readonly deliveries: DeliveryOrder
 }
+
+/** Indexing more deliveries at once would hold up other clients. */
+const untimedCountMax = 512
 
 const consumerStart = /^C([0-9]{1,8}) /
 const deliveryFieldStart = /^D((?:[a-t][0-9]{1,20}){2})/
@@ -127,9 +129,9 @@ export class StreamGroups {
 
   /** All that `newOrder` has made and that have deliveries. */
   *orders(): Iterable<DeliveryOrder> {
-    for (const { deliveries, timed, consumers } of this.#groups.values()) {
+    for (const { deliveries, byTime, consumers } of this.#groups.values()) {
       yield deliveries
-      if (timed !== undefined) yield timed
+      if (byTime !== undefined) yield byTime
       for (const consumer of consumers.values()) yield consumer.deliveries
     }
   }
@@ -147,9 +149,7 @@ class Group implements StreamGroup {
   readonly deliveries: DeliveryOrder
   readonly consumers = new Map<string, OwnConsumer>()
   lastRelease = 0
-  /** The index by time, also while it is built. It follows each change, so a command may leave it unfinished. */
-  timed: DeliveryOrder | undefined
-  byTime: Deliveries | undefined
+  byTime: DeliveryOrder | undefined
   readonly #name: string
   readonly #newOrder: NewOrder
 
@@ -159,13 +159,11 @@ class Group implements StreamGroup {
     this.#newOrder = newOrder
   }
 
-  *indexByTime(): Steps<Deliveries> {
+  indexByTime(): Deliveries {
     if (this.byTime !== undefined) return this.byTime
-    const timed = this.timed ?? this.#newOrder(this.#name, 'time')
-    this.timed = timed
-    yield* eachInSteps(this.deliveries, (one) => timed.find(one) ?? timed.add(one))
-    this.byTime = timed
-    return timed
+    this.byTime = this.#newOrder(this.#name, 'time')
+    for (const one of this.deliveries) this.byTime.add(one)
+    return this.byTime
   }
 
   setValue(value: string | undefined): void {
@@ -179,10 +177,11 @@ class Group implements StreamGroup {
   }
 
   setDelivery(id: string, value: string | undefined): void {
+    if (this.deliveries.count >= untimedCountMax) this.indexByTime()
     const before = this.deliveries.find(deliveryAt(id))
     if (before !== undefined) {
       this.deliveries.remove(before)
-      this.timed?.remove(before)
+      this.byTime?.remove(before)
     }
     if (before !== undefined && before.release === undefined) {
       const consumer = this.#consumer(before.consumer)
@@ -192,7 +191,7 @@ class Group implements StreamGroup {
     const delivery = decodeDelivery(id, value)
     if (delivery === undefined) return
     this.deliveries.add(delivery)
-    this.timed?.add(delivery)
+    this.byTime?.add(delivery)
     if (delivery.release === undefined) this.#consumer(delivery.consumer).deliveries.add(delivery)
     else this.lastRelease = Math.max(this.lastRelease, delivery.release)
   }
