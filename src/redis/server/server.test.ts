@@ -111,11 +111,11 @@ test('short requests that make very long strings wait for the disk', async (t) =
   assert.ok(most < 20, `${most} at once`)
 })
 
-test('a reply that is longer than any string closes only its connection, also after a pending request', async (t) => {
+test('a reply above the limit closes only its connection, also after a pending request', async (t) => {
   const open = await serveRedis(t)
   const [client, other] = [await open(), await open()]
   await client.run('SETRANGE a 1048575 x')
-  client.send(`BLPOP none 0.001\r\nMGET${' a'.repeat(600)}\r\n`)
+  client.send(`BLPOP none 0.001\r\nMGET${' a'.repeat(100)}\r\n`)
   assert.equal(await client.closed(), '*-1\r\n')
   assert.equal(await other.run('STRLEN a'), ':1048576')
 })
