@@ -146,7 +146,6 @@ export class ClientConnection {
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
       borrowsData: true,
-      gathersReads: true,
       onDrain: () => {
         this.#isBehind = false
         this.measure()
