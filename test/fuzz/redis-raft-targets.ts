@@ -74,6 +74,7 @@ function callTargets(): FuzzTarget[] {
     accessCount: 5,
   }
   const head = { group: 1, node: 2n, run: 7, term: 3, number: 4 }
+  const uses = Uint8Array.of(1, 2, 97, 98, 15, 0)
   const replies = [null, 'text', [1, { double: 1.5 }], { error: 'ERR no' }]
   return [
     {
@@ -87,6 +88,7 @@ function callTargets(): FuzzTarget[] {
         }),
         messages.writeMessage({ ...head, type: 'poll' }),
         messages.writeMessage({ ...head, type: 'tail', tail: { after: 8, open: new Set([4]) } }),
+        messages.writeMessage({ ...head, type: 'report', uses }),
       ],
       read: messages.readMessage,
       refusals,
@@ -110,6 +112,7 @@ function callTargets(): FuzzTarget[] {
       read: messages.readResponses,
       refusals,
     },
+    { name: 'redis.uses', seeds: [uses], read: messages.readUses, refusals },
     { name: 'redis.roll', seeds: [messages.writeRoll([1, 300])], read: messages.readRoll, refusals },
   ]
 }

@@ -107,6 +107,8 @@ export class RedisMachine implements StateMachine<void> {
   timeMs = 0
   /** Rises whenever the log changes the dataset. A read that has paused must not go on then. */
   changeCount = 0
+  /** The data after the last commit unit has another checksum than its leader's. */
+  hasDiverged = false
   speculation: Speculation | undefined
   slots: ShardSlots = allSlots
   /** Each gets the parts of every commit unit when it is applied. They are valid only during the call. */
@@ -224,6 +226,7 @@ export class RedisMachine implements StateMachine<void> {
     this.appliedIndex = index
     this.timeMs = head.timeMs
     const checksum = this.isExact ? this.#dataset.checksum : head.checksum
+    this.hasDiverged = checksum !== head.checksum
     this.digest = (Math.imul(this.digest, 31) + checksum) >>> 0
     for (const follower of this.followers) follower(parts)
     speculation?.committed()
@@ -330,6 +333,7 @@ export class RedisMachine implements StateMachine<void> {
     this.#voidReaders()
     this.#isApplying = false
     this.#isRestoring = true
+    this.hasDiverged = false
     this.#parts = []
     this.slots = allSlots
     this.#dataset.clear()

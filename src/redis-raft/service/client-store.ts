@@ -32,18 +32,22 @@ import {
 import { diskFull, type FollowerReads } from './follower-reads.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { Leadership } from './leadership.ts'
+import type { LinearizableReads } from './linearizable-reads.ts'
+import type { ReadReports } from './read-reports.ts'
 
 /** The ways to the data. */
 export interface Routes {
   readonly self: NodeId
   readonly time: Time
   readonly forwarder: Forwarder
+  readonly reports: Pick<ReadReports, 'precede'>
   isConsistent(databaseNumber: number): boolean
   /** See `Call`. */
   readonly slotEnd: number
   /** Undefined unless this node can execute writes now. */
   leadership(): Leadership | undefined
   followerReads(): FollowerReads | undefined
+  linearizableReads(): LinearizableReads | undefined
   /** The group is new, or this node has not used it for a while. So a healthy node needs a moment to find a route. */
   readonly isOpening: boolean
   /** This node is the only voter, and its disk is full. */
@@ -64,6 +68,9 @@ export type CallingClient = Pick<
     readonly isInternal?: true
   } & Partial<Pick<Client, 'isNoLoop' | 'tracksScripts' | 'server' | 'status'>>
 
+/** Where a follower tries a read first: on its replica as it is, there after a barrier, or at the leader. */
+type Source = 'stale' | 'barrier' | 'leader'
+
 /** A shorter attempt was turned away, and has not blocked. */
 const blockedMsMin = 1_000
 const noLeader: Reply = {
@@ -77,8 +84,9 @@ const outcomeUnknown: Reply = {
 }
 
 /**
- * Takes the pipelines of one client to the leader, and retries them as long as that is safe. If the group is a shard that has
- * split meanwhile, there are no replies: nothing has run, and the caller routes the pipeline again.
+ * Takes the pipelines of one client to the leader, and retries them as long as that is safe. One that only reads may run on this
+ * node's replica. If the group is a shard that has split meanwhile, there are no replies: nothing has run, and the caller routes
+ * the pipeline again.
  */
 export class ClientStore implements ConsistentStore {
   readonly #routes: Routes
@@ -109,7 +117,7 @@ export class ClientStore implements ConsistentStore {
     }
     if (mayBlock(call) && mayWrite(call) && this.#isDelayed(beganMs))
       attempted(this.#attemptIfConnected(call))
-    else this.#attempt(call, this.#client.isReadOnly, attempted)
+    else this.#attempt(call, this.#source, attempted)
   }
 
   unwatch(): void {
@@ -117,6 +125,10 @@ export class ClientStore implements ConsistentStore {
     else if (this.#watchCount > 0) this.#routes.forwarder.unwatch(this.#client.link.id)
     this.#watchCount = 0
     this.#hasWatchFailed = false
+  }
+
+  get #source(): Source {
+    return this.#client.isReadOnly ? 'stale' : 'barrier'
   }
 
   #callOf(batches: readonly Batch[], form?: 'structured'): Call {
@@ -175,12 +187,12 @@ export class ClientStore implements ConsistentStore {
       if (this.#client.hasLeft) return [endedInStall]
       const mayStart = mayStartWrite(this.#client, time.monotonicMs())
       if (mayStart === false) return [abandoned]
-      if (mayStart === true) return await this.#outcomeOf(call, this.#client.isReadOnly)
+      if (mayStart === true) return await this.#outcomeOf(call, this.#source)
       await mayStart
     }
   }
 
-  #attempt(whole: Call, mayBeStale: boolean, done: Attempted<readonly Reply[]>): void {
+  #attempt(whole: Call, source: Source, done: Attempted<readonly Reply[]>): void {
     const routes = this.#routes
     const call = mayBlock(whole) ? restOf(whole, routes.time.monotonicMs()) : whole
     const leadership = routes.leadership()
@@ -188,11 +200,11 @@ export class ClientStore implements ConsistentStore {
     if (mayStart === false) done(call.batches.map(() => abandoned))
     else if (mayStart !== true)
       passOn(
-        mayStart.then(() => this.#outcomeOf(whole, mayBeStale)),
+        mayStart.then(() => this.#outcomeOf(whole, source)),
         done,
       )
     else if (leadership === undefined) {
-      const attempt = this.#attemptAsFollower(call, mayBeStale)
+      const attempt = this.#attemptAsFollower(call, source)
       // `#persist` measures how long a call has blocked, so it needs the promise.
       if (mayBlock(call)) done(attempt)
       else passOn(attempt, done)
@@ -216,27 +228,28 @@ export class ClientStore implements ConsistentStore {
     return this.#client.guard?.mayHaveLeftUnseen(this.#routes.time.monotonicMs()) === true
   }
 
-  #outcomeOf(call: Call, mayBeStale: boolean): Promise<Outcome<readonly Reply[]>> {
-    return new Promise((resolve) => this.#attempt(call, mayBeStale, resolve))
+  #outcomeOf(call: Call, source: Source): Promise<Outcome<readonly Reply[]>> {
+    return new Promise((resolve) => this.#attempt(call, source, resolve))
   }
 
-  #attemptAsFollower(call: Call, mayBeStale: boolean): Attempt<readonly Reply[]> {
+  #attemptAsFollower(call: Call, source: Source): Attempt<readonly Reply[]> {
     const routes = this.#routes
-    const reads = mayBeStale || routes.isStalled ? routes.followerReads() : undefined
+    const reads = this.#readsFor(source)
     if (reads?.canRun(call, routes.isStalled) === true) {
       const read = reads.run(call, this.#standInOn(reads.server))
       const orAtLeader = (outcome: readonly Reply[] | 'retry'): Attempt<readonly Reply[]> =>
-        outcome === 'retry' ? this.#outcomeOf(call, false) : outcome
+        outcome === 'retry' ? this.#outcomeOf(call, 'leader') : outcome
       return read instanceof Promise ? read.then(orAtLeader) : orAtLeader(read)
     }
     if (routes.isStalled) {
       const { batches } = call
       return batches.length === 1
         ? [diskFull]
-        : this.#outcomeOf({ ...call, batches: batches.slice(0, 1) }, true)
+        : this.#outcomeOf({ ...call, batches: batches.slice(0, 1) }, 'stale')
     }
     const target = routes.forwarder.target()
     if (target === undefined) return 'retry'
+    routes.reports.precede(call)
     const sent = mayBlock(call)
       ? routes.forwarder.send(call, target, this.#client.gone, () => this.#mayHaveLeftUnseen())
       : routes.forwarder.send(call, target)
@@ -246,6 +259,12 @@ export class ClientStore implements ConsistentStore {
       if (typeof outcome !== 'string') await routes.forwarder.catchUp()
       return outcome
     })
+  }
+
+  #readsFor(source: Source): FollowerReads | LinearizableReads | undefined {
+    const routes = this.#routes
+    if (source === 'stale' || routes.isStalled) return routes.followerReads()
+    return source === 'barrier' ? routes.linearizableReads() : undefined
   }
 
   #blockAt(leadership: Leadership, call: Call): Promise<Outcome<readonly Reply[]>> {
@@ -309,7 +328,7 @@ export class ClientStore implements ConsistentStore {
       if (hasSplit()) return []
       // Before the attempt, so that a change of the leader during it ends the next wait at once.
       since = routes.changeCount
-      attempt = this.#outcomeOf(call, this.#client.isReadOnly)
+      attempt = this.#outcomeOf(call, this.#source)
     }
   }
 }

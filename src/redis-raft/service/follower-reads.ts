@@ -63,7 +63,7 @@ export class FollowerReads {
   }
 }
 
-function isRead({ command: { kind, access } }: Request): boolean {
+export function isRead({ command: { kind, access } }: Request): boolean {
   return kind === 'data' && access === 'read'
 }
 

@@ -45,7 +45,13 @@ export async function freezeImage(
 ): Promise<Frozen> {
   const unseen = (): void => undefined
   const server = { tracking: { changed: unseen } }
-  const copy = new Replica({ ...options, server, changed: unseen, hasDatabaseZero: () => true })
+  const copy = new Replica({
+    ...options,
+    server,
+    changed: unseen,
+    usedAsFollower: unseen,
+    hasDatabaseZero: () => true,
+  })
   for await (const chunk of image) {
     if (options.budget?.shortage('redis')?.resource === 'memory')
       throw new QuorateError('overloaded', 'this node has no replica of the data, and no memory for a copy')

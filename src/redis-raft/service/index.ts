@@ -3,6 +3,7 @@
  *
  * The path of a pipeline: the `ClientStore` of its connection makes a _call_ of it. If this node leads, `Leadership` runs the
  * call and `UnitWriter` logs the effects. Otherwise the `Forwarder` sends it to the leader, where `ForwardedCalls` receives it.
+ * A follower runs a call that only reads itself, in `LinearizableReads`.
  *
  * Invariants
  * 1. A reply leaves when all effects that it may show are committed. Without any, a quorum round confirms the leader.
@@ -12,7 +13,8 @@
  *    An attempt of a write begins only if the `WriteGuard` of its client allows it.
  * 4. Blocked clients and watches live at the leader. The next leader gets the blocked calls again, with the rest of their
  *    timeouts, and aborts the transactions.
- * 5. A follower read shows a prefix of the committed log.
+ * 5. A follower read shows a prefix of the committed log. Without READONLY, that has all that was committed before the read
+ *    began, and the read meets nothing that may have expired.
  * 6. A node hears each result and notice of the log once and in order, with or without a replica, or is told of the gap.
  * 7. A blocked client of another node takes an element only if that node has vouched for it since the element's call arrived.
  *    A node that does not respond loses that turn for its clients, and delays the others once.
@@ -20,8 +22,8 @@
  *
  * Files in reading order: `call`, `consistent-redis`, `redis-group`, `client-store`, `stream-ends`, `replica`, `leadership`,
  * `unit-writer`, `forwarder`, `messages`, `forwarded-calls`, `stand-ins`, `roll-calls` with `waking`,
- * `follower-reads`, `logged-settings`, `group-entry`, `read-image`, `read-changes`, `freeze`, `endpoints`. For nodes without a
- * replica: `log-events`, `log-tail`, `recent-events`, `image-transfer`.
+ * `follower-reads`, `linearizable-reads`, `read-reports`, `logged-settings`, `group-entry`, `read-image`, `read-changes`,
+ * `freeze`, `endpoints`. For nodes without a replica: `log-events`, `log-tail`, `recent-events`, `image-transfer`.
  */
 export { waitMsMax } from './call.ts'
 export { ClientStore } from './client-store.ts'

@@ -27,6 +27,8 @@ const checkMsMax = 5_000
  */
 export class LoggedSettings {
   readonly #options: LoggedSettingsOptions
+  /** The last value of the key that `areKnown` has accepted. */
+  #knownText = ''
 
   constructor(options: LoggedSettingsOptions) {
     this.#options = options
@@ -35,13 +37,22 @@ export class LoggedSettings {
   /** Call it before the first command of a term. */
   follow(leadership: Leadership, dataset: Dataset): void {
     const { settings } = this.#options
-    const logged = decodeSettings(utf8Encode(dataset.keyspace(systemDatabase).string(settingsKey) ?? ''))
+    const logged = decodeSettings(utf8Encode(textIn(dataset)))
     if (includesSettings(settings.stored, logged)) return
     settings.adopt(logged)
     // Either the catalog of this node is late, or that of the core has lost a change, and the other nodes must agree again.
     this.learn(leadership, checkMsMax, logged).catch((error: unknown) => {
       if (!isQuorateError(error)) throw error
     })
+  }
+
+  /** Whether this node follows the settings in the data, or later ones. */
+  areKnown(dataset: Dataset): boolean {
+    const text = textIn(dataset)
+    if (text === this.#knownText) return true
+    if (!includesSettings(this.#options.settings.stored, decodeSettings(utf8Encode(text)))) return false
+    this.#knownText = text
+    return true
   }
 
   /**
@@ -79,4 +90,8 @@ export class LoggedSettings {
       }
     })
   }
+}
+
+function textIn(dataset: Dataset): string {
+  return dataset.keyspace(systemDatabase).string(settingsKey) ?? ''
 }

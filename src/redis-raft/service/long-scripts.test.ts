@@ -73,7 +73,8 @@ test('other clients get BUSY after the threshold, and a kill through any node un
     const [send, operator] = [await clientAt(story, follower), await story.clientAt(node)]
     const killed = send('eval', transfer, '0', '1e9')
     await story.pass(afterMs)
-    if (afterMs > 5_000) assert.match(await story.end(operator('get to')), /^-BUSY /)
+    if (afterMs > 5_000) assert.match(await story.end(operator('ttl to')), /^-BUSY /)
+    if (afterMs > 5_000 && node === follower) assert.equal(await story.end(operator('get to')), '$-1')
     assert.equal(await story.end(operator('script kill')), '+OK')
     assert.match(await story.end(killed), /^-ERR Script killed by user with SCRIPT KILL/)
     assert.equal(await story.end(operator('dbsize')), ':0')

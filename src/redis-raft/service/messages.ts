@@ -1,7 +1,7 @@
 /**
  * The RPCs between a node and the leader. A request is `u8 version | u8 kind | u8 type | u32 group | u64 node | u53 run | u53
- * term | u53 number | call? | tail? | since?`. The number is the sequence of an attempt, the id of a client for `unwatch`,
- * that of an image, or the run that a `rollCall` asks. Only that one goes from the leader to a node.
+ * term | u53 number | call? | tail? | since? | uses?`. The number is the sequence of an attempt, the id of a client for
+ * `unwatch`, that of an image, or the run that a `rollCall` asks. Only that one goes from the leader to a node.
  *
  * - call: `u8 flags | u8 database | varint slotEnd | varint watchCount | u53 accessCount | u53 client | sized remote | sized
  *   name | user | list of (u8 isTransaction | list of lists of sized arguments)`. The flags are 1 for RESP3, 2 for an internal
@@ -12,6 +12,7 @@
  * - tail, for `tail` and `catchUp`: `varint (after + 1, or 0) | list of varint open`
  * - since, for `changes`: `u8 0` for the start, `u8 1` for now, or `u8 2 | u53 index | u53 term | varint sequence`. They travel
  *   like an image.
+ * - uses, for `report`: `u8 database | sized key` for each, to the end. The response is `u53 time` of the leader.
  * - user: a list of code units of UTF-16, each a varint; empty for none
  *
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
@@ -48,6 +49,7 @@ const types = [
   'rollCall',
   'calls',
   'changes',
+  'report',
 ] as const
 
 export interface NumberedCall {
@@ -67,6 +69,14 @@ export interface Message {
   readonly calls?: readonly NumberedCall[]
   readonly tail?: Pick<TailRequest, 'after' | 'open'>
   readonly since?: Since
+  /** See `writeUse`. */
+  readonly uses?: Uint8Array
+}
+
+/** A read of a key at a follower. */
+interface Use {
+  readonly database: number
+  readonly key: string
 }
 
 /**
@@ -104,10 +114,11 @@ export function writeMessage({
   calls,
   tail,
   since,
+  uses,
 }: Message): Uint8Array {
   const bytes =
     call === undefined ? (calls ?? []).reduce((sum, one) => sum + bytesOf(one.call), 0) : bytesOf(call)
-  const writer = new ByteWriter(128 + bytes)
+  const writer = new ByteWriter(128 + bytes + (uses?.length ?? 0))
   writer.raw(header)
   writer.u8(types.indexOf(type))
   writer.u32(group)
@@ -126,7 +137,21 @@ export function writeMessage({
     writeList(writer, [...tail.open], (sequence) => writer.varint(sequence))
   }
   if (since !== undefined) writeSince(writer, since)
+  if (uses !== undefined) writer.raw(uses)
   return writer.view()
+}
+
+export function writeUse(writer: ByteWriter, { database, key }: Use): void {
+  writer.u8(database)
+  writer.sizedLatin1(key)
+}
+
+/** Errors: `frame-malformed`. */
+export function readUses(bytes: Uint8Array): readonly Use[] {
+  const reader = new ByteReader(bytes)
+  const uses: Use[] = []
+  while (reader.remaining > 0) uses.push({ database: reader.u8(), key: reader.sizedLatin1() })
+  return uses
 }
 
 function writeSince(writer: ByteWriter, since: Since): void {
@@ -159,6 +184,7 @@ export function readMessage(bytes: Uint8Array): Message {
     return { type, group, node, run, term, number, calls }
   }
   if (type === 'changes') return { type, group, node, run, term, number, since: readSince(reader) }
+  if (type === 'report') return { type, group, node, run, term, number, uses: reader.raw(reader.remaining) }
   if (type !== 'tail' && type !== 'catchUp') return { type, group, node, run, term, number }
   const after = reader.varint() - 1
   const tail = {

@@ -19,12 +19,14 @@ import { Forwarder } from './forwarder.ts'
 import { freeze, freezeImage } from './freeze.ts'
 import { type Image, ImageTransfers, receiveImage } from './image-transfer.ts'
 import { Leadership } from './leadership.ts'
+import { LinearizableReads } from './linearizable-reads.ts'
 import { LogEvents } from './log-events.ts'
 import { LogTail } from './log-tail.ts'
 import { LoggedSettings } from './logged-settings.ts'
 import { type Message, readRoll, type Target, turnAway, writeMessage } from './messages.ts'
 import { readChanges, type Since } from './read-changes.ts'
 import { readImage } from './read-image.ts'
+import { ReadReports, receiveReport } from './read-reports.ts'
 import { writeTailResponse } from './recent-events.ts'
 import { Replica } from './replica.ts'
 import type { Roll, RollCallsOptions } from './roll-calls.ts'
@@ -57,6 +59,7 @@ interface Running {
   readonly machine: RedisMachine
   readonly replica: Replica
   readonly reads: FollowerReads
+  readonly linearizableReads: LinearizableReads
 }
 
 /** Small enough that its checksum and copies do not hold up the event loop. */
@@ -73,6 +76,7 @@ export class RedisGroup implements Routes {
   readonly self: NodeId
   readonly time: Time
   readonly forwarder: Forwarder
+  readonly reports: ReadReports
   /** They hear the events of the log. `applied` comes only from a replica. */
   readonly listeners: Set<Partial<LogListener>> = new Set()
   changeCount = 0
@@ -126,6 +130,11 @@ export class RedisGroup implements Routes {
       catchUp: () => this.catchUp(catchUpMsMax),
       isReachable: (id) => node.unreachableMs(id) === 0,
     })
+    this.reports = new ReadReports({
+      time,
+      target: () => this.forwarder.target(),
+      send: (target, uses) => this.#sendReport(target, uses),
+    })
     this.#stopListening = directory.onChange(() => {
       if (this.#events.isLocal) return
       if (this.#tail.position !== undefined && this.forwarder.open.size > 0) this.#tail.need()
@@ -148,6 +157,7 @@ export class RedisGroup implements Routes {
     this.#replica ??= new Replica({
       ...this.#options,
       changed: (database, key) => this.#leading?.leadership.server.blocking.changed(database, key),
+      usedAsFollower: (database, key) => this.reports.used(database, key),
     })
     return this.#replica
   }
@@ -257,6 +267,10 @@ export class RedisGroup implements Routes {
     return (this.#hasCaughtUp && this.#events.isLocal) || this.isStalled ? this.#running?.reads : undefined
   }
 
+  linearizableReads(): LinearizableReads | undefined {
+    return this.#events.isLocal ? this.#running?.linearizableReads : undefined
+  }
+
   async whenChanged(since: number): Promise<Reply | undefined> {
     if (this.#isStopped) return { error: 'CLUSTERDOWN This node is shutting down. Nothing was changed.' }
     if (since !== this.changeCount) return undefined
@@ -273,6 +287,7 @@ export class RedisGroup implements Routes {
   handle(message: Message): Uint8Array | Promise<Uint8Array> {
     const { type, run, term, number, since } = message
     if (type === 'tail' || type === 'catchUp') return this.#respondToTail(message)
+    if (type === 'report') return this.#receiveReport(message)
     if (type === 'rollCall') return this.forwarder.roll(number)
     if (type === 'image' || type === 'changes' || type === 'moreImage') {
       if (!this.#events.isLocal) throw noReplicaError()
@@ -311,12 +326,17 @@ export class RedisGroup implements Routes {
           shape.failed(error)
         },
       })
-      const running = {
+      const reads = new FollowerReads({ replica, machine, server, time })
+      const linearizableReads = new LinearizableReads({
         group,
         machine,
         replica,
-        reads: new FollowerReads({ replica, machine, server, time }),
-      }
+        server: reads.server,
+        reports: this.reports,
+        settings: this.#settings,
+        time,
+      })
+      const running = { group, machine, replica, reads, linearizableReads }
       this.#running = running
       this.failure = undefined
       this.#chooseEvents(running)
@@ -350,6 +370,8 @@ export class RedisGroup implements Routes {
     this.#leading?.leadership.end()
     this.#tail.end()
     this.#images.closeAll()
+    this.#running?.linearizableReads.stop()
+    this.reports.stop()
     this.forwarder.stop()
     this.#changed()
   }
@@ -394,6 +416,19 @@ export class RedisGroup implements Routes {
     return writeTailResponse(
       await this.#events.respond({ ...tail, run, term }, running.machine, type === 'tail'),
     )
+  }
+
+  #sendReport({ leader, term }: Target, uses: Uint8Array): Promise<Uint8Array> {
+    const { number: group, rpc } = this.#options
+    const message = { group, node: this.self, run: this.#run, term, number: 0, uses }
+    const request = writeMessage({ ...message, type: 'report' })
+    return rpc.call(leader, request, { timeoutMs: catchUpMsMax, isSentOnce: true })
+  }
+
+  #receiveReport({ term, uses }: Message): Promise<Uint8Array> {
+    const leadership = this.leadership()
+    if (leadership?.term !== term || uses === undefined) throw noReplicaError()
+    return receiveReport(leadership, uses)
   }
 
   #remoteImage(first: Pick<Message, 'type' | 'since'>): Image {

@@ -9,6 +9,8 @@ import { MeasuredDataset } from './measured-dataset.ts'
 interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
   readonly server: { readonly tracking: Pick<RedisServer['tracking'], 'changed'> }
   hasDatabaseZero(): boolean
+  /** See `DatasetOwner.used`. Only while this node does not lead. */
+  readonly usedAsFollower: NonNullable<DatasetOwner['used']>
   readonly budget?: NodeBudget | undefined
   /** Only for a shard. All shards of a node share their counts. */
   readonly shard?: { readonly counts: KeyCounts } | undefined
@@ -28,7 +30,15 @@ export class Replica {
   }
   readonly #hasDatabaseZero: () => boolean
 
-  constructor({ random, changed: written, server, hasDatabaseZero, budget, shard }: ReplicaOptions) {
+  constructor({
+    random,
+    changed: written,
+    usedAsFollower,
+    server,
+    hasDatabaseZero,
+    budget,
+    shard,
+  }: ReplicaOptions) {
     const applied: DatasetOwner['changed'] = (database, key) => {
       if (database !== systemDatabase) server.tracking.changed(key, true)
     }
@@ -52,6 +62,9 @@ export class Replica {
       random,
       changed,
       expired,
+      used: (database, key) => {
+        if (!this.#owner.isWritable) usedAsFollower(database, key)
+      },
     }
     this.#hasDatabaseZero = hasDatabaseZero
     this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))

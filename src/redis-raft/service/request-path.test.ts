@@ -77,7 +77,9 @@ for (const [seed, events] of [
       assert.equal(await local('flushall', 'config resetstat'), '+OK +OK')
       const replies: string[] = []
       for (const requests of pipelines) replies.push(await way(send, requests))
-      const statistics = statisticsIn(await local('info all'))
+      // A pipeline that only reads runs at the follower.
+      const [hitsAtLeader = 0, hitsAtFollower = 0] = [await hitsAt(local), await hitsAt(forwarded)]
+      const statistics = [hitsAtLeader + hitsAtFollower, statisticsIn(await local('info commandstats'))]
       await local('set end 1')
       while ((await replica('readonly', 'get end')) !== '+OK 1');
       const data = await replica(...keys.flatMap((key) => contentReads.map((read) => read.replace('K', key))))
@@ -135,10 +137,14 @@ function randomPipelines(random: SeededRandom): readonly (readonly string[])[] {
   })
 }
 
+async function hitsAt(send: Send): Promise<number> {
+  return Number(present(/keyspace_hits:(\d+)/.exec(await send('info stats')), 'INFO has the hits')[1])
+}
+
 /** Without durations, and without the commands that only some ways use. */
 function statisticsIn(information: string): readonly string[] {
   const names = [...quickRequests, ...otherRequests].map((request) => request.split(' ')[0])
-  const lines = information.match(new RegExp(`(cmdstat_(${names.join('|')})|keyspace_hits):\\S+`, 'g')) ?? []
+  const lines = information.match(new RegExp(`cmdstat_(${names.join('|')}):\\S+`, 'g')) ?? []
   assert.ok(lines.length > 10, information)
   return lines.map((line) => line.replace(/usec\w*=[\d.]+,/g, '')).sort()
 }

@@ -5,9 +5,10 @@ import { SeededRandom } from '../../../base/util/index.ts'
  * - `workers`: clients block, close and ask again (blocked-workers.ts).
  * - `eviction`: `maxmemory` changes under a cache (cache-user.ts).
  * - `functions`: libraries are replaced and called (function-user.ts).
+ * - `freshness`: a client reads at one node after the other, right after a write or around an expiry (fresh-reader.ts).
  * - `conversion`: the always-writable database becomes consistent (redis-load.ts). The others need a consistent one.
  */
-export type RedisExtra = 'workers' | 'eviction' | 'functions' | 'conversion'
+export type RedisExtra = 'workers' | 'eviction' | 'functions' | 'freshness' | 'conversion'
 
 /** The options of a run that matter here. */
 interface Run {
@@ -21,7 +22,7 @@ interface Run {
 }
 
 const extrasStream = 0xe87a5
-const consistentChances = { workers: 0.6, eviction: 0.25, functions: 0.3 }
+const consistentChances = { workers: 0.6, eviction: 0.25, functions: 0.3, freshness: 0.5 }
 const conversionChance = 0.3
 const calmChance = 0.3
 /** With these, every replica keeps responding. */

@@ -21,6 +21,7 @@ import { SimulatedProcess } from '../environment/index.ts'
 import { BlockedWorkers } from './blocked-workers.ts'
 import { CacheUser } from './cache-user.ts'
 import type { ExtraSetup } from './extra-load.ts'
+import { FreshReader } from './fresh-reader.ts'
 import { FunctionUser } from './function-user.ts'
 
 export const healedPromises = {
@@ -57,6 +58,7 @@ export class ConsistentLoad {
   readonly #workers: BlockedWorkers | undefined
   readonly #cache: CacheUser | undefined
   readonly #functions: FunctionUser | undefined
+  readonly #fresh: FreshReader | undefined
   readonly #calls: AtomicCall[] = []
   /** Those of the readers. They do not fill a round, because reads add nothing to its search. */
   readonly #reads: AtomicCall[] = []
@@ -88,6 +90,7 @@ export class ConsistentLoad {
     if (extras.includes('workers')) this.#workers = new BlockedWorkers(this.#extraSetup('worker'))
     if (extras.includes('eviction')) this.#cache = new CacheUser(this.#extraSetup('cache'))
     if (extras.includes('functions')) this.#functions = new FunctionUser(this.#extraSetup('functions'))
+    if (extras.includes('freshness')) this.#fresh = new FreshReader(this.#extraSetup('fresh'))
   }
 
   get history(): ConsistentHistory {
@@ -104,8 +107,8 @@ export class ConsistentLoad {
 
   start(): void {
     const readers = this.#cluster.nodes.map((node) => this.#readAt(node))
-    const clients = [...this.#clients, this.#workers, this.#cache, this.#functions].map((client) =>
-      client?.run(),
+    const clients = [...this.#clients, this.#workers, this.#cache, this.#functions, this.#fresh].map(
+      (client) => client?.run(),
     )
     this.#running = Promise.all([...clients, ...readers, this.#listen()])
   }
@@ -116,7 +119,7 @@ export class ConsistentLoad {
     for (const client of this.#clients) client.stop()
     if (!this.#cluster.shared?.areUsed) return
     await this.#running
-    this.violations.push(...(this.#cache?.violations ?? []))
+    this.violations.push(...(this.#cache?.violations ?? []), ...(this.#fresh?.violations ?? []))
     for (const call of [...this.#calls, ...(this.#functions?.calls ?? [])]) {
       if (call.outcome.kind !== 'failed' || !invalidRequest.test(call.outcome.error)) continue
       this.violations.push({ promise: healedPromises.errors, facts: describeAtomicCall(call) })

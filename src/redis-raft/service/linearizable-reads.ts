@@ -1,0 +1,193 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { isQuorateError, isSteps, type Steps } from '../../base/util/index.ts'
+import type { Reply } from '../../redis/codec/index.ts'
+import type { Replies, Request, ServerState, StandIn } from '../../redis/server/index.ts'
+import type { Group } from '../../replication/groups/index.ts'
+import type { RedisMachine } from '../log/index.ts'
+import { type Call, hasMissedSplit, whileValid } from './call.ts'
+import { isRead } from './follower-reads.ts'
+import type { LoggedSettings } from './logged-settings.ts'
+import { type ReadReports, reportedKeySizeMax } from './read-reports.ts'
+import type { Replica } from './replica.ts'
+
+interface LinearizableReadsOptions {
+  readonly group: Pick<Group<void>, 'readBarrier' | 'term'>
+  readonly machine: RedisMachine
+  readonly replica: Replica
+  /** That of `FollowerReads`. */
+  readonly server: ServerState
+  readonly reports: ReadReports
+  readonly settings: Pick<LoggedSettings, 'areKnown'>
+  readonly time: Time
+}
+
+/** A call that waits for its barrier. */
+interface Waiter {
+  readonly sinceMs: number
+  resolve(hasPassed: boolean): void
+}
+
+/** The keys of a call are looked up without a pause. */
+const keyCountMax = 4_096
+/** A call waits for its barrier twice as long as the leader takes for a read, and within these bounds. */
+const patienceMs = { min: 25, max: 500 }
+const barrierMsMax = 3_000
+/** After a late barrier, the leader gets all reads for a multiple of the time that it took. */
+const rest = { factor: 4, msMax: 2_000 }
+/** The rest of a pipeline waits for the next call after this time. */
+const callMsMax = 2
+/** An entry that is applied during a pause voids the whole call, so only a long command pauses. */
+const unpausedMs = 2 * callMsMax
+
+/**
+ * Runs reads on a follower, with the replies that the leader would give. A call waits for a read barrier, which it shares with
+ * the other calls of its turn. Whatever this replica cannot decide, or not soon, is left to the leader.
+ */
+export class LinearizableReads {
+  /** For their stand-ins. */
+  readonly server: ServerState
+  readonly #options: LinearizableReadsOptions
+  /** The oldest first. */
+  readonly #waiting = new Set<Waiter>()
+  #timer: Timer | undefined
+  /** The barriers whose calls have gone to the leader, and that have not ended yet. */
+  #lateCount = 0
+  #restsUntilMs = 0
+  /** The last `changeCount` of the machine at which this node knew the settings in the data. */
+  #checkedCount = -1
+
+  constructor(options: LinearizableReadsOptions) {
+    this.#options = options
+    this.server = options.server
+  }
+
+  /** Whether `run` is likely to have replies. The leader also gets the reads of a client that has a watch there. */
+  canRun({ batches, watchCount, isInternal }: Call): boolean {
+    if (watchCount > 0 || isInternal || this.#lateCount > 0) return false
+    let keyCount = 0
+    for (const { requests } of batches)
+      for (const request of requests) {
+        keyCount += keyCountOf(request)
+        if (keyCount > keyCountMax) return false
+      }
+    const { group, reports, time } = this.#options
+    const nowMs = time.monotonicMs()
+    if (nowMs < this.#restsUntilMs || reports.isBehind || !this.#isLikeLeader()) return false
+    return reports.reaches(group.term, nowMs)
+  }
+
+  /** `retry`: the leader must run the call. */
+  async run(call: Call, standIn: StandIn): Promise<readonly Reply[] | 'retry'> {
+    if (!(await this.#passesBarrier())) return 'retry'
+    return this.server.turns.runIsolated<Replies | 'retry'>(() => this.#run(call, standIn))
+  }
+
+  /** The barriers end with the group. */
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  #run(call: Call, standIn: StandIn): Replies | 'retry' | Steps<Replies | 'retry'> {
+    const { group, machine, replica, reports, time } = this.#options
+    const leaderMs = reports.leaderMsMax(group.term)
+    if (leaderMs === undefined || !this.#isLikeLeader()) return 'retry'
+    const nowMs = Math.max(leaderMs, machine.timeMs)
+    // Only the leader may hide a key or a field: it commits that first, so that no node shows it again.
+    if (this.#firstExpiryIn(call) <= nowMs) return 'retry'
+    replica.begin(nowMs, false)
+    const { changeCount } = machine
+    const isValid = (): boolean => machine.changeCount === changeCount && !hasMissedSplit(call, machine)
+    const startMs = time.monotonicMs()
+    const isWithin = (ms: number): boolean => time.monotonicMs() - startMs < ms
+    return whileValid<Replies>(() => {
+      const work = standIn.run(call, () => isWithin(callMsMax))
+      return isSteps(work) ? withoutPauses(work, () => isWithin(unpausedMs)) : work
+    }, isValid)
+  }
+
+  /** Whether a read here has the same outcome as at a leader that has applied as much. Only the leader raises `keymiss`. */
+  #isLikeLeader(): boolean {
+    const { machine, replica, settings } = this.#options
+    if (!machine.isExact || machine.hasDiverged || this.server.publisher.classes.has('m')) return false
+    if (this.#checkedCount !== machine.changeCount && !settings.areKnown(replica.dataset)) return false
+    this.#checkedCount = machine.changeCount
+    return true
+  }
+
+  #firstExpiryIn({ batches, databaseNumber }: Call): number {
+    const { dataset } = this.#options.replica
+    const keys: string[] = []
+    for (const { requests } of batches) for (const request of requests) keys.push(...(request.keys ?? []))
+    if (keys.length > 1) dataset.prefetch(databaseNumber, keys)
+    let first = Number.POSITIVE_INFINITY
+    for (const key of keys) first = Math.min(first, dataset.firstExpiryOf(databaseNumber, key))
+    return first
+  }
+
+  /** Resolves with true when this replica has applied all that is committed now. With false if that takes too long. */
+  #passesBarrier(): Promise<boolean> {
+    const { group, time } = this.#options
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    const waiter = { sinceMs: time.monotonicMs(), resolve }
+    this.#waiting.add(waiter)
+    if (this.#timer === undefined) this.#watch()
+    group.readBarrier({ timeoutMs: barrierMsMax }).then(
+      () => this.#ended(waiter, true),
+      (error: unknown) => {
+        if (!isQuorateError(error)) throw error
+        this.#ended(waiter, false)
+      },
+    )
+    return promise
+  }
+
+  #ended(waiter: Waiter, hasPassed: boolean): void {
+    if (this.#waiting.delete(waiter)) {
+      waiter.resolve(hasPassed)
+      return
+    }
+    const nowMs = this.#options.time.monotonicMs()
+    const restMs = Math.min(rest.factor * (nowMs - waiter.sinceMs), rest.msMax)
+    this.#restsUntilMs = Math.max(this.#restsUntilMs, nowMs + restMs)
+    this.#lateCount--
+  }
+
+  /** Barriers end in their order, so all calls give up with the oldest. */
+  #watch(): void {
+    const { reports, time } = this.#options
+    const [oldest] = this.#waiting
+    this.#timer = undefined
+    if (oldest === undefined) return
+    const waitMs = Math.min(patienceMs.min + 2 * reports.tripMs, patienceMs.max)
+    const leftMs = oldest.sinceMs + waitMs - time.monotonicMs()
+    if (leftMs > 0) {
+      this.#timer = time.startTimer(Math.ceil(leftMs), () => this.#watch())
+      return
+    }
+    this.#lateCount += this.#waiting.size
+    for (const { resolve } of this.#waiting) resolve(false)
+    this.#waiting.clear()
+  }
+}
+
+/** Infinity unless a follower can run the request: it names all its keys, and its reply follows from their values. */
+function keyCountOf(request: Request): number {
+  const keys = isRead(request) && !request.command.flags.has('unreplicated') ? request.keys : undefined
+  return keys?.every(isReported) === true ? keys.length : Number.POSITIVE_INFINITY
+}
+
+function isReported(key: string): boolean {
+  return key.length <= reportedKeySizeMax
+}
+
+/** The same steps, but they pause only when `isEarly` has become false. */
+function* withoutPauses<Result>(steps: Steps<Result>, isEarly: () => boolean): Steps<Result> {
+  try {
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value
+      if (!isEarly()) yield
+    }
+  } finally {
+    steps.return(undefined as Result)
+  }
+}

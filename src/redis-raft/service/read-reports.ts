@@ -1,0 +1,147 @@
+import type { Time, Timer } from '../../base/io/index.ts'
+import { ByteReader, ByteWriter, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { systemDatabase } from '../../redis/dataset/index.ts'
+import type { Call } from './call.ts'
+import type { Leadership } from './leadership.ts'
+import { readUses, type Target, writeUse } from './messages.ts'
+
+interface ReadReportsOptions {
+  readonly time: Time
+  /** The leader, if it is another node and within reach. */
+  target(): Target | undefined
+  /** Resolves with the result of `receiveReport` at that leader. Errors: those of an RPC. */
+  send(target: Target, uses: Uint8Array): Promise<Uint8Array>
+}
+
+/** The time of a leader, and this node's clocks when it asked. */
+interface Reading {
+  readonly term: number
+  readonly leaderMs: number
+  readonly monotonicMs: number
+  readonly wallMs: number
+}
+
+/** No use of a longer key is reported. */
+export const reportedKeySizeMax: number = 16 * 1024
+/** A use waits so long for others, or until the report has this size. */
+const gatherMs = 100
+const reportBytesMax = 64 * 1024
+const inFlightCountMax = 8
+const usesPerStep = 64
+/** Reads renew a reading of this age. After a report without a response, they wait as long. */
+const renewalMs = 1_000
+/** A leader's time can run 0.5 % fast while it catches up, and clocks drift by far less. */
+const leaderRateMax = 1.01
+
+/**
+ * Tells the leader which keys this follower has read, because the leader evicts. The response has the leader's time, by which
+ * keys expire. A report can be lost, like the leader's own record of uses at a failover.
+ */
+export class ReadReports {
+  /** How long the last report has taken. The leader treats it like a forwarded read. */
+  tripMs = 0
+  readonly #options: ReadReportsOptions
+  #uses: ByteWriter | undefined
+  #timer: Timer | undefined
+  #inFlightCount = 0
+  #sent = { term: 0, monotonicMs: 0 }
+  #reading: Reading | undefined
+
+  constructor(options: ReadReportsOptions) {
+    this.#options = options
+  }
+
+  /** Further uses may find no room. */
+  get isBehind(): boolean {
+    return this.#inFlightCount >= inFlightCountMax
+  }
+
+  used(database: number, key: string): void {
+    if (key.length > reportedKeySizeMax || this.isBehind) return
+    this.#uses ??= new ByteWriter(1_024)
+    writeUse(this.#uses, { database, key })
+    if (this.#uses.size >= reportBytesMax) this.#send()
+    else this.#sendSoon()
+  }
+
+  /** Call it before a call is forwarded. OBJECT then shows the reads that its client has made here. */
+  precede({ batches }: Call): void {
+    if (this.#uses === undefined) return
+    if (batches.some(({ requests }) => requests.some(({ command }) => command.name === 'OBJECT')))
+      this.#send()
+  }
+
+  /** Whether the leader of this term has responded to a report. If not, or not recently, this node sends one. */
+  reaches(term: number, nowMs: number): boolean {
+    const isRecent = this.#sent.term === term && nowMs - this.#sent.monotonicMs < renewalMs
+    const hasReading = this.#reading?.term === term
+    if (isRecent) return hasReading
+    if (hasReading) this.#sendSoon()
+    else this.#send()
+    return hasReading
+  }
+
+  /** A time that the leader of this term has not passed, unless its clock was set ahead. Undefined if that is unknown. */
+  leaderMsMax(term: number): number | undefined {
+    const reading = this.#reading
+    if (reading?.term !== term) return undefined
+    const { time } = this.#options
+    // The monotonic clock stands still while a machine is suspended.
+    const passedMs = Math.max(time.monotonicMs() - reading.monotonicMs, time.wallMs() - reading.wallMs)
+    return reading.leaderMs + Math.ceil(passedMs * leaderRateMax)
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#uses = undefined
+  }
+
+  /** Only full reports queue up behind a leader that is busy. */
+  #sendSoon(): void {
+    this.#timer ??= this.#options.time.startTimer(gatherMs, () => {
+      this.#timer = undefined
+      if (this.#inFlightCount === 0) this.#send()
+      else this.#sendSoon()
+    })
+  }
+
+  #send(): void {
+    const uses = this.#uses?.view() ?? emptyBytes
+    this.stop()
+    const target = this.#options.target()
+    if (target !== undefined && !this.isBehind) void this.#report(target, uses)
+  }
+
+  async #report(target: Target, uses: Uint8Array): Promise<void> {
+    const { time, send } = this.#options
+    const sent = { term: target.term, monotonicMs: time.monotonicMs(), wallMs: time.wallMs() }
+    this.#sent = sent
+    this.#inFlightCount++
+    try {
+      const leaderMs = new ByteReader(await send(target, uses)).u53()
+      this.tripMs = time.monotonicMs() - sent.monotonicMs
+      if (sent.term >= (this.#reading?.term ?? 0)) this.#reading = { ...sent, leaderMs }
+    } catch (error) {
+      // A leader of an older release refuses reports, and so gets all reads.
+      if (!isQuorateError(error)) throw error
+    } finally {
+      this.#inFlightCount--
+    }
+  }
+}
+
+/** Counts the uses at the leader, and resolves with its time. Errors: `frame-malformed`, `leader-changed`. */
+export async function receiveReport(leadership: Leadership, report: Uint8Array): Promise<Uint8Array> {
+  const uses = readUses(report)
+  const response = new ByteWriter(8)
+  const hasLed = await leadership.change(function* (dataset) {
+    response.u53(dataset.keyspace(systemDatabase).nowMs)
+    for (let first = 0; first < uses.length; first += usesPerStep) {
+      for (const { database, key } of uses.slice(first, first + usesPerStep)) dataset.use(database, key)
+      yield
+    }
+  })
+  if (!hasLed) throw new QuorateError('leader-changed', 'the Redis data has another leader')
+  return response.view()
+}
