@@ -27,6 +27,10 @@ const retries: BackoffPolicy = { firstMs: 250, maxMs: 16_000 }
 /** An attempt gets this time, and more for its bytes. */
 const responseMsMax = 15_000
 const bytesPerMsMin = 128
+/** A store that drops packets is given up about as soon as one that refuses them: after two attempts and this time. */
+const silenceMsMax = 45_000
+
+class NoAnswerError extends Error {}
 
 /** Sends requests with deadlines and retries. The client's own retries would not cover the body of a response. */
 export class Requests {
@@ -73,14 +77,18 @@ export class Requests {
   /** Errors: those of `ObjectStore`. */
   async run<Result>({ verb, key, bytes = 0 }: Request, attempt: Attempt<Result>): Promise<Result> {
     const backoff = new Backoff(retries, { time: this.#time })
+    const timeoutMs = responseMsMax + bytes / bytesPerMsMin
+    let silencesLeft = Math.max(2, Math.ceil(silenceMsMax / timeoutMs))
     for (let count = 1; ; count++) {
       try {
-        const result = await this.#within(responseMsMax + bytes / bytesPerMsMin, attempt)
+        const result = await this.#within(timeoutMs, attempt)
         this.#hasWorked = true
         return result
       } catch (error) {
         const { code, text } = failureOf(error)
-        if (code !== 'connect-failed' || count >= (this.#hasWorked ? attemptsMax : firstAttemptsMax)) {
+        if (error instanceof NoAnswerError) silencesLeft--
+        const isLast = silencesLeft === 0 || count >= (this.#hasWorked ? attemptsMax : firstAttemptsMax)
+        if (code !== 'connect-failed' || isLast) {
           // The cleanup after a failure should not wait as long again.
           if (code === 'connect-failed') this.#hasWorked = false
           throw new QuorateError(code, `cannot ${verb} ${this.location.url}/${key}: ${text}`)
@@ -95,7 +103,7 @@ export class Requests {
     const aborter = new AbortController()
     return new Promise((resolve, reject) => {
       const timer = this.#time.startTimer(timeoutMs, () => {
-        reject(new Error(`no answer for ${Math.round(timeoutMs / 1_000)} s`))
+        reject(new NoAnswerError(`no answer for ${Math.round(timeoutMs / 1_000)} s`))
         aborter.abort()
       })
       void attempt({ abortSignal: aborter.signal })
