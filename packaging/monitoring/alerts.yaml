@@ -153,8 +153,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
           description: >-
-            Producers will soon be refused. Enlarge the disk, lower the retention and segment.bytes of topics, or add data nodes:
-            docs/operate/grow.md.
+            Producers will soon be refused. Enlarge the disk, lower the retention and segment.bytes of topics, delete Redis
+            data, or add data nodes: docs/operate/grow.md.
       - alert: QuorateDiskFillsUp
         expr: predict_linear(quorate_disk_free_bytes[6h], 86400) < quorate_disk_reserve_bytes
         for: 1h

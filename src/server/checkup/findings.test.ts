@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { diskLevels } from '../budget/budget-rules.ts'
 import type { Advertised, CheckedNode, Checkup, Listener, NodeFacts } from './contract.ts'
 import { factsOfProcesses, findingsOf, planAddresses } from './index.ts'
 
@@ -410,6 +411,13 @@ test('what only a role process knows is a finding of its node', () => {
     findings.map(({ check }) => check).join(' '),
     'peer-unreachable slow-disk oidc-provider webhook transaction damaged-files',
   )
+})
+
+test('a short disk is reported with the writes that it refuses', () => {
+  const problemAt = (freeBytes: number): string =>
+    findingsOf(checkupOf({ n1: { with: { budget: { freeBytes, reserveBytes: 10 } } } }), [])[0]?.problem ?? ''
+  assert.match(problemAt(10 * diskLevels.redisRefused), /^Producers are refused/)
+  assert.match(problemAt(10 * diskLevels.redisRefused - 1), /^Producers and Redis writes are refused/)
 })
 
 test('a Sentinel is tried like any other address', () => {

@@ -8,6 +8,8 @@ type Own = Omit<Finding, 'nodes'>
 const dayMs = 86_400_000
 const certificateDaysMin = 30
 const syncMsMax = 32
+/** Redis writes are refused when only this much of the disk reserve is free. */
+const redisReserveShare = 0.5
 /** The writes that may take longer: for good, and for a minute. */
 const slowShareMax = { lasting: 0.01, recent: 0.1 }
 /** Fewer writes say nothing. */
@@ -164,9 +166,11 @@ function* aboutFileSystem({ fileSystem }: NodeFacts, checkup: Checkup): Iterable
 
 function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Own> {
   const remedy =
-    'Enlarge the disk or --disk-budget, delete topics or records, or add data nodes. Retention frees only closed segments.'
+    'Enlarge the disk or --disk-budget, delete topics, records or Redis data, or add data nodes. Retention frees only closed segments.'
   if (budget !== undefined && budget.freeBytes < budget.reserveBytes) {
-    const problem = `Producers are refused: only ${sizeText(budget.freeBytes)} of disk space are left.`
+    const writers =
+      budget.freeBytes < redisReserveShare * budget.reserveBytes ? 'Producers and Redis writes' : 'Producers'
+    const problem = `${writers} are refused: only ${sizeText(budget.freeBytes)} of disk space are left.`
     yield { level: 'error', check: 'disk-space', problem, remedy }
   } else if (
     (budget !== undefined && budget.freeBytes < 1.5 * budget.reserveBytes) ||
