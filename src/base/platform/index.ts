@@ -13,7 +13,7 @@
  *
  * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `flush-queue`, `listen`, `datagrams`;
  * `socket-caller`; `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`,
- * `readable-log`, `password-file`, `missing-internals`.
+ * `readable-log`, `password-file`, `scratch-directory`, `missing-internals`.
  * The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.
@@ -35,6 +35,7 @@ export { createMemoryDisk, type DiskImage, MemoryDisk } from './memory-disk.ts'
 export { createNodeNetwork, type NodeNetworkOptions } from './network.ts'
 export { readPassword, utf16Of } from './password-file.ts'
 export { type LogLine, type ReadableStyle, readableLine, styleFor } from './readable-log.ts'
+export { makeScratchDirectory } from './scratch-directory.ts'
 export { callerOf, noteAccepted } from './socket-caller.ts'
 export { createStreamLogger } from './stream-logger.ts'
 export { createNodeTime } from './time.ts'

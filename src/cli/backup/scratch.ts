@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { makeScratchDirectory } from '../../base/platform/index.ts'
 import type { ClientArguments } from '../shared/client-arguments.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -10,13 +9,12 @@ export async function withScratch<Result>(
   args: ClientArguments,
   work: (directory: string) => Promise<Result>,
 ): Promise<Result> {
-  const directory = mkdtempSync(join(args.text('scratch-dir') ?? tmpdir(), 'quorate-backup-'))
-  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
+  const { path, remove } = makeScratchDirectory(args.text('scratch-dir') ?? tmpdir(), 'quorate-backup-')
   const exit = (signal: (typeof signals)[number]): never => process.exit(128 + constants.signals[signal])
   process.on('exit', remove)
   for (const signal of signals) process.on(signal, exit)
   try {
-    return await work(directory)
+    return await work(path)
   } finally {
     remove()
     process.off('exit', remove)
