@@ -1,5 +1,6 @@
 import {
   type ByteRange,
+  type ListedObject,
   type ObjectStore,
   type ObjectUpload,
   type VersionedObject,
@@ -51,9 +52,11 @@ export class MemoryStore implements ObjectStore {
     for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
   }
 
-  async *list(prefix: string, after = ''): AsyncGenerator<string, void, void> {
+  async *list(prefix: string, after = ''): AsyncGenerator<ListedObject, void, void> {
     yield* await this.around(() =>
-      [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > after).sort(),
+      Array.from(this.objects, ([key, { bytes, version }]) => ({ key, bytes: bytes.length, tag: version }))
+        .filter(({ key }) => key.startsWith(prefix) && key > after)
+        .sort((left, right) => (left.key < right.key ? -1 : 1)),
     )
   }
 

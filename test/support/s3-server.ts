@@ -69,7 +69,7 @@ export class S3Server {
       case 'ListObjectsV2': {
         const contents = [...this.objects.keys()]
           .sort()
-          .map((each) => `<Contents><Key>${each}</Key></Contents>`)
+          .map((each) => listedOf(each, this.objects.get(each) ?? Buffer.alloc(0)))
         return { status: 200, body: `<ListBucketResult>${contents.join('')}</ListBucketResult>` }
       }
       default:
@@ -125,6 +125,10 @@ function operationOf(method: string, query: URLSearchParams): string {
   if (query.has('delete')) return 'DeleteObjects'
   if (query.has('uploads')) return 'CreateMultipartUpload'
   return Reflect.get(query.has('uploadId') ? uploadOperations : objectOperations, method)
+}
+
+function listedOf(key: string, body: Buffer): string {
+  return `<Contents><Key>${key}</Key><Size>${body.length}</Size><ETag>${tagOf(body)}</ETag></Contents>`
 }
 
 function tagOf(bytes: Buffer): string {

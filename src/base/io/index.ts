@@ -22,6 +22,7 @@ export type { Address, Connection, ConnectionHandlers, Listener, Network } from 
 export {
   type ByteRange,
   isStoreUrl,
+  type ListedObject,
   type ObjectStore,
   type ObjectUpload,
   parseStoreUrl,

@@ -22,8 +22,8 @@ export interface ObjectStore {
   upload(key: string): ObjectUpload
   /** Reads an object that never changes, or a part of it, with bounded memory. Error: `file-not-found`. */
   download(key: string, range?: ByteRange): AsyncGenerator<Uint8Array, void, void>
-  /** The keys that begin with `prefix`, in ascending order. With `after`, only the larger ones. */
-  list(prefix: string, after?: string): AsyncIterable<string>
+  /** The objects whose keys begin with `prefix`, in ascending order. With `after`, only those with larger keys. */
+  list(prefix: string, after?: string): AsyncIterable<ListedObject>
   /** At most `removedKeysMax` at once. A missing object is no error. */
   remove(...keys: readonly string[]): Promise<void>
 }
@@ -35,6 +35,14 @@ export interface ByteRange {
 }
 
 export const wholeRange: ByteRange = { start: 0, end: Number.POSITIVE_INFINITY }
+
+/** Some servers tell only the key. */
+export interface ListedObject {
+  readonly key: string
+  readonly bytes: number | undefined
+  /** It changes with the content. Only lists have it in this form. */
+  readonly tag: string | undefined
+}
 
 export interface VersionedObject {
   readonly bytes: Uint8Array

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { s3Environment } from '../../../test/support/s3-environment.ts'
 import { errorReply, type S3Quirk, type S3Reply, S3Server } from '../../../test/support/s3-server.ts'
-import type { ObjectStore, Time } from '../io/index.ts'
+import type { ListedObject, ObjectStore, Time } from '../io/index.ts'
 import { createNodeTime } from '../platform/index.ts'
 import { openS3Store } from './index.ts'
 
@@ -31,7 +31,7 @@ async function put(store: ObjectStore, key: string, bytes: Buffer): Promise<void
 
 async function keysOf(store: ObjectStore): Promise<string[]> {
   const keys: string[] = []
-  for await (const key of store.list('')) keys.push(key)
+  for await (const { key } of store.list('')) keys.push(key)
   return keys
 }
 
@@ -99,6 +99,19 @@ test('a lasting error with status 200 is reported by its name, but an object may
   server.quirk = () => failure
   const another = await openS3Store(store.url, time)
   await assert.rejects(put(another, 'b', one), { code: 'connect-failed', message: /SlowDown/ })
+})
+
+test('a list tells the size of each object, and a tag that follows its content', async (t) => {
+  const { store } = await start(t)
+  await put(store, 'a', one)
+  await put(store, 'b', two)
+  const listed: ListedObject[] = []
+  for await (const object of store.list('')) listed.push(object)
+  assert.deepEqual(
+    listed.map(({ bytes }) => bytes),
+    [3, 3],
+  )
+  assert.notEqual(listed[0]?.tag, listed[1]?.tag)
 })
 
 test('a list that cannot be continued is an error', async (t) => {

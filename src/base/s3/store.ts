@@ -1,5 +1,6 @@
 import {
   type ByteRange,
+  type ListedObject,
   type ObjectStore,
   type ObjectUpload,
   parseStoreUrl,
@@ -91,7 +92,7 @@ class S3Store implements ObjectStore {
     }
   }
 
-  async *list(prefix: string, after?: string): AsyncGenerator<string, void, void> {
+  async *list(prefix: string, after?: string): AsyncGenerator<ListedObject, void, void> {
     const { client, sdk, location } = this.#requests
     let token: string | undefined
     do {
@@ -104,7 +105,8 @@ class S3Store implements ObjectStore {
       const page = await this.#requests.run({ verb: 'list', key: prefix }, (options) =>
         client.send(new sdk.ListObjectsV2Command(input), options),
       )
-      for (const { Key: key = '' } of page.Contents ?? []) yield key.slice(location.prefix.length)
+      for (const { Key: key = '', Size: bytes, ETag: tag } of page.Contents ?? [])
+        yield { key: key.slice(location.prefix.length), bytes, tag }
       token = page.IsTruncated ? page.NextContinuationToken : undefined
       if (page.IsTruncated && !token)
         throw new QuorateError('unimplemented', `${this.url} cannot continue a list: it lacks ListObjectsV2`)

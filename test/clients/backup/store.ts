@@ -56,7 +56,7 @@ test('a list continues after its first page, and one request removes many object
   await store.remove('many/1000')
   await store.remove('many/1000')
   const listed: string[] = []
-  for await (const key of store.list('many/')) listed.push(key)
+  for await (const { key } of store.list('many/')) listed.push(key)
   assert.deepEqual(listed, keys.slice(1))
   let requestCount = 0
   seaweed.faultOf = () => void requestCount++
@@ -64,7 +64,7 @@ test('a list continues after its first page, and one request removes many object
   seaweed.faultOf = () => undefined
   assert.equal(requestCount, 1)
   listed.length = 0
-  for await (const key of store.list('many/', keys[1])) listed.push(key)
+  for await (const { key } of store.list('many/', keys[1])) listed.push(key)
   assert.deepEqual(listed, keys.slice(1_002))
 })
 

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { type ObjectStore, removedKeysMax, type Time } from '../../../base/io/index.ts'
+import { type ListedObject, type ObjectStore, removedKeysMax, type Time } from '../../../base/io/index.ts'
 import {
   isQuorateError,
   type JsonShape,
@@ -9,7 +9,7 @@ import {
 } from '../../../base/util/index.ts'
 import { hasData, type OlderPart } from '../increments/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
-import { encrypted, keyIdOf, type Objects } from './encryption.ts'
+import { encrypted, keyIdOf, type Objects, storedBytesOf } from './encryption.ts'
 import {
   decodeIndex,
   indexFormat,
@@ -77,6 +77,8 @@ export class BackupStore {
   readonly #secret: Uint8Array | undefined
   readonly #keyId: string | undefined
   readonly #time: Pick<Time, 'wallMs'>
+  /** The calls of `distrustObjects` that no save has answered yet. */
+  #distrustCount = 0
 
   constructor(store: ObjectStore, time: Pick<Time, 'wallMs'>, secret?: Uint8Array) {
     this.url = store.url
@@ -101,10 +103,14 @@ export class BackupStore {
     return new StoredDirectory(this.#store, this.#secret, await this.#readTable(backup))
   }
 
-  /** The objects that a restore of this backup reads, sorted. */
-  async keysOf(backup: StoredBackup): Promise<readonly string[]> {
-    const keys = (await this.#readTable(backup)).map(({ key, range }) => range?.pack ?? key)
-    return [...new Set([...keys, tableKeyOf(backup)])].sort()
+  /** The objects that a restore of this backup reads, with their least sizes. */
+  async objectsOf(backup: StoredBackup): Promise<ReadonlyMap<string, number>> {
+    return this.#sizesOf(await this.#readTable(backup)).set(tableKeyOf(backup), 1)
+  }
+
+  /** An object of the last backup has changed. So the next save shares none with it. */
+  distrustObjects(): void {
+    this.#distrustCount++
   }
 
   /** It reads one byte. */
@@ -118,7 +124,7 @@ export class BackupStore {
     }
   }
 
-  list(prefix: string, after: string): AsyncIterable<string> {
+  list(prefix: string, after: string): AsyncIterable<ListedObject> {
     return this.#store.list(prefix, after)
   }
 
@@ -145,7 +151,8 @@ export class BackupStore {
       )
     const number = (last?.number ?? 0) + 1
     const folder = newFolder(number)
-    const inherited = last ? await this.#reusableFiles(last) : []
+    const distrustCount = this.#distrustCount
+    const inherited = last && distrustCount === 0 ? await this.#reusableFiles(last) : []
     const directory = new StoredDirectory(this.#store, this.#secret, inherited, {
       folder,
       isPacked: request.isPacked,
@@ -177,6 +184,7 @@ export class BackupStore {
     }
     const backups = retained([...index.backups, added], retentionMs, isContinuous)
     await this.#commit(folder, { ...index, directories: result.directories, backups }, version)
+    this.#distrustCount -= distrustCount
     return result
   }
 
@@ -195,7 +203,8 @@ export class BackupStore {
         folder !== undefined && Number(number) <= newest.number && !folders.has(folder) && !inherited.has(key)
       )
     })
-    if (oldest.timeline !== undefined) await this.#removeAll(this.timeline.keysBefore(oldest.timeline.first))
+    if (oldest.timeline !== undefined)
+      await this.#removeAll(this.timeline.piecesBefore(oldest.timeline.first))
   }
 
   async #ownHead(cluster: string): Promise<Head> {
@@ -219,7 +228,7 @@ export class BackupStore {
       const object = await this.#store.get(indexKey, indexBytesMax)
       if (object !== undefined) return { index: decodeIndex(object.bytes, path), version: object.version }
       // A new index would turn the backups into garbage.
-      for await (const key of this.#store.list(savesPrefix))
+      for await (const { key } of this.#store.list(savesPrefix))
         if (objectForm.test(key) && key.endsWith('/files'))
           throw new QuorateError('data-damaged', `${path} is missing`)
       return undefined
@@ -234,7 +243,7 @@ export class BackupStore {
     const found = await this.#store.get(indexKey, indexBytesMax)
     if (found !== undefined && indexIn(found.bytes) !== undefined) return true
     const copies: { readonly key: string; readonly number: number }[] = []
-    for await (const key of this.#store.list(savesPrefix))
+    for await (const { key } of this.#store.list(savesPrefix))
       if (key.endsWith(`/${indexKey}`)) copies.push({ key, number: Number(objectForm.exec(key)?.[2] ?? 0) })
     // An older copy would turn the newest backup into garbage, and name expired ones.
     const newest = copies.reduce((highest, { number }) => Math.max(highest, number), 1)
@@ -297,7 +306,7 @@ export class BackupStore {
     )
   }
 
-  /** None if the backup has lost an object, so that the next one is whole again. */
+  /** None if the backup has lost an object or a part of one, so that the next one is whole again. */
   async #reusableFiles(backup: StoredBackup): Promise<readonly StoredFile[]> {
     const table = await this.#readTable(backup).catch((error: unknown) => {
       if (!isQuorateError(error, 'data-damaged')) throw error
@@ -305,9 +314,20 @@ export class BackupStore {
     })
     // One file of a pack would keep the deleted records of all others beyond the retention.
     const files = table.filter(({ range }) => range === undefined)
-    const missing = new Set(files.map(({ key }) => key))
-    for await (const key of this.#store.list(savesPrefix)) missing.delete(key)
+    const missing = this.#sizesOf(files)
+    for await (const { key, bytes = missing.get(key) } of this.#store.list(savesPrefix))
+      if (bytes === missing.get(key)) missing.delete(key)
     return missing.size === 0 ? files : []
+  }
+
+  /** The least sizes: a pack also has the files that were removed before the commit. */
+  #sizesOf(files: readonly StoredFile[]): Map<string, number> {
+    const sizes = new Map<string, number>()
+    for (const { key, bytes, range } of files) {
+      if (range === undefined) sizes.set(key, storedBytesOf(bytes, this.#secret))
+      else sizes.set(range.pack, Math.max(range.end, sizes.get(range.pack) ?? 0))
+    }
+    return sizes
   }
 
   async #readTable(backup: StoredBackup): Promise<readonly StoredFile[]> {
@@ -348,11 +368,11 @@ export class BackupStore {
   }
 
   async #removeAll(
-    listed: AsyncIterable<string>,
+    listed: AsyncIterable<ListedObject>,
     isGarbage: (key: string) => boolean = () => true,
   ): Promise<void> {
     const keys: string[] = []
-    for await (const key of listed) {
+    for await (const { key } of listed) {
       if (isGarbage(key)) keys.push(key)
       if (keys.length === removedKeysMax) await this.#store.remove(...keys.splice(0))
     }

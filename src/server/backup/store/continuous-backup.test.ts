@@ -431,6 +431,32 @@ test('nothing counts as saved from the loss of an object until a new base is sto
   }
 })
 
+test('an object that is truncated or overwritten counts as lost, and the next base does not share it', async () => {
+  const truncated = (bytes: Uint8Array): Uint8Array => bytes.subarray(1)
+  const overwritten = (bytes: Uint8Array): Uint8Array => bytes.map((byte) => byte ^ 1)
+  // Only a list shows the tag, but the size is known from the start.
+  for (const [damaged, waitMs] of [
+    [truncated, 0],
+    [overwritten, 60_000],
+  ] as const)
+    for (const form of [/\/files$/, /^saves.*\/1$/, /timeline\/0+4$/]) {
+      const story = new Story(randomBytes(32))
+      await story.start()
+      await story.countTo(3)
+      await story.world.scheduler.run(waitMs)
+      const [key, { bytes }] = present(
+        [...story.objects.objects].find(([each]) => form.test(each)),
+        'it exists',
+      )
+      story.objects.set(key, damaged(bytes))
+      story.duringBase = () => sleep(story.time, 70_000)
+      await story.world.scheduler.run(60_000)
+      assert.deepEqual([story.record.savedMs, story.record.problem?.includes(key)], [undefined, true])
+      await story.countTo(15)
+      assert.deepEqual([await story.restore(), story.record.problem, story.problems], [15, undefined, []])
+    }
+})
+
 test('reading back takes one request for an increment, and three in a minute', async () => {
   const story = new Story()
   await story.start()

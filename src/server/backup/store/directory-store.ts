@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import { appendFile, link, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import {
   type ByteRange,
+  type ListedObject,
   type ObjectStore,
   type ObjectUpload,
   type StoreLocation,
@@ -93,9 +94,12 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  async *list(prefix: string, after = ''): AsyncGenerator<string, void, void> {
+  async *list(prefix: string, after = ''): AsyncGenerator<ListedObject, void, void> {
     const keys = (await this.#run(() => readdir(this.#directory))).map((name) => name.replaceAll('+', '/'))
-    yield* keys.filter((key) => key.startsWith(prefix) && key > after).sort()
+    for (const key of keys.filter((each) => each.startsWith(prefix) && each > after).sort()) {
+      const file = await this.#run(() => stat(this.#pathOf(key)).catch(ignoreMissing))
+      if (file !== undefined) yield { key, bytes: file.size, tag: String(file.mtimeMs) }
+    }
   }
 
   /** It also removes what killed uploads have left. */

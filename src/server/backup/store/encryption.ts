@@ -49,6 +49,11 @@ export function encrypted(objects: Objects, secret: Uint8Array | undefined): Obj
   }
 }
 
+/** The size of the object that holds `bytes`. */
+export function storedBytesOf(bytes: number, secret: Uint8Array | undefined): number {
+  return secret === undefined ? bytes : saltBytes + bytes + tagBytes * (Math.floor(bytes / frameBytes) + 1)
+}
+
 function encrypt(objects: Objects, name: string, secret: Uint8Array): ObjectUpload {
   const upload = objects.upload(name)
   const salt = randomBytes(saltBytes)

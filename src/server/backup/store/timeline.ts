@@ -1,5 +1,5 @@
 // A piece is `sized head | frames`, and its head is checked JSON.
-import type { ObjectStore } from '../../../base/io/index.ts'
+import type { ListedObject, ObjectStore } from '../../../base/io/index.ts'
 import {
   ByteReader,
   ByteWriter,
@@ -13,7 +13,7 @@ import {
 import { type Cursor, pendingSeries, type Replay } from '../increments/index.ts'
 import { decodeChecked, encodeChecked } from './checked-json.ts'
 import { type Stamp, wrongPiecesMax } from './clock-steps.ts'
-import { encrypted, type Objects } from './encryption.ts'
+import { encrypted, type Objects, storedBytesOf } from './encryption.ts'
 import type { TimelineLink } from './store-index.ts'
 import { downloadWhole } from './stored-directory.ts'
 
@@ -82,6 +82,9 @@ const searchedPiecesMax = 1_000
 /** The log of increments. Errors of all methods: those of the store, `data-damaged`, `format-unsupported`. */
 export class Timeline {
   readonly url: string
+  /** The sizes of the pieces that it has written, by key. `ReadBack` takes them. */
+  readonly writtenBytes: Map<string, number> = new Map()
+  readonly #secret: Uint8Array | undefined
   readonly #store: ObjectStore
   readonly #objects: Objects
   /** Reads little more than `startBytes` of each piece. */
@@ -89,6 +92,7 @@ export class Timeline {
 
   constructor(store: ObjectStore, secret: Uint8Array | undefined) {
     this.url = store.url
+    this.#secret = secret
     this.#store = store
     this.#objects = encrypted(createOnly(store), secret)
     const range = { start: 0, end: startBytes + 1024 }
@@ -100,8 +104,11 @@ export class Timeline {
     const start = new ByteWriter()
     start.sized(encodeChecked({ format: pieceFormat, ...head, checksum: checksumOf(frames) }))
     const upload = this.#objects.upload(keyOf(head.number))
-    for (const bytes of [start.view(), ...frames]) await upload.write(bytes)
+    const parts = [start.view(), ...frames]
+    for (const part of parts) await upload.write(part)
     await upload.finish()
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0)
+    this.writtenBytes.set(keyOf(head.number), storedBytesOf(bytes, this.#secret))
   }
 
   /** `link` is that of the newest base. With `damage`, the last increment is lost, and the end is that of an earlier one. */
@@ -193,10 +200,10 @@ export class Timeline {
     return { commit: reached.commit, isNewest: true }
   }
 
-  async *keysBefore(number: number): AsyncGenerator<string, void, void> {
-    for await (const key of this.#store.list(timelinePrefix)) {
-      if (key >= keyOf(number)) return
-      if (pieceForm.test(key)) yield key
+  async *piecesBefore(number: number): AsyncGenerator<ListedObject, void, void> {
+    for await (const object of this.#store.list(timelinePrefix)) {
+      if (object.key >= keyOf(number)) return
+      if (pieceForm.test(object.key)) yield object
     }
   }
 
@@ -208,7 +215,7 @@ export class Timeline {
   }
 
   async *#numbersFrom(first: number): AsyncGenerator<number, void, void> {
-    for await (const key of this.#store.list(timelinePrefix, keyOf(first - 1))) {
+    for await (const { key } of this.#store.list(timelinePrefix, keyOf(first - 1))) {
       const number = pieceForm.exec(key)?.[1]
       if (number !== undefined) yield Number(number)
     }
