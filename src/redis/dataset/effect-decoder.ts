@@ -5,7 +5,6 @@ import {
   type EffectKind,
   formatVersion,
   inlineSizeMax,
-  type Layout,
   layouts,
   malformed,
   pieceCode,
@@ -19,9 +18,20 @@ import {
 export const places = { key: 0, field: 1, value: 2 } as const
 export type Place = typeof places.field | typeof places.value
 
+/** The layouts with all their properties, because V8 reads from objects of one shape much faster. */
+const shapes = layouts.map(({ kind, field, value, isValueOptional }) => ({
+  kind,
+  field,
+  value,
+  isValueOptional,
+}))
+type Shape = (typeof shapes)[number]
+
 /** A row has the head and database, and then the first and end offsets of the field and the value. */
 const rowSize = 6
 const doubleSize = 8
+/** A varint below this is one byte. */
+const shortSizeEnd = 0x80
 /** The first offset of a text that has come in pieces. */
 const inPieces = -1
 const noNumbers: DataView = new DataView(emptyBytes.buffer)
@@ -54,15 +64,11 @@ export class EffectDecoder {
   /** Makes the chunk's effects the rows. Errors: those of `decode`. */
   read(chunk: Uint8Array): void {
     this.forget()
-    const reader = new ByteReader(chunk)
-    if (reader.u8() !== formatVersion) throw unsupported('version')
+    if (new ByteReader(chunk).u8() !== formatVersion) throw unsupported('version')
     this.bytes = chunk
     this.#numbers = new DataView(chunk.buffer, chunk.byteOffset, chunk.length)
-    while (reader.remaining > 0) {
-      const head = reader.u8()
-      if (head === pieceCode) this.#readPiece(reader)
-      else this.#readEffect(reader, head)
-    }
+    for (let at = 1; at < chunk.length; )
+      at = chunk[at] === pieceCode ? this.#readPiece(at + 1) : this.#readEffect(at)
   }
 
   /** Drops all references to the chunk. */
@@ -75,7 +81,7 @@ export class EffectDecoder {
   }
 
   kindAt(row: number): EffectKind {
-    return this.#layoutAt(row).kind
+    return this.#shapeAt(row).kind
   }
 
   databaseAt(row: number): number {
@@ -118,7 +124,7 @@ export class EffectDecoder {
   }
 
   effectAt(row: number): Effect {
-    const { kind, field, value } = this.#layoutAt(row)
+    const { kind, field, value } = this.#shapeAt(row)
     return {
       kind,
       database: this.databaseAt(row),
@@ -128,55 +134,82 @@ export class EffectDecoder {
     }
   }
 
-  #layoutAt(row: number): Layout {
-    return layouts[(this.#rows[row * rowSize] as number) & codeMask] as Layout
+  #shapeAt(row: number): Shape {
+    return shapes[(this.#rows[row * rowSize] as number) & codeMask] as Shape
   }
 
-  #scalarAt(row: number, place: Place, type: Layout['value']): Scalar {
+  #scalarAt(row: number, place: Place, type: Shape['value']): Scalar {
     return type === 'text' ? this.textAt(row, place) : this.numberAt(row, place)
   }
 
-  #readEffect(reader: ByteReader, head: number): void {
-    const layout = layouts[head & codeMask]
-    if (layout === undefined) throw unsupported('kind')
-    const row = this.count
-    const isSameKey = (head & sameKeyFlag) !== 0
-    if (isSameKey && row === 0) throw malformed('no first key')
+  /** This and the next methods return the offset after what they have read. */
+  #readEffect(first: number): number {
+    const { bytes, keys, count: row } = this
+    const head = bytes[first] as number
+    const shape = shapes[head & codeMask]
+    if (shape === undefined) throw unsupported('kind')
     const hasValue = (head & valueFlag) !== 0
-    if (hasValue !== (layout.value !== undefined) && !layout.isValueOptional)
+    if (hasValue !== (shape.value !== undefined) && !shape.isValueOptional)
       throw malformed('a wrong value flag')
     if (row * rowSize === this.#rows.length) this.#growRows()
-    this.#rows[row * rowSize] = head
-    this.#rows[row * rowSize + 1] = isSameKey ? this.databaseAt(row - 1) : reader.u8()
-    this.keys.push(isSameKey ? (this.keys[row - 1] as string) : this.#readKey(reader))
-    if (layout.field !== undefined) this.#readScalar(reader, row, places.field, layout.field)
-    if (hasValue) this.#readScalar(reader, row, places.value, layout.value)
+    const rows = this.#rows
+    let at = first + 1
+    rows[row * rowSize] = head
+    if ((head & sameKeyFlag) === 0) {
+      rows[row * rowSize + 1] = bytes[at] as number
+      at = this.#readKey(at + 1)
+    } else {
+      if (row === 0) throw malformed('no first key')
+      rows[row * rowSize + 1] = rows[(row - 1) * rowSize + 1] as number
+      keys.push(keys[row - 1] as string)
+    }
+    if (shape.field !== undefined) at = this.#readScalar(at, row, places.field, shape.field)
+    if (hasValue) at = this.#readScalar(at, row, places.value, shape.value)
     this.count++
+    return at
   }
 
-  #readKey(reader: ByteReader): string {
+  #readKey(first: number): number {
+    const reader = new ByteReader(this.bytes, first)
     const size = reader.varint()
-    if (size > inlineSizeMax) return this.#takePieces(places.key, size)
-    reader.skip(size)
-    return latin1FromRange(this.bytes, reader.position - size, reader.position)
+    if (size > inlineSizeMax) this.keys.push(this.#takePieces(places.key, size))
+    else {
+      reader.skip(size)
+      this.keys.push(latin1FromRange(this.bytes, reader.position - size, reader.position))
+    }
+    return reader.position
   }
 
-  #readScalar(reader: ByteReader, row: number, place: Place, type: Layout['value']): void {
-    const at = row * rowSize + 2 * place
+  #readScalar(first: number, row: number, place: Place, type: Shape['value']): number {
+    const { bytes } = this
+    const size = first < bytes.length ? (bytes[first] as number) : shortSizeEnd
+    if (type !== 'text' || size >= shortSizeEnd || first + size >= bytes.length)
+      return this.#readAnyScalar(first, row, place, type)
+    this.#rows[row * rowSize + 2 * place] = first + 1
+    this.#rows[row * rowSize + 2 * place + 1] = first + 1 + size
+    return first + 1 + size
+  }
+
+  #readAnyScalar(at: number, row: number, place: Place, type: Shape['value']): number {
+    const reader = new ByteReader(this.bytes, at)
+    const index = row * rowSize + 2 * place
     const size = type === 'text' ? reader.varint() : doubleSize
     const first = size > inlineSizeMax ? inPieces : reader.position
-    if (first === inPieces) this.#longTexts.set(at, this.#takePieces(place, size))
+    if (first === inPieces) this.#longTexts.set(index, this.#takePieces(place, size))
     else reader.skip(size)
-    this.#rows[at] = first
-    this.#rows[at + 1] = first + size
+    this.#rows[index] = first
+    this.#rows[index + 1] = first + size
     if (type !== 'text' && Number.isNaN(this.numberAt(row, place))) throw malformed('NaN')
+    return reader.position
   }
 
-  #readPiece(reader: ByteReader): void {
+  #readPiece(first: number): number {
+    const reader = new ByteReader(this.bytes, first)
     const [place, offset] = [reader.u8(), reader.varint()]
     const before = offset === 0 ? '' : this.#pieces[place]
     if (place >= this.#pieces.length || before?.length !== offset) throw malformed('a piece out of order')
     this.#pieces[place] = before + reader.sizedLatin1()
+    return reader.position
   }
 
   #takePieces(place: number, size: number): string {

@@ -1,5 +1,5 @@
 // Builds the cell of a key straight from the bytes of a chunk. A snapshot is little else than such keys.
-import { type Cell, copyRange, noCell, putNumber, putSize, sizeOfNumber, sizeOfSize } from '../cells/index.ts'
+import { type Cell, copyRange, noCell, putNumber, putSize } from '../cells/index.ts'
 import { type EffectDecoder, type Place, places } from './effect-decoder.ts'
 import { forms, type KeyCell } from './key-cell.ts'
 import {
@@ -11,7 +11,15 @@ import {
   smallTypes,
 } from './small-collection.ts'
 import { pageSize } from './strings.ts'
-import { mix, sumOfBytes, sumOfScalar } from './sums.ts'
+import { copyAndSum, mix, sumOfScalar } from './sums.ts'
+
+const typeSums = Object.fromEntries(smallTypes.map((type) => [type, sumOfScalar(type)])) as Record<
+  SmallType,
+  number
+>
+/** The items of one collection, with room for a size or number beyond the limit, and the sums of their fields. */
+const packed = new Uint8Array(smallSizeMax + 16)
+const fieldSums = new Int32Array(smallCountMax)
 
 /**
  * Reads a `string` effect, or a `create` effect with the items that follow it, and then perhaps the key's expiry. The cell is
@@ -21,7 +29,8 @@ export class KeyLoader {
   /** The first row that the last `load` has not used. */
   end = 0
   readonly #rows: EffectDecoder
-  readonly #fieldSums = new Int32Array(smallCountMax)
+  /** The end of what is in `packed`. */
+  #at = 0
 
   constructor(rows: EffectDecoder) {
     this.#rows = rows
@@ -41,37 +50,32 @@ export class KeyLoader {
     if (size > pageSize) return noCell
     const first = rows.firstOf(row, places.value)
     key.create(rows.keys[row] as string, forms.string, size, this.#endAt(row + 1, expiresAt))
-    copyRange(rows.bytes, first, first + size, key.bytes, key.valueFirst)
-    key.setSum(sumOfBytes(rows.bytes, first, first + size))
+    key.setSum(copyAndSum(rows.bytes, first, size, key.bytes, key.valueFirst))
     return key.cell
   }
 
   #loadItems(createRow: number, type: SmallType, key: KeyCell, expiresAt: number | undefined): Cell {
     const rows = this.#rows
     const first = createRow + 1
-    const isFieldNumber = type === 'list'
-    const isValueNumber = type === 'sortedSet'
-    let sum = sumOfScalar(type)
+    let sum = typeSums[type]
     let size = countSize
     let end = first
     for (; end - first < smallCountMax && this.#isItemAt(end, type); end++) {
-      const valueSize = type === 'set' ? 0 : this.#packedSizeOf(end, places.value, isValueNumber)
-      const itemSize = this.#packedSizeOf(end, places.field, isFieldNumber) + valueSize
-      if (size + itemSize > smallSizeMax) break
-      const fieldSum = this.#sumOf(end, places.field, isFieldNumber)
-      if (!this.#comesLast(type, first, end, fieldSum)) break
-      this.#fieldSums[end - first] = fieldSum
-      sum = (sum + mix(fieldSum, this.#sumOf(end, places.value, isValueNumber))) | 0
-      size += itemSize
+      this.#at = size
+      const fieldSum =
+        type === 'list' ? this.#packNumber(end, places.field) : this.#packText(end, places.field)
+      let valueSum = 0
+      if (type === 'sortedSet') valueSum = this.#packNumber(end, places.value)
+      else if (type !== 'set') valueSum = this.#packText(end, places.value)
+      if (this.#at > smallSizeMax || !this.#comesLast(type, first, end, fieldSum)) break
+      fieldSums[end - first] = fieldSum
+      sum = (sum + mix(fieldSum, valueSum)) | 0
+      size = this.#at
     }
+    packed[0] = end - first
     key.create(rows.keys[createRow] as string, formOf(type), size, this.#endAt(end, expiresAt))
+    copyRange(packed, 0, size, key.bytes, key.valueFirst)
     key.setSum(sum)
-    const { bytes, valueFirst } = key
-    bytes[valueFirst] = end - first
-    for (let row = first, at = valueFirst + countSize; row < end; row++) {
-      at = this.#pack(row, places.field, isFieldNumber, bytes, at)
-      if (type !== 'set') at = this.#pack(row, places.value, isValueNumber, bytes, at)
-    }
     return key.cell
   }
 
@@ -86,7 +90,7 @@ export class KeyLoader {
     const rows = this.#rows
     if (row === first) return true
     if (type === 'list') return rows.numberAt(row - 1, places.field) < rows.numberAt(row, places.field)
-    for (let at = 0; at < row - first; at++) if (this.#fieldSums[at] === fieldSum) return false
+    for (let at = 0; at < row - first; at++) if (fieldSums[at] === fieldSum) return false
     if (type !== 'sortedSet') return true
     const [before, score] = [rows.numberAt(row - 1, places.value), rows.numberAt(row, places.value)]
     return (
@@ -104,27 +108,24 @@ export class KeyLoader {
     return rows.hasValueAt(row) ? rows.numberAt(row, places.value) : undefined
   }
 
-  #packedSizeOf(row: number, place: Place, isNumber: boolean): number {
-    if (isNumber) return sizeOfNumber(this.#rows.numberAt(row, place))
-    const size = this.#rows.sizeOf(row, place)
-    return sizeOfSize(size) + size
+  /** This and `#packText` return the sum of what they have packed. */
+  #packNumber(row: number, place: Place): number {
+    const number = this.#rows.numberAt(row, place)
+    if (this.#at <= smallSizeMax) this.#at = putNumber(packed, this.#at, number)
+    return sumOfScalar(number)
   }
 
-  #sumOf(row: number, place: Place, isNumber: boolean): number {
+  /** A text that does not fit is only counted. */
+  #packText(row: number, place: Place): number {
     const rows = this.#rows
-    if (isNumber) return sumOfScalar(rows.numberAt(row, place))
-    const first = rows.firstOf(row, place)
-    return sumOfBytes(rows.bytes, first, first + rows.sizeOf(row, place))
-  }
-
-  #pack(row: number, place: Place, isNumber: boolean, bytes: Uint8Array, at: number): number {
-    const rows = this.#rows
-    if (isNumber) return putNumber(bytes, at, rows.numberAt(row, place))
-    const first = rows.firstOf(row, place)
     const size = rows.sizeOf(row, place)
-    const textAt = putSize(bytes, at, size)
-    copyRange(rows.bytes, first, first + size, bytes, textAt)
-    return textAt + size
+    if (this.#at + size > smallSizeMax) {
+      this.#at += size
+      return 0
+    }
+    const at = putSize(packed, this.#at, size)
+    this.#at = at + size
+    return copyAndSum(rows.bytes, rows.firstOf(row, place), size, packed, at)
   }
 }
 

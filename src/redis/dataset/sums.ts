@@ -1,4 +1,5 @@
 // The terms of the checksum. They are added up, so their order does not matter, and a change subtracts the old term.
+import { copyRange } from '../cells/index.ts'
 import type { Scalar } from './effects.ts'
 
 /** Of a longer string, only so many bytes count. */
@@ -25,6 +26,27 @@ export function sumOfBytes(bytes: Uint8Array, first: number, end: number): numbe
   const stride = ((length + sampleCount - 1) / sampleCount) | 0
   let sum = length
   for (let at = end - 1; at >= first; at -= stride) sum = Math.imul(sum ^ (bytes[at] as number), 0x01000193)
+  return sum
+}
+
+/** Copies bytes and returns their sum. Of a short text all bytes count, so one loop does both. */
+export function copyAndSum(
+  from: Uint8Array,
+  first: number,
+  size: number,
+  to: Uint8Array,
+  at: number,
+): number {
+  if (size > sampleCount) {
+    copyRange(from, first, first + size, to, at)
+    return sumOfBytes(from, first, first + size)
+  }
+  let sum = size
+  for (let i = size - 1; i >= 0; i--) {
+    const byte = from[first + i] as number
+    to[at + i] = byte
+    sum = Math.imul(sum ^ byte, 0x01000193)
+  }
   return sum
 }
 
