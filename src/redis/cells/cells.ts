@@ -1,5 +1,5 @@
 import { assert, freeMemory } from '../../base/util/index.ts'
-import { copyRange } from './byte-range.ts'
+import { copyRange } from './copy-range.ts'
 import { type Cell, noCell, Places } from './places.ts'
 import { CellPage, capacityOf, classOf, headSize, type Page, SizeClass, sizeStepMax } from './size-class.ts'
 

@@ -11,13 +11,13 @@
  * 2. Any use of a freed cell fails an assertion, until its number is given out again.
  * 3. After tidying, a size class has less unused room than one and a half times its last page.
  *
- * Files in reading order: `size-class`, `places`, `cells`, `cell-index`, `items`, `byte-range`.
+ * Files in reading order: `size-class`, `places`, `cells`, `cell-index`, `items`, `copy-range`.
  *
  * Sources: Redis' listpack for the items, and Dragonfly's DashTable for an index that grows in independent parts.
  */
-export { type ByteRange, copyRange } from './byte-range.ts'
 export { CellIndex } from './cell-index.ts'
 export { Cells, costOf, type Dropped } from './cells.ts'
-export { ItemReader, putNumber, putSize, putText, sizeOfNumber, sizeOfSize, sizeOfText } from './items.ts'
+export { copyRange } from './copy-range.ts'
+export { ItemReader, putNumber, putSize, putText, sizeOfNumber, sizeOfText } from './items.ts'
 export { type Cell, noCell } from './places.ts'
 export type { Page } from './size-class.ts'

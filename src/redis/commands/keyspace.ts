@@ -48,7 +48,7 @@ export interface KeySample {
   readonly isCounted: boolean
   /** Infinity for none. */
   readonly expiresAt: number
-  /** An estimate of its memory. */
+  /** Its memory. In the always-writable database, an estimate. */
   readonly bytes: number
 }
 

@@ -1,10 +1,3 @@
-/** The bytes in [first, end). Unlike a view, it can be reused. */
-export interface ByteRange {
-  readonly bytes: Uint8Array
-  readonly first: number
-  readonly end: number
-}
-
 /** Up to this size, a loop is faster than the view that a native copy needs. */
 const loopSizeMax = 48
 
