@@ -18,7 +18,7 @@ const flat = `
   DEL hash set scores list stream string|UNLINK hash set scores list stream string|EXISTS hash|TOUCH hash|TYPE hash
   EXPIRE hash 9|EXPIRE hash -1|PEXPIRE list 9|EXPIREAT set 9999|PEXPIREAT timed 9999999|TTL key:7|PTTL key:7|EXPIRETIME key:7
   PEXPIRETIME key:7|PERSIST key:7|RANDOMKEY|DBSIZE|FLUSHDB ASYNC|FLUSHALL ASYNC|SWAPDB 0 1|SCAN 0|SCAN 0 TYPE hash
-  RENAME number hash|RENAMENX number new|MOVE number 1|COPY number hash REPLACE
+  RENAME number hash|RENAME scores list|RENAME string new|RENAMENX timed new|MOVE stream 1|COPY number hash REPLACE
   OBJECT ENCODING string|OBJECT ENCODING hash|OBJECT ENCODING set|OBJECT ENCODING scores|OBJECT IDLETIME hash
   MEMORY USAGE hash|MEMORY USAGE stream|PEEK hash 0|PEEK list 0|PEEK scores 0|PEEK set 0|PEEK stream 0
 
@@ -66,7 +66,10 @@ const flat = `
   XCLAIM stream all idle 0 #middle-1|XAUTOCLAIM stream all idle 0 #middle COUNT 5|XAUTOCLAIM stream all idle 9999 0 COUNT 5
   XINFO STREAM stream|XINFO STREAM stream FULL|XINFO GROUPS stream|XINFO CONSUMERS stream all`
 
-/** Their work may grow as the size of the keys, or as that times its logarithm. `#dump` is the reply of DUMP in the row. */
+/**
+ * Their work may grow as the size of the keys, or as that times its logarithm. `#dump` is the reply of DUMP in the row.
+ * Unlike in Redis, the first CLAIM of a group builds an index of its pending entries.
+ */
 const growing = `
   GET string|DIGEST string|LCS string number|BITCOUNT string|BITPOS string 1|BITOP NOT new string|KEYS *|COPY hash new
   DUMP set; RESTORE new 0 #dump|DUMP list; RESTORE-ASKING new 0 #dump|SORT list DESC STORE new|SORT_RO set ALPHA LIMIT 0 5
@@ -74,7 +77,8 @@ const growing = `
   SUNIONSTORE new set few|ZUNION 2 scores few|ZUNIONSTORE new 2 scores few|ZINTERCARD 2 scores set|ZRANGE scores 0 -1
   ZREMRANGEBYRANK scores 1 #half|GEOSEARCH places FROMLONLAT 0 0 BYRADIUS 900 km COUNT 5 ASC|LRANGE list 0 -1
   LINDEX list #half|LINSERT list BEFORE #middle v|LREM list 0 #middle|LPOS list #last|LTRIM list 0 9|XRANGE stream - +
-  XTRIM stream MAXLEN 9|XGROUP DELCONSUMER stream all busy|XGROUP DESTROY stream all`
+  XTRIM stream MAXLEN 9|XGROUP DELCONSUMER stream all busy|XGROUP DESTROY stream all
+  XREADGROUP GROUP all idle COUNT 5 CLAIM 0 STREAMS stream >`
 
 /** The commands that have no row, by the reason. */
 export const withoutRow: Readonly<Record<string, string>> = {
@@ -134,8 +138,6 @@ export function* fillOf(size: number): Iterable<readonly string[]> {
   for (const group of ['all', 'none']) yield ['XGROUP', 'CREATE', 'stream', group, '0']
   yield ['XREADGROUP', 'GROUP', 'all', 'busy', 'COUNT', `${size - 5}`, 'STREAMS', 'stream', '>']
   yield ['XREADGROUP', 'GROUP', 'all', 'idle', 'STREAMS', 'stream', '>']
-  // Unlike in Redis, the first scan or random pick of a key builds an index.
-  yield* ['HSCAN hash 1', 'HSCAN timed 1', 'SSCAN set 1', 'ZSCAN scores 1'].map((line) => line.split(' '))
 }
 
 /** All have the same length, so their order is that of their numbers. */

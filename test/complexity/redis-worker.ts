@@ -29,12 +29,13 @@ parentPort?.postMessage(sizes.map(measureAt))
 function measureAt(size: number): Cost[] {
   const replica = new Replica()
   const { dataset } = replica
+  replica.hasRenames = true
   let count = 0
   for (const args of fillOf(size)) {
     replica.reply(...args)
-    if (++count % 1_000 === 0) dataset.seal()
+    if (++count % 1_000 === 0) dataset.seal().commit()
   }
-  dataset.seal()
+  dataset.seal().commit()
   const { checksum } = dataset
   meter.measure(() => undefined)
   const costOf = (row: string): Cost => {

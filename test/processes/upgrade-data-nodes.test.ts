@@ -15,6 +15,7 @@ import {
   eventLoad,
   jobLoad,
   paceMs,
+  renameLoad,
   Service,
   schemaLoad,
   shardedLoad,
@@ -73,6 +74,7 @@ for (const { release, growth } of upgrades) {
     const writers = new Writers(t, cluster.nodes, 1, paceMs / 2)
     const loads = [
       consistentLoad(t, servers),
+      renameLoad(t, servers),
       shardedLoad(t, servers),
       schemaLoad(t, servers),
       eventLoad(t, servers, () => current),

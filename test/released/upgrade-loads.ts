@@ -104,6 +104,32 @@ export function consistentLoad(t: Context, servers: readonly Server[]): CheckedL
   }
 }
 
+/** The list is large enough for the effect `rename`, which a new leader must not log while a replica is older. */
+export function renameLoad(t: Context, servers: readonly Server[]): CheckedLoad {
+  const run = (server: Server, ...commands: readonly string[]): Promise<Reply> =>
+    withRedis(server, async (client) => {
+      let reply: Reply = null
+      for (const command of ['SELECT 3', ...commands]) reply = await client.must(command)
+      return reply
+    })
+  const load = new Load(t, 'renames', servers, (server, i) =>
+    run(
+      server,
+      'MULTI',
+      `RPUSH list ${`${i}`.padStart(1_000, '0')}`,
+      'RENAME list away',
+      'RENAME away list',
+      'EXEC',
+    ),
+  )
+  return {
+    load,
+    async check() {
+      for (const server of servers) load.assertStored(numbersOf(await run(server, 'LRANGE list 0 -1')))
+    },
+  }
+}
+
 export function shardedLoad(t: Context, servers: readonly Server[]): CheckedLoad {
   const listCount = 7
   const push = (server: Server, i: number) => callShard(server, `RPUSH load:${i % listCount} ${i}`)

@@ -19,10 +19,16 @@ export class Replica implements DatasetOwner {
   selected: number = 0
   /** The calls of `changed` and `expired`, if the test sets it. */
   events: string[] | undefined
+  /** False: as beside an older release. */
+  hasRenames: boolean = false
   readonly #random = new SeededRandom(1)
 
   random(): number {
     return this.#random.unit()
+  }
+
+  mayRename(): boolean {
+    return this.hasRenames
   }
 
   changed(database: number, key: string | undefined): void {

@@ -1,5 +1,5 @@
 import { bytesFromLatin1, emptyBytes, StringMap } from '../../base/util/index.ts'
-import { EffectDecoder } from '../../redis/dataset/index.ts'
+import { EffectDecoder, type Name, renameCountIn, targetOf } from '../../redis/dataset/index.ts'
 import { headOf, recordsOf, splitIn } from './entry.ts'
 
 interface ChangedKey {
@@ -26,20 +26,25 @@ export function describePart(part: Uint8Array): {
   const decoder = new EffectDecoder()
   const changes = new StringMap<ChangedKey>()
   const notes = new Set<string>()
+  const add = ({ database, key }: Name, value: Uint8Array | undefined, isDelete: boolean): void => {
+    notes.add(`database ${database}`)
+    const change = { key: bytesFromLatin1(key), rangeEnd: emptyBytes, value }
+    changes.set(`${database} ${key}`, { ...change, isDelete, isOtherwise: false })
+  }
   for (const record of recordsOf([part])) {
     if ('notice' in record) notes.add('messages')
     if (!('effects' in record)) continue
-    for (const { kind, database, key, value } of decoder.decode(record.effects)) {
+    for (const effect of decoder.decode(record.effects)) {
+      const { kind, database, key, value } = effect
+      if (renameCountIn(effect) !== undefined) continue
       if (kind === 'mapping' || kind === 'flush') {
         notes.add(kind === 'flush' ? `flush of database ${database}` : 'swap of databases')
         continue
       }
-      notes.add(`database ${database}`)
-      const id = `${database} ${key}`
-      if (kind === 'expiry' && changes.has(id)) continue
+      if (kind === 'expiry' && changes.has(`${database} ${key}`)) continue
       const whole = kind === 'string' ? bytesFromLatin1(`${value}`) : undefined
-      const change = { key: bytesFromLatin1(key), rangeEnd: emptyBytes, value: whole }
-      changes.set(id, { ...change, isDelete: kind === 'delete', isOtherwise: false })
+      add(effect, whole, kind === 'delete' || kind === 'rename')
+      if (kind === 'rename') add(targetOf(effect), undefined, false)
     }
   }
   return { kind: 'transaction', text: [...notes].join(', '), changes: [...changes.values()] }

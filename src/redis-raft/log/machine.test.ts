@@ -5,6 +5,7 @@ import { bytesFromHex, hexFromBytes, latin1FromBytes } from '../../base/util/ind
 import type { Effects } from '../../redis/dataset/index.ts'
 import type { SnapshotSource } from '../../replication/groups/index.ts'
 import { encodeSplit, type LogRecord, partsOf, recordsOf } from './entry.ts'
+import { imageOf } from './image.ts'
 import { RedisMachine } from './machine.ts'
 
 /** A replica whose log the test writes. */
@@ -31,7 +32,7 @@ class Node {
       get unitCount() {
         return uncommitted.length
       },
-      committed: () => uncommitted.shift(),
+      committed: () => uncommitted.shift()?.commit(),
       rollBack: () => {
         for (const effects of uncommitted.splice(0).reverse()) effects.undo()
       },
@@ -148,6 +149,45 @@ test('a restored snapshot is exact when the replay has passed its end, also from
   assert.equal(restored.apply(1, ...second).machine.isExact, true)
   assert.deepEqual(restored.data.contents(), leader.data.contents())
   assert.equal(restored.machine.digest, leader.machine.digest)
+})
+
+test('a snapshot has a renamed value under the name that it has at its index', () => {
+  const [leader, follower] = [new Node(), new Node()]
+  leader.data.hasRenames = true
+  const first = leader.execute(1, [`set a ${'x'.repeat(5_000)}`, 'rename a b'])
+  // It has several chunks of effects.
+  const second = leader
+    .apply(1, ...first)
+    .execute(1, ['rename b c', `set d ${'x'.repeat(400_000)}`], 1_000_000)
+  const uncommitted = leader.machine.openSnapshot()
+  follower.apply(1, ...first)
+  const command = second[0] as Uint8Array
+  const steps = follower.machine.applyInSteps({
+    index: follower.machine.appliedIndex + 1,
+    term: 1,
+    timeMs: 0,
+    command,
+  })
+  steps?.next()
+  assert.equal(follower.data.run('exists c d'), ':1')
+  const halfApplied = follower.machine.openSnapshot()
+  leader.apply(1, ...second)
+  for (const source of [uncommitted, halfApplied]) {
+    const restored = new Node().restore(chunksOf(source))
+    assert.equal(restored.data.run('exists b'), ':1')
+    assert.deepEqual(restored.apply(1, ...second).data.contents(), leader.data.contents())
+  }
+})
+
+test('an image ends at the position after the last commit unit that it has', () => {
+  const leader = new Node()
+  leader.apply(1, ...leader.execute(1, ['set a 1']))
+  const image = imageOf(leader.machine)
+  image.next()
+  leader.apply(1, ...leader.execute(1, ['set a 2']))
+  let step = image.next()
+  while (step.done !== true) step = image.next()
+  assert.deepEqual(step.value, { index: 2, term: 1, sequence: 2 })
 })
 
 test('parts of version 1 keep their bytes, and their notices and results arrive in order', () => {

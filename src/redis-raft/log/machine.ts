@@ -9,7 +9,7 @@ import {
   type Steps,
 } from '../../base/util/index.ts'
 import { readList, writeList } from '../../redis/codec/index.ts'
-import type { Dataset } from '../../redis/dataset/index.ts'
+import type { Dataset, Moment } from '../../redis/dataset/index.ts'
 import type { ShardStart } from '../../redis/slots/index.ts'
 import { slotCount } from '../../redis/structures/index.ts'
 import type {
@@ -86,8 +86,8 @@ const newHead = { sequence: 0, unitCount: 0, timeMs: 0, digest: 0, slots: allSlo
 /**
  * The state machine of the group.
  *
- * A snapshot is fuzzy: it is read while the data changes. Effects are blind writes, so replaying the log over it gives the exact
- * state as soon as the replay has passed the moment at which the snapshot ended.
+ * A snapshot is fuzzy: it is read while the data changes. Replaying the log from its index gives the exact state as soon as the
+ * replay has passed the moment at which the snapshot ended.
  *
  * Each chunk begins with its kind. The head is `u8 version | u53 index | u53 term | varint sequence | u53 unitCount | u53 time |
  * u32 digest`. A shard may add its slots, `varint end | list of (varint child | varint first)`. Effects and the parts of an
@@ -121,6 +121,8 @@ export class RedisMachine implements StateMachine<void> {
   /** The dataset may show later commit units in part, until so many are applied. */
   #exactFrom = 0
   #isApplying = false
+  /** Before the commit unit that is being applied. */
+  #unitStart: Moment | undefined
   #isRestoring = false
   #rollBackCount = 0
   #split: Split | undefined
@@ -213,6 +215,7 @@ export class RedisMachine implements StateMachine<void> {
     assert(speculation === undefined || speculation.term === head.term, 'a speculation ends with its term')
     this.#isApplying = speculation === undefined
     if (this.#isApplying) this.changeCount++
+    this.#unitStart = this.#dataset.committed
     for (const record of recordsOf(parts)) {
       if ('result' in record) this.#listener.result(record.result)
       else if ('notice' in record) this.#listener.notice(record.notice)
@@ -220,6 +223,7 @@ export class RedisMachine implements StateMachine<void> {
       if (parts.length > 1 || !('result' in record)) yield
     }
     this.#isApplying = false
+    this.#unitStart = undefined
     this.#parts = []
     this.#unitCount++
     this.sequence++
@@ -302,7 +306,8 @@ export class RedisMachine implements StateMachine<void> {
       digest,
       slots,
     }
-    const chunks = snapshotChunks(head, [...this.#parts], this.#dataset.snapshot(snapshotChunkSize), () => {
+    const data = this.#dataset.snapshot(snapshotChunkSize, this.#unitStart)
+    const chunks = snapshotChunks(head, [...this.#parts], data, () => {
       const uncommitted = this.speculation?.unitCount ?? Number(this.#isApplying)
       exactFrom = Math.max(this.#exactFrom, this.#unitCount + uncommitted)
       return exactFrom
@@ -332,6 +337,7 @@ export class RedisMachine implements StateMachine<void> {
     this.rollBack(false)
     this.#voidReaders()
     this.#isApplying = false
+    this.#unitStart = undefined
     this.#isRestoring = true
     this.hasDiverged = false
     this.#parts = []

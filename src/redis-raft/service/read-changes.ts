@@ -18,8 +18,8 @@ const stepBytes = 256 * 1024
 
 /**
  * The effects that were committed since a position, with all writes that were acknowledged before the call. If the log no longer
- * has them, an empty chunk and an image follow. Returns the position for the next call. That may be before the end of the image:
- * effects are blind writes, so they can be applied again. Errors: those of `readImage` and `Group.waitApplied`.
+ * has them, an empty chunk and an image follow. Returns the position for the next call.
+ * Errors: those of `readImage` and `Group.waitApplied`.
  */
 export async function* readChanges(
   replica: LoggedReplica,
@@ -30,8 +30,7 @@ export async function* readChanges(
   if (since === 'now' || (since !== 'start' && (yield* readEffects(replica, since, position, time))))
     return position
   yield emptyBytes
-  yield* readImage(replica, time)
-  return position
+  return yield* readImage(replica, time)
 }
 
 async function currentPosition({ group, machine }: LoggedReplica): Promise<LogPosition> {

@@ -1,7 +1,7 @@
 import { sleep, type Time } from '../../base/io/index.ts'
-import { QuorateError } from '../../base/util/index.ts'
+import { present, QuorateError } from '../../base/util/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
-import { imageOf, type RedisMachine } from '../log/index.ts'
+import { imageOf, type LogPosition, type RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 
 const pollMs = 5
@@ -12,10 +12,14 @@ const pollMs = 5
 export async function* readImage(
   { group, machine }: { readonly group: Group<void>; readonly machine: RedisMachine },
   time: Time,
-): AsyncGenerator<Uint8Array, void, void> {
+): AsyncGenerator<Uint8Array, LogPosition, void> {
   await group.readBarrier({ timeoutMs: waitMsMax })
   let waitedMs = 0
-  for (const chunk of imageOf(machine)) {
+  let end: LogPosition | undefined
+  const chunks = function* (): Iterable<Uint8Array | undefined> {
+    end = yield* imageOf(machine)
+  }
+  for (const chunk of chunks()) {
     if (chunk !== undefined) {
       yield chunk
       await time.yieldBulkTurn()
@@ -25,4 +29,5 @@ export async function* readImage(
       await sleep(time, pollMs)
     } else throw new QuorateError('timeout', 'the last writes of Redis clients are not committed')
   }
+  return present<LogPosition>(end, 'the image is complete')
 }

@@ -28,10 +28,13 @@ import { readChanges, type Since } from './read-changes.ts'
 import { readImage } from './read-image.ts'
 import { ReadReports, receiveReport } from './read-reports.ts'
 import { writeTailResponse } from './recent-events.ts'
+import { type RenameGateOptions, renameGate } from './rename-gate.ts'
 import { Replica } from './replica.ts'
 import type { Roll, RollCallsOptions } from './roll-calls.ts'
 
-export interface RedisGroupOptions extends Pick<PlacementServices, 'placements' | 'directory'> {
+export interface RedisGroupOptions
+  extends RenameGateOptions,
+    Pick<PlacementServices, 'placements' | 'directory'> {
   readonly number: number
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'startGroup' | 'unreachableMs'>
   readonly nodes: Pick<NodeTable, 'list'>
@@ -156,6 +159,7 @@ export class RedisGroup implements Routes {
   get replica(): Replica {
     this.#replica ??= new Replica({
       ...this.#options,
+      mayRename: renameGate(this.#options),
       changed: (database, key) => this.#leading?.leadership.server.blocking.changed(database, key),
       usedAsFollower: (database, key) => this.reports.used(database, key),
     })

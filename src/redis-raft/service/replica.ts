@@ -6,7 +6,7 @@ import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/
 import type { Database, RedisServer, Request } from '../../redis/server/index.ts'
 import { MeasuredDataset } from './measured-dataset.ts'
 
-interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed'> {
+interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed' | 'mayRename'> {
   readonly server: { readonly tracking: Pick<RedisServer['tracking'], 'changed'> }
   hasDatabaseZero(): boolean
   /** See `DatasetOwner.used`. Only while this node does not lead. */
@@ -36,6 +36,7 @@ export class Replica {
     usedAsFollower,
     server,
     hasDatabaseZero,
+    mayRename,
     budget,
     shard,
   }: ReplicaOptions) {
@@ -62,6 +63,7 @@ export class Replica {
       random,
       changed,
       expired,
+      mayRename: mayRename ?? (() => false),
       used: (database, key) => {
         if (!this.#owner.isWritable) usedAsFollower(database, key)
       },

@@ -112,6 +112,11 @@ export interface Keyspace {
   setExpiry(key: string, expiresAt: number): void
   /** Returns whether the key existed. Also deletes the elements of a large expired key. */
   remove(key: string): Steps<boolean>
+  /**
+   * Gives a large value with its TTLs a name that does not exist, in one of `databases`, without a copy. False: nothing has
+   * changed, and the caller copies the value.
+   */
+  rename?(key: string, database: number, newKey: string): boolean
   /** Whether a write must first `remove` many expired elements. */
   isLargeAndExpired(key: string): boolean
   /** Whether a string has replaced a large key. Then `removeReplaced` must run before the command ends. */

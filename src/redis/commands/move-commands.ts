@@ -85,10 +85,7 @@ function* rename(
   const refusal = refusalOfCopy(from, to)
   if (refusal !== undefined) return refusal
   if (!replaces && keyspace.typeOf(newKey) !== undefined) return 0
-  if (key !== newKey) {
-    yield* copyKey(from, to)
-    yield* keyspace.remove(key)
-  }
+  if (key !== newKey) yield* moveKey(from, to)
   return replaces ? ok : 1
 }
 
@@ -120,9 +117,15 @@ function* move(keyspace: Keyspace, [key = '', number = '']: readonly string[]): 
   if ('error' in target) return target
   if (target === keyspace) return sameObject
   if (keyspace.typeOf(key) === undefined || target.typeOf(key) !== undefined) return 0
-  yield* copyKey({ keyspace, key }, { keyspace: target, key })
-  yield* keyspace.remove(key)
+  yield* moveKey({ keyspace, key }, { keyspace: target, key })
   return 1
+}
+
+function* moveKey(from: Place, to: Place): Steps<void> {
+  yield* to.keyspace.remove(to.key)
+  if (from.keyspace.rename?.(from.key, to.keyspace.databases?.own ?? 0, to.key) === true) return
+  yield* copyKey(from, to)
+  yield* from.keyspace.remove(from.key)
 }
 
 function swap(keyspace: Keyspace, args: readonly string[]): Reply {

@@ -18,9 +18,9 @@ import {
   hashed,
   isConsumerField,
   isEntryField,
+  noEntries,
   orderByHash,
   orderByScore,
-  noEntries,
   parseInteger,
   parseSmallInteger,
   positionFor,
@@ -38,7 +38,7 @@ import { forms, type KeyCell } from './key-cell.ts'
 import type { List } from './list.ts'
 import { latestOf, markOf, packVersions, unpackVersions, type Version } from './siblings.ts'
 import type { SmallCollection } from './small-collection.ts'
-import type { Before, State } from './state.ts'
+import { type Before, renameCountKey, type State, systemDatabase } from './state.ts'
 import type { Stream } from './stream.ts'
 import { sliceString, stringSize } from './strings.ts'
 import type { Usage } from './usage.ts'
@@ -57,6 +57,8 @@ export interface DatasetOwner {
   readonly firstDatabase?: number
   /** It is a shard, which has keys only in database 0, and knows the sizes of their slots. */
   readonly isShard?: boolean
+  /** Whether all replicas know the effect `rename`. A call also says that it is needed. The default is false. */
+  mayRename?(): boolean
   /** A number in [0, 1). */
   random(): number
   /** After each change by a command or by expiry. Without a key, the whole database has changed. */
@@ -84,6 +86,10 @@ const never = Number.POSITIVE_INFINITY
 const wholeSizeMax = 256
 const fieldsPerStep = 256
 const noElements: ListView = { count: 0, slice: () => [], *[Symbol.iterator]() {} }
+/** A smaller value is copied to its new name: blind writes are cheaper for snapshots and backups. */
+const renamedBytesMin = 4 * 1024
+/** The owner hears of a larger collection before its first rename, which a script could not do by a copy. */
+const copiedBytesMax = 1024 * 1024
 
 /** One logical database. It turns the calls of commands into effects. */
 export class DatasetKeyspace implements Keyspace {
@@ -178,6 +184,19 @@ export class DatasetKeyspace implements Keyspace {
   *remove(key: string): Steps<boolean> {
     if (this.#live(key) === noCell) return false
     this.#write('delete', key, '', undefined)
+    return true
+  }
+
+  rename(key: string, database: number, newKey: string): boolean {
+    if ((this.describe(key)?.bytes ?? 0) < renamedBytesMin || this.#owner.mayRename?.() !== true) return false
+    const system = this.#state.database(systemDatabase)
+    const counter = system?.cellOf(renameCountKey) ?? noCell
+    const count = counter === noCell ? 0 : Number(sliceString(this.#open(counter), 0, wholeSizeMax))
+    const counted = { kind: 'string', database: systemDatabase, key: renameCountKey, field: '' } as const
+    this.#write('rename', key, this.#state.physicalOf(database), newKey)
+    this.journal.perform({ ...counted, value: `${count + 1}`, before: undefined })
+    this.#watches.touch(newKey, database)
+    this.#owner.changed(database, newKey)
     return true
   }
 
@@ -531,7 +550,9 @@ export class DatasetKeyspace implements Keyspace {
   /** The collection for a write. The caller adds an item, because no collection stays empty. */
   #prepare(key: string, type: FieldsName): AnyCollection {
     if (this.#live(key) === noCell) this.#write('create', key, '', type)
-    return present(this.#collection(key, type), 'a command checks the type before it writes')
+    const collection = present(this.#collection(key, type), 'a command checks the type before it writes')
+    if ('bytes' in collection && collection.bytes > copiedBytesMax) this.#owner.mayRename?.()
+    return collection
   }
 
   /** Expired fields stay until active expiry deletes them: a million can expire at once, and a read must not wait for that. */

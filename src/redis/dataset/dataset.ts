@@ -8,6 +8,7 @@ import { EffectDecoder } from './effect-decoder.ts'
 import { encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
 import { KeyLoader } from './key-loader.ts'
+import { type Moment, MovedNames, targetOf } from './renames.ts'
 import { SlotSizes } from './slot-sizes.ts'
 import { effectsOf } from './snapshot.ts'
 import { checkEffects, State, systemDatabase } from './state.ts'
@@ -115,6 +116,7 @@ export class Dataset {
     const { log, state } = this.#shared
     const { values } = state
     const changes = log.take()
+    const end = state.renames.now
     let isSettled = false
     const settle = (): boolean => {
       assert(!isSettled, 'effects are undone or committed, once')
@@ -132,6 +134,7 @@ export class Dataset {
       },
       commit: () => {
         if (!settle()) return
+        state.renames.committed = end
         log.commit(changes, values)
         tidyAfter(values.cells, changes.length)
       },
@@ -148,22 +151,34 @@ export class Dataset {
         if (row >= prefetchedEnd) prefetchedEnd = this.#shared.state.prefetch(rows, row)
         row = this.#applyFrom(row)
       }
-      tidyAfter(this.#shared.state.values.cells, rows.count)
+      const { renames, values } = this.#shared.state
+      renames.committed = renames.now
+      tidyAfter(values.cells, rows.count)
     } finally {
       rows.forget()
     }
   }
 
+  /** The moment after the last effects that are applied or committed. */
+  get committed(): Moment {
+    return this.#shared.state.renames.committed
+  }
+
   /**
    * Chunks for `apply` that replace everything. They can be read lazily, while the data changes. The state is exact after a
-   * replay of all effects from a seal before the first chunk was read, up to one after the last. So these effects must commit.
-   * After an undo before the end, the chunks begin again.
+   * replay of all effects from the moment `since`, up to a seal after the last chunk. So these effects must commit. After an undo
+   * before the end, the chunks begin again.
    */
-  *snapshot(chunkSize?: number): Iterable<Uint8Array> {
+  snapshot(chunkSize?: number, since: Moment = this.committed): Iterable<Uint8Array> {
+    return this.#snapshot(chunkSize, new MovedNames(since))
+  }
+
+  *#snapshot(chunkSize: number | undefined, moved: MovedNames): Iterable<Uint8Array> {
     for (let rollbackCount = -1; rollbackCount !== this.#rollbackCount; ) {
       rollbackCount = this.#rollbackCount
-      for (const chunk of encodeEffects(this.#shared.state.effects(chunkSize), chunkSize)) {
+      for (const chunk of encodeEffects(this.#shared.state.effects(chunkSize, moved), chunkSize)) {
         yield chunk
+        moved.catchUp()
         if (rollbackCount !== this.#rollbackCount) break
       }
     }
@@ -199,6 +214,7 @@ export class Dataset {
     const { log, state } = this.#shared
     log.commit(log.take(), state.values)
     state.restart(this.#newValues())
+    state.renames.committed = state.renames.now
     this.#noteRollback()
   }
 
@@ -347,6 +363,11 @@ export class Dataset {
     else {
       state.use(database, key)
       if (!watches.isEmpty) watches.touch(key, number)
+    }
+    if (kind === 'rename') {
+      const target = targetOf(rows.effectAt(row))
+      this.applied(state.logicalOf(target.database), target.key)
+      watches.touch(target.key, state.logicalOf(target.database))
     }
     return next
   }

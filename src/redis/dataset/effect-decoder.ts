@@ -225,3 +225,9 @@ export class EffectDecoder {
     this.#rows = rows
   }
 }
+
+/** Errors: those of `EffectDecoder.decode`. */
+export function* effectsInChunks(chunks: Iterable<Uint8Array>): Iterable<Effect> {
+  const decoder = new EffectDecoder()
+  for (const chunk of chunks) yield* decoder.decode(chunk)
+}

@@ -14,12 +14,13 @@ export type EffectKind =
   | 'range'
   | 'expiry'
   | 'fieldExpiry'
+  | 'rename'
   | FieldsName
 
 /** A field, a score or a value. The position of a list's element and the offset in a string count as fields. */
 export type Scalar = string | number
 
-/** A blind write: what it writes does not depend on what is there. */
+/** Except for a rename, a blind write: what it writes does not depend on what is there. */
 export interface Effect {
   readonly kind: EffectKind
   /** A physical database. */
@@ -57,6 +58,7 @@ export const layouts: readonly Layout[] = [
   { kind: 'sortedSet', field: 'text', value: 'number', isValueOptional: true },
   { kind: 'list', field: 'number', value: 'text', isValueOptional: true },
   { kind: 'stream', field: 'text', value: 'text', isValueOptional: true },
+  { kind: 'rename', field: 'number', value: 'text' },
 ]
 const codes: ReadonlyMap<EffectKind, number> = new Map(layouts.map(({ kind }, code) => [kind, code]))
 

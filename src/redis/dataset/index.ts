@@ -5,7 +5,8 @@
  * a script that fails and for a leader that is deposed.
  *
  * Terms
- * - effect: a blind write of a whole value, an expiry, one item of a collection, or a range of a string.
+ * - effect: a blind write of a whole value, an expiry, one item of a collection, or a range of a string. Only the rename of a
+ *   large value is not blind: see `renames`.
  * - seal: takes the effects since the last seal, for one batch in the log.
  * - logical and physical database: clients name the first, effects the second. SWAPDB changes the mapping between them.
  *
@@ -14,17 +15,19 @@
  * 2. So does applying them over a snapshot that was read while they happened (a fuzzy snapshot): the last write to each place
  *    wins, and a place without a write has not changed.
  * 3. Only the leader decides that something has expired. `apply` does not depend on the time.
- * 4. Deleting a key, flushing a database, and their undo take constant time. So does the split of a shard.
+ * 4. Deleting or renaming a key, flushing a database, and their undo take constant time. So does the split of a shard.
  * 5. Each cell has one owner: a database, the undo of an effect, or the queue of what is freed in steps.
  *
- * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `frozen-dataset`.
+ * Files in reading order: `effects`, `effect-decoder`, `state`, `change-log`, `dataset-keyspace`, `dataset`, `renames`,
+ * `frozen-dataset`.
  * Keys: `key-cell`, `database`, `key-index`, `key-table`, `key-hasher`, `expiry-heap`.
  * Values: `values`, `strings`, `siblings`, `small-collection`, and `collection` with `fields`, `scores`, `list`, `stream`.
  * Snapshots: `snapshot`, `key-loader`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`, `division`.
  */
 export { Dataset, type Effects } from './dataset.ts'
 export type { DatasetOwner } from './dataset-keyspace.ts'
-export { EffectDecoder } from './effect-decoder.ts'
+export { EffectDecoder, effectsInChunks } from './effect-decoder.ts'
 export { type Effect, encodeEffects, joinChunks, sizeOfEffect } from './effects.ts'
 export type { FrozenDataset } from './frozen-dataset.ts'
-export { systemDatabase } from './state.ts'
+export { idOf, type Moment, type Name, targetOf } from './renames.ts'
+export { renameCountIn, systemDatabase } from './state.ts'

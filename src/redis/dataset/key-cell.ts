@@ -62,6 +62,13 @@ export class KeyCell {
     return reader.moveTo(this.bytes, this.#first + at.key).text()
   }
 
+  /** The cell must be in no database. */
+  setKey(key: string): void {
+    const first = this.splice(this.keyFirst(), this.valueFirst - this.keyFirst(), sizeOfText(key))
+    putText(this.bytes, first, key)
+    this.#read(this.cell)
+  }
+
   hasKey(key: string): boolean {
     return reader.moveTo(this.bytes, this.#first + at.key).isText(key)
   }

@@ -13,6 +13,7 @@ import {
   valueFlag,
 } from './effects.ts'
 import { forms, type KeyCell } from './key-cell.ts'
+import type { Name } from './renames.ts'
 import { countSize, type SmallCollection, type SmallType, smallTypeOf } from './small-collection.ts'
 import { pageSize, sliceString, stringSize } from './strings.ts'
 
@@ -49,7 +50,7 @@ export function* effectsOf(
         yield run.subarray(0, size)
         size = 0
       }
-      if (name !== undefined) yield* effectsOfKey(number, current, name)
+      if (name !== undefined) yield* effectsOfKey({ database: number, key: name }, () => [current(), name])
     }
   }
   if (size > 0) yield run.subarray(0, size)
@@ -102,20 +103,27 @@ function putDouble(at: number, number: number): number {
   return at + doubleSize
 }
 
-/** For any key. If it is deleted or replaced meanwhile, the effects may end early: the replay then does that too. */
-function* effectsOfKey(number: number, current: () => Database | undefined, name: string): Iterable<Effect> {
+/**
+ * For any key. It gets `name`, and `find` returns where it is now. If it is deleted or replaced meanwhile, the effects may end
+ * early: the replay then does that too.
+ */
+export function* effectsOfKey(
+  name: Name,
+  find: () => readonly [Database | undefined, key: string],
+): Iterable<Effect> {
   const effect = (kind: EffectKind, field: Scalar, value: Scalar): Effect => ({
     kind,
-    database: number,
-    key: name,
+    database: name.database,
+    key: name.key,
     field,
     value,
   })
   const open = (): KeyCell | undefined => {
-    const cell: Cell = current()?.cellOf(name) ?? noCell
-    return cell === noCell ? undefined : current()?.values.key.open(cell)
+    const [database, key] = find()
+    const cell: Cell = database?.cellOf(key) ?? noCell
+    return cell === noCell ? undefined : database?.values.key.open(cell)
   }
-  const [values, key] = [current()?.values, open()]
+  const [values, key] = [find()[0]?.values, open()]
   if (values === undefined || key === undefined) return
   const [expiresAt, large] = [key.expiry(), values.largeOf(key.cell)]
   const small =

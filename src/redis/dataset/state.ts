@@ -6,14 +6,17 @@ import { type EffectDecoder, places } from './effect-decoder.ts'
 import { type Effect, type EffectKind, type Encoded, malformed, type Scalar } from './effects.ts'
 import { forms } from './key-cell.ts'
 import { type KeyLoader, smallTypeAt } from './key-loader.ts'
+import { type MovedNames, type Name, Renames, targetOf } from './renames.ts'
 import { SlotSizes } from './slot-sizes.ts'
-import { effectsOf } from './snapshot.ts'
+import { effectsOf, effectsOfKey } from './snapshot.ts'
 import { sliceString, stringSize, writeString } from './strings.ts'
 import type { Usage } from './usage.ts'
 import type { Values } from './values.ts'
 
 /** Holds the state of the server, such as scripts. Clients cannot select it. */
 export const systemDatabase = 16
+/** In the system database. It is written after each rename, so a reader of effects can tell which renames it has seen. */
+export const renameCountKey = 'renames'
 
 /** Character n is the physical database of the logical database n. */
 const firstMapping = String.fromCharCode(...Array.from({ length: systemDatabase + 1 }, (_, number) => number))
@@ -37,6 +40,7 @@ export class State {
   values: Values
   /** They hear of a key before it changes. */
   readonly beforeChange: Set<(database: Database, key: string) => void> = new Set()
+  readonly renames: Renames = new Renames()
   #databases: (Database | undefined)[] = []
   readonly #usage: Usage
   readonly #isShard: boolean
@@ -115,6 +119,9 @@ export class State {
       }
       case 'delete':
         return database?.delete(key) ?? noCell
+      case 'rename':
+        this.#rename(effect, targetOf(effect))
+        return undefined
       case 'flush':
         return this.#replace(effect.database, undefined)
       case 'mapping': {
@@ -163,6 +170,7 @@ export class State {
     const database = this.#databases[effect.database] as Database
     if (this.beforeChange.size > 0) this.#announce(effect.database, key)
     if (kind === 'flush') this.#replace(effect.database, before as Database | undefined)?.release()
+    else if (kind === 'rename') this.#rename(targetOf(effect), effect)
     else if (isWholeKey(kind)) {
       const undone = before === noCell ? database.delete(key) : database.put(key, before as Cell)
       release(this.values, kind, undone)
@@ -176,11 +184,32 @@ export class State {
   }
 
   /** Effects that rebuild everything. The data may change meanwhile: what does not change is among them. */
-  *effects(chunkSize: number | undefined): Iterable<Effect | Encoded> {
+  *effects(chunkSize: number | undefined, moved: MovedNames): Iterable<Effect | Encoded> {
     yield { kind: 'reset', database: 0, key: '', field: '', value: undefined }
     yield { kind: 'mapping', database: 0, key: '', field: '', value: this.mapping }
     for (let number = 0; number <= systemDatabase; number++)
       yield* effectsOf(number, () => this.#databases[number], chunkSize)
+    // That walk may have found another value under each of these names, or none.
+    const names = moved.all()
+    for (const name of names) yield { ...name, kind: 'delete', field: '', value: undefined }
+    for (const name of names) {
+      yield* effectsOfKey(name, () => {
+        const { database, key } = moved.presentOf(name)
+        return [this.#databases[database], key]
+      })
+    }
+  }
+
+  /** Only in a replay over a snapshot can the target exist, or the source be missing. */
+  #rename(from: Name, to: Name): void {
+    for (const { database, key } of [from, to]) this.#announce(database, key)
+    this.renames.add({ database: from.database, key: from.key }, { database: to.database, key: to.key })
+    const cell = this.#databases[from.database]?.delete(from.key) ?? noCell
+    release(this.values, 'delete', this.#databases[to.database]?.delete(to.key) ?? noCell)
+    if (cell === noCell) return
+    this.values.key.open(cell).setKey(to.key)
+    const target = this.#databases[to.database] ?? this.#create(to.database)
+    target.put(to.key, cell)
   }
 
   #announce(number: number, key: string): void {
@@ -222,6 +251,13 @@ export function release(values: Values, kind: EffectKind, before: Before): void 
   else if (before !== noCell && isWholeKey(kind)) values.free(before as Cell)
 }
 
+/** The number of renames so far, if the effect writes it. */
+export function renameCountIn({ kind, database, key, value }: Effect): number | undefined {
+  return database === systemDatabase && key === renameCountKey && kind === 'string'
+    ? Number(value)
+    : undefined
+}
+
 function isWholeKey(kind: EffectKind): boolean {
   return kind === 'string' || kind === 'delete' || kind === 'create' || kind === 'versions'
 }
@@ -260,9 +296,15 @@ export function checkEffects(rows: EffectDecoder): void {
       throw malformed('an unknown type')
     if (kind === 'mapping' && [...rows.textAt(row, places.value)].sort().join('') !== firstMapping)
       throw malformed('a wrong mapping')
+    if (kind === 'rename' && !isClientDatabase(rows.numberAt(row, places.field)))
+      throw malformed('an unknown database')
     if (kind !== 'range' && kind !== 'list') continue
     const at = rows.numberAt(row, places.field)
     const isValid = kind === 'range' ? at >>> 0 === at && at <= rangeEndMax : Math.abs(at) < 2 ** 52
     if (!isValid) throw malformed('a position out of range')
   }
+}
+
+function isClientDatabase(number: number): boolean {
+  return Number.isInteger(number) && number >= 0 && number < systemDatabase
 }

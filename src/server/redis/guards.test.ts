@@ -221,10 +221,10 @@ test('short requests that copy a long string cannot build a commit unit of any s
   const client = await story.client(story.leader)
   const { consistent } = present(story.leader.wired?.redis, 'the node serves')
   await story.call(client, 'SET', 'a', 'x'.repeat(6 * mebibyte))
-  const renames = ['RENAME a b', 'RENAME b a', 'RENAME a b', 'RENAME b a']
-  const replies = await story.run(story.leader, 'SELECT 1', 'MULTI', ...renames, 'STRLEN b', 'EXEC')
+  const toAndFro = ['a b', 'b a', 'a b', 'b a'].map((keys) => `COPY ${keys} REPLACE`)
+  const replies = await story.run(story.leader, 'SELECT 1', 'MULTI', ...toAndFro, 'STRLEN b', 'EXEC')
   const [, , third, fourth, size] = replies.at(-1) as readonly Reply[]
-  assert.deepEqual([third, size], [{ status: 'OK' }, 6 * mebibyte])
+  assert.deepEqual([third, size], [1, 6 * mebibyte])
   assert.match(errorIn(fourth), /has written all that it may/)
 
   let unitCount = 0

@@ -18,9 +18,11 @@
  *
  * Files in reading order: `frames`, `row-set`, `source`, `replay`. Then for each protocol, its `-changes` and its `-replay`.
  * `offline-watch` finds offline groups, and `older-parts` has the rules for their data.
- * `part-replay` is for the restore of one part.
+ * `effect-replay` joins Redis effects with their base. `part-replay` is for the restore of one part.
  * Reasons: docs/internals/design/backups.md. Format: docs/internals/formats/backups.md.
  */
+
+export { replayedEffects } from './effect-replay.ts'
 export { cutWholeKeys, type WholeKeyCut } from './key-changes.ts'
 export { replayedKeys } from './key-replay.ts'
 export { silentGroups } from './offline-watch.ts'

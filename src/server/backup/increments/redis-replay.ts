@@ -8,6 +8,7 @@ import {
   imageSummaryOf,
   imagesIn,
 } from '../../redis/index.ts'
+import { replayedEffects } from './effect-replay.ts'
 import { decodeJson } from './frames.ts'
 import {
   countsRow,
@@ -28,11 +29,11 @@ interface RedisBase {
 
 const nothing: BackupMessage = { updates: emptyBytes, image: emptyBytes, summary: '' }
 
-/** Call it before the first increment. Updates merge and effects are blind writes, so those of increments simply follow. */
-export function addRedisBase({ spool }: Replay, { updates, images }: RedisBase): void {
-  for (const piece of updates) spool.append(updateSeries, piece)
+/** Call it before the first increment. */
+export function addRedisBase(replay: Replay, { updates, images }: RedisBase): void {
+  for (const piece of updates) replay.addBase(updateSeries, piece)
   for (const { group, image } of images ? imagesIn(images.summary, images.chunks) : [])
-    for (const chunk of image) spool.append(effectSeries(group), chunk)
+    for (const chunk of image) replay.addBase(effectSeries(group), chunk)
 }
 
 /** The Redis data at the end of a replay, as a node sends it for a backup. */
@@ -56,7 +57,7 @@ export function* replayedRedis(replay: Replay): Iterable<BackupMessage> {
 }
 
 function* replayedImages(
-  { spool }: Replay,
+  replay: Replay,
   { isConsistent, hasDatabases, shards }: RedisLayout,
   keyCounts: RedisCounts['keyCounts'],
 ): Generator<BackupMessage, ImageSummary | undefined, void> {
@@ -64,12 +65,12 @@ function* replayedImages(
   const saved: SavedShard[] = []
   for (const { group, first } of shards) {
     let chunkCount = 0
-    for (const image of spool.read(effectSeries(group))) {
+    for (const image of replayedEffects(replay, group)) {
       chunkCount++
       yield { ...nothing, image }
     }
     saved.push({ group, first, chunkCount, keyCount: keyCounts[group]?.[0] ?? 0 })
   }
-  for (const image of spool.read(effectSeries(redisGroupNumber))) yield { ...nothing, image }
+  for (const image of replayedEffects(replay, redisGroupNumber)) yield { ...nothing, image }
   return imageSummaryOf(saved, keyCounts[redisGroupNumber], isConsistent)
 }

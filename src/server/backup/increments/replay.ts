@@ -23,6 +23,7 @@ export class Replay {
   readonly lastRows: LastRows = new LastRows()
   readonly #rows = new Map<string, Uint8Array>()
   readonly #restarted = new Set<string>()
+  readonly #baseCounts = new Map<string, number>()
   #hasAllRows = false
 
   constructor(spool: Spool, reached: Replay['reached'] = () => undefined) {
@@ -33,6 +34,17 @@ export class Replay {
   /** `bytes` has whole frames. Errors: those of `framesIn` and the spool. */
   add(bytes: Uint8Array): void {
     for (const frame of framesIn(bytes)) this.#apply(frame)
+  }
+
+  /** Call it before the first increment. */
+  addBase(series: string, chunk: Uint8Array): void {
+    this.spool.append(series, chunk)
+    this.#baseCounts.set(series, this.baseCountOf(series) + 1)
+  }
+
+  /** How many of the first chunks of the series are from `addBase`. */
+  baseCountOf(series: string): number {
+    return this.isRestarted(series) ? 0 : (this.#baseCounts.get(series) ?? 0)
   }
 
   /** Whether the series no longer continues the base. */

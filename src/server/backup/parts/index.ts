@@ -5,8 +5,8 @@
  * 1. Nothing changes before `run`.
  * 2. All progress is in the cluster. After an interruption at any point, a new run gives the result of an uninterrupted one.
  *
- * Files in reading order: `part-restore`; `topic-restore`; `saved-keys` and `key-restore`; `saved-database`, `redis-values`,
- * `redis-calls` and `redis-restore`. Reasons: docs/internals/design/backups.md.
+ * Files in reading order: `part-restore`; `topic-restore`; `saved-keys` and `key-restore`; `last-names`, `saved-database`,
+ * `redis-values`, `redis-calls` and `redis-restore`. Reasons: docs/internals/design/backups.md.
  */
 export { prepareKeys } from './key-restore.ts'
 export type { PartCluster, PartRestore } from './part-restore.ts'

@@ -55,6 +55,8 @@ const readers: Readonly<Record<string, readonly string[]>> = {
 class Story {
   readonly cluster: WiredCluster
   readonly calls: FaultyCalls
+  /** As an older release does for a large value. */
+  refusesRenames = false
   readonly #t: TestContext
 
   static async start(t: TestContext, voters: number, seed = 1): Promise<Story> {
@@ -154,8 +156,12 @@ class Story {
         .catch(() => {
           throw new QuorateError('connection-lost', 'the node is down')
         })
+      const call = (command: readonly string[]): Promise<Reply> | Reply =>
+        this.refusesRenames && command[0] === 'RENAMENX'
+          ? { error: 'ERR too much' }
+          : connection.call(command, 30_000)
       const send = async (commands: readonly (readonly string[])[]): Promise<unknown[]> =>
-        (await Promise.all(commands.map((command) => connection.call(command, 30_000)))).map(answerOf)
+        (await Promise.all(commands.map(call))).map(answerOf)
       return {
         send: (commands) => attempt(() => send(commands)),
         close: () => connection.close('the restore ends'),
@@ -244,12 +250,35 @@ test('after a kill at any step, the same command without a flag completes the da
   await story.run(1, 'SET a 1', `RPUSH list ${numbers.join(' ')}`, `PEXPIREAT list ${later}`)
   const prepare = await story.read(await story.save(), 1)
   const expected = await story.content(1)
+  for (const refusesRenames of [false, true]) {
+    story.refusesRenames = refusesRenames
+    let step = 1
+    for (; ; step++) {
+      await story.run(2, 'FLUSHDB')
+      calls.killAfter(step)
+      if ((await calls.once(() => prepare(2))) !== 'killed') break
+      assert.equal(await calls.once(() => prepare(2)), undefined)
+      assert.deepEqual(await story.content(2), expected)
+    }
+    assert.ok(step > 10)
+  }
+})
+
+test('no client sees half of a large key, and one that a client writes first stays', async (t) => {
+  const story = await Story.start(t, 1)
+  const { calls } = story
+  await story.run(1, `RPUSH list ${numbers.join(' ')}`, `PEXPIREAT list ${later}`)
+  const prepare = await story.read(await story.save(), 1)
   for (let step = 1; ; step++) {
     await story.run(2, 'FLUSHDB')
     calls.killAfter(step)
-    if ((await calls.once(() => prepare(2))) !== 'killed') return assert.ok(step > 10)
+    assert.equal(await calls.once(() => prepare(2)), 'killed')
+    const found = await story.run(2, 'LLEN list', 'PEXPIRETIME list')
+    if (found[0] !== 0) return assert.deepEqual(found, [numbers.length, later])
+    if ((await story.run(2, 'DBSIZE'))[0] !== 2) continue
+    await story.run(2, 'RPUSH list own')
     assert.equal(await calls.once(() => prepare(2)), undefined)
-    assert.deepEqual(await story.content(2), expected)
+    assert.deepEqual(await story.run(2, 'DBSIZE', 'LRANGE list 0 -1'), [1, ['own']])
   }
 })
 
@@ -260,6 +289,7 @@ for (const [key, write, read, written] of [
   test(`a second run keeps what a client has written to the incomplete large key ${key}`, async (t) => {
     const story = await Story.start(t, 1)
     const { calls } = story
+    story.refusesRenames = true
     const [list, fields] = [
       `RPUSH list ${numbers.join(' ')}`,
       `HSET fields ${numbers.map((at) => `f${at} ${at}`).join(' ')}`,

@@ -1,5 +1,6 @@
 import type { Time } from '../../../base/io/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
+import { slotOf } from '../../../redis/structures/index.ts'
 import {
   counted,
   type DatabaseSurvey,
@@ -27,8 +28,12 @@ interface DatabaseOptions extends PlanOptions {
   readonly wholeBytesMax?: number
 }
 
-/** A hash in the target, from before its first saved key until after the last. It has `source`, and perhaps `large`. */
+/**
+ * A hash in the target, from before its first saved key until after the last. It has `source`. While a large key is incomplete,
+ * `staged` names it if it has a temporary name, and `large` if it is written in place.
+ */
 const markerKey = 'quorate-restore:unfinished'
+const temporaryPrefix = 'quorate-restore:large:'
 const wholeBytesDefault = 15 * 1024 * 1024
 const batchBytesMax = 256 * 1024
 /** The share of its memory budget at which a node refuses Redis writes. */
@@ -48,7 +53,7 @@ export function surveyDatabase(database: SavedDatabase, nowMs: number): Database
   for (const saved of database(nowMs)) {
     const { key, value } = saved
     survey.isHalfRestored ||= key === markerKey
-    if (key === markerKey) continue
+    if (isOwnKey(key)) continue
     const { bytes, longestBytes } = sizeOfValue(saved)
     survey.keyCount++
     survey.bytes += bytes
@@ -143,11 +148,12 @@ class DatabaseRestore {
 
   async #fill(): Promise<void> {
     const { source, database, wholeBytesMax = wholeBytesDefault } = this.#options
-    const [marked, large] = await this.#readMarker()
+    const [marked, large, staged] = await this.#readMarker()
     // A node of the always-writable database can be lost with keys that it has acknowledged.
     if (marked !== source || this.#isAlwaysWritable) this.doneCount = 0
     if (marked !== source) await this.#begin()
     else if (typeof large === 'string') await this.#resumeLarge(large)
+    else if (typeof staged === 'string') await this.#resumeStaged(staged)
     const sized = sizedAfter(database(this.#nowMs), this.doneCount)
     for (const batch of packed(
       sized,
@@ -170,7 +176,7 @@ class DatabaseRestore {
   }
 
   async #readMarker(): Promise<readonly unknown[]> {
-    return (await this.#run([['HMGET', markerKey, 'source', 'large']]))[0] as readonly unknown[]
+    return (await this.#run([['HMGET', markerKey, 'source', 'large', 'staged']]))[0] as readonly unknown[]
   }
 
   async #begin(): Promise<void> {
@@ -178,7 +184,8 @@ class DatabaseRestore {
     if (onConflict === 'replace')
       for (const [reply] of await calls.sendToEach([['FLUSHDB']])) required(reply, 'FLUSHDB')
     // The interrupted restore of another state may have left half of a key.
-    const [, large] = await this.#readMarker()
+    const [, large, staged] = await this.#readMarker()
+    if (typeof staged === 'string') await this.#unstage(staged)
     if (typeof large === 'string') {
       if ((await this.#run([['EXISTS', large]]))[0] !== 0)
         throw largeKeyError(large, 'is half of another saved state')
@@ -197,6 +204,37 @@ class DatabaseRestore {
   /** The marker names the key while it is incomplete, so that the next attempt continues it. */
   async #writeLarge(saved: SavedValue): Promise<void> {
     if ((await this.#run([['EXISTS', saved.key]]))[0] !== 0) return
+    if (this.#isAlwaysWritable) return await this.#writeInPlace(saved)
+    // An earlier marker may have been evicted.
+    await this.#run([['DEL', temporaryNameOf(saved.key)]])
+    await this.#run([['HSET', markerKey, 'staged', saved.key]])
+    await this.#completeStaged(saved)
+  }
+
+  async #resumeStaged(key: string): Promise<void> {
+    if ((await this.#run([['EXISTS', key]]))[0] === 0)
+      for (const saved of this.#options.database(this.#nowMs))
+        if (saved.key === key) return await this.#completeStaged(saved)
+    await this.#unstage(key)
+  }
+
+  /** A key that a client has written meanwhile stays. */
+  async #completeStaged(saved: SavedValue): Promise<void> {
+    const temporary = temporaryNameOf(saved.key)
+    await this.#addMissing({ ...saved, key: temporary })
+    const [reply] = await this.#options.calls.send([['RENAMENX', temporary, saved.key]])
+    await this.#unstage(saved.key)
+    // An older release copies the value, up to a limit. A missing key has expired.
+    const isRefused = reply instanceof Error && !reply.message.includes('no such key')
+    if (isRefused && (await this.#run([['EXISTS', saved.key]]))[0] === 0) await this.#writeInPlace(saved)
+  }
+
+  async #unstage(key: string): Promise<void> {
+    await this.#run([['DEL', temporaryNameOf(key)]])
+    await this.#run([['HDEL', markerKey, 'staged']])
+  }
+
+  async #writeInPlace(saved: SavedValue): Promise<void> {
     await this.#run([['HSET', markerKey, 'large', saved.key]])
     await this.#completeLarge(saved)
   }
@@ -209,15 +247,19 @@ class DatabaseRestore {
     await this.#run([['HDEL', markerKey, 'large']])
   }
 
-  /** It only adds, because clients may have written to the key. */
   async #completeLarge(saved: SavedValue): Promise<void> {
+    await this.#addMissing(saved)
+    await this.#run([['HDEL', markerKey, 'large']])
+  }
+
+  /** It only adds, because clients may have written to the key. */
+  async #addMissing(saved: SavedValue): Promise<void> {
     const { key, value } = saved
     const presentCount = await this.#countPresent(saved)
     await this.#runAll(piecesOf(saved, { presentCount, keepsValues: !this.#isAlwaysWritable }))
     const hasOrder = value.type === 'list' || value.type === 'stream'
     if (hasOrder && (await this.#countPresent(saved)) !== value.count) throw changedError(key)
     await this.#runAll(expiryCommandsOf(saved))
-    await this.#run([['HDEL', markerKey, 'large']])
   }
 
   /** How many items of a list or a stream are written. 0 for the other types, whose items can be added twice. */
@@ -248,6 +290,18 @@ class DatabaseRestore {
   }
 }
 
+function isOwnKey(key: string): boolean {
+  return key === markerKey || key.startsWith(temporaryPrefix)
+}
+
+/** It has the key's slot, because Redis Cluster renames only within one. */
+function temporaryNameOf(key: string): string {
+  const slot = slotOf(key)
+  let tag = 0
+  while (slotOf(`${tag}`) !== slot) tag++
+  return `${temporaryPrefix}{${tag}}`
+}
+
 function isBusyKey(reply: unknown): boolean {
   return reply instanceof Error && reply.message.startsWith('BUSYKEY')
 }
@@ -267,5 +321,5 @@ function* sizedAfter(
 ): Iterable<SavedValue & { bytes: number }> {
   let count = 0
   for (const saved of values)
-    if (saved.key !== markerKey && ++count > skippedCount) yield { ...saved, bytes: sizeOfValue(saved).bytes }
+    if (!isOwnKey(saved.key) && ++count > skippedCount) yield { ...saved, bytes: sizeOfValue(saved).bytes }
 }

@@ -5,14 +5,16 @@ import { CrdtMap, readUpdate, writeUpdate } from '../../../redis/crdt/index.ts'
 import {
   Dataset,
   type Effect,
-  EffectDecoder,
+  effectsInChunks,
   encodeEffects,
   sizeOfEffect,
+  targetOf,
 } from '../../../redis/dataset/index.ts'
 import type { Value } from '../../../redis/rdb/index.ts'
 import { hashOfString, slotCount, slotOf } from '../../../redis/structures/index.ts'
 import { keyspaceForReads } from '../../../redis-leaderless/backup/index.ts'
 import type { Spool } from '../increments/index.ts'
+import { LastNames } from './last-names.ts'
 
 export interface SavedValue {
   readonly key: string
@@ -28,6 +30,14 @@ export interface Buckets {
   readonly spool: Spool
   /** Of the changes in one. As values in memory, they take several times as much. */
   readonly bytesMax: number
+}
+
+/** What a first reading of an image finds of one database. */
+interface SurveyedDatabase {
+  readonly physical: number
+  /** At least the size of its effects since its last flush. */
+  readonly bytes: number
+  readonly lastNames: LastNames
 }
 
 /** The sorted changes wait in memory up to this size. */
@@ -60,28 +70,35 @@ export function databaseOfUpdates(
   }
 }
 
-/** The size of the effects of each logical database of an image since its last flush, and its physical number. */
-export function databasesIn(
-  chunks: Iterable<Uint8Array>,
-): (logical: number) => { physical: number; bytes: number } {
+/** The logical databases of an image. */
+export function databasesIn(chunks: Iterable<Uint8Array>): (logical: number) => SurveyedDatabase {
+  const lastNames = new LastNames()
+  let [at, totalBytes] = [0, 0]
   const bytes = new Map<number, number>()
   let mapping: string | undefined
-  for (const effect of effectsIn(chunks)) {
+  const add = (database: number, size: number): void => {
+    bytes.set(database, Math.min(totalBytes, (bytes.get(database) ?? 0) + size))
+  }
+  for (const effect of effectsInChunks(chunks)) {
     const { kind, database, value } = effect
+    lastNames.note(effect, at++)
+    totalBytes += sizeOfEffect(effect)
     if (kind === 'reset') bytes.clear()
     if (kind === 'reset' || kind === 'mapping') mapping = value as string | undefined
-    else bytes.set(database, kind === 'flush' ? 0 : (bytes.get(database) ?? 0) + sizeOfEffect(effect))
+    else if (kind === 'flush') bytes.delete(database)
+    else if (kind !== 'rename') add(database, sizeOfEffect(effect))
+    else if (targetOf(effect).database !== database) add(targetOf(effect).database, bytes.get(database) ?? 0)
   }
   return (logical) => {
     const physical = mapping?.charCodeAt(logical) ?? logical
-    return { physical, bytes: bytes.get(physical) ?? 0 }
+    return { physical, bytes: bytes.get(physical) ?? 0, lastNames }
   }
 }
 
 /** One physical database of an image, in the hash slots from `first` to `end`. */
 export function databaseOfImage(
   chunks: Iterable<Uint8Array>,
-  { physical, bytes, first, end }: { physical: number; bytes: number; first: number; end: number },
+  { physical, bytes, lastNames, first, end }: SurveyedDatabase & { first: number; end: number },
   { spool, bytesMax }: Buckets,
 ): SavedDatabase {
   const names = Array.from(
@@ -101,16 +118,13 @@ export function databaseOfImage(
     waiting = []
     waitingBytes = 0
   }
-  for (const effect of effectsIn(chunks)) {
-    const { kind, database } = effect
-    if (kind === 'reset' || (kind === 'flush' && database === physical)) {
-      waiting = []
-      for (const name of names) spool.clear(name)
-    } else if (kind !== 'mapping' && database === physical && isOwn(effect.key)) {
-      waiting.push(effect)
-      waitingBytes += sizeOfEffect(effect)
-      if (waitingBytes >= waitingBytesMax) store()
-    }
+  let at = 0
+  for (const effect of effectsInChunks(chunks)) {
+    const last = lastNames.of(effect, at++)
+    if (last?.database !== physical || !isOwn(last.key)) continue
+    waiting.push({ ...effect, database: physical, key: last.key })
+    waitingBytes += sizeOfEffect(effect)
+    if (waitingBytes >= waitingBytesMax) store()
   }
   store()
   return function* (nowMs) {
@@ -121,11 +135,6 @@ export function databaseOfImage(
       yield* valuesIn(dataset.keyspace(physical))
     }
   }
-}
-
-function* effectsIn(chunks: Iterable<Uint8Array>): Iterable<Effect> {
-  const decoder = new EffectDecoder()
-  for (const chunk of chunks) yield* decoder.decode(chunk)
 }
 
 function* valuesIn(keyspace: Keyspace): Iterable<SavedValue> {

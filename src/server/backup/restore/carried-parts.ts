@@ -34,6 +34,7 @@ import {
   pendingSeries,
   Replay,
   recordSeries,
+  replayedEffects,
   replayedTopics,
   type Spool,
 } from '../increments/index.ts'
@@ -104,17 +105,17 @@ async function savedParts(
     ...[...partitions].flatMap((name) => [recordSeries(name), factSeries(name)]),
   ]
   const spool = spoolOf(new Set([pendingSeries, ...series]), new FileSpool(`${directory}/spool`))
+  const replay = new Replay(spool)
   const { consistent } = manifest.parts
   if (consistent !== undefined && redisGroups.length > 0)
     await addImages(
-      spool,
+      replay,
       piecesOf(files, partPaths(files.path, manifest.number).consistent),
       consistent.shards ?? [],
     )
   let { rows } = await openTopicBackup(disk, topics.directory, topics.list)
   // No increment has changed what the last base has carried.
   if (!older.every((part) => isAmong(part, backup.older ?? []))) {
-    const replay = new Replay(spool)
     await present(addIncrements, 'the backup is a base')(replay)
     if (!older.every((part) => isAmong(part, olderParts(replay))))
       throw new QuorateError('conflict', 'an offline group has returned while the base began')
@@ -128,7 +129,7 @@ async function savedParts(
         if ((parseFileName(file.name)?.end ?? 0) > offset)
           yield* readBatches(disk, `${topics.directory}/${name}`, file)
     },
-    image: (group) => spool.read(effectSeries(group)),
+    image: (group) => replayedEffects(replay, group),
   }
 }
 
@@ -142,12 +143,13 @@ function spoolOf(series: ReadonlySet<string>, spool: Spool): Spool {
 
 /** The chunks of the shards come first, and those of the databases last. */
 async function addImages(
-  spool: Spool,
+  replay: Replay,
   chunks: AsyncIterable<Uint8Array>,
   shards: readonly SavedShard[],
 ): Promise<void> {
   const owners = shards.flatMap(({ group, chunkCount }) => new Array<number>(chunkCount).fill(group)).values()
-  for await (const chunk of chunks) spool.append(effectSeries(owners.next().value ?? redisGroupNumber), chunk)
+  for await (const chunk of chunks)
+    replay.addBase(effectSeries(owners.next().value ?? redisGroupNumber), chunk)
 }
 
 /** Streams a file of pieces, which the store verifies at its end. */

@@ -1,6 +1,6 @@
 /** Reads one Redis database of a backup. */
 import { mkdirSync } from 'node:fs'
-import { QuorateError, utf8Encode } from '../../../base/util/index.ts'
+import { present, QuorateError, utf8Encode } from '../../../base/util/index.ts'
 import { databaseCount } from '../../../redis/commands/index.ts'
 import { slotCount } from '../../../redis/structures/index.ts'
 import { imagesIn, redisGroupNumber } from '../../redis/index.ts'
@@ -120,7 +120,8 @@ function consistentDatabase(files: RedisFiles, wanted: RedisDatabase, buckets: B
       at === -1
         ? { first: 0, end: slotCount }
         : { first: shards[at]?.first ?? 0, end: shards[at + 1]?.first ?? slotCount }
-    return databaseOfImage(image, { physical: 0, bytes: 0, ...places.get(group), ...slots }, buckets)
+    const place = present(places.get(group), 'the first reading has visited the same groups')
+    return databaseOfImage(image, { ...place, ...slots }, buckets)
   })
   return function* (nowMs) {
     for (const part of parts.values()) yield* part(nowMs)

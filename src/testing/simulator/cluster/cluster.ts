@@ -102,8 +102,9 @@ export class SimulatedCluster {
     const needsCatalog = this.topics !== undefined || isSharded || options.users || options.dataMembers
     const oldest = !needsCatalog && (options.groups ?? 0) % 2 === 0 ? 1 : 3
     const needed = options.consistentRedis || options.redisExtras?.length || options.dataNodes ? 4 : oldest
-    // Leases with a deadline need 6, which an upgrade can bring during the run.
-    const version = options.checksExpiry ? (options.faults.includes('upgrade') ? 5 : 6) : needed
+    // Leases with a deadline and renames need 6, which an upgrade can bring during the run.
+    const needsSix = options.checksExpiry || options.redisExtras?.includes('renames')
+    const version = needsSix ? (options.faults.includes('upgrade') ? 5 : 6) : needed
     this.nodes = Array.from({ length: options.nodes + spares }, (_, i) => {
       const name = `n${i + 1}`
       const machine = new SimulatedMachine({

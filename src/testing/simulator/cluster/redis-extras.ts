@@ -6,9 +6,10 @@ import { SeededRandom } from '../../../base/util/index.ts'
  * - `eviction`: `maxmemory` changes under a cache (cache-user.ts).
  * - `functions`: libraries are replaced and called (function-user.ts).
  * - `freshness`: a client reads at one node after the other, right after a write or around an expiry (fresh-reader.ts).
+ * - `renames`: a large key changes its name (rename-user.ts). Not beside `eviction`, which may take it.
  * - `conversion`: the always-writable database becomes consistent (redis-load.ts). The others need a consistent one.
  */
-export type RedisExtra = 'workers' | 'eviction' | 'functions' | 'freshness' | 'conversion'
+export type RedisExtra = 'workers' | 'eviction' | 'functions' | 'freshness' | 'renames' | 'conversion'
 
 /** The options of a run that matter here. */
 interface Run {
@@ -22,7 +23,7 @@ interface Run {
 }
 
 const extrasStream = 0xe87a5
-const consistentChances = { workers: 0.6, eviction: 0.25, functions: 0.3, freshness: 0.5 }
+const consistentChances = { workers: 0.6, eviction: 0.25, functions: 0.3, freshness: 0.5, renames: 0.5 }
 const conversionChance = 0.3
 const calmChance = 0.3
 /** With these, every replica keeps responding. */

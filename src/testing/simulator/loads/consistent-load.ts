@@ -23,6 +23,7 @@ import { CacheUser } from './cache-user.ts'
 import type { ExtraSetup } from './extra-load.ts'
 import { FreshReader } from './fresh-reader.ts'
 import { FunctionUser } from './function-user.ts'
+import { RenameUser } from './rename-user.ts'
 
 export const healedPromises = {
   serves: 'consistent Redis: a healed cluster serves',
@@ -59,6 +60,7 @@ export class ConsistentLoad {
   readonly #cache: CacheUser | undefined
   readonly #functions: FunctionUser | undefined
   readonly #fresh: FreshReader | undefined
+  readonly #renames: RenameUser | undefined
   readonly #calls: AtomicCall[] = []
   /** Those of the readers. They do not fill a round, because reads add nothing to its search. */
   readonly #reads: AtomicCall[] = []
@@ -91,6 +93,8 @@ export class ConsistentLoad {
     if (extras.includes('eviction')) this.#cache = new CacheUser(this.#extraSetup('cache'))
     if (extras.includes('functions')) this.#functions = new FunctionUser(this.#extraSetup('functions'))
     if (extras.includes('freshness')) this.#fresh = new FreshReader(this.#extraSetup('fresh'))
+    if (extras.includes('renames') && this.#cache === undefined)
+      this.#renames = new RenameUser(this.#extraSetup('renames'))
   }
 
   get history(): ConsistentHistory {
@@ -107,9 +111,8 @@ export class ConsistentLoad {
 
   start(): void {
     const readers = this.#cluster.nodes.map((node) => this.#readAt(node))
-    const clients = [...this.#clients, this.#workers, this.#cache, this.#functions, this.#fresh].map(
-      (client) => client?.run(),
-    )
+    const extras = [this.#workers, this.#cache, this.#functions, this.#fresh, this.#renames]
+    const clients = [...this.#clients, ...extras].map((client) => client?.run())
     this.#running = Promise.all([...clients, ...readers, this.#listen()])
   }
 
@@ -150,6 +153,11 @@ export class ConsistentLoad {
     }
     if (functions !== undefined)
       await until(healedPromises.serves, reader, (session) => functions.callAll(session))
+    const renames = this.#renames
+    if (renames !== undefined) {
+      for (const node of nodes) await until(healedPromises.serves, node, (session) => renames.look(session))
+      this.violations.push(...renames.violations)
+    }
     // This is last, because it leaves no room for writes.
     if (cache !== undefined)
       for (const node of nodes) await until(cachePromises.limit, node, (session) => cache.squeeze(session))
