@@ -29,10 +29,12 @@ import {
   passOn,
   waitMsMax,
 } from './call.ts'
+import { CallWindow } from './call-window.ts'
 import { diskFull, type FollowerReads } from './follower-reads.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { Leadership } from './leadership.ts'
 import type { LinearizableReads } from './linearizable-reads.ts'
+import type { Target } from './messages.ts'
 import type { ReadReports } from './read-reports.ts'
 
 /** The ways to the data. */
@@ -91,6 +93,7 @@ const outcomeUnknown: Reply = {
 export class ClientStore implements ConsistentStore {
   readonly #routes: Routes
   readonly #client: CallingClient
+  readonly #window = new CallWindow()
   /** The last one that has run on this node. */
   #standIn: StandIn | undefined
   #watchCount = 0
@@ -252,11 +255,21 @@ export class ClientStore implements ConsistentStore {
     routes.reports.precede(call)
     const sent = mayBlock(call)
       ? routes.forwarder.send(call, target, this.#client.gone, () => this.#mayHaveLeftUnseen())
-      : routes.forwarder.send(call, target)
+      : this.#forward(call, target)
     if (!this.#client.server?.tracking.table.readerCount || !mayWrite(call)) return sent
     // The response can overtake the log. A client would then miss its own write in the cache of its library.
     return sent.then(async (outcome) => {
       if (typeof outcome !== 'string') await routes.forwarder.catchUp()
+      return outcome
+    })
+  }
+
+  #forward(whole: Call, target: Target): Promise<Outcome<readonly Reply[]>> {
+    const call = this.#window.limit(whole)
+    const sent = this.#routes.forwarder.send(call, target)
+    if (whole.batches.length === 1) return sent
+    return sent.then((outcome) => {
+      if (typeof outcome !== 'string') this.#window.ran(call.batches, outcome.length, call !== whole)
       return outcome
     })
   }
