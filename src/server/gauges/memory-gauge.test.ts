@@ -63,3 +63,21 @@ test('beside a large heap, V8 counts buffers in a limit for both, so the next 10
   assert.equal(stderr, '')
   assert.doesNotMatch(stdout.split('begin')[1] ?? assert.fail(stdout), /\[IncrementalMarking\] Start/)
 })
+
+test('the young generation grows to 32 MiB and no further, however much survives', () => {
+  const program = `
+    const { createMemoryGauge } = await import(${JSON.stringify(new URL('memory-gauge.ts', import.meta.url))})
+    const { getHeapSpaceStatistics } = await import('node:v8')
+    const gauge = createMemoryGauge(${4_000 * mebibyte}, { ownsProcess: true })
+    const live = []
+    for (let i = 0; i < 100; i++) {
+      for (let j = 0; j < 16; j++) live.push(new Array(8_000).fill(0.5))
+      gauge.measure()
+    }
+    console.log(getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size)`
+  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '--eval', program], {
+    encoding: 'utf8',
+  })
+  assert.equal(stderr, '')
+  assert.ok(Number(stdout) > 16 * mebibyte && Number(stdout) <= 33 * mebibyte, stdout)
+})

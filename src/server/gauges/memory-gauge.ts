@@ -10,7 +10,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo, setFlagsFromString } from 'node:v8'
 import { measureMemory } from 'node:vm'
 import { resourceLimits } from 'node:worker_threads'
 import { type MemoryGauge, memoryLevels } from '../budget/index.ts'
@@ -38,6 +38,8 @@ const mebibyte = 1024 * 1024
 const usableHeapShare = 0.9
 /** An eager collection finishes a running one in a single pause, which only a small heap can afford. */
 const eagerHeapBytesMax = 256 * mebibyte
+/** Node 24 allows 64 MiB. Two such semi-spaces take the memory of a million keys, and make Redis commands no faster. */
+const semiSpaceBytesMax = 16 * mebibyte
 
 /** The memory of the machine, or the limit of the container. */
 export function machineMemoryBytes(): number {
@@ -51,9 +53,10 @@ export function processMemoryBytes(): number {
 
 export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {}): MemoryGauge {
   const { sharedMemory: shared = alone, ownsProcess = false } = options
+  const nodeOptions = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
   const limit = oldGenerationBytesMax({
     heapBytesMax: getHeapStatistics().heap_size_limit,
-    options: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
+    options: nodeOptions,
     machineBytes: machineMemoryBytes(),
     workerOldMiBMax: resourceLimits.maxOldGenerationSizeMb,
   })
@@ -67,11 +70,20 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
       setFlagsFromString(`--${next.countsBuffers ? '' : 'no-'}external-memory-accounted-in-global-limit`)
     growth = next
   }
+  const limitsSemiSpaces = ownsProcess && !/max[-_]semi[-_]space[-_]size/.test(nodeOptions)
+  let isSemiSpaceFixed = false
+  // V8 reads the limit of a semi-space only at its start, but the factor each time.
+  const fixSemiSpace = (isFixed: boolean): void => {
+    if (isFixed !== isSemiSpaceFixed) setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`)
+    isSemiSpaceFixed = isFixed
+  }
   return {
     bytesMax: budgetBytes,
     heapBytesMax,
     measure() {
-      const heapBytes = oldGenerationBytes()
+      const spaces = getHeapSpaceStatistics()
+      if (limitsSemiSpaces) fixSemiSpace(2 * semiSpaceBytes(spaces) > semiSpaceBytesMax)
+      const heapBytes = oldGenerationBytes(spaces)
       const bufferBytes = getHeapStatistics().external_memory
       const ownBytes = heapBytes + bufferBytes
       const usedBytes = ownBytes + shared.otherBytes()
@@ -87,7 +99,10 @@ export function createMemoryGauge(budgetBytes: number, options: GaugeOptions = {
       const execution = oldGenerationBytes() <= eagerHeapBytesMax ? 'eager' : 'default'
       await withoutWarning(() => measureMemory({ execution }))
     },
-    stop: () => setGrowth(usual),
+    stop() {
+      setGrowth(usual)
+      fixSemiSpace(false)
+    },
   }
 }
 
@@ -100,9 +115,14 @@ function mappingCountMax(): number {
   }
 }
 
-function oldGenerationBytes(): number {
+function semiSpaceBytes(spaces: readonly HeapSpaceInfo[]): number {
+  const space = spaces.find(({ space_name }) => space_name === 'new_space')
+  return space === undefined ? 0 : space.space_used_size + space.space_available_size
+}
+
+function oldGenerationBytes(spaces: readonly HeapSpaceInfo[] = getHeapSpaceStatistics()): number {
   let bytes = 0
-  for (const space of getHeapSpaceStatistics()) {
+  for (const space of spaces) {
     if (!space.space_name.startsWith('new_')) bytes += space.space_used_size
   }
   return bytes
