@@ -5,7 +5,7 @@ import { commitRandomly, databaseCount, writeRandomly } from '../../../test/supp
 import { contentsOf, Replica } from '../../../test/support/redis-replica.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { bytesFromHex, finish, hexFromBytes, SeededRandom } from '../../base/util/index.ts'
-import { type Effects, effectsInChunks } from './index.ts'
+import { type Effects, effectsInChunks, systemDatabase } from './index.ts'
 
 const long = 'x'.repeat(5_000)
 
@@ -17,6 +17,14 @@ function kindsOf({ dataset }: Replica): string[] {
   const effects = dataset.seal()
   effects.commit()
   return Array.from(effectsInChunks(effects.chunks()), ({ kind }) => kind)
+}
+
+function assertNoLeak(replica: Replica): void {
+  const { dataset, cells } = replica
+  replica.run('FLUSHALL')
+  dataset.seal().commit()
+  while (dataset.tidySome());
+  assert.equal(cells.count, dataset.counts(systemDatabase).keys, 'only the count of the renames is left')
 }
 
 test('only a large value is renamed without a copy, and only if all replicas know how', () => {
@@ -102,10 +110,7 @@ test('renames have the replies and the data of copies, can be undone, and leak n
         contentsOf(copier.dataset.keyspace(number)),
       )
   }
-  leader.run('FLUSHALL')
-  leader.dataset.seal().commit()
-  while (leader.dataset.tidySome());
-  assert.equal(leader.cells.count, 1, 'only the count of the renames is left')
+  assertNoLeak(leader)
 })
 
 test('a replay over a snapshot is exact, whatever is renamed before and while it is read', () => {
@@ -135,5 +140,6 @@ test('a replay over a snapshot is exact, whatever is renamed before and while it
     for (const effects of log) follower.apply(effects.chunks())
     assert.equal(follower.dataset.checksum, leader.dataset.checksum, `seed ${seed}`)
     if (seed % 10 === 0) assert.deepEqual(follower.contents(), leader.contents(), `seed ${seed}`)
+    assertNoLeak(follower)
   }
 })
