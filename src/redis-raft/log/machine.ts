@@ -329,6 +329,7 @@ export class RedisMachine implements StateMachine<void> {
         assertValid()
         return this.#unitCount >= exactFrom
       },
+      givesChunks: true,
       done: () => undefined,
     }
   }

@@ -160,6 +160,8 @@ export interface SnapshotSource {
   readonly appliedTerm: number
   /** Returns the next chunk, or undefined at the end. Takes at most a few milliseconds. */
   next(): Uint8Array | undefined
+  /** Each chunk has a buffer of its own, which the reader may free. */
+  readonly givesChunks?: boolean | undefined
   /** `next` must not be called while this is false. Default: always true. */
   readonly isReadable?: (() => boolean) | undefined
   /**

@@ -154,6 +154,7 @@ class Environment {
       appliedIndex: this.applied,
       appliedTerm: 1,
       next: () => (left-- > 0 ? new Uint8Array(1) : undefined),
+      givesChunks: this.applied % 2 === 0,
       done: () => {
         this.openCuts--
       },
@@ -162,7 +163,13 @@ class Environment {
 
   async #save(mark: SnapshotMetadata, next: () => Uint8Array | undefined): Promise<SnapshotFile> {
     if (this.hasFiles) assert.ok(mark.end.index <= this.durable, 'a saved snapshot refers to durable files')
-    while (next() !== undefined) await this.#wait()
+    for (let chunk = next(); chunk !== undefined; ) {
+      await this.#wait()
+      assert.equal(chunk.length, 1, 'a chunk lasts until the next is read')
+      const written: Uint8Array = chunk
+      chunk = next()
+      assert.equal(written.length, mark.end.index % 2, 'only a given chunk is freed')
+    }
     const file = { mark, path: `${mark.end.index}`, sizeBytes: 1 }
     const others = this.files.filter(({ path }) => path !== file.path)
     this.files = [file, ...others].sort((left, right) => right.mark.end.index - left.mark.end.index)

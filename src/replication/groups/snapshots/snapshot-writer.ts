@@ -1,5 +1,5 @@
 import { type Logger, type Maybe, sleep, type Time } from '../../../base/io/index.ts'
-import { assert, isQuorateError, QuorateError } from '../../../base/util/index.ts'
+import { assert, freeMemory, isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import type { RaftNode, RaftRestore, SnapshotMetadata } from '../../raft/index.ts'
 import type { SnapshotFile, SnapshotStore, WriteAheadLog } from '../../wal/index.ts'
 import {
@@ -382,6 +382,7 @@ export class SnapshotWriter<Result> {
         if (this.#options.isStopped()) throw stoppedError()
         return source.next()
       },
+      givesChunks: source.givesChunks,
       isReadable: source.isReadable,
       isLogged: source.isLogged,
       done: () => {
@@ -421,7 +422,8 @@ export class SnapshotWriter<Result> {
     try {
       if (files !== undefined) await flusher.reach(mark.end.index)
       const approve = (): Promise<void> => this.#approve(source)
-      const next = () => (source.isReadable?.() === false ? sleep(time, logPollMs) : source.next())
+      const read = freeingReader(source)
+      const next = () => (source.isReadable?.() === false ? sleep(time, logPollMs) : read())
       const file = await snapshots.save(mark, next, approve)
       if (stateBytes !== undefined) this.#stateBytesOf.set(file, stateBytes)
       this.lastIndex = Math.max(this.lastIndex, mark.end.index)
@@ -471,5 +473,15 @@ export class SnapshotWriter<Result> {
     logger.log('info', 'log-released', { index: end.index })
     this.#options.event(() => this.#options.raft.released(end))
     await snapshots.prune(kept + 1, (mark) => this.#options.storage.awaits(mark.end.index))
+  }
+}
+
+/** Each read frees the chunk before, if it may. The chunks of a large state would cause one full collection after the other. */
+function freeingReader(source: SnapshotSource): SnapshotSource['next'] {
+  let chunk: Uint8Array | undefined
+  return () => {
+    if (chunk !== undefined && source.givesChunks === true) freeMemory(chunk)
+    chunk = source.next()
+    return chunk
   }
 }
