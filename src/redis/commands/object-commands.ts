@@ -31,7 +31,7 @@ export const objectCommands: Readonly<Record<string, Command>> = {
     subcommands: [
       [2, 'DOCTOR', 'Describes problems with memory in words.', 'noKey'],
       [2, 'MALLOC-STATS', 'Tells that the allocator has no statistics.', 'noKey'],
-      [2, 'PURGE', 'Has nothing to do: the garbage collector returns memory.', 'noKey'],
+      [2, 'PURGE', 'Has nothing to do: the node returns memory by itself.', 'noKey'],
       [2, 'STATS', 'Returns figures about memory.', 'noKey'],
       [-3, 'USAGE <key> [SAMPLES <count>]', 'Estimates the bytes that a key takes.'],
     ],

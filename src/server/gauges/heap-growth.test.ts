@@ -38,7 +38,11 @@ test('the growth falls as heap and buffers fill the budget, rounded down to step
 test('the growth stays at 10 % without room, also above the budget', () => {
   assert.equal(growthOf({ heap: 690 }), 10)
   assert.equal(growthOf({ heap: 1_200 }), 10)
-  assert.equal(growthOf({ heap: 25, buffers: 900 }), 10)
+})
+
+test('the small heap of a full cache may grow by a hundredth of the budget', () => {
+  assert.equal(growthOf({ heap: 24, buffers: 720 }), 40)
+  assert.equal(growthOf({ heap: 24, buffers: 14_800, budget: 20_000 }), 300)
 })
 
 test('the heap limit of V8 bounds the growth too, and buffers do not count against it', () => {

@@ -31,6 +31,8 @@ export interface HeapGrowth {
 
 /** Below `min`, V8 would collect all the time. At `max`, its own choice is never higher. */
 const growthPercent = { min: 10, max: 300, step: 10 }
+/** A full cache stays above the level of collections. It may still have this share of the budget as garbage. */
+const garbageShareMin = 0.01
 const smallHeapBytesMax = 64 * 1024 * 1024
 
 /** `version` is that of V8, such as 13.6.233.17-node.37. */
@@ -49,7 +51,8 @@ export function heapGrowthOf(sizes: HeapSizes, counting: BufferCounting): HeapGr
   const countsBuffers = counting === 'always' || (counting === 'on request' && isWanted)
 
   const grownBytes = countsBuffers ? heapBytes + bufferBytes : heapBytes
-  const forBudget = (memoryLevels.collected * budgetBytes - heapBytes - bufferBytes) / grownBytes
+  const roomBytes = memoryLevels.collected * budgetBytes - heapBytes - bufferBytes
+  const forBudget = Math.max(roomBytes, garbageShareMin * budgetBytes) / grownBytes
   const forHeap = (memoryLevels.collected * heapBytesMax - heapBytes) / heapBytes
   const fitting = 100 * Math.min(forBudget, forHeap)
   if (fitting >= max && !isSmall && grownBytes <= 2 * heapBytes) return { percent: 0, countsBuffers }

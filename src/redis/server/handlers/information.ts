@@ -149,7 +149,7 @@ function memoryFields({ admin, budget, counts, memory }: ServerState): Fields {
       process.usedBytes === 0 ? undefined : (process.residentBytes / process.usedBytes).toFixed(2),
     mem_fragmentation_bytes: process.residentBytes - process.usedBytes,
     mem_clients_normal: counts.heldBytes,
-    // Deleted values are garbage at once.
+    // A deleted value leaves `used_memory` at once, although its pages return later.
     lazyfree_pending_objects: 0,
     lazyfreed_objects: 0,
   }
