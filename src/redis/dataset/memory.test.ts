@@ -75,10 +75,10 @@ test('a collection moves into the cell of its key again when it has few items le
 })
 
 test('a snapshot has the items that stay in a collection that shrinks while it is read', () => {
-  const leader = filled(1, () => `RPUSH list ${words(200, String)}`)
+  const leader = filled(1, () => `RPUSH list ${words(1_000, (at) => `${at}`.padEnd(20, '.'))}`)
   const follower = new Replica()
   for (const chunk of leader.dataset.snapshot(1)) {
-    if (follower.apply([chunk]).reply('LLEN', 'list') === 1) leader.run('LPOP list 197')
+    if (follower.apply([chunk]).reply('LLEN', 'list') === 1) leader.run('LPOP list 997')
   }
   assert.deepEqual(follower.apply(leader.dataset.seal().chunks()).contents(), leader.contents())
 })
