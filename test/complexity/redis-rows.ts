@@ -63,22 +63,19 @@ const flat = `
   XREADGROUP GROUP none c COUNT 5 STREAMS stream >|XREADGROUP GROUP all busy COUNT 5 STREAMS stream #middle
   XGROUP CREATE stream new 0|XGROUP SETID stream all 0|XGROUP CREATECONSUMER stream all new|XGROUP DELCONSUMER stream all idle
   XGROUP DESTROY stream none|XPENDING stream all|XPENDING stream all #middle + 5|XPENDING stream all - + 5 idle
+  XREADGROUP GROUP all idle COUNT 5 CLAIM 0 STREAMS stream >|LTRIM list 0 9
   XCLAIM stream all idle 0 #middle-1|XAUTOCLAIM stream all idle 0 #middle COUNT 5|XAUTOCLAIM stream all idle 9999 0 COUNT 5
   XINFO STREAM stream|XINFO STREAM stream FULL|XINFO GROUPS stream|XINFO CONSUMERS stream all`
 
-/**
- * Their work may grow as the size of the keys, or as that times its logarithm. `#dump` is the reply of DUMP in the row.
- * Unlike in Redis, the first CLAIM of a group builds an index of its pending entries.
- */
+/** Their work may grow as the size of the keys, or as that times its logarithm. `#dump` is the reply of DUMP in the row. */
 const growing = `
   GET string|DIGEST string|LCS string number|BITCOUNT string|BITPOS string 1|BITOP NOT new string|KEYS *|COPY hash new
   DUMP set; RESTORE new 0 #dump|DUMP list; RESTORE-ASKING new 0 #dump|SORT list DESC STORE new|SORT_RO set ALPHA LIMIT 0 5
   HGETALL hash|HKEYS timed|HVALS hash|HRANDFIELD hash #half|SMEMBERS set|SPOP set #half|SUNION set few|SDIFF set few
   SUNIONSTORE new set few|ZUNION 2 scores few|ZUNIONSTORE new 2 scores few|ZINTERCARD 2 scores set|ZRANGE scores 0 -1
   ZREMRANGEBYRANK scores 1 #half|GEOSEARCH places FROMLONLAT 0 0 BYRADIUS 900 km COUNT 5 ASC|LRANGE list 0 -1
-  LINDEX list #half|LINSERT list BEFORE #middle v|LREM list 0 #middle|LPOS list #last|LTRIM list 0 9|XRANGE stream - +
-  XTRIM stream MAXLEN 9|XGROUP DELCONSUMER stream all busy|XGROUP DESTROY stream all
-  XREADGROUP GROUP all idle COUNT 5 CLAIM 0 STREAMS stream >`
+  LINDEX list #half|LINSERT list BEFORE #middle v|LREM list 0 #middle|LPOS list #last|XRANGE stream - +
+  XTRIM stream MAXLEN 9|XGROUP DELCONSUMER stream all busy|XGROUP DESTROY stream all`
 
 /** The commands that have no row, by the reason. */
 export const withoutRow: Readonly<Record<string, string>> = {

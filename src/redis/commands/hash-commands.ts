@@ -1,4 +1,4 @@
-import { countInSteps, type Steps } from '../../base/util/index.ts'
+import { countInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors, ok } from './command.ts'
@@ -7,7 +7,7 @@ import type { Keyspace } from './keyspace.ts'
 import { formatSum, parseLongDouble } from './long-double.ts'
 import { presets } from './presets.ts'
 import { pickRandom } from './random-members.ts'
-import { listOf, pairsOf } from './reply-list.ts'
+import { listOf, ReplyList } from './reply-list.ts'
 
 const { read, fastRead, insertion, update, change, removal } = presets({ group: 'hash', type: 'hash' })
 const setting = { ...update, merge: 'merged', isBlind: true, events: setsFields } as const
@@ -60,8 +60,7 @@ export const hashCommands: Readonly<Record<string, Command>> = {
   HVALS: {
     ...read,
     arity: 2,
-    run: (keyspace, [key = '']) =>
-      listOf(keyspace.fields(key, 'hash'), (field) => keyspace.field(key, field) ?? null),
+    run: (keyspace, [key = '']) => listOf(pairsIn(keyspace, key), ([, value]) => value),
   },
   HLEN: {
     ...fastRead,
@@ -116,8 +115,18 @@ export const hashCommands: Readonly<Record<string, Command>> = {
 }
 
 function* readAll(keyspace: Keyspace, [key = '']: readonly string[]): Steps<Reply> {
-  const map = yield* pairsOf(keyspace.fields(key, 'hash'), (field) => keyspace.field(key, field) ?? null)
+  const list = new ReplyList()
+  yield* someInSteps(pairsIn(keyspace, key), ([field, value]) => list.add(field) || list.add(value))
+  const map = list.reply
   return 'error' in map ? map : { map }
+}
+
+function pairsIn(keyspace: Keyspace, key: string): Iterable<readonly [string, string]> {
+  return keyspace.pairs?.(key) ?? searchedPairs(keyspace, key)
+}
+
+function* searchedPairs(keyspace: Keyspace, key: string): Iterable<readonly [string, string]> {
+  for (const field of keyspace.fields(key, 'hash')) yield [field, keyspace.field(key, field) ?? '']
 }
 
 function* setFields(

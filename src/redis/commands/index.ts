@@ -38,6 +38,7 @@ export type {
   KeySample,
   Keyspace,
   ListView,
+  Ranks,
   Side,
   Versions,
 } from './keyspace.ts'

@@ -14,6 +14,12 @@ export type FieldsName = Exclude<TypeName, 'string'>
 
 export type Side = 'LEFT' | 'RIGHT'
 
+/** The ranks or indexes [first, end). */
+export interface Ranks {
+  readonly first: number
+  readonly end: number
+}
+
 /** The elements of a list, from left to right. */
 export interface ListView extends Iterable<string> {
   readonly count: number
@@ -161,8 +167,16 @@ export interface Keyspace {
   byHash(key: string, part: FieldsName): Steps<HashOrder>
   /** Removes a member or field, and with the last one the key. Returns whether it was there. */
   removeField(key: string, part: FieldsName, field: string): boolean
+  /**
+   * Removes all other elements, members or entries of a list, a sorted set or a stream, at the cost of those that stay. False:
+   * nothing has changed, and the caller removes the others one by one.
+   * A stream stays even without fields, and the caller then writes one.
+   */
+  keepOnly?(key: string, part: FieldsName, kept: Ranks): Steps<boolean>
 
   field(key: string, field: string): string | undefined
+  /** The fields of a hash with their values, in the order of `fields`. It saves a search for each. */
+  pairs?(key: string): Iterable<readonly [field: string, value: string]>
   /** Sets a field of a hash. It loses its TTL, except with 'keep'. Returns whether it is new. */
   setField(key: string, field: string, value: string, expiry?: 'keep'): boolean
   /** Adds a member to a set. Returns whether it is new. */

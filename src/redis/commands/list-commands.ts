@@ -108,6 +108,8 @@ export const listCommands: Readonly<Record<string, Command>> = {
       if (range === undefined) return errors.notInteger
       // As in Redis, also if all elements stay.
       if (count > 0) keyspace.watches.touch(key)
+      const kept = { first: range[0], end: range[1] }
+      if (keyspace.keepOnly !== undefined && (yield* keyspace.keepOnly(key, 'list', kept))) return ok
       yield* drop(keyspace, key, 'RIGHT', count - range[1])
       yield* drop(keyspace, key, 'LEFT', range[0])
       return ok

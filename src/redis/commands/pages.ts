@@ -1,6 +1,7 @@
 // Reading the items of a large collection copies them out of their pieces. So it takes steps, and a reply has a bound.
 import { eachInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Refusal } from './command.ts'
+import type { Ranks } from './keyspace.ts'
 import { heldBytesMax, replyTooLarge } from './reply-list.ts'
 
 const pageSize = 32
@@ -37,7 +38,7 @@ export function sliceInSteps<Item>(
 /** The same for a reply, or an error as soon as that is too large. */
 export function sliceForReply<Item>(
   view: Sliced<Item>,
-  { first, end }: { readonly first: number; readonly end: number },
+  { first, end }: Ranks,
   sizeOf: (item: Item) => number,
 ): readonly Item[] | Steps<readonly Item[] | Refusal> {
   return end - first <= pageSize ? view.slice(first, end) : copyPages(view, first, end, sizeOf)

@@ -13,6 +13,7 @@ import { type Command, errors } from './command.ts'
 import { adds, hasResult, movesMember, removes, stores } from './event-rules.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
+import { collectForReply } from './pages.ts'
 import { countedKeys, presets } from './presets.ts'
 import { pickRandom, randomFields } from './random-members.ts'
 import { listOf } from './reply-list.ts'
@@ -47,7 +48,14 @@ export const setCommands: Readonly<Record<string, Command>> = {
     run: (keyspace, [key = '', ...members]) =>
       countInSteps(members, (member) => keyspace.removeField(key, 'set', member)),
   },
-  SMEMBERS: { ...read, arity: 2, run: (keyspace, [key = '']) => asSet(membersOf(keyspace, key)) },
+  SMEMBERS: {
+    ...read,
+    arity: 2,
+    *run(keyspace, [key = '']) {
+      const set = yield* collectForReply(keyspace.fields(key, 'set'), ({ length }) => length)
+      return 'error' in set ? set : { set }
+    },
+  },
   SCARD: {
     ...fastRead,
     arity: 2,

@@ -3,7 +3,7 @@ import type { Reply } from '../codec/index.ts'
 import type { Scored, ScoreOrder } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { removes, stores } from './event-rules.ts'
-import { fitsName, type Keyspace } from './keyspace.ts'
+import { fitsName, type Keyspace, type Ranks } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { sliceForReply, sliceInSteps } from './pages.ts'
 import { presets } from './presets.ts'
@@ -162,7 +162,7 @@ function readOptions(
 }
 
 /** The positions of a range, or the error. In a reverse range, the higher end comes first. */
-function select(order: ScoreOrder, first: string, last: string, options: RangeOptions): Positions | Refusal {
+function select(order: ScoreOrder, first: string, last: string, options: RangeOptions): Ranks | Refusal {
   const { by, isReverse, offset, limit } = options
   const isSwapped = isReverse && by !== 'position'
   const positions = positionsOf(order, isSwapped ? last : first, isSwapped ? first : last, by)
@@ -180,12 +180,10 @@ function select(order: ScoreOrder, first: string, last: string, options: RangeOp
   return from < end ? { first: from, end } : noPositions
 }
 
-type Positions = { readonly first: number; readonly end: number }
-
-const noPositions: Positions = { first: 0, end: 0 }
+const noPositions: Ranks = { first: 0, end: 0 }
 
 /** The positions [first, end) of a range, or the error. */
-function positionsOf(order: ScoreOrder, first: string, last: string, by: By): Positions | Refusal {
+function positionsOf(order: ScoreOrder, first: string, last: string, by: By): Ranks | Refusal {
   if (by !== 'position') {
     const boundOf = by === 'score' ? scoreBound : memberBound
     const [isBefore, isWithin] = [boundOf(first, false), boundOf(last, true)]
@@ -213,6 +211,17 @@ function* removeRange(
   const order = keyspace.order(key)
   const positions = positionsOf(order, first, last, by)
   if (!('first' in positions)) return positions
+  const { count } = order
+  const removedCount = positions.end - positions.first
+  if (
+    keyspace.keepOnly !== undefined &&
+    removedCount > count / 2 &&
+    (positions.first === 0 || positions.end === count)
+  ) {
+    const kept =
+      positions.first === 0 ? { first: positions.end, end: count } : { first: 0, end: positions.first }
+    if (yield* keyspace.keepOnly(key, 'sortedSet', kept)) return removedCount
+  }
   const found = yield* stepsOf(sliceInSteps(order, positions.first, positions.end))
   yield* eachInSteps(found, ({ member }) => keyspace.removeField(key, 'sortedSet', member))
   return found.length

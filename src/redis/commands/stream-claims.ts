@@ -25,7 +25,7 @@ import {
   saveGroup,
   showDeliveryCount,
 } from './stream-groups.ts'
-import { firstId, noId, readBound, readId, showId } from './stream-ids.ts'
+import { firstId, nextId, noId, readBound, readId, showId } from './stream-ids.ts'
 import { nameProblem } from './stream-requests.ts'
 
 /** XAUTOCLAIM scans this many pending entries for each one that it may claim. */
@@ -100,18 +100,18 @@ function summary({ deliveries, consumers }: StreamGroup): Reply {
   ]
 }
 
-const batchSize = 100
+const batchSize = 16
 
-/** From an id on. Valid until the next change. */
+/** From an id on. The caller may change or remove those that it has got. */
 function* deliveriesFrom(
   deliveries: StreamGroup['deliveries'] | undefined,
   start: string,
 ): Iterable<Delivery> {
-  let at = deliveries?.rankOf(deliveryAt(start)) ?? 0
-  for (let hasMore = true; hasMore; at += batchSize) {
-    const batch = deliveries?.slice(at, at + batchSize) ?? []
+  for (let first: string | undefined = start; deliveries !== undefined && first !== undefined; ) {
+    const at: number = deliveries.rankOf(deliveryAt(first))
+    const batch: readonly Delivery[] = deliveries.slice(at, at + batchSize)
     yield* batch
-    hasMore = batch.length === batchSize
+    first = batch.length < batchSize ? undefined : nextId((batch.at(-1) as Delivery).id)
   }
 }
 
@@ -213,8 +213,7 @@ function* claimNext(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   const deleted: string[] = []
   let next = '0-0'
   let attemptsLeft = countMax * attemptsPerClaim
-  const at = found.deliveries.rankOf(deliveryAt(first))
-  for (const delivery of found.deliveries.slice(at, at + attemptsLeft + 1)) {
+  for (const delivery of deliveriesFrom(found.deliveries, first)) {
     const { id, count } = delivery
     if (attemptsLeft-- === 0 || claimed.length + deleted.length === countMax) {
       next = showId(id)

@@ -4,7 +4,7 @@ import { errors, type Refusal } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { sliceInSteps } from './pages.ts'
-import { removeEntries } from './stream.ts'
+import { removeEntries, saveState, stateOf } from './stream.ts'
 import { type Idempotency, readIdempotency } from './stream-idempotency.ts'
 import { noId, readId } from './stream-ids.ts'
 import {
@@ -129,6 +129,14 @@ function* removeOldest(
   { count, end }: { readonly count: number; readonly end: number },
 ): Steps<number> {
   const entries = keyspace.entries(key)
+  if (policy === 'KEEPREF' && keyspace.keepOnly !== undefined && count > entries.count / 2) {
+    const [state, kept] = [stateOf(keyspace, key), { first: count, end: entries.count }]
+    if (yield* keyspace.keepOnly(key, 'stream', kept)) {
+      // The last entry held the state.
+      if (kept.first === kept.end) saveState(keyspace, key, state)
+      return count
+    }
+  }
   const ids =
     policy === 'ACKED'
       ? yield* acknowledgedIds(keyspace, key, { count, end })

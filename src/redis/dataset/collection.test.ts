@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { countWork } from '../../../test/support/count-work.ts'
 import { Replica } from '../../../test/support/redis-replica.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import { Cells } from '../cells/index.ts'
@@ -58,7 +57,8 @@ test('a collection of any type frees all its cells', () => {
       encodeDelivery({ atMs: at, count: 1, consumer: `c${at % 5}` }),
     )
   }
-  ;(stream?.items as Stream).groups?.byName.get('g0')?.indexByTime()
+  const { groups } = (stream as Collection).items as Stream
+  groups?.byName.get('g0')?.indexByTime()
   for (const collection of filled) cells.drop(collection)
   while (cells.tidySome());
   assert.deepEqual([cells.count, filled.flatMap(({ items }) => [...items.walk()])], [0, []])
@@ -115,25 +115,46 @@ test('a reply that no client could receive is refused before more is copied', ()
   }
 })
 
-test('the first scan, random pick or claim costs no more on a large key', () => {
-  const workOn = (count: number): number[] => {
+test('a group with many pending entries has their index by time before its first claim', () => {
+  const groups = new StreamGroups()
+  const isIndexed = Array.from({ length: 600 }, (_, at) => {
+    groups.set(deliveryField('g', `d${1_000 + at}a0`), encodeDelivery({ atMs: at, count: 1, consumer: 'c' }))
+    return groups.byName.get('g')?.byTime?.count === at + 1
+  })
+  assert.deepEqual([isIndexed.indexOf(true), isIndexed.lastIndexOf(false)], [512, 511])
+})
+
+test('a trim that keeps little writes little, with the result of removing each item, and can be undone', () => {
+  const names = Array.from({ length: 400 }, (_, at) => `${at + 1}`)
+  const filled = (): Replica => {
     const replica = new Replica()
-    const names = Array.from({ length: count }, (_, at) => `${at + 1}`)
-    replica.reply('SADD', 'set', ...names)
-    replica.reply('ZADD', 'scores', ...names.flatMap((name) => [name, name]))
-    for (const name of names) replica.reply('XADD', 'stream', name, 'f', 'v')
-    replica.run('XGROUP CREATE stream g 0')
-    replica.run('XREADGROUP GROUP g c STREAMS stream >')
-    const lines = [
-      'SSCAN set 0',
-      'ZRANDMEMBER scores',
-      'XREADGROUP GROUP g d COUNT 1 CLAIM 0 STREAMS stream >',
-    ]
-    return lines.map((line) => countWork(() => assert.doesNotMatch(replica.run(line), /^-/)))
+    replica.reply('RPUSH', 'l', ...names)
+    replica.reply('ZADD', 'z', ...names.flatMap((name) => [name, name]))
+    for (const name of names) replica.reply('XADD', 'x', name, 'f', 'v')
+    replica.run('XGROUP CREATE x g 0')
+    replica.run('XREADGROUP GROUP g c COUNT 2 STREAMS x >')
+    for (const key of 'lzx') replica.run(`PEXPIRE ${key} 9000`)
+    return replica
   }
-  const [small, large] = [workOn(600), workOn(3_000)]
-  assert.ok(
-    large.every((work, at) => work < 2.5 * (small[at] as number)),
-    `${small} and ${large}`,
-  )
+  const [leader, slow, follower] = [filled(), filled(), new Replica()]
+  Object.assign(slow.dataset.keyspace(0), { keepOnly: undefined })
+  follower.apply(leader.dataset.seal().chunks())
+  slow.dataset.seal()
+  const before = leader.dataset.checksum
+  const lines =
+    `LTRIM l 1 0|ZREMRANGEBYRANK z 0 -1|ZREMRANGEBYSCORE z (5 +inf|XTRIM x MAXLEN 0|XADD x MAXLEN 3 * f v
+    LTRIM l 200 209|ZREMRANGEBYRANK z 0 -11|XTRIM x MINID 391`.split(/\||\n */)
+  for (const [at, line] of lines.entries()) {
+    assert.equal(leader.run(line), slow.run(line), line)
+    assert.equal(leader.dataset.checksum, slow.dataset.checksum, line)
+    assert.ok(leader.dataset.pendingBytes < slow.dataset.pendingBytes / 5, line)
+    const [effects, slowEffects] = [leader.dataset.seal(), slow.dataset.seal()]
+    if (at >= lines.length - 3) follower.apply(effects.chunks())
+    else {
+      for (const one of [effects, slowEffects]) one.undo()
+      assert.equal(leader.dataset.checksum, before, line)
+    }
+  }
+  assert.deepEqual(follower.contents(), slow.contents())
+  assert.equal(leader.run('XINFO STREAM x FULL'), slow.run('XINFO STREAM x FULL'))
 })

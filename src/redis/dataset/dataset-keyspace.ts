@@ -8,6 +8,7 @@ import {
   type KeySample,
   type Keyspace,
   type ListView,
+  type Ranks,
   type Side,
   TooLargeError,
   type Versions,
@@ -41,6 +42,7 @@ import type { SmallCollection } from './small-collection.ts'
 import { type Before, renameCountKey, type State, systemDatabase } from './state.ts'
 import type { Stream } from './stream.ts'
 import { sliceString, stringSize } from './strings.ts'
+import { survivorsOf } from './survivors.ts'
 import type { Usage } from './usage.ts'
 
 /** The node that runs the commands. */
@@ -382,6 +384,24 @@ export class DatasetKeyspace implements Keyspace {
       else this.#write(part, key, field, undefined)
     }
     return true
+  }
+
+  *keepOnly(key: string, part: FieldsName, kept: Ranks): Steps<boolean> {
+    const collection = this.#collection(key, part)
+    if (collection === undefined || !('bytes' in collection)) return false
+    const survivors = yield* survivorsOf(key, collection, kept, (bytes) => this.journal.isTooMuch(bytes))
+    if (survivors === undefined) return false
+    if (survivors.length === 0 && part !== 'stream') this.#write('delete', key, '', undefined)
+    else this.#write('create', key, '', part)
+    yield* eachInSteps(survivors, ([field, value]) => this.#write(part, key, field, value))
+    return true
+  }
+
+  *pairs(key: string): Iterable<readonly [string, string]> {
+    const hash = this.#collection(key)
+    if (hash === undefined) return
+    for (const pair of hash.items.walk() as Iterable<readonly [string, string]>)
+      if (!this.#isHidden(hash, pair[0])) yield pair
   }
 
   field(key: string, field: string): string | undefined {

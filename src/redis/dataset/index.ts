@@ -22,6 +22,7 @@
  * `frozen-dataset`.
  * Keys: `key-cell`, `database`, `key-index`, `key-table`, `key-hasher`, `expiry-heap`.
  * Values: `values`, `strings`, `siblings`, `small-collection`, and `collection` with `fields`, `scores`, `list`, `stream`.
+ * Trims: `survivors`.
  * Snapshots: `snapshot`, `key-loader`. Bookkeeping: `sums`, `usage`. For shards: `slot-sizes`, `division`.
  */
 export { Dataset, type Effects } from './dataset.ts'

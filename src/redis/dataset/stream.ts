@@ -69,7 +69,12 @@ export class Stream {
 
   *walk(): Iterable<readonly [string, string]> {
     for (const { id, value } of this.entries.walk()) yield [id, value]
-    yield* this.#others.walk() as Iterable<readonly [string, string]>
+    yield* this.others()
+  }
+
+  /** The fields that are no entries. */
+  others(): Iterable<readonly [string, string]> {
+    return this.#others.walk() as Iterable<readonly [string, string]>
   }
 
   freeSome(): boolean {

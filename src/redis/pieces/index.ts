@@ -11,7 +11,8 @@
  * 3. A change copies a few pieces at most, and visits one node on each level and its neighbours.
  * 4. Nothing keeps a page or an offset beyond one call, so cells may move between any two.
  *
- * Files in reading order: `piece`, `nodes`, `piece-tree`, `packed-order`. The reasons: docs/internals/design/redis-collections.md.
+ * Files in reading order: `piece`, `nodes`, `piece-tree`, `packed-order`.
+ * The reasons: docs/internals/design/redis-collections.md.
  *
  * Sources: Redis' quicklist and the nodes of its streams for packed leaves, and Dragonfly's B+ tree for sorted sets.
  */

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { countWork } from '../../../test/support/count-work.ts'
 import { isThorough } from '../../../test/support/slow.ts'
 import { SeededRandom } from '../../base/util/index.ts'
 import { Cells } from '../cells/index.ts'
@@ -196,17 +195,12 @@ test('the memory follows the items, whatever their size and order, and after mos
   }
 })
 
-test('a change costs about the same in a large tree, also that of an item that comes and goes', () => {
-  const workIn = (count: number): number => {
-    const tree = new PieceTree({ cells: new Cells(), bytes: 0 }, named)
-    for (let at = 0; at < count; at++) tree.put(at, 'name', 'value')
-    return countWork(() => {
-      for (let round = 0; round < 300; round++) {
-        for (const weight of [-1, count / 2, count]) {
-          for (const value of ['one', 'another', undefined]) tree.put(weight, 'guest', value)
-        }
-      }
-    })
+test('an item that comes and goes copies no piece again and again', (t) => {
+  const { tree, owner } = new Pair(named)
+  for (let at = 0; at < 2_000; at++) tree.put(at, 'name', 'value')
+  const take = t.mock.method(owner.cells, 'take')
+  for (let round = 0; round < 500; round++) {
+    for (const value of ['one', 'another', undefined]) tree.put(1_000, 'guest', value)
   }
-  assert.ok(workIn(20_000) < 2 * workIn(200))
+  assert.ok(take.mock.callCount() <= 2, `${take.mock.callCount()} copies`)
 })
