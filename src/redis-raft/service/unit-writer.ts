@@ -54,9 +54,10 @@ export class CommitUnit {
     tell(late, 'unknown')
   }
 
+  /** The bytes of each record last until the next one is read. */
   *records(): Iterable<LogRecord> {
     for (const item of this.items) {
-      if ('undo' in item) for (const effects of item.chunks()) yield { effects }
+      if ('undo' in item) for (const effects of item.chunks('shared')) yield { effects }
       else yield item
     }
   }

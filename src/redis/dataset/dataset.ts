@@ -5,7 +5,7 @@ import { slotCount, slotOf } from '../structures/index.ts'
 import { ChangeLog } from './change-log.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { EffectDecoder } from './effect-decoder.ts'
-import { encodeEffects } from './effects.ts'
+import { type ChunkMemory, encodeEffects } from './effects.ts'
 import { FrozenDataset } from './frozen-dataset.ts'
 import { KeyLoader } from './key-loader.ts'
 import { type Moment, MovedNames, targetOf } from './renames.ts'
@@ -19,7 +19,7 @@ import { Values } from './values.ts'
 /** The changes between two seals. They keep what they have replaced, until one call of `undo` or `commit`. */
 export interface Effects {
   /** For `Dataset.apply`, which must get all of them in this order. They can be read lazily, while later commands run. */
-  chunks(): Iterable<Uint8Array>
+  chunks(memory?: ChunkMemory): Iterable<Uint8Array>
   /** All later changes must be sealed and undone already. */
   undo(): void
   commit(): void
@@ -124,7 +124,7 @@ export class Dataset {
       return changes.length > 0
     }
     return {
-      chunks: () => encodeEffects(changes),
+      chunks: (memory) => encodeEffects(changes, undefined, memory),
       undo: () => {
         if (!settle()) return
         assert(this.pendingBytes === 0, 'later changes are undone first')

@@ -86,10 +86,14 @@ function sizeOf(scalar: Scalar): number {
   return typeof scalar === 'string' ? scalar.length : 8
 }
 
+/** `shared`: a chunk is valid only until an encoder runs again. That saves fresh memory for a caller that copies it at once. */
+export type ChunkMemory = 'own' | 'shared'
+
 /** Reads `effects` only as far as the next chunk needs. */
 export function* encodeEffects(
   effects: Iterable<Effect | Encoded>,
   chunkSize: number = fullChunkSize,
+  memory: ChunkMemory = 'own',
 ): Iterable<Uint8Array> {
   let last: Effect | undefined
   let code = 0
@@ -100,7 +104,7 @@ export function* encodeEffects(
       const isSameKey =
         last?.key === key && last.database === effect.database && !isLong(field) && !isLong(value)
       if (!isSameKey && (isLong(key) || isLong(field) || isLong(value)))
-        yield* writePieces([key, field, value])
+        yield* writePieces([key, field, value], memory)
       if (effect.kind !== last?.kind) code = codes.get(effect.kind) as number
       writeEffect(effect, code, isSameKey)
       last = effect
@@ -111,9 +115,9 @@ export function* encodeEffects(
     }
     if (writer.size < chunkSize) continue
     last = undefined
-    yield takeChunk()
+    yield takeChunk(memory)
   }
-  if (writer.size > 0) yield takeChunk()
+  if (writer.size > 0) yield takeChunk(memory)
 }
 
 /** The same effects in fewer chunks. No chunk begins with a reference to the key before, so they can be joined. */
@@ -134,7 +138,7 @@ function isLong(scalar: Scalar | undefined): scalar is string {
   return typeof scalar === 'string' && scalar.length > inlineSizeMax
 }
 
-function* writePieces(scalars: readonly (Scalar | undefined)[]): Iterable<Uint8Array> {
+function* writePieces(scalars: readonly (Scalar | undefined)[], memory: ChunkMemory): Iterable<Uint8Array> {
   for (const [place, text] of scalars.entries()) {
     if (!isLong(text)) continue
     for (let offset = 0; offset < text.length; offset += pieceSize) {
@@ -142,7 +146,7 @@ function* writePieces(scalars: readonly (Scalar | undefined)[]): Iterable<Uint8A
       writer.u8(place)
       writer.varint(offset)
       writer.sizedLatin1(text.slice(offset, offset + pieceSize))
-      if (writer.size >= fullChunkSize) yield takeChunk()
+      if (writer.size >= fullChunkSize) yield takeChunk(memory)
     }
   }
 }
@@ -171,8 +175,8 @@ function writeScalar(scalar: Scalar): void {
   else writer.sizedLatin1(scalar)
 }
 
-function takeChunk(): Uint8Array {
-  const chunk = writer.copy()
+function takeChunk(memory: ChunkMemory): Uint8Array {
+  const chunk = memory === 'own' ? writer.copy() : writer.view()
   writer.reset()
   return chunk
 }
