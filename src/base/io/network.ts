@@ -68,6 +68,11 @@ export interface ConnectionHandlers {
   onData(bytes: Uint8Array): void
   /** `onData` neither keeps nor frees its bytes, so the next read may overwrite them. That saves an allocation for each. */
   readonly borrowsData?: true
+  /**
+   * With `borrowsData`: `onData` may wait until the other sockets of the turn are read, and so follow `pauseReading` or
+   * `destroy`. It still comes before the next turn, and before the end or close of any connection.
+   */
+  readonly gathersReads?: true
   onDrain(): void
   /**
    * The other side sends nothing more, and may still read. Call `end` when everything is sent; after a few seconds the connection

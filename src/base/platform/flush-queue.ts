@@ -1,5 +1,6 @@
 // A write to a socket wakes the process at the other end, which costs as much as a short request. That process stays awake if the
 // writes to its sockets follow each other closely. So replies are held, and written together.
+import { deliverReads, gatherRead } from './gathered-reads.ts'
 
 /** Has output for a socket. `flush` must not throw. */
 export interface Flushable {
@@ -23,20 +24,40 @@ export function holdingWrites<Data>(onData: (data: Data) => void): (data: Data) 
   }
 }
 
+/** The same, and the handler of a short read also waits for the other reads. It must not throw. */
+export function gatheringReads(onData: (bytes: Uint8Array) => void): (bytes: Uint8Array) => void {
+  return holdingWrites((bytes) => {
+    if (gatherRead(bytes, onData)) flushAfterReadsSoon()
+    else {
+      deliverReads()
+      onData(bytes)
+    }
+  })
+}
+
 /** Calls `flush` at the end of the current turn. Within a handler of `holdingWrites`, it waits for the other reads. */
 export function flushSoon(output: Flushable): void {
   waiting.push(output)
-  if (isReading) {
-    if (!isDueAfterReads) setImmediate(flushAfterReads)
-    isDueAfterReads = true
-  } else {
+  if (isReading) flushAfterReadsSoon()
+  else {
     if (!isDueAfterTurn) process.nextTick(flushAfterTurn)
     isDueAfterTurn = true
   }
 }
 
+function flushAfterReadsSoon(): void {
+  if (!isDueAfterReads) setImmediate(flushAfterReads)
+  isDueAfterReads = true
+}
+
 function flushAfterReads(): void {
   isDueAfterReads = false
+  endReads()
+}
+
+/** All ready sockets were read: handles the reads that wait for that, and writes what is held. */
+export function endReads(): void {
+  deliverReads()
   flushAll()
 }
 
@@ -45,8 +66,7 @@ function flushAfterTurn(): void {
   flushAll()
 }
 
-/** Writes what is held now. */
-export function flushAll(): void {
+function flushAll(): void {
   if (waiting.length === 0) return
   const outputs = waiting
   waiting = []

@@ -11,9 +11,9 @@
  * 4. A handler that throws closes its own connection and affects no other.
  * 5. At most one process uses a data directory. This holds across containers and machines, however the last owner ended.
  *
- * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `flush-queue`, `listen`, `datagrams`;
- * `socket-caller`; `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`, `stream-logger`,
- * `readable-log`, `password-file`, `scratch-directory`, `missing-internals`.
+ * Files in reading order: `disk`, `file-system`, `memory-disk`; `network`, `shared-reads`, `gathered-reads`, `flush-queue`,
+ * `listen`, `datagrams`; `socket-caller`; `tls-server`, `certificate-trust`, `certificate`, `der`; `time`, `entropy`,
+ * `stream-logger`, `readable-log`, `password-file`, `scratch-directory`, `missing-internals`.
  * The lock: `directory-lock`, `kernel-lock`, `lock-file`, `lock-owner`, `foreign-directory`.
  *
  * Sources: open(2) on O_DSYNC, fsync(2), proc_pid_stat(5), the Node documentation of fs and net.

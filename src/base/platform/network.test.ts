@@ -5,6 +5,7 @@ import { connect as connectSocket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import type { Connection, ConnectionHandlers, Listener, LogFields, Logger } from '../io/index.ts'
 import { isQuorateError } from '../util/index.ts'
+import { gatherRead } from './gathered-reads.ts'
 import { createNodeNetwork } from './index.ts'
 
 type Line = { event: string; fields: LogFields | undefined }
@@ -87,6 +88,23 @@ test('a receiver that borrows its data gets all reads in one buffer, can pause, 
   await ended.promise
   assert.ok(text === sent)
   assert.equal(buffers.size, 1)
+})
+
+test('a gathered read comes before the end or close of a connection', async (t) => {
+  for (const ending of ['end', 'destroy'] as const) {
+    const { client, server } = await pair(t)
+    const events: string[] = []
+    const ended = Promise.withResolvers<number>()
+    const note = (): void => ended.resolve(events.push('over'))
+    observe(client)
+    observe(server, { onEnd: note, onClose: note })
+    // No turn is asked for, so only the end or close can deliver it.
+    gatherRead(bytes('last'), () => events.push('read'))
+    client[ending]()
+    if (ending === 'destroy') server.destroy()
+    await ended.promise
+    assert.deepEqual(events.slice(0, 2), ['read', 'over'], ending)
+  }
 })
 
 test('the memory of received bytes can be freed', async (t) => {

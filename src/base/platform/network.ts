@@ -9,7 +9,8 @@ import type {
   Network,
 } from '../io/index.ts'
 import { assert, freeMemory, messageOf, QuorateError } from '../util/index.ts'
-import { flushSoon, holdingWrites } from './flush-queue.ts'
+import { flushSoon, gatheringReads, holdingWrites } from './flush-queue.ts'
+import { deliverReads } from './gathered-reads.ts'
 import { type ListenAt, listenAt } from './listen.ts'
 import { shareReads } from './shared-reads.ts'
 import { clientNameOf } from './tls-server.ts'
@@ -194,9 +195,8 @@ class NodeConnection implements Connection {
       setImmediate(() => this.#notifyClose(handlers))
       return
     }
-    const onData = holdingWrites((bytes: Uint8Array) =>
-      guard(this, this.#logger, 'data', () => handlers.onData(bytes)),
-    )
+    const wrap = handlers.gathersReads === true ? gatheringReads : holdingWrites<Uint8Array>
+    const onData = wrap((bytes) => guard(this, this.#logger, 'data', () => handlers.onData(bytes)))
     if (handlers.borrowsData !== true || !shareReads(this.#socket, onData, this.#logger)) {
       this.#socket.on('data', (chunk: Buffer) => {
         // Pass a plain Uint8Array: `slice` of a Buffer would not copy.
@@ -207,6 +207,7 @@ class NodeConnection implements Connection {
     if (handlers.onEnd !== undefined) {
       this.#socket.allowHalfOpen = true
       this.#socket.on('end', () => {
+        deliverReads()
         this.#closeLater()
         guard(this, this.#logger, 'end', () => handlers.onEnd?.())
       })
@@ -282,6 +283,7 @@ class NodeConnection implements Connection {
   }
 
   #close(): void {
+    deliverReads()
     this.#isClosed = true
     clearTimeout(this.#linger)
     if (this.#handlers !== undefined) this.#notifyClose(this.#handlers)

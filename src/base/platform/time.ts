@@ -1,6 +1,6 @@
 import { schedulerOf, type Time, type Timer } from '../io/index.ts'
 import { assert } from '../util/index.ts'
-import { flushAll } from './flush-queue.ts'
+import { endReads } from './flush-queue.ts'
 
 /** The longest delay of setTimeout. With a longer one it fires immediately. */
 const delayMsMax = 2 ** 31 - 1
@@ -20,7 +20,7 @@ export function createNodeTime(replaced: Partial<Time> = {}): Time {
 
 /** All ready sockets were read. Their replies leave before the next slice, so that their clients work meanwhile. */
 function beginTurn(resolve: () => void): void {
-  flushAll()
+  endReads()
   resolve()
 }
 

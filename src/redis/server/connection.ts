@@ -146,6 +146,7 @@ export class ClientConnection {
     connection.setHandlers({
       onData: (bytes) => this.#received(bytes),
       borrowsData: true,
+      gathersReads: true,
       onDrain: () => {
         this.#isBehind = false
         this.measure()
