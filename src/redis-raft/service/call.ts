@@ -45,7 +45,8 @@ export function passOn<Result>(
   else done(attempt)
 }
 
-export function mayBlock({ batches: [first] }: Call): boolean {
+export function mayBlock({ batches }: Call): boolean {
+  const first = batches[0]
   const kind = first?.isTransaction === false ? first.requests[0]?.command.kind : undefined
   return kind === 'blocking' || kind === 'wait'
 }

@@ -33,13 +33,15 @@ export const setCommand: Command = {
   run: set,
 }
 
-function set(keyspace: Keyspace, [key = '', value = '', ...args]: readonly string[]): Reply | Steps<Reply> {
-  if (args.length === 0) {
+function set(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+  const key = args[0] as string
+  const value = args[1] as string
+  if (args.length === 2) {
     keyspace.setString(key, value)
     return ok
   }
   const type = keyspace.typeOf(key)
-  const options = readSetOptions(args)
+  const options = readSetOptions(args.slice(2))
   if ('error' in options) return options
   const expiry = expiryIn(options, keyspace.nowMs, 'set')
   if (typeof expiry === 'object') return expiry

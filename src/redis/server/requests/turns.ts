@@ -66,16 +66,15 @@ export class Turns {
 
   /** The result of `work`, which may use the data. It is a promise if the work has to wait or pause. */
   run<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
-    if (this.#isInTask && !this.#isInSteps) {
-      const begun = work()
-      return isSteps(begun) ? this.#runSteps(begun) : begun
-    }
-    if (this.#isInTask || this.#isDraining) {
-      return new Promise((resolve, reject) => {
-        this.#enter(() => settle(() => this.run(work), { resolve, reject }), this.#begun)
-      })
-    }
-    return this.#runFirst(() => this.run(work))
+    if (!this.#isInTask || this.#isInSteps) return this.#runInOwnTask(work)
+    const begun = work()
+    return isSteps(begun) ? this.#runSteps(begun) : begun
+  }
+
+  #runInOwnTask<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
+    const task = (): Result | Promise<Awaited<Result>> => this.run(work)
+    if (!this.#isInTask && !this.#isDraining) return this.#runFirst(task)
+    return new Promise((resolve, reject) => this.#enter(() => settle(task, { resolve, reject }), this.#begun))
   }
 
   /**
