@@ -441,16 +441,20 @@ test('switching access control on fails while a node is seen serving without a l
 test('a node that hung while access control was switched on takes no write that waited in its socket', async () => {
   const story = await Story.withUsers(3)
   const { cluster, follower: node } = story
-  const anonymous = await cluster.scheduler.complete(cluster.connect(node))
-  await story.send(anonymous, 'SET x early')
+  const anonymous: RedisConnection[] = []
+  for (const database of [0, 1]) {
+    const connection = await cluster.scheduler.complete(cluster.connect(node))
+    await story.send(connection, `SELECT ${database}`, 'SET x early')
+    anonymous.push(connection)
+  }
   node.machine.pause()
   story.cutOff(node)
   await story.change(changes.enable)
-  const reply = anonymous.call(['SET', 'x', 'late'], 10_000)
+  const replies = Promise.all(anonymous.map((connection) => connection.call(['SET', 'x', 'late'], 10_000)))
   await cluster.pass(100)
   cluster.network.heal()
   node.machine.resume()
-  assert.match(errorOf(await cluster.scheduler.complete(reply)), /^NOAUTH/)
+  for (const reply of await cluster.scheduler.complete(replies)) assert.match(errorOf(reply), /^NOAUTH/)
 })
 
 test('a node that is cut off after a hang takes writes: at once without users, and soon with them', async () => {
