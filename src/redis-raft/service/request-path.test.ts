@@ -104,7 +104,7 @@ test('a pipeline heeds a skipped reply, a pause and permissions', async () => {
   assert.deepEqual(await story.end(Promise.all(calls.slice(0, 2))), ['$-1', ':2'])
 
   assert.equal(await story.end(operator('client pause 100000 write')), '+OK')
-  const paused = inPipeline(client, ['get n', 'incr n'])
+  const paused = client('get n', 'incr n')
   await story.pass(200)
   assert.equal(await story.end(operator('get n', 'client unpause')), '2 +OK')
   assert.equal(await story.end(paused), '2 :3')
