@@ -19,15 +19,14 @@ const digitCountMax = 15
 const noBytes = new Uint8Array()
 const noRequests: readonly Arguments[] = []
 const nameSizeMax = 32
-/** A request gets room for so many arguments before they arrive. */
-const reservedCountMax = 64
+/** The limits of `#readWhole`, whose work is lost if a request is incomplete. */
+const wholeCountMax = 64
+const wholeDigitCountMax = 5
 
 /** Parses a client's bytes into requests. Call `push` with each chunk, then `next` until it returns undefined. */
 export class RequestReader {
   /** Change it when the client has logged in. */
   limits: RequestLimits
-  /** The arguments so far of the incomplete request. */
-  argumentCount = 0
   #problem: string | undefined
   /** Requests that were read ahead: those from `#aheadPosition` on. */
   #ahead: readonly Arguments[] = []
@@ -41,8 +40,8 @@ export class RequestReader {
   #isOwn = false
   #position = 0
   #end = 0
-  /** The incomplete request, and how many of its arguments are missing. */
-  #args: string[] | undefined
+  /** The request that is being read: its arguments so far, and how many are missing. */
+  #args: string[] = []
   #missing = 0
   /** The length of the next argument, or -1 if its line has not come. */
   #argSize = -1
@@ -56,6 +55,11 @@ export class RequestReader {
   /** The bytes of the requests that `next` has not returned yet. */
   get heldBytes(): number {
     return this.#end - this.#position + this.#argBytes + this.#aheadBytes
+  }
+
+  /** The arguments so far of the incomplete request. */
+  get argumentCount(): number {
+    return this.#args.length
   }
 
   /** Set if the next request is malformed: the error message with which Redis closes such a connection. */
@@ -129,77 +133,105 @@ export class RequestReader {
   }
 
   #read(): Arguments | undefined {
-    while (this.#problem === undefined && this.#position < this.#end) {
-      const isInline = this.#missing === 0 && this.#bytes[this.#position] !== star
-      const args = isInline ? this.#readInline() : this.#readArray()
-      // An idle client must not keep the memory of its last large request.
-      if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
-      if (args === undefined || args.length > 0) return args
+    while (this.#problem === undefined) {
+      if (this.#missing === 0) {
+        if (this.#position === this.#end) return undefined
+        if (this.#bytes[this.#position] !== star) {
+          const first = this.#position
+          const end = this.#skipLine('too big inline request')
+          if (end < 0) return undefined
+          const args = splitInline(latin1FromRange(this.#bytes, first, end))
+          if (args === undefined) this.#problem = 'unbalanced quotes in request'
+          else if (args.length > 0) return args
+          continue
+        }
+        const whole = this.#readWhole()
+        if (whole !== undefined) return whole
+        const first = this.#position + 1
+        const end = this.#skipLine('too big mbulk count string')
+        if (end < 0) return undefined
+        const count = numberIn(this.#bytes, first, end)
+        if (count === undefined || count > this.limits.argumentCountMax)
+          this.#problem = 'invalid multibulk length'
+        else this.#missing = Math.max(0, count)
+        continue
+      }
+      const arg = this.#arg()
+      if (arg === undefined) return undefined
+      this.#args.push(arg)
+      this.#argBytes += arg.length
+      if (--this.#missing > 0) continue
+      const args = this.#args
+      this.#args = []
+      this.#argBytes = 0
+      this.#dropIfRead()
+      return args
     }
     return undefined
   }
 
-  #readInline(): Arguments | undefined {
-    const first = this.#position
-    const end = this.#skipLine('too big inline request')
-    if (end < 0) return undefined
-    return splitInline(latin1FromRange(this.#bytes, first, end)) ?? this.#fail('unbalanced quotes in request')
-  }
-
-  #readArray(): Arguments | undefined {
-    let args = this.#args
-    if (args === undefined) {
-      const count = this.#readLength('too big mbulk count string')
-      if (count === undefined) return undefined
-      if (!(count <= this.limits.argumentCountMax)) return this.#fail('invalid multibulk length')
-      if (count <= 0) return []
-      args = new Array<string>(Math.min(count, reservedCountMax))
-      this.#missing = count
-    }
-    for (; this.#missing > 0; this.#missing--) {
-      const arg = this.#readArgument()
-      if (arg === undefined) {
-        this.#args = args
+  /** The usual request has arrived whole, and needs no state between its parts. Undefined for any other, which stays unread. */
+  #readWhole(): Arguments | undefined {
+    const bytes = this.#bytes
+    const end = this.#end
+    let at = this.#position
+    let args: string[] | undefined
+    // The line of the count comes first, and then that of each argument.
+    for (let index = -1; args === undefined || index < args.length; index++) {
+      if (at >= end || bytes[at] !== (args === undefined ? star : dollar)) return undefined
+      const first = ++at
+      let number = 0
+      for (; at < end && at - first < wholeDigitCountMax && isDigit(bytes[at] as number); at++)
+        number = 10 * number + (bytes[at] as number) - zero
+      if (at === first || at + 2 > end || bytes[at] !== carriageReturn || bytes[at + 1] !== lineFeed)
         return undefined
+      at += 2
+      if (args === undefined) {
+        if (number === 0 || number > Math.min(wholeCountMax, this.limits.argumentCountMax)) return undefined
+        args = new Array(number)
+      } else {
+        if (at + number + 2 > end || number > this.limits.stringSizeMax) return undefined
+        args[index] = index === 0 ? this.#name(at, at + number) : latin1FromRange(bytes, at, at + number)
+        at += number + 2
       }
-      args[this.argumentCount++] = arg
-      this.#argBytes += arg.length
     }
-    this.#args = undefined
-    this.argumentCount = 0
-    this.#argBytes = 0
+    this.#position = at
+    this.#dropIfRead()
     return args
   }
 
-  #readArgument(): string | undefined {
-    let size: number | undefined = this.#argSize
-    if (size < 0) {
+  /** An idle client must not keep the memory of its last large request. */
+  #dropIfRead(): void {
+    if (this.#isOwn && this.#position === this.#end) this.push(noBytes)
+  }
+
+  #arg(): string | undefined {
+    if (this.#argSize < 0) {
       if (this.#position === this.#end) return undefined
       const type = this.#bytes[this.#position] as number
-      if (type !== dollar) return this.#fail(`expected '$', got '${String.fromCharCode(type)}'`)
-      size = this.#readLength('too big bulk count string')
-      if (size === undefined) return undefined
-      if (!(size >= 0 && size <= this.limits.stringSizeMax)) return this.#fail('invalid bulk length')
+      if (type !== dollar) {
+        this.#problem = `expected '$', got '${String.fromCharCode(type)}'`
+        return undefined
+      }
+      const first = this.#position + 1
+      const end = this.#skipLine('too big bulk count string')
+      if (end < 0) return undefined
+      const size = numberIn(this.#bytes, first, end)
+      if (size === undefined || size < 0 || size > this.limits.stringSizeMax) {
+        this.#problem = 'invalid bulk length'
+        return undefined
+      }
+      this.#argSize = size
     }
-    const first = this.#position
-    const end = first + size
-    const isWhole = end + 2 <= this.#end
-    this.#argSize = isWhole ? -1 : size
-    if (!isWhole) return undefined
+    const end = this.#position + this.#argSize
+    if (this.#end < end + 2) return undefined
+    const arg =
+      this.#args.length === 0
+        ? this.#name(this.#position, end)
+        : latin1FromRange(this.#bytes, this.#position, end)
     this.#position = end + 2
-    return this.argumentCount === 0 ? this.#name(first, end) : latin1FromRange(this.#bytes, first, end)
-  }
-
-  /** The number on the next line, after its type. NaN if it has none. `problem` is the error for an overlong line. */
-  #readLength(problem: string): number | undefined {
-    const first = this.#position + 1
-    const end = this.#skipLine(problem)
-    return end < 0 ? undefined : numberIn(this.#bytes, first, end)
-  }
-
-  #fail(problem: string): undefined {
-    this.#problem = problem
-    return undefined
+    this.#argSize = -1
+    return arg
   }
 
   #name(first: number, end: number): string {
@@ -235,15 +267,19 @@ export class RequestReader {
   }
 }
 
-/** The integer in [first, end), or NaN. Making a string first would take twice the time. */
-function numberIn(bytes: Uint8Array, first: number, end: number): number {
+function isDigit(byte: number): boolean {
+  return byte >= zero && byte <= zero + 9
+}
+
+/** The integer in [first, end), or undefined. Making a string first would take twice the time. */
+function numberIn(bytes: Uint8Array, first: number, end: number): number | undefined {
   const isNegative = bytes[first] === minus
   const firstDigit = isNegative ? first + 1 : first
-  if (firstDigit >= end || end - firstDigit > digitCountMax) return Number.NaN
+  if (firstDigit >= end || end - firstDigit > digitCountMax) return undefined
   let number = 0
   for (let i = firstDigit; i < end; i++) {
     const digit = (bytes[i] as number) - zero
-    if (digit < 0 || digit > 9) return Number.NaN
+    if (digit < 0 || digit > 9) return undefined
     number = 10 * number + digit
   }
   return isNegative ? -number : number
