@@ -15,6 +15,9 @@ interface LargeQueueProgram {
 
 const jobCount = Number(process.env.JOBS ?? 150_000)
 const probeEveryMs = 50
+const settledMsMax = 120_000
+/** A node can close an idle connection just when the next request uses it. */
+const headers = { connection: 'close' }
 
 for (const size of [1, 3]) {
   test(`${jobCount} jobs, ${size === 1 ? 'on one node' : 'through a follower'}, while etcd clients go on`, async (t) => {
@@ -32,7 +35,15 @@ for (const size of [1, 3]) {
     const run = (url: string, count: number): Promise<void> =>
       program.emptyLargeQueues(url, count, (name, ms) => count > 0 && t.diagnostic(`${name}: ${ms} ms`))
     // The first use creates the group.
-    await run(nodes[0]?.redis ?? '', 0)
+    await eventually(
+      'the group',
+      () =>
+        run(nodes[0]?.redis ?? '', 0).then(
+          () => true,
+          () => undefined,
+        ),
+      settledMsMax,
+    )
     const groups = () => Promise.all(nodes.map(({ monitor }) => redisGroupAt(monitor)))
     const before = await eventually('a leader', async () => {
       const found = await groups()
@@ -49,7 +60,7 @@ for (const size of [1, 3]) {
 }
 
 async function redisGroupAt(monitor: string): Promise<{ role: string; term: number } | undefined> {
-  return JSON.parse(await (await fetch(`${monitor}/status`)).text()).redisDatabases?.group
+  return JSON.parse(await (await fetch(`${monitor}/status`, { headers })).text()).redisDatabases?.group
 }
 
 async function slowestPut(etcd: string, ended: AbortSignal): Promise<number> {
@@ -58,6 +69,7 @@ async function slowestPut(etcd: string, ended: AbortSignal): Promise<number> {
     const beganMs = performance.now()
     const response = await fetch(`${etcd}/v3/kv/put`, {
       method: 'POST',
+      headers,
       body: '{"key":"YQ==","value":"YQ=="}',
     })
     assert.equal(response.status, 200, await response.text())
