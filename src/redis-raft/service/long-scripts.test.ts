@@ -103,15 +103,21 @@ test('an endless script ends after a minute, or before any BUSY if it calls no c
 test('a leader that is deposed during a script undoes it, and the next one runs it once', async () => {
   const story = await Story.begin()
   const [leader, follower] = story.roles
-  const done = (await clientAt(story, follower))('eval', transfer, '0', '80')
+  // It cannot pause in a metamethod, so the next term begins before its next step.
+  const slowly = "for j = 1, 50 do local s = ('x'):rep(3e7) end"
+  const source = transfer.replace(
+    /for j .*/,
+    `local _ = setmetatable({}, {__index = function() ${slowly} end}).x`,
+  )
+  const done = (await clientAt(story, follower))('eval', source, '0', '8')
   await story.pass(500)
   assert.equal(routesOf(leader).dataset?.hasOpenChanges, true)
   const group = present(routesOf(leader).group, 'it has a replica')
   await story.end(group.transferLeadership(routesOf(follower).self, { timeoutMs: 5_000 }))
-  assert.equal(await story.end(done), '80')
+  assert.equal(await story.end(done), '8')
   await story.pass(1_000)
   for (const node of story.roles)
-    assert.equal(await story.run(node, 'readonly', 'mget from to'), '+OK *2 -80 80')
+    assert.equal(await story.run(node, 'readonly', 'mget from to'), '+OK *2 -8 8')
 })
 
 test('an image waits for a script, and has nothing of one that is killed', async () => {

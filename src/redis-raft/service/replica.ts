@@ -48,8 +48,8 @@ export class Replica {
       written(database, key)
       applied(database, key)
     }
-    const expired: NonNullable<DatasetOwner['expired']> = (database, key, what) => {
-      this.measured.removed(database, key, what)
+    const expired: NonNullable<DatasetOwner['expired']> = (database, key, what, fields) => {
+      this.measured.removed(database, key, what, fields)
       if (what === 'key') this.measured.counts.expired++
     }
     const isShard = shard !== undefined

@@ -68,7 +68,12 @@ export interface DatasetOwner {
   /** After a lookup that has changed the idle time of a key, or may have changed its frequency. */
   used?(database: number, key: string): void
   /** After a key or some fields of a hash were deleted because of their TTL. If the last field goes, the key is gone too. */
-  expired?(database: number, key: string, what: 'key' | 'fields' | 'last fields'): void
+  expired?(
+    database: number,
+    key: string,
+    what: 'key' | 'fields' | 'last fields',
+    fields?: () => Iterable<string>,
+  ): void
 }
 
 /** What the keyspaces of one dataset share. */
@@ -537,8 +542,10 @@ export class DatasetKeyspace implements Keyspace {
         this.#writeUnwatched('delete', key, '', undefined)
         this.#owner.expired?.(this.#number, key, 'key')
       } else {
+        // The undo keeps the hash.
+        const hash = this.#state.values.largeOf(cell)
         this.#write('delete', key, '', undefined)
-        this.#owner.expired?.(this.#number, key, 'last fields')
+        this.#owner.expired?.(this.#number, key, 'last fields', () => hash?.fields() ?? [])
       }
     }
     return noCell
@@ -602,7 +609,8 @@ export class DatasetKeyspace implements Keyspace {
       this.#write('fieldExpiry', key, member, undefined)
       this.#write('hash', key, member, undefined)
     }
-    if (expired.length > 0) this.#owner.expired?.(this.#number, key, 'fields')
+    if (expired.length > 0)
+      this.#owner.expired?.(this.#number, key, 'fields', () => expired.map(({ member }) => member))
     return expired.length
   }
 

@@ -151,6 +151,31 @@ test('a node that is behind, or starts again, delivers no message from before a 
   assert.deepEqual(await story.heard(alwaysWritable), ['next'])
 })
 
+test('notifications name expired fields, and see the target of a COPY in another database', async () => {
+  const story = await Story.begin()
+  const [, one, other] = story.roles()
+  await story.in1(
+    one,
+    'HSET h a 1 b 2',
+    'SET k 1',
+    'COPY k k DB 2',
+    'HPEXPIRE h 1000 FIELDS 1 a',
+    'HPEXPIRE h 1500 FIELDS 1 b',
+  )
+  await story.run(one, 'CONFIG SET notify-keyspace-events KhSoc')
+  const subscriber = await story.client(other, 'SELECT 1', 'PSUBSCRIBE __*keyspace@[12]__:*')
+  await story.scheduler.run(2_000)
+  await story.in1(one, 'RPUSH l x', 'COPY l k DB 2 REPLACE')
+  assert.deepEqual(await story.heard(subscriber), [
+    'hexpired',
+    'hexpired|1:a',
+    'hexpired',
+    'hexpired|1:b',
+    'overwritten',
+    'type_changed',
+  ])
+})
+
 test('keyspace notifications reach other nodes, also for expiry and eviction', async () => {
   const story = await Story.begin()
   const [leader, one, other] = story.roles()
