@@ -77,6 +77,15 @@ test('the memory of a size returns when its records have moved on to other sizes
   assert(cells.heldBytes < 100_000, `${cells.heldBytes} bytes`)
 })
 
+test('a few steps return only a few megabytes, because the kernel takes long for that', () => {
+  const cells = new Cells()
+  for (const cell of Array.from({ length: 1_000 }, () => cells.take(60_000))) cells.free(cell)
+  for (let step = 0; step < 32; step++) cells.tidySome()
+  assert(cells.heldBytes > 45e6, `${cells.heldBytes} bytes`)
+  tidy(cells)
+  assert(cells.heldBytes < 1e6, `${cells.heldBytes} bytes`)
+})
+
 test('a dropped owner frees its cells in steps', () => {
   const cells = new Cells()
   const owned = Array.from({ length: 3 }, () => cells.take(1))

@@ -14,6 +14,8 @@ const slackBits = Math.log2(sizeStepMax)
 const placeSize = 8
 /** A step of tidying passes about so many bytes of a page, and at most so many cells. */
 const stepSizes = { bytes: 64 * 1024, cells: 128 }
+/** The kernel needs as long to take back so many bytes as a step does. */
+const returnedPerStep = 256 * 1024
 const poison = 0xdb
 
 /** The memory that a cell of this size takes. */
@@ -36,6 +38,8 @@ export class Cells {
   readonly #dropped: Dropped[] = []
   readonly #isPoisoned: boolean
   #pageBytes = 0
+  /** The steps that do nothing, because the last one has returned a large page. */
+  #restCount = 0
 
   /** `isPoisoned`, for tests: memory that no owner has written is overwritten, so that reading it shows. */
   constructor({ isPoisoned = false }: { readonly isPoisoned?: boolean } = {}) {
@@ -131,8 +135,12 @@ export class Cells {
     if (owner.freeSome()) this.#dropped.push(owner)
   }
 
-  /** Does some microseconds of work, and may move any cell. Returns false if nothing was left to do. */
+  /** Does some microseconds of work on average, and may move any cell. Returns false if nothing was left to do. */
   tidySome(): boolean {
+    if (this.#restCount > 0) {
+      this.#restCount--
+      return true
+    }
     // An owner may drop others in its step.
     const owner = this.#dropped.pop()
     if (owner !== undefined) {
@@ -164,6 +172,7 @@ export class Cells {
     }
     if (page.usedCount > 0) return
     sizeClass.endLeaving()
+    this.#restCount = Math.floor(page.bytes.length / returnedPerStep)
     this.#removePage(page)
   }
 
