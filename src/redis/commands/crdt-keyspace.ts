@@ -26,9 +26,9 @@ import {
 import {
   type HashOrder,
   isEntryField,
+  noEntries,
   orderByHash,
   orderByScore,
-  noEntries,
   positionFor,
   type ScoreOrder,
   type StreamEntries,

@@ -2,10 +2,10 @@ import { StringMap } from '../../base/util/index.ts'
 import {
   entriesOf,
   isEntryField,
-  type StreamEntries,
   isProductionField,
   type Order,
   orderEntries,
+  type StreamEntries,
   type StreamEntry,
   type StreamGroup,
   StreamGroups,
