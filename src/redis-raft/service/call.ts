@@ -60,7 +60,7 @@ export function hasMissedSplit({ slotEnd }: Call, { slots }: Pick<RedisMachine, 
   return slotEnd > slots.end
 }
 
-/** Begins and resumes work only while the data that it reads is still there. Otherwise it is closed, and the result is `retry`. */
+/** Begins and resumes work only while the data that it reads is still there. Otherwise it is closed, with `retry`. */
 export function whileValid<Result>(
   begin: () => Result | Steps<Result>,
   isValid: () => boolean,

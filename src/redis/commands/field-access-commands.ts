@@ -120,7 +120,7 @@ function eventsOfSet(outcome: Outcome): readonly KeyEvent[] {
   const events = changed(outcome, 'hset', fields)
   if (after.length === 0) return events
   return events.concat(
-    after[0] === 0 ? deleted(outcome, distinct(fields)) : { class: 'h', name: 'hexpire', key, fields },
+    after[0] === 0 ? deleted(outcome, fields) : { class: 'h', name: 'hexpire', key, fields },
   )
 }
 

@@ -22,7 +22,7 @@ export const takesFields: EventRule = {
   events: (outcome) =>
     deleted(
       outcome,
-      lastFields(outcome, (value) => value !== null),
+      namedFields(outcome, (value) => value !== null),
     ),
 }
 /** The reply has 1 for a field with a new TTL, and 2 for one that was deleted. */
@@ -31,11 +31,11 @@ export const expiresFields: EventRule = {
     ...changed(
       outcome,
       'hexpire',
-      lastFields(outcome, (code) => code === 1),
+      namedFields(outcome, (code) => code === 1),
     ),
     ...deleted(
       outcome,
-      lastFields(outcome, (code) => code === 2),
+      namedFields(outcome, (code) => code === 2),
     ),
   ],
 }
@@ -44,7 +44,7 @@ export const persistsFields: EventRule = {
     changed(
       outcome,
       'hpersist',
-      lastFields(outcome, (code) => code === 1),
+      namedFields(outcome, (code) => code === 1),
     ),
 }
 
@@ -75,8 +75,9 @@ function about(fields: Args, events: readonly KeyEvent[]): KeyEvent[] {
     : events.map((event) => (event.class === 'h' ? { ...event, fields } : event))
 }
 
-/** For a request that ends with its fields, and whose reply has an item for each. */
-function lastFields({ args, reply }: Outcome, counts: (item: Reply) => boolean): Args {
+/** For a request with `FIELDS count field...`, whose reply has an item for each. */
+function namedFields({ args, reply }: Outcome, counts: (item: Reply) => boolean): Args {
   const items = itemsOf(reply)
-  return args.slice(args.length - items.length).filter((_, at) => counts(items[at] as Reply))
+  const first = args.findIndex((arg, at) => at > 1 && /^fields$/i.test(arg)) + 2
+  return args.slice(first, first + items.length).filter((_, at) => counts(items[at] as Reply))
 }

@@ -3,7 +3,7 @@
  * returns `framePending`. Its caller then yields, and `runFrames` runs the new frame. So the frames of a script wait on the heap,
  * take no room on JavaScript's stack, and can all pause.
  */
-import type { Machine } from './machine.ts'
+import type { Meter } from './meter.ts'
 import { LuaError, type Result, type Value } from './values.ts'
 
 /** Why frames stop: the host wants a pause, or `coroutine.yield` passes these values. */
@@ -15,13 +15,21 @@ export type Frame = Generator<'call' | 'tail' | Suspension, Result, Result>
 /** After the values of `coroutine.yield`, it gets those of `coroutine.resume`. */
 export type Suspendable = Generator<Suspension, Result, Result>
 
+/** The part of the machine that frames need. */
+interface FrameSource {
+  readonly meter: Meter
+  readonly location: string
+  takeFrame(): Frame
+  replaceCall(): Result
+}
+
 /** A function returns this when its caller must run its frame. */
 export const framePending: readonly Value[] = []
 /** A function returns this when its caller must make its tail call (a trampoline). */
 export const tailCallPending: readonly Value[] = []
 
 /** The result of the frame of the innermost call. `mayYield`: it is the body of a coroutine. */
-export function* runFrames(machine: Machine, first: Frame, mayYield: boolean): Suspendable {
+export function* runFrames(machine: FrameSource, first: Frame, mayYield: boolean): Suspendable {
   const callers: Frame[] = []
   const areTailCalls: boolean[] = []
   let frame = first

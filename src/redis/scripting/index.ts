@@ -11,8 +11,8 @@
  *
  * Left out: the debugger.
  *
- * Files in reading order: `scripts`, `shebang`, `script-cache`, `script-limit`, `program`, `script-run` with `history`, `library`,
- * `system-keys` with `stored-scripts` and `stored-libraries`, `environment`, `redis-library` with `replies` and
+ * Files in reading order: `scripts`, `shebang`, `script-cache`, `script-limit`, `program`, `script-run` with `history`,
+ * `library`, `system-keys` with `stored-scripts` and `stored-libraries`, `environment`, `redis-library` with `replies` and
  * `number-argument`, then the other libraries: `json-library` with `json-decoder`, `message-pack-library`, `struct-library`,
  * `bit-library`.
  *

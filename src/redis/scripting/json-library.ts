@@ -19,9 +19,6 @@ const levelMax = 1_000
 const integerMax = 2 ** 31 - 1
 const missing = new Userdata('userdata')
 const arrayMark = '__is_cjson_array'
-const arrayMetatable = new Table()
-arrayMetatable.set(arrayMark, true)
-arrayMetatable.isReadonly = true
 const escapes: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
@@ -74,6 +71,9 @@ export function defaultJsonSettings(): JsonSettings {
 
 /** The library `cjson`. */
 export function makeJsonLibrary(machine: Machine, settings: () => JsonSettings): Table {
+  const arrayMetatable = new Table()
+  arrayMetatable.set(arrayMark, true)
+  arrayMetatable.isReadonly = true
   /** Each sets a setting if its value is given, and returns it. */
   const integer = (
     args: Arguments,

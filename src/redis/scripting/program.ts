@@ -2,8 +2,8 @@
  * Runs a script or a function to its reply.
  *
  * Most scripts are short, and plain functions run them fastest. A script that turns out to be long begins again in its resumable
- * translation, which can pause. Its writes stay, and the history of the first run takes the place of its commands until the second
- * has caught up.
+ * translation, which can pause. Its writes stay, and the history of the first run takes the place of its commands until the
+ * second has caught up.
  */
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'

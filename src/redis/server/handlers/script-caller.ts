@@ -103,7 +103,9 @@ export class ScriptCaller implements Caller {
     return reply
   }
 
-  /** It empties one mode. The other follows before the reply only if the script runs on its client's node, which must see that. */
+  /**
+   * It empties one mode. The other follows before the reply only if the script runs on its client's node, which must see that.
+   */
   #flushAll(request: Request): Reply | Steps<Reply> {
     const { isConsistent, server } = this.#client
     if (isConsistent && server.consistent?.isConsistent(0) === false) return otherMode

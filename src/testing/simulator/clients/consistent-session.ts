@@ -24,8 +24,8 @@ export interface SessionSetup {
 const largeKey = /:large\d+$/
 const largeBytes = 700
 /**
- * Runs the commands in its arguments. Each follows its length. After each, it works `ARGV[1]` times for 7.5 ms, which costs no real
- * time. With `ARGV[2]`, it then exceeds the limit of a reply, and so must be undone.
+ * Runs the commands in its arguments. Each follows its length. After each, it works `ARGV[1]` times for 7.5 ms, which costs no
+ * real time. With `ARGV[2]`, it then exceeds the limit of a reply, and so must be undone.
  */
 const script = `local replies, at = {}, 3
 while at <= #ARGV do
