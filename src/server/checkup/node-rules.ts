@@ -166,7 +166,8 @@ function* aboutFileSystem({ fileSystem }: NodeFacts, checkup: Checkup): Iterable
 
 function* aboutSpace({ volume, budget, store, schemas }: NodeFacts): Iterable<Own> {
   const remedy =
-    'Enlarge the disk or --disk-budget, delete topics, records or Redis data, or add data nodes. Retention frees only closed segments.'
+    'Enlarge the disk or --disk-budget, delete topics, records or Redis data, or add data nodes. ' +
+    'Retention frees only closed segments.'
   if (budget !== undefined && budget.freeBytes < budget.reserveBytes) {
     const writers =
       budget.freeBytes < redisReserveShare * budget.reserveBytes ? 'Producers and Redis writes' : 'Producers'
