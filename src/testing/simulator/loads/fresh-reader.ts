@@ -18,6 +18,8 @@ interface Sessions {
 const counter = 'fresh:count'
 const patienceMs = 1_000
 const thinkMs = 150
+/** Less than a follower waits for a barrier. */
+const slowLinkMs = 15
 const ttlMs = 60
 /** Reads begin so long before an expiry. */
 const earlyMs = 5
@@ -60,9 +62,14 @@ export class FreshReader {
     const keepReading = async (): Promise<void> => {
       for (let left = readCountMax; left > 0 && isWriting; left--) await busy.read(['GET', counter])
     }
+    // No fault slows only one link of the leader. With that, the write overtakes the read index of the busy connection.
+    const leader = this.#nodes().find(({ life }) => life?.server?.redisRaft?.role === 'leader')
+    const slowFrom = leader?.name !== checked.host && random.chance(0.5) ? leader?.name : undefined
+    if (slowFrom !== undefined) cluster.network.clog(slowFrom, checked.host, slowLinkMs)
     const reading = keepReading()
     const written = await writer.read(['INCR', counter])
     isWriting = false
+    if (slowFrom !== undefined) cluster.network.clog(slowFrom, checked.host, 0)
     const read = typeof written === 'number' ? await checked.read(['GET', counter]) : undefined
     if (read !== undefined && Number(read) < Number(written)) {
       const facts = `${checked.host} shows ${read} after ${written} at ${cluster.scheduler.now.toFixed(1)}`
