@@ -129,7 +129,8 @@ export function* fillOf(size: number): Iterable<readonly string[]> {
   }
   // Both sizes are too many for a sparse HyperLogLog.
   yield ['PFADD', 'sketch', ...Array.from({ length: 4_000 + size }, (_, at) => `${at}`)]
-  yield ['SET', 'string', '\0'.repeat(32 * size)]
+  // What an APPEND copies depends on how full the last page is, so that is the same for all sizes.
+  yield ['SET', 'string', '\0'.repeat(2 ** 14 * Math.ceil(size / 500))]
   yield ['SET', 'number', '1']
   yield ['SADD', 'few', ...Array.from({ length: 10 }, (_, at) => nameOf(at))]
   for (const group of ['all', 'none']) yield ['XGROUP', 'CREATE', 'stream', group, '0']
