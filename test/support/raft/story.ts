@@ -120,8 +120,8 @@ export class Story {
     })
     const count = Number(ids)
     const voters = ids.includes(',') ? idsOf(ids) : Array.from({ length: count }, (_, i) => BigInt(i + 1))
-    const configuration = { ...voterSet(...voters), learners: idsOf(learners) }
-    for (const id of [...voters, ...idsOf(learners), ...idsOf(spare)]) this.#cluster.add(id, configuration)
+    for (const id of [...voters, ...idsOf(learners), ...idsOf(spare)])
+      this.#cluster.add(id, { ...voterSet(...voters), learners: idsOf(learners) })
   }
 
   #giveLog(id: NodeId, [terms = '', ...args]: readonly string[]): void {
