@@ -38,6 +38,8 @@ export class ScriptCaller implements Caller {
   readonly #isSharded: boolean
   /** Of the first key, if that matters. */
   readonly #slot: number | undefined
+  /** As of the beginning. */
+  readonly #accessCount: number
   #areKeysChecked = false
 
   constructor(call: Call, script: Request, start: Start) {
@@ -51,6 +53,7 @@ export class ScriptCaller implements Caller {
     this.#client = client
     this.#script = script
     this.#start = start
+    this.#accessCount = client.login.accessCount
     this.#isSharded = client.sharding !== undefined || client.server.peers.isSharded()
     this.#slot = this.#isSharded && Number(args[2]) > 0 ? slotOf(args[3] ?? '') : undefined
   }
@@ -126,9 +129,12 @@ export class ScriptCaller implements Caller {
    * its permissions runs, whatever it declares.
    */
   #denialOf(request: Request): Reply | undefined {
-    const refusal = this.#client.login.refusalOf(request)
+    const { login } = this.#client
+    const refusal = login.refusalOf(request)
     if (refusal === undefined) return undefined
     rejected(this.#client, request, refusal, 'lua')
+    // Permissions can change in a pause. The script is then undone, as if the change had come before it.
+    if (login.isMissing || login.accessCount !== this.#accessCount) throw new LimitError(refusal.error)
     if (!this.#areKeysChecked) this.#abortIfKeyIsForbidden()
     this.#areKeysChecked = true
     return refusal
