@@ -1,6 +1,9 @@
 // Three nodes with consistent Redis databases, for tests that tell one story in virtual time.
 import assert from 'node:assert/strict'
+import { present } from '../../src/base/util/index.ts'
+import { type AccessRequest, planAccessChange } from '../../src/cluster/auth/index.ts'
 import { type Reply, writeReply } from '../../src/redis/codec/index.ts'
+import { plainAuthenticator } from '../../src/testing/simulator/cluster/authenticator.ts'
 import { type StoryNode, WiredCluster } from './wired-cluster.ts'
 
 /** Sends commands as one pipeline. The result is their replies in one line. */
@@ -40,6 +43,21 @@ export class Story {
 
   pass(ms: number): Promise<void> {
     return this.end(this.cluster.scheduler.wait(ms))
+  }
+
+  /** The user root and the others get this password. */
+  async enableAccessControl(password: string, others: readonly string[] = []): Promise<void> {
+    const { catalog } = present(this.roles[0].wired, 'it runs')
+    const credentials = await plainAuthenticator({ user: () => undefined }).hashPassword(password)
+    const requests: readonly AccessRequest[] = [
+      ...['root', ...others].map((user) => ({ kind: 'addUser', user, credentials }) as const),
+      { kind: 'grantRole', user: 'root', role: 'root' },
+      { kind: 'enable' },
+    ]
+    for (const request of requests) {
+      const { changes } = planAccessChange(catalog, request, new Uint8Array(32))
+      await this.end(catalog.commit(changes, { timeoutMs: 5_000 }))
+    }
   }
 
   /** With `deaf`, the node can still send. */

@@ -4,9 +4,7 @@ import { lineOf, Story } from '../../../test/support/consistent-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { peerUrlOf, type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
-import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
 import { StandIn } from '../../redis/server/index.ts'
-import { plainAuthenticator } from '../../testing/simulator/cluster/authenticator.ts'
 
 test('a follower forwards a pipeline with a transaction and a script as one call', async () => {
   const story = await Story.begin()
@@ -321,18 +319,8 @@ test('a full disk refuses writes without losing or showing one, and they go on w
 
 test('a client with a watch has the permissions of its latest login at the leader', async () => {
   const story = await Story.begin()
-  const [leader, follower] = story.roles
-  const { catalog } = present(leader.wired, 'it runs')
-  const credentials = await plainAuthenticator({ user: () => undefined }).hashPassword('secret')
-  const requests: readonly AccessRequest[] = [
-    ...['root', 'ann'].map((user) => ({ kind: 'addUser', user, credentials }) as const),
-    { kind: 'grantRole', user: 'root', role: 'root' },
-    { kind: 'enable' },
-  ]
-  for (const request of requests) {
-    const { changes } = planAccessChange(catalog, request, new Uint8Array(32))
-    await story.end(catalog.commit(changes, { timeoutMs: 5_000 }))
-  }
+  const [, follower] = story.roles
+  await story.enableAccessControl('secret', ['ann'])
   await story.pass(200)
   const script = "eval return(redis.pcall('get','a')) 0"
   const replies = await story.run(

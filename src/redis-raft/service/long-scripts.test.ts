@@ -81,6 +81,16 @@ test('other clients get BUSY after the threshold, and a kill through any node un
   }
 })
 
+test('a script that loses its permission in a pause is undone', async () => {
+  const story = await Story.begin()
+  const [leader] = story.roles
+  const script = (await clientAt(story, leader))('eval', transfer, '0', '200')
+  await story.pass(1_000)
+  await story.enableAccessControl('secret')
+  assert.match(await story.end(script), /^-NOAUTH /)
+  assert.equal(await story.run(leader, 'auth root secret', 'dbsize'), '+OK :0')
+})
+
 test('an endless script ends after a minute, or before any BUSY if it calls no command', async () => {
   const story = await Story.begin()
   const { scheduler } = story.cluster

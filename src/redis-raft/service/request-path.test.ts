@@ -3,8 +3,6 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { type Send, Story } from '../../../test/support/consistent-story.ts'
 import { present, SeededRandom } from '../../base/util/index.ts'
-import { type AccessRequest, planAccessChange } from '../../cluster/auth/index.ts'
-import { plainAuthenticator } from '../../testing/simulator/cluster/authenticator.ts'
 
 /** Returns the replies in one line. */
 type Way = (send: Send, requests: readonly string[]) => Promise<string>
@@ -109,17 +107,7 @@ test('a pipeline heeds a skipped reply, a pause and permissions', async () => {
   assert.equal(await story.end(operator('get n', 'client unpause')), '2 +OK')
   assert.equal(await story.end(paused), '2 :3')
 
-  const { catalog } = present(leader.wired, 'it runs')
-  const credentials = await plainAuthenticator({ user: () => undefined }).hashPassword('secret')
-  const requests: readonly AccessRequest[] = [
-    { kind: 'addUser', user: 'root', credentials },
-    { kind: 'grantRole', user: 'root', role: 'root' },
-    { kind: 'enable' },
-  ]
-  for (const request of requests)
-    await story.end(
-      catalog.commit(planAccessChange(catalog, request, new Uint8Array(32)).changes, { timeoutMs: 5_000 }),
-    )
+  await story.enableAccessControl('secret')
   assert.equal(await story.end(operator('auth root secret', 'acl setuser ann on nopass ~n +@all')), '+OK +OK')
   assert.match(
     await story.end(client('auth ann any', 'incr n', 'incr other', 'incr n')),
