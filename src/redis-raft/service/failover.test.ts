@@ -343,7 +343,7 @@ test('a reply that is too large for a follower is not built, and its error says 
     'multi',
     'ping',
     'incr a',
-    `mget${' long'.repeat(2_000)}`,
+    `mget${' long'.repeat(1_100)}`,
     'exec',
     'get a',
   )
