@@ -1,6 +1,7 @@
 /**
  * base/util: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
- * numbers, a bounded queue, a map for any strings, and work in steps, also as a transaction. Pure: no clock, no network, no disk.
+ * numbers, a bounded queue, maps for any strings and for pending requests, and work in steps, also as a transaction.
+ * Pure: no clock, no network, no disk.
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
 export { ByteQueue } from './byte-queue.ts'
@@ -39,9 +40,11 @@ export { SeededRandom } from './random.ts'
 export { RingQueue } from './ring-queue.ts'
 export { exportClass, shareClass } from './shared-class.ts'
 export {
+  afterFirstStep,
   afterSteps,
   countInSteps,
   eachInSteps,
+  endsStep,
   filterInSteps,
   finish,
   isSteps,

@@ -1,11 +1,20 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SeededRandom } from './random.ts'
-import { finish, isSteps, mapInSteps, sortInSteps } from './steps.ts'
+import { afterFirstStep, finish, isSteps, mapInSteps, sortInSteps } from './steps.ts'
 
 test('only a generator counts as steps', () => {
   const values = [null, 1, 'a', [], {}, Promise.resolve(), [].values(), mapInSteps([], String)]
   assert.deepEqual(values.map(isSteps), [false, false, false, false, false, false, false, true])
+})
+
+test('work that ends in its first step has no steps afterwards, and other work goes on with its second', () => {
+  const visited: number[] = []
+  const visit = (count: number) => mapInSteps(new Array(count).keys(), (item) => visited.push(item))
+  assert.deepEqual(afterFirstStep(visit(2)), [1, 2])
+  const long = afterFirstStep(visit(20))
+  assert.deepEqual([isSteps(long), visited.length], [true, 2 + 16])
+  assert.equal(finish(long).length, 20)
 })
 
 test('a sort in steps is stable', () => {

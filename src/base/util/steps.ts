@@ -50,7 +50,15 @@ export function finish<Result>(work: Result | Steps<Result>): Result {
   }
 }
 
-function endsStep(count: number, item: unknown): boolean {
+/** Runs the first step now. Most work ends in it, and then its callers need no generators of their own. */
+export function afterFirstStep<Result>(work: Result | Steps<Result>): Result | Steps<Result> {
+  if (!isSteps(work)) return work
+  const first = work.next()
+  return first.done === true ? first.value : work
+}
+
+/** Whether a loop should yield after this item, with which it has visited `count`. */
+export function endsStep(count: number, item: unknown): boolean {
   return count % itemsPerStep === 0 || (typeof item === 'string' && item.length > shortStringSizeMax)
 }
 

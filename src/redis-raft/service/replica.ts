@@ -1,5 +1,4 @@
 import type { NodeBudget } from '../../base/io/index.ts'
-import { finish, isSteps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { type KeyCounts, start, stringSizeMax } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/index.ts'
@@ -91,12 +90,10 @@ export class Replica {
         start: (request) => {
           const counts = request.isProbe || number === systemDatabase ? undefined : this.measured.counts
           this.#owner.isNoTouch = request.isNoTouch
-          const work =
+          return (
             refusalOf?.(request) ??
             start(dataset.keyspace(number), request.args, request.command.data, counts)
-          // The few steps of a short HSET or ZADD would put the rest of its pipeline into a generator.
-          // A comparison may hash a long string.
-          return isSteps(work) && request.isQuick && !request.isConditional ? finish(work) : work
+          )
         },
         atOnce: (run) => dataset.transact(run),
       }

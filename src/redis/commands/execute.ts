@@ -1,4 +1,12 @@
-import { finish, isSteps, present, type Steps, stepsOf } from '../../base/util/index.ts'
+import {
+  afterFirstStep,
+  endsStep,
+  finish,
+  isSteps,
+  present,
+  type Steps,
+  stepsOf,
+} from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors, wrongCount } from './command.ts'
 import { factOf, keysIn } from './facts.ts'
@@ -26,6 +34,15 @@ export function start(
   const name = args[0] ?? ''
   if (command === undefined) return unknownCommand(name, args.slice(1))
   if (isWrongCount(args, command.arity)) return wrongCount(name)
+  return afterFirstStep(run(keyspace, command, args, counts))
+}
+
+function run(
+  keyspace: Keyspace,
+  command: Command,
+  args: readonly string[],
+  counts: KeyCounts,
+): Reply | Steps<Reply> {
   const first = command.keys?.[0] ?? args.length
   const hasOneKey = command.keys?.[1] === first
   if (!hasOneKey && first < args.length) return runPrepared(keyspace, command, args, counts)
@@ -47,11 +64,12 @@ function* runPrepared(
   args: readonly string[],
   counts: KeyCounts,
 ): Steps<Reply> {
+  let count = 0
   for (const key of keysIn(present(command.keys, 'a prepared command has keys'), args)) {
     if (command.isWrite && keyspace.isLargeAndExpired(key)) yield* keyspace.remove(key)
     const refusal = refusalOf(keyspace, command, key, args, counts)
     if (refusal !== undefined) return refusal
-    yield
+    if (endsStep(++count, key)) yield
   }
   return yield* afterRemoval(keyspace, yield* stepsOf(command.run(keyspace, args.slice(1))))
 }

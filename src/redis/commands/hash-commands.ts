@@ -1,4 +1,4 @@
-import { countInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import { countInSteps, endsStep, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { parseInteger } from '../structures/index.ts'
 import { type Command, errors, ok } from './command.ts'
@@ -137,8 +137,9 @@ function* setFields(
   if (args.length % 2 === 1) return { error: `ERR wrong number of arguments for '${command}' command` }
   let added = 0
   for (let i = 0; i < args.length; i += 2) {
-    if (i > 0) yield
-    if (keyspace.setField(key, args[i] as string, args[i + 1] as string)) added++
+    const [field, value] = [args[i] as string, args[i + 1] as string]
+    if (keyspace.setField(key, field, value)) added++
+    if (endsStep(i / 2 + 1, field.length > value.length ? field : value)) yield
   }
   return added
 }

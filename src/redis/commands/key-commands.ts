@@ -1,4 +1,4 @@
-import { countInSteps, type Steps, someInSteps } from '../../base/util/index.ts'
+import { countInSteps, endsStep, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotCount } from '../structures/index.ts'
 import { type Command, databaseCount, errors, ok, typeNames } from './command.ts'
@@ -120,12 +120,12 @@ function flushWith(select: (keyspace: Keyspace) => readonly (Keyspace | undefine
 }
 
 function* removeEach(keyspace: Keyspace, keys: readonly string[]): Steps<number> {
-  let count = 0
+  let [count, removedCount] = [0, 0]
   for (const key of keys) {
-    if (yield* keyspace.remove(key)) count++
-    yield
+    if (yield* keyspace.remove(key)) removedCount++
+    if (endsStep(++count, key)) yield
   }
-  return count
+  return removedCount
 }
 
 function* findKeys(keyspace: Keyspace, [pattern = '']: readonly string[]): Steps<Reply> {

@@ -1,4 +1,11 @@
-import { countInSteps, eachInSteps, mapInSteps, type Steps, stepsOf } from '../../base/util/index.ts'
+import {
+  countInSteps,
+  eachInSteps,
+  endsStep,
+  mapInSteps,
+  type Steps,
+  stepsOf,
+} from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors, wrongCount } from './command.ts'
@@ -197,8 +204,8 @@ function* addScores(keyspace: Keyspace, [key = '', ...args]: readonly string[]):
 
   let [added, updated] = [0, 0]
   for (const [index, number] of scores.entries()) {
-    if (index > 0) yield
     const member = pairs[2 * index + 1] as string
+    if (endsStep(index + 1, member)) yield
     const before = keyspace.score(key, member)
     const score = isAddition ? (before ?? 0) + (number as number) : (number as number)
     if (Number.isNaN(score) && !options.has('NX')) return noNumber

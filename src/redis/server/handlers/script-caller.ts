@@ -86,15 +86,10 @@ export class ScriptCaller implements Caller {
     return this.#call.database.atOnce(run)
   }
 
-  /** Most commands with steps end in their first, and then need no further generator. */
   #runOnData(request: Request): Reply | Steps<Reply> {
     const beganMs = beginning(this.#client, request, 'lua')
     const work = this.#call.database.start(request)
-    if (!isSteps(work)) return this.#ended(request, beganMs, work)
-    const first = work.next()
-    return first.done === true
-      ? this.#ended(request, beganMs, first.value)
-      : this.#runRest(request, beganMs, work)
+    return isSteps(work) ? this.#runRest(request, beganMs, work) : this.#ended(request, beganMs, work)
   }
 
   *#runRest(request: Request, beganMs: number, steps: Steps<Reply>): Steps<Reply> {
