@@ -1,6 +1,6 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { delayMsMin, readPendingInput } from '../../base/outages/index.ts'
-import { assert, isQuorateError, type NodeId, noNode } from '../../base/util/index.ts'
+import { assert, isQuorateError, type NodeId, noNode, PendingMap } from '../../base/util/index.ts'
 import type { NodeRpc } from '../../cluster/rpc/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { CallResult } from '../log/index.ts'
@@ -66,7 +66,7 @@ export class Forwarder {
   count = 0
   readonly #options: ForwarderOptions
   /** By sequence. */
-  readonly #attempts = new Map<number, Attempt>()
+  readonly #attempts = new PendingMap<number, Attempt>()
   #bundle: Bundle | undefined
   /** Its leader has a release that knows no bundles. */
   #unbundledTerm: number | undefined
@@ -266,7 +266,7 @@ export class Forwarder {
   }
 
   #end(attempt: Attempt, outcome: Outcome<readonly Reply[]>): void {
-    if (!this.#attempts.delete(attempt.sequence)) return
+    if (this.#attempts.take(attempt.sequence) === undefined) return
     assert(outcome !== 'retry' || !attempt.hasRun, 'a call that the log names is not retried')
     attempt.resolve(outcome)
   }

@@ -1,5 +1,5 @@
 import { type Share, schedulerOf, type Task, type Time } from '../../../base/io/index.ts'
-import { isSteps, type Steps } from '../../../base/util/index.ts'
+import { isSteps, RingQueue, type Steps } from '../../../base/util/index.ts'
 
 /** Reading the clock costs a tenth of a GET, so quick requests share one reading. */
 export const quickPerClockRead = 16
@@ -21,7 +21,7 @@ export class Turns {
   readonly #share: Share
   readonly #hold: () => () => void
   /** Tasks of requests that have begun come first, because these requests hold memory. */
-  readonly #begun = new Set<Task>()
+  readonly #begun = new RingQueue<Task>(Number.MAX_SAFE_INTEGER)
   readonly #waiting = new Set<Task>()
   /** Continues the paused steps. */
   #resume: Task | undefined
@@ -41,7 +41,8 @@ export class Turns {
 
   /** Runs the task now, or after those that wait. A task that waits already keeps its place. */
   take(task: Task): void {
-    this.#enter(task, this.#waiting)
+    if (this.#isBusy) this.#waiting.add(task)
+    else this.#runFirst(task)
     this.noteRequest()
   }
 
@@ -73,8 +74,8 @@ export class Turns {
 
   #runInOwnTask<Result>(work: () => Result | Steps<Result>): Result | Promise<Awaited<Result>> {
     const task = (): Result | Promise<Awaited<Result>> => this.run(work)
-    if (!this.#isInTask && !this.#isDraining) return this.#runFirst(task)
-    return new Promise((resolve, reject) => this.#enter(() => settle(task, { resolve, reject }), this.#begun))
+    if (!this.#isBusy) return this.#runFirst(task)
+    return new Promise((resolve, reject) => this.#begun.push(() => settle(task, { resolve, reject })))
   }
 
   /**
@@ -106,9 +107,8 @@ export class Turns {
     this.pausedFor = undefined
   }
 
-  #enter(task: Task, queue: Set<Task>): void {
-    if (this.#isInTask || this.#isDraining) queue.add(task)
-    else this.#runFirst(task)
+  get #isBusy(): boolean {
+    return this.#isInTask || this.#isDraining
   }
 
   /** The queues are empty. Most tasks run here, and only the one that ends a slice pays for a turn. */
@@ -152,10 +152,9 @@ export class Turns {
 
   /** Returns false if no task waits. */
   #runNext(): boolean {
-    const queue = this.#begun.size > 0 ? this.#begun : this.#waiting
-    const [task] = queue
+    const task = this.#begun.shift() ?? this.#waiting.values().next().value
     if (task === undefined) return false
-    queue.delete(task)
+    this.#waiting.delete(task)
     this.#measure(task)
     return true
   }

@@ -1,11 +1,11 @@
-import { assert, type ErrorCode, QuorateError } from '../../../base/util/index.ts'
+import { assert, type ErrorCode, PendingMap, QuorateError } from '../../../base/util/index.ts'
 
 /**
  * Pending requests, by number. Each ends exactly once, at the latest at its deadline. Later responses are ignored.
  */
 export class WaitingList<Result> {
   readonly bound: number
-  readonly #waiters = new Map<number, Waiter<Result>>()
+  readonly #waiters = new PendingMap<number, Waiter<Result>>()
 
   constructor(bound: number) {
     this.bound = bound
@@ -24,7 +24,7 @@ export class WaitingList<Result> {
     assert(!this.isFull, 'the caller checks that the list is not full')
     assert(!this.#waiters.has(sequence), 'a request number is used once')
     return new Promise((resolve, reject) => {
-      this.#waiters.set(sequence, { resolve, reject, deadlineMs })
+      this.#waiters.set(sequence, { sequence, resolve, reject, deadlineMs })
     })
   }
 
@@ -33,17 +33,11 @@ export class WaitingList<Result> {
   }
 
   resolve(sequence: number, result: Result): void {
-    const waiter = this.#waiters.get(sequence)
-    if (waiter === undefined) return
-    this.#waiters.delete(sequence)
-    waiter.resolve(result)
+    this.#waiters.take(sequence)?.resolve(result)
   }
 
   reject(sequence: number, error: QuorateError): void {
-    const waiter = this.#waiters.get(sequence)
-    if (waiter === undefined) return
-    this.#waiters.delete(sequence)
-    waiter.reject(error)
+    this.#waiters.take(sequence)?.reject(error)
   }
 
   rejectAll(code: ErrorCode, text: string, isMeant: (sequence: number) => boolean = () => true): void {
@@ -55,8 +49,8 @@ export class WaitingList<Result> {
   /** Rejects the requests whose deadline has passed. */
   expire(nowMs: number, code: ErrorCode, text: string): void {
     let error: QuorateError | undefined
-    for (const [sequence, waiter] of this.#waiters) {
-      if (waiter.deadlineMs > nowMs) continue
+    for (const { sequence, deadlineMs } of this.#waiters.values()) {
+      if (deadlineMs > nowMs) continue
       error ??= new QuorateError(code, text)
       this.reject(sequence, error)
     }
@@ -64,6 +58,7 @@ export class WaitingList<Result> {
 }
 
 interface Waiter<Result> {
+  readonly sequence: number
   resolve(result: Result): void
   reject(error: QuorateError): void
   readonly deadlineMs: number

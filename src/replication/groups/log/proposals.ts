@@ -7,6 +7,7 @@ import {
   type ErrorCode,
   type NodeId,
   noNode,
+  PendingMap,
   QuorateError,
   RingQueue,
   Slab,
@@ -85,7 +86,7 @@ export class Proposals<Result> {
   readonly #queue: RingQueue<Proposal<Result>>
   #queuedBytes = 0
   /** The pending commands, queued or proposed, by `sequence`. */
-  readonly #open = new Map<number, Proposal<Result>>()
+  readonly #open = new PendingMap<number, Proposal<Result>>()
   /** Starts at another number in each run of the process, so that a late refusal to an earlier run matches no command. */
   #lastSequence: number
   /** The leader accepts no commands at the moment. The next tick or the next leader ends this. */
@@ -178,7 +179,7 @@ export class Proposals<Result> {
       !proposal.isTraced || proposal.term === at.term,
       'a command is logged in the term in which it was proposed',
     )
-    this.#open.delete(origin.sequence)
+    this.#open.take(origin.sequence)
     proposal.resolve({ result, index: at.index, term: at.term })
   }
 
@@ -390,7 +391,7 @@ export class Proposals<Result> {
   }
 
   #proposeAgain(proposal: Proposal<Result>): void {
-    this.#open.delete(proposal.sequence)
+    this.#open.take(proposal.sequence)
     proposal.guard?.delay()
     if (!this.#enqueue(proposal)) proposal.reject(new QuorateError('overloaded', refusalText('overloaded')))
   }
@@ -416,7 +417,7 @@ export class Proposals<Result> {
   }
 
   #reject(proposal: Proposal<Result>, error: QuorateError): void {
-    this.#open.delete(proposal.sequence)
+    this.#open.take(proposal.sequence)
     proposal.reject(error)
   }
 }
