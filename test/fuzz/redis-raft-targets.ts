@@ -1,6 +1,6 @@
 // What members send each other about the consistent Redis databases, and what they store of them.
 
-import { finish } from '../../src/base/util/index.ts'
+import { ByteReader, finish } from '../../src/base/util/index.ts'
 import { Request } from '../../src/redis/server/index.ts'
 import { type LogRecord, partsOf, RedisMachine } from '../../src/redis-raft/log/index.ts'
 import * as messages from '../../src/redis-raft/service/messages.ts'
@@ -112,7 +112,12 @@ function callTargets(): FuzzTarget[] {
       read: messages.readResponses,
       refusals,
     },
-    { name: 'redis.uses', seeds: [uses], read: messages.readUses, refusals },
+    {
+      name: 'redis.uses',
+      seeds: [uses],
+      read: (bytes) => messages.readUses(new ByteReader(bytes), Number.POSITIVE_INFINITY),
+      refusals,
+    },
     { name: 'redis.roll', seeds: [messages.writeRoll([1, 300])], read: messages.readRoll, refusals },
   ]
 }

@@ -1,5 +1,5 @@
 import type { Time, Timer } from '../../base/io/index.ts'
-import { isQuorateError, isSteps, type Steps } from '../../base/util/index.ts'
+import { isQuorateError, isSteps, RingQueue, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import type { Replies, Request, ServerState, StandIn } from '../../redis/server/index.ts'
 import type { Group } from '../../replication/groups/index.ts'
@@ -24,11 +24,13 @@ interface LinearizableReadsOptions {
 /** A call that waits for its barrier. */
 interface Waiter {
   readonly sinceMs: number
-  resolve(hasPassed: boolean): void
+  /** Undefined once it was called. */
+  resolve: ((hasPassed: boolean) => void) | undefined
 }
 
 /** The keys of a call are looked up without a pause. */
 const keyCountMax = 4_096
+const waitingCountMax = 64 * 1024
 /** A call waits for its barrier twice as long as the leader takes for a read, and within these bounds. */
 const patienceMs = { min: 25, max: 500 }
 const barrierMsMax = 3_000
@@ -47,8 +49,8 @@ export class LinearizableReads {
   /** For their stand-ins. */
   readonly server: ServerState
   readonly #options: LinearizableReadsOptions
-  /** The oldest first. */
-  readonly #waiting = new Set<Waiter>()
+  /** The first still waits. In a Set, V8's outgrown tables would keep the requests of all calls until a full collection. */
+  readonly #waiting = new RingQueue<Waiter>(waitingCountMax)
   #timer: Timer | undefined
   /** The barriers whose calls have gone to the leader, and that have not ended yet. */
   #lateCount = 0
@@ -93,7 +95,7 @@ export class LinearizableReads {
     if (leaderMs === undefined || !this.#isLikeLeader()) return 'retry'
     const nowMs = Math.max(leaderMs, machine.timeMs)
     // Only the leader may hide a key or a field: it commits that first, so that no node shows it again.
-    if (this.#firstExpiryIn(call) <= nowMs) return 'retry'
+    if (this.#namesExpired(call, nowMs)) return 'retry'
     replica.begin(nowMs, false)
     const { changeCount } = machine
     const isValid = (): boolean => machine.changeCount === changeCount && !hasMissedSplit(call, machine)
@@ -114,14 +116,13 @@ export class LinearizableReads {
     return true
   }
 
-  #firstExpiryIn({ batches, databaseNumber }: Call): number {
+  #namesExpired({ batches, databaseNumber }: Call, nowMs: number): boolean {
     const { dataset } = this.#options.replica
     const keys: string[] = []
-    for (const { requests } of batches) for (const request of requests) keys.push(...(request.keys ?? []))
+    for (const { requests } of batches)
+      for (const request of requests) for (const key of request.keys ?? []) keys.push(key)
     if (keys.length > 1) dataset.prefetch(databaseNumber, keys)
-    let first = Number.POSITIVE_INFINITY
-    for (const key of keys) first = Math.min(first, dataset.firstExpiryOf(databaseNumber, key))
-    return first
+    return dataset.hasExpiredAny(databaseNumber, keys, nowMs)
   }
 
   /** Resolves with true when this replica has applied all that is committed now. With false if that takes too long. */
@@ -129,7 +130,7 @@ export class LinearizableReads {
     const { group, time } = this.#options
     const { promise, resolve } = Promise.withResolvers<boolean>()
     const waiter = { sinceMs: time.monotonicMs(), resolve }
-    this.#waiting.add(waiter)
+    if (!this.#waiting.push(waiter)) return Promise.resolve(false)
     if (this.#timer === undefined) this.#watch()
     group.readBarrier({ timeoutMs: barrierMsMax }).then(
       () => this.#ended(waiter, true),
@@ -142,8 +143,8 @@ export class LinearizableReads {
   }
 
   #ended(waiter: Waiter, hasPassed: boolean): void {
-    if (this.#waiting.delete(waiter)) {
-      waiter.resolve(hasPassed)
+    if (waiter.resolve !== undefined) {
+      this.#resolve(waiter, hasPassed)
       return
     }
     const nowMs = this.#options.time.monotonicMs()
@@ -152,10 +153,17 @@ export class LinearizableReads {
     this.#lateCount--
   }
 
+  #resolve(waiter: Waiter, hasPassed: boolean): void {
+    const waiting = this.#waiting
+    waiter.resolve?.(hasPassed)
+    waiter.resolve = undefined
+    while (waiting.size > 0 && waiting.peek()?.resolve === undefined) waiting.shift()
+  }
+
   /** Barriers end in their order, so all calls give up with the oldest. */
   #watch(): void {
     const { reports, time } = this.#options
-    const [oldest] = this.#waiting
+    const oldest = this.#waiting.peek()
     this.#timer = undefined
     if (oldest === undefined) return
     const waitMs = Math.min(patienceMs.min + 2 * reports.tripMs, patienceMs.max)
@@ -164,9 +172,10 @@ export class LinearizableReads {
       this.#timer = time.startTimer(Math.ceil(leftMs), () => this.#watch())
       return
     }
-    this.#lateCount += this.#waiting.size
-    for (const { resolve } of this.#waiting) resolve(false)
-    this.#waiting.clear()
+    for (let late = this.#waiting.peek(); late !== undefined; late = this.#waiting.peek()) {
+      this.#lateCount++
+      this.#resolve(late, false)
+    }
   }
 }
 

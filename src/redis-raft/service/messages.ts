@@ -146,11 +146,11 @@ export function writeUse(writer: ByteWriter, { database, key }: Use): void {
   writer.sizedLatin1(key)
 }
 
-/** Errors: `frame-malformed`. */
-export function readUses(bytes: Uint8Array): readonly Use[] {
-  const reader = new ByteReader(bytes)
+/** The next ones. Errors: `frame-malformed`. */
+export function readUses(reader: ByteReader, countMax: number): readonly Use[] {
   const uses: Use[] = []
-  while (reader.remaining > 0) uses.push({ database: reader.u8(), key: reader.sizedLatin1() })
+  while (reader.remaining > 0 && uses.length < countMax)
+    uses.push({ database: reader.u8(), key: reader.sizedLatin1() })
   return uses
 }
 

@@ -1,6 +1,14 @@
 import type { Time, Timer } from '../../base/io/index.ts'
-import { ByteReader, ByteWriter, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { systemDatabase } from '../../redis/dataset/index.ts'
+import {
+  ByteReader,
+  ByteWriter,
+  copyBytes,
+  emptyBytes,
+  isQuorateError,
+  QuorateError,
+  type Steps,
+} from '../../base/util/index.ts'
+import { type Dataset, systemDatabase } from '../../redis/dataset/index.ts'
 import type { Call } from './call.ts'
 import type { Leadership } from './leadership.ts'
 import { readUses, type Target, writeUse } from './messages.ts'
@@ -133,15 +141,24 @@ export class ReadReports {
 
 /** Counts the uses at the leader, and resolves with its time. Errors: `frame-malformed`, `leader-changed`. */
 export async function receiveReport(leadership: Leadership, report: Uint8Array): Promise<Uint8Array> {
-  const uses = readUses(report)
+  const uses = new ByteReader(copyBytes(report))
   const response = new ByteWriter(8)
-  const hasLed = await leadership.change(function* (dataset) {
+  const hasLed = await leadership.change((dataset) => {
     response.u53(dataset.keyspace(systemDatabase).nowMs)
-    for (let first = 0; first < uses.length; first += usesPerStep) {
-      for (const { database, key } of uses.slice(first, first + usesPerStep)) dataset.use(database, key)
-      yield
-    }
+    return countUses(dataset, uses)
   })
   if (!hasLed) throw new QuorateError('leader-changed', 'the Redis data has another leader')
   return response.view()
+}
+
+function* countUses(dataset: Dataset, uses: ByteReader): Steps<void> {
+  while (uses.remaining > 0) {
+    const some = readUses(uses, usesPerStep)
+    dataset.prefetch(
+      some[0]?.database ?? 0,
+      some.map(({ key }) => key),
+    )
+    for (const { database, key } of some) dataset.use(database, key)
+    yield
+  }
 }

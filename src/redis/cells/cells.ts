@@ -81,6 +81,10 @@ export class Cells {
     return this.#pageOf(cell).capacity - (this.#places.spotOf(cell) & (sizeStepMax - 1))
   }
 
+  costOf(cell: Cell): number {
+    return placeSize + headSize + this.#pageOf(cell).capacity
+  }
+
   /** Keeps the content, as far as it fits. */
   resize(cell: Cell, size: number): void {
     const before = this.sizeOf(cell)

@@ -36,6 +36,15 @@ export function putText(bytes: Uint8Array, first: number, text: string): number 
   return at + text.length
 }
 
+/** The offset after the text that begins at `first`. */
+export function endOfText(bytes: Uint8Array, first: number): number {
+  const size = bytes[first] as number
+  if (size < 0x80) return first + 1 + size
+  const reader = new ItemReader().moveTo(bytes, first)
+  reader.skipText()
+  return reader.at
+}
+
 export function sizeOfNumber(number: number): number {
   return isShort(number) ? sizeOfSize(codeOf(number)) : 1 + doubleBytes.length
 }

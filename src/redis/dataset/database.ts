@@ -67,6 +67,11 @@ export class Database implements Dropped {
     return Math.min(this.values.key.open(cell).expiry() ?? never, ofFields)
   }
 
+  /** No key or field expires before this time. */
+  get earliestExpiry(): number {
+    return this.division === undefined ? this.index.earliestExpiry : Number.NEGATIVE_INFINITY
+  }
+
   /** Those in a slot of the table. A copy, so the database may change while the caller goes through it. */
   keysIn(slot: number): string[] {
     this.division?.moveSlot(slot)
@@ -117,13 +122,15 @@ export class Database implements Dropped {
       this.tally(key, content, 1)
       return noCell
     }
+    // In this order, the cursor moves least.
+    this.tally(key, content, 1)
+    const cursor = this.values.key
+    const expiresAt = cursor.open(content).expiry()
     this.tally(key, cell, -1)
-    const cursor = this.values.key.open(cell)
-    const usedAt = cursor.usedAt()
+    const usedAt = cursor.open(cell).usedAt()
     const frequency = cursor.frequency()
-    cursor.open(content).setUse(usedAt, frequency)
-    this.index.exchange(key, cell, content)
-    this.tally(key, cell, 1)
+    this.index.exchange(key, cell, content, expiresAt)
+    cursor.open(cell).setUse(usedAt, frequency)
     return content
   }
 

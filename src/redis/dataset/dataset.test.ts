@@ -339,7 +339,7 @@ test('the leader counts the uses that a follower has noted', () => {
   play('OBJECT IDLETIME a => :0\nOBJECT IDLETIME b => :5', leader)
 })
 
-test('the first expiry of a key is its own or that of a field, also when it has passed', () => {
+test('a key counts as expired from its own expiry or that of a field on, whatever other keys do', () => {
   const { dataset } = play(`
     SET plain 1
     SET string 1 PXAT 1000010
@@ -348,6 +348,9 @@ test('the first expiry of a key is its own or that of a field, also when it has 
     HPEXPIREAT hash 1000030 FIELDS 1 a
     HPEXPIREAT hash 1000020 FIELDS 1 b
     WAIT 100`)
-  const expiries = ['none', 'plain', 'string', 'hash'].map((key) => dataset.firstExpiryOf(0, key))
-  assert.deepEqual(expiries, [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_000_010, 1_000_020])
+  const expiredAt = (nowMs: number): readonly string[] =>
+    ['none', 'plain', 'string', 'hash'].filter((key) => dataset.hasExpiredAny(0, [key], nowMs))
+  assert.deepEqual([1_000_009, 1_000_010, 1_000_020].map(expiredAt), [[], ['string'], ['string', 'hash']])
+  const onlyField = play('HSET hash a 1\nHPEXPIREAT hash 1000030 FIELDS 1 a').dataset
+  assert.equal(onlyField.hasExpiredAny(0, ['none', 'hash'], 1_000_030), true)
 })

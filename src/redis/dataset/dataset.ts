@@ -331,9 +331,11 @@ export class Dataset {
     return this.#shared.usage.describe(this.#shared.state.database(database), key)
   }
 
-  /** When the key or the first of its fields expires, or has expired. Infinity if that is never. This is no access. */
-  firstExpiryOf(database: number, key: string): number {
-    return this.#shared.state.database(database)?.firstExpiryOf(key) ?? Number.POSITIVE_INFINITY
+  /** Whether one of the keys, or one of their fields, has expired by this time. This is no access. */
+  hasExpiredAny(database: number, keys: readonly string[], nowMs: number): boolean {
+    const found = this.#shared.state.database(database)
+    if (found === undefined || found.earliestExpiry > nowMs) return false
+    return keys.some((key) => found.firstExpiryOf(key) <= nowMs)
   }
 
   /** Counts an access that another replica has served. */

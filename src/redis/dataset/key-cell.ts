@@ -1,5 +1,5 @@
 import { emptyBytes } from '../../base/util/index.ts'
-import { type Cell, type Cells, ItemReader, noCell, putText, sizeOfText } from '../cells/index.ts'
+import { type Cell, type Cells, endOfText, ItemReader, noCell, putText, sizeOfText } from '../cells/index.ts'
 
 /** What the value in a key's cell is. The forms of small collections follow, one for each type. */
 export const forms = { string: 0, versions: 1, collection: 2, firstSmall: 3 } as const
@@ -152,8 +152,7 @@ export class KeyCell {
     this.form = flags & formMask
     this.isPaged = (flags & pagedFlag) !== 0
     this.hasExpiry = (flags & expiryFlag) !== 0
-    reader.moveTo(bytes, first + at.key).skipText()
-    this.valueFirst = reader.at
+    this.valueFirst = endOfText(bytes, first + at.key)
     this.valueEnd = first + cells.sizeOf(cell) - (this.hasExpiry ? expirySize : 0)
     this.foundAt = 0
     this.#first = first
@@ -164,6 +163,12 @@ export class KeyCell {
     this.bytes[this.#first + at.flags] =
       this.form | (this.isPaged ? pagedFlag : 0) | (this.hasExpiry ? expiryFlag : 0)
   }
+}
+
+/** Whether a part of the key's value is in other cells. It leaves the cursor where it is. */
+export function hasOtherCells(cells: Cells, cell: Cell): boolean {
+  const flags = cells.pageOf(cell).bytes[cells.offsetOf(cell) + at.flags] as number
+  return (flags & pagedFlag) !== 0 || (flags & formMask) === forms.collection
 }
 
 /** Of a key with an expiry. This and `setHeapPosition` leave the cursor where it is. */

@@ -33,12 +33,10 @@ export class KeyIndex {
     this.#list(key, undefined)
   }
 
-  /** The key's cell gets the content of `other`, with its expiry, and `other` gets the old content. */
-  exchange(key: string, cell: Cell, other: Cell): void {
-    const { key: cursor, cells } = this.#values
-    const expiresAt = cursor.open(other).expiry()
+  /** The key's cell gets the content of `other`, which has this expiry, and `other` gets the old content. */
+  exchange(key: string, cell: Cell, other: Cell, expiresAt: number | undefined): void {
     const position = this.#leave(cell, expiresAt)
-    cells.exchange(cell, other)
+    this.#values.cells.exchange(cell, other)
     this.#enter(position, cell, expiresAt)
     this.listHash(key, cell)
   }
@@ -52,6 +50,13 @@ export class KeyIndex {
   /** Updates `expiringHashes` for the key's present value. */
   listHash(key: string, cell: Cell): void {
     this.#list(key, this.#values.largeOf(cell)?.expiries?.order.at(0)?.score)
+  }
+
+  /** Of all keys and fields. Infinity for none. */
+  get earliestExpiry(): number {
+    const never = Number.POSITIVE_INFINITY
+    const { expiring, expiringHashes } = this
+    return Math.min(expiring.count > 0 ? expiring.timeAt(0) : never, expiringHashes.at(0)?.score ?? never)
   }
 
   /** A key that has expired, or a hash with a field that has. */

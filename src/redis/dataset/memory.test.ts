@@ -131,7 +131,7 @@ test('keys expire in the order of their expiries, however these have changed', (
       'DEL #',
     ])
     replica.run(line.replace('#', key))
-    expiries.set(key, replica.dataset.firstExpiryOf(0, key))
+    expiries.set(key, replica.dataset.describe(0, key)?.expiresAt ?? Number.POSITIVE_INFINITY)
   }
   replica.nowMs += 600_000
   const expired = [...expiries.values()].filter((expiresAt) => expiresAt <= replica.nowMs)

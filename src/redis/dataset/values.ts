@@ -1,10 +1,10 @@
 import { assert } from '../../base/util/index.ts'
-import { type Cell, type Cells, costOf } from '../cells/index.ts'
+import type { Cell, Cells } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 import type { TypeName } from '../structures/index.ts'
 import { Collection } from './collection.ts'
 import type { Scalar } from './effects.ts'
-import { type Form, forms, KeyCell } from './key-cell.ts'
+import { type Form, forms, hasOtherCells, KeyCell } from './key-cell.ts'
 import { KeyHasher } from './key-hasher.ts'
 import {
   countSize,
@@ -63,16 +63,17 @@ export class Values {
 
   /** Frees a key's cell, and in steps what its value has elsewhere. */
   free(cell: Cell): void {
-    const key = this.key.open(cell)
-    if (key.isPaged) dropPages(key, 0)
-    else if (key.form === forms.collection) this.#dropCollection(cell)
+    if (hasOtherCells(this.cells, cell)) {
+      if (this.key.open(cell).isPaged) dropPages(this.key, 0)
+      else this.#dropCollection(cell)
+    }
     this.cells.free(cell)
   }
 
   /** The memory of a key's cell and of its value. */
   bytesOf(cell: Cell): number {
     const key = this.key.open(cell)
-    const own = costOf(this.cells.sizeOf(cell))
+    const own = this.cells.costOf(cell)
     if (key.isPaged) return own + pageBytes(key)
     return key.form === forms.collection ? own + key.numbers.getFloat64(key.valueFirst + bytesAt, true) : own
   }
