@@ -123,6 +123,22 @@ test('the index finds all cells of a hash, also where a run of entries passes th
   }
 })
 
+test('the index keeps its cells while a table grows and shrinks', () => {
+  const index = new CellIndex(1)
+  const hashOf = (cell: Cell): number => Math.imul(cell, 0x9e3779b1)
+  let count = 0
+  for (const wanted of [1_000, 3, 200, 0]) {
+    for (; count < wanted; count++) index.add(0, hashOf(count), count)
+    for (; count > wanted; count--) index.remove(0, hashOf(count - 1), count - 1)
+    const found = Array.from({ length: 1_000 }, (_, cell) => index.find(0, hashOf(cell)))
+    assert.deepEqual(
+      found,
+      found.map((_, cell) => (cell < wanted ? cell : noCell)),
+    )
+    assert.equal(index.countOf(0), wanted)
+  }
+})
+
 test('packed numbers and texts are read as they were written, and have the announced size', () => {
   const bytes = new Uint8Array(20_000)
   const reader = new ItemReader()
