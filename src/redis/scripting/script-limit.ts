@@ -70,10 +70,12 @@ export class ScriptLimit {
   readonly #attemptMs: number
   readonly #gauges: Gauges
   readonly #isAlone: boolean
-  /** Since the last pause: when that has ended, the steps, those that an undo needs, and the CPU time at the first reading. */
+  /** When the last pause ended. The next four fields count from then. */
   #startMs: number
   #steps = 0
+  /** What an undo would need. */
   #reservedSteps = 0
+  /** The CPU time at the first reading of the gauges. */
   #firstCpuMs: number | undefined
   #hasCalled = false
   /** Up to the last pause. */

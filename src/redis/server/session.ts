@@ -215,7 +215,7 @@ export class Session {
     return undefined
   }
 
-  /** False only if `#isHeldBack` is false for every request. */
+  /** A quick test for a whole pipeline: without restrictions, no request is held back. */
   #hasRestrictions(): boolean {
     const { status, login, server } = this.client
     return (
