@@ -8,12 +8,13 @@ test('only a generator counts as steps', () => {
   assert.deepEqual(values.map(isSteps), [false, false, false, false, false, false, false, true])
 })
 
-test('work that ends in its first step has no steps afterwards, and other work goes on with its second', () => {
+test('work that ends in its first step has no steps afterwards, and other work keeps its first pause', () => {
   const visited: number[] = []
   const visit = (count: number) => mapInSteps(new Array(count).keys(), (item) => visited.push(item))
   assert.deepEqual(afterFirstStep(visit(2)), [1, 2])
   const long = afterFirstStep(visit(20))
-  assert.deepEqual([isSteps(long), visited.length], [true, 2 + 16])
+  assert.ok(isSteps(long))
+  assert.deepEqual([long.next().done, visited.length], [false, 2 + 16])
   assert.equal(finish(long).length, 20)
 })
 

@@ -54,7 +54,16 @@ export function finish<Result>(work: Result | Steps<Result>): Result {
 export function afterFirstStep<Result>(work: Result | Steps<Result>): Result | Steps<Result> {
   if (!isSteps(work)) return work
   const first = work.next()
-  return first.done === true ? first.value : work
+  return first.done === true ? first.value : afterPause(work)
+}
+
+function* afterPause<Result>(begun: Steps<Result>): Steps<Result> {
+  try {
+    yield
+    return yield* begun
+  } finally {
+    begun.return(undefined as Result)
+  }
 }
 
 /** Whether a loop should yield after this item, with which it has visited `count`. */
