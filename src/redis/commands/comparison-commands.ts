@@ -2,7 +2,7 @@
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { type Command, wrongCount } from './command.ts'
-import { compare, readComparison } from './comparisons.ts'
+import { compareAt, readComparison } from './comparisons.ts'
 import { deletesKeys, firstKey } from './event-rules.ts'
 import type { Args } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -58,7 +58,7 @@ function* removeIf(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
   if (type !== 'string') return { error: 'ERR Key should be of string type if conditions are specified' }
   const comparison = readComparison(option.toUpperCase(), operand)
   if (comparison === undefined) return { error: 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE' }
-  const holds = yield* compare(comparison, keyspace.string(key) ?? '')
+  const holds = yield* compareAt(keyspace, key, comparison)
   if (typeof holds === 'object') return holds
   return holds ? Number(yield* keyspace.remove(key)) : 0
 }

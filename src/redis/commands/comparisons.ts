@@ -1,6 +1,7 @@
 // The conditions of SET and DELEX on the value of a string.
 import type { Steps } from '../../base/util/index.ts'
 import type { Refusal } from './command.ts'
+import type { Keyspace } from './keyspace.ts'
 import { xxh3 } from './xxh3.ts'
 
 export interface Comparison {
@@ -32,6 +33,17 @@ export function* compare(comparison: Comparison, value: string): Steps<boolean |
   if (comparison.operand.length !== digestSize)
     return { error: 'ERR must be exactly 16 hexadecimal characters' }
   return holdsFor(comparison, yield* xxh3(value))
+}
+
+/** The same for the string at a key that exists. It is not read if its size already decides. */
+export function* compareAt(
+  keyspace: Keyspace,
+  key: string,
+  comparison: Comparison,
+): Steps<boolean | Refusal> {
+  const { isOfDigest, isNegated, operand } = comparison
+  if (!isOfDigest && keyspace.stringSize(key) !== operand.length) return isNegated
+  return yield* compare(comparison, keyspace.string(key) ?? '')
 }
 
 /** `found` is the value or its digest, whichever the comparison is about. */

@@ -78,7 +78,8 @@ export const hashCommands: Readonly<Record<string, Command>> = {
     ...fastRead,
     arity: 3,
     keyFlags: ['RO'],
-    run: (keyspace, [key = '', field = '']) => (keyspace.field(key, field) ?? '').length,
+    run: (keyspace, [key = '', field = '']) =>
+      keyspace.fieldSize?.(key, field) ?? (keyspace.field(key, field) ?? '').length,
   },
   HDEL: {
     ...removal,

@@ -175,6 +175,8 @@ export interface Keyspace {
   keepOnly?(key: string, part: FieldsName, kept: Ranks): Steps<boolean>
 
   field(key: string, field: string): string | undefined
+  /** The size of that value, or 0. It saves a copy. */
+  fieldSize?(key: string, field: string): number
   /** The fields of a hash with their values, in the order of `fields`. It saves a search for each. */
   pairs?(key: string): Iterable<readonly [field: string, value: string]>
   /** Sets a field of a hash. It loses its TTL, except with 'keep'. Returns whether it is new. */

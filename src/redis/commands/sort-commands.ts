@@ -1,11 +1,20 @@
-import { eachInSteps, mapInSteps, type Steps, someInSteps, sortInSteps } from '../../base/util/index.ts'
+import {
+  eachInSteps,
+  endsStep,
+  mapInSteps,
+  type Steps,
+  someInSteps,
+  sortInSteps,
+} from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
+import type { ScoreOrder } from '../structures/index.ts'
 import { type Command, errors, type Refusal } from './command.ts'
 import { firstKey, stores, targetOf } from './event-rules.ts'
 import { type Args, hasOption } from './facts.ts'
 import { tooMuchWritten } from './journal.ts'
-import { fitsName, type Keyspace } from './keyspace.ts'
+import { fitsName, type Keyspace, type ListView } from './keyspace.ts'
 import { parseFloatArgument, parseIndex } from './numbers.ts'
+import { itemsOf, reversedItemsOf } from './pages.ts'
 import { ReplyList } from './reply-list.ts'
 
 const sorting = {
@@ -54,6 +63,11 @@ interface SortOptions {
 const shownCountMax = 5_000_000
 /** Bounds the total size of the key names that the patterns expand to. */
 const namedBytesMax = 512 * 1024 * 1024
+
+/** A sort with a small limit holds so many items before it drops the highest. */
+const heldCountMin = 512
+
+type SortedType = 'list' | 'set' | 'sortedSet'
 
 interface Item {
   readonly element: string
@@ -112,32 +126,19 @@ function* sort(keyspace: Keyspace, [key = '', ...args]: readonly string[], maySt
   const options = readSortOptions(args, mayStore)
   if ('error' in options) return options
   const { by, target, shown } = options
-  const elements = yield* elementsOf(keyspace, key, options)
-  if (elements === undefined) return errors.wrongType
+  const type = keyspace.typeOf(key) ?? 'list'
+  if (type !== 'list' && type !== 'set' && type !== 'sortedSet') return errors.wrongType
   if (target !== undefined && !keyspace.isOnlyWriter) return errors.noLists
-  if (elements.length * (by?.length ?? 0) > namedBytesMax) return errors.tooMuchWork
-  let items = yield* mapInSteps(elements, (element) => itemOf(keyspace, element, options))
-  // A pattern without a star is the same for all: it means that the order does not matter.
-  const isSorted = by === undefined || by.includes('*')
-  if (isSorted && !options.isAlpha && items.some(({ number }) => Number.isNaN(number))) {
-    return { error: "ERR One or more scores can't be converted into double" }
-  }
-  if (isSorted)
-    items = yield* sortInSteps(
-      items,
-      (one, other) => compare(one, other, options) * (options.isReverse ? -1 : 1),
-    )
-  const chosen = cut(items, options.limit)
+  if (keyspace.count(key, type) * (by?.length ?? 0) > namedBytesMax) return errors.tooMuchWork
+  const chosen = yield* choose(keyspace, key, type, options)
+  if ('error' in chosen) return chosen
   if (chosen.length * shown.length > shownCountMax) return { error: 'ERR value is out of range' }
   const patternBytes = shown.reduce((sum, { length }) => sum + length, 0)
-  const namedBytes = chosen.reduce(
-    (sum, { element }) => sum + shown.length * element.length + patternBytes,
-    0,
-  )
+  const namedBytes = chosen.reduce((sum, element) => sum + shown.length * element.length + patternBytes, 0)
   if (namedBytes > namedBytesMax) return errors.tooMuchWork
   const list = new ReplyList()
   const patterns = shown.length === 0 ? ['#'] : shown
-  for (const { element } of chosen) {
+  for (const element of chosen) {
     if (yield* someInSteps(patterns, (pattern) => list.add(lookUp(keyspace, pattern, element) ?? null))) break
     yield
   }
@@ -156,30 +157,63 @@ function* store(keyspace: Keyspace, target: string, values: readonly (string | n
   return values.length
 }
 
-/** Undefined if the key has another type. */
-function* elementsOf(
+/** The elements within the limit, in their order. */
+function* choose(
   keyspace: Keyspace,
   key: string,
-  { by, isReverse }: SortOptions,
-): Steps<readonly string[] | undefined> {
-  switch (keyspace.typeOf(key)) {
-    case undefined:
-      return []
-    case 'list': {
-      const elements = yield* mapInSteps(keyspace.elements(key), String)
-      return by?.includes('*') === false && isReverse ? elements.reverse() : elements
-    }
-    case 'set': {
-      const members = yield* mapInSteps(keyspace.fields(key, 'set'), String)
-      // Scripts and STORE need an order that does not depend on the node.
-      return by?.includes('*') === false ? yield* sortInSteps(members, compareStrings) : members
-    }
-    case 'sortedSet': {
-      const members = yield* mapInSteps(keyspace.order(key), ({ member }) => member)
-      return by?.includes('*') === false && isReverse ? members.reverse() : members
-    }
+  type: SortedType,
+  options: SortOptions,
+): Steps<readonly string[] | Refusal> {
+  const { by, isReverse, isAlpha, limit } = options
+  const count = keyspace.count(key, type)
+  const first = Math.min(count, Math.max(0, limit[0]))
+  const end = limit[1] < 0 ? count : Math.min(count, first + limit[1])
+  // A pattern without a star is the same for all: it means that the order does not matter.
+  if (by?.includes('*') === false) {
+    // Scripts and STORE need an order that does not depend on the node.
+    if (type === 'set')
+      return (yield* lowest(keyspace.fields(key, type), String, compareStrings, end)).slice(first)
+    const view = type === 'list' ? keyspace.elements(key) : membersOf(keyspace.order(key))
+    const elements = isReverse ? reversedItemsOf(view, count - end, count - first) : itemsOf(view, first, end)
+    return yield* mapInSteps(elements, String)
   }
-  return undefined
+  let hasOnlyNumbers = true
+  const read = (element: string): Item => {
+    const item = itemOf(keyspace, element, options)
+    hasOnlyNumbers &&= isAlpha || !Number.isNaN(item.number)
+    return item
+  }
+  const order = (one: Item, other: Item): number => compare(one, other, options) * (isReverse ? -1 : 1)
+  const items = yield* lowest(elementsOf(keyspace, key, type), read, order, end)
+  if (!hasOnlyNumbers) return { error: "ERR One or more scores can't be converted into double" }
+  return yield* mapInSteps(items.slice(first), ({ element }) => element)
+}
+
+function elementsOf(keyspace: Keyspace, key: string, type: SortedType): Iterable<string> {
+  if (type === 'set') return keyspace.fields(key, type)
+  if (type === 'list') return keyspace.elements(key)
+  return itemsOf(membersOf(keyspace.order(key)), 0, keyspace.count(key, type))
+}
+
+function membersOf(order: ScoreOrder): Pick<ListView, 'slice'> {
+  return { slice: (first, end) => order.slice(first, end).map(({ member }) => member) }
+}
+
+/** The first `count` items of a stable sort. Its memory follows that number, and not that of the elements. */
+function* lowest<One>(
+  elements: Iterable<string>,
+  read: (element: string) => One,
+  order: (one: One, other: One) => number,
+  count: number,
+): Steps<readonly One[]> {
+  const heldCountMax = Math.max(2 * count, heldCountMin)
+  let held: One[] = []
+  let readCount = 0
+  for (const element of elements) {
+    if (held.push(read(element)) === heldCountMax) held = (yield* sortInSteps(held, order)).slice(0, count)
+    if (endsStep(++readCount, element)) yield
+  }
+  return (yield* sortInSteps(held, order)).slice(0, count)
 }
 
 function itemOf(keyspace: Keyspace, element: string, { by, isAlpha }: SortOptions): Item {
@@ -202,11 +236,6 @@ function compare(one: Item, other: Item, { isAlpha }: SortOptions): number {
 function compareStrings(one: string | undefined, other: string | undefined): number {
   if (one === other) return 0
   return one === undefined || (other !== undefined && one < other) ? -1 : 1
-}
-
-function cut(items: readonly Item[], [offset, count]: SortOptions['limit']): readonly Item[] {
-  const first = Math.max(0, offset)
-  return items.slice(first, count < 0 ? items.length : first + count)
 }
 
 /** `#` is the element, `name:*` a string, and `name:*->field` a field of a hash. */

@@ -1,8 +1,8 @@
 // SET, with its conditions.
 import type { Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import { type Command, errors, ok } from './command.ts'
-import { type Comparison, compare, holdsFor } from './comparisons.ts'
+import { type Command, errors, ok, type Refusal } from './command.ts'
+import { type Comparison, compare, compareAt, holdsFor } from './comparisons.ts'
 import { firstKey, type KeyEvent, type Outcome, setAndExpire } from './event-rules.ts'
 import { type Args, hasOption, type KeyFlags, type MergeClass } from './facts.ts'
 import type { Keyspace } from './keyspace.ts'
@@ -58,10 +58,13 @@ function set(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> 
 function* compareAndSet(keyspace: Keyspace, write: ComparedWrite): Steps<Reply> {
   const { key, value, expiry, comparison, returnsOld } = write
   const { isNegated } = comparison
+  const exists = keyspace.peekType(key) !== undefined
   // Within the clock-skew margin, an expired lock is lost for its owner, and not yet free for others.
-  const before =
-    keyspace.string(key) ?? (isNegated && keyspace.isTaken(key) ? keyspace.takenString(key) : null)
-  const holds = before === null ? isNegated : yield* compare(comparison, before)
+  const taken = !exists && isNegated && keyspace.isTaken(key) ? keyspace.takenString(key) : null
+  const before = exists && returnsOld ? (keyspace.string(key) ?? null) : taken
+  let holds: boolean | Refusal = isNegated
+  if (before !== null) holds = yield* compare(comparison, before)
+  else if (exists) holds = yield* compareAt(keyspace, key, comparison)
   if (typeof holds === 'object') return holds
   if (holds) keyspace.setString(key, value, expiry)
   if (returnsOld) return before

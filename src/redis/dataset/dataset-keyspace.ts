@@ -35,6 +35,7 @@ import {
 import type { ChangeLog } from './change-log.ts'
 import type { Collection } from './collection.ts'
 import type { EffectKind, Scalar } from './effects.ts'
+import { Fields } from './fields.ts'
 import { forms, type KeyCell } from './key-cell.ts'
 import type { List } from './list.ts'
 import { latestOf, markOf, packVersions, unpackVersions, type Version } from './siblings.ts'
@@ -411,6 +412,15 @@ export class DatasetKeyspace implements Keyspace {
 
   field(key: string, field: string): string | undefined {
     return this.#item(key, 'hash', field) as string | undefined
+  }
+
+  fieldSize(key: string, field: string): number {
+    const hash = this.#collection(key)
+    if (hash === undefined || this.#isHidden(hash, field)) return 0
+    const { items } = hash
+    return (
+      (items instanceof Fields ? items.sizeOf(field) : (hash.get(field) as string | undefined)?.length) ?? 0
+    )
   }
 
   setField(key: string, field: string, value: string, expiry?: 'keep'): boolean {

@@ -47,6 +47,11 @@ export class Fields {
     return this.#tree.get(hashOfString(field), field)
   }
 
+  /** Of a text. Undefined if the field does not exist. */
+  sizeOf(field: string): number | undefined {
+    return this.#tree.find(hashOfString(field), field, (item) => item.valueLength())
+  }
+
   put(field: string, value: Scalar | undefined): Scalar | undefined {
     const hash = hashOfString(field)
     const before = this.#tree.put(hash, field, value)
