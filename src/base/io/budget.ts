@@ -36,6 +36,15 @@ export interface NodeBudget {
   evictionRequest?(): EvictionRequest | undefined
   /** More data could end the process. A node then also refuses what other nodes have accepted, if it can get that later. */
   isMemoryExhausted?(): boolean
+  /** Call it before work in steps that may take much memory for a while. */
+  watchWork?(): WorkWatch
+}
+
+export interface WorkWatch {
+  /** The work has taken so much memory that more could end the process. */
+  isTooLarge(): boolean
+  /** What the work has held is garbage now, and no reason to evict. */
+  end(): void
 }
 
 export const unlimitedBudget: NodeBudget = {

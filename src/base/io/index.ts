@@ -11,6 +11,7 @@ export {
   type NodeBudget,
   type Shortage,
   unlimitedBudget,
+  type WorkWatch,
   type Writer,
 } from './budget.ts'
 export type { DatagramSocket, Datagrams } from './datagrams.ts'

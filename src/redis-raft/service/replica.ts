@@ -1,4 +1,5 @@
 import type { NodeBudget } from '../../base/io/index.ts'
+import { isSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../../redis/codec/index.ts'
 import { type KeyCounts, start, stringSizeMax } from '../../redis/commands/index.ts'
 import { Dataset, type DatasetOwner, systemDatabase } from '../../redis/dataset/index.ts'
@@ -15,6 +16,11 @@ interface ReplicaOptions extends Pick<DatasetOwner, 'random' | 'changed' | 'mayR
   readonly shard?: { readonly counts: KeyCounts } | undefined
 }
 
+const needsTooMuchMemory: Reply = {
+  error:
+    'OOM This command needs more memory than the node has left. Ask for less at a time. Nothing was changed.',
+}
+
 /** The data of the consistent databases on this node. */
 export class Replica {
   readonly dataset: Dataset
@@ -28,6 +34,7 @@ export class Replica {
     firstDatabase: number
   }
   readonly #hasDatabaseZero: () => boolean
+  readonly #budget: NodeBudget | undefined
 
   constructor({
     random,
@@ -68,6 +75,7 @@ export class Replica {
       },
     }
     this.#hasDatabaseZero = hasDatabaseZero
+    this.#budget = budget
     this.dataset = new Dataset(this.#owner, Math.floor(random() * 2 ** 32))
     this.measured = new MeasuredDataset(this.dataset, this.#owner, hasDatabaseZero, shard?.counts)
     this.dataset.applied = applied
@@ -90,14 +98,30 @@ export class Replica {
         start: (request) => {
           const counts = request.isProbe || number === systemDatabase ? undefined : this.measured.counts
           this.#owner.isNoTouch = request.isNoTouch
-          return (
+          const { changeCount } = dataset
+          const work =
             refusalOf?.(request) ??
             start(dataset.keyspace(number), request.args, request.command.data, counts)
-          )
+          return isSteps(work) ? this.#whileMemoryLasts(work, changeCount) : work
         },
         atOnce: (run) => dataset.transact(run),
       }
       return databases[number]
+    }
+  }
+
+  /** As objects, the items of a large key take many times their packed size. A command that has written runs to its end. */
+  *#whileMemoryLasts(steps: Steps<Reply>, changeCount: number): Steps<Reply> {
+    const watch = this.#budget?.watchWork?.()
+    try {
+      for (let step = steps.next(); ; step = steps.next()) {
+        if (step.done === true) return step.value
+        if (this.dataset.changeCount === changeCount && watch?.isTooLarge() === true)
+          return needsTooMuchMemory
+        yield
+      }
+    } finally {
+      steps.return(null)
     }
   }
 }

@@ -2,7 +2,7 @@ import { assert, SeededRandom, type Steps, someInSteps } from '../../base/util/i
 import { Cells } from '../cells/index.ts'
 import { type KeySample, type Keyspace, type Lfu, type Watch, Watches } from '../commands/index.ts'
 import { slotCount, slotOf } from '../structures/index.ts'
-import { ChangeLog } from './change-log.ts'
+import { ChangeLog, effectsIn } from './change-log.ts'
 import { DatasetKeyspace, type DatasetOwner, type Shared } from './dataset-keyspace.ts'
 import { EffectDecoder } from './effect-decoder.ts'
 import { type ChunkMemory, encodeEffects } from './effects.ts'
@@ -107,6 +107,11 @@ export class Dataset {
     return this.#shared.log.bytes > 0 || this.#shared.log.hasHidden
   }
 
+  /** Rises with each change by a command. */
+  get changeCount(): number {
+    return this.#shared.log.changeCount
+  }
+
   /** About the size of the effects since the last seal. */
   get pendingBytes(): number {
     return this.#shared.log.bytes
@@ -124,7 +129,7 @@ export class Dataset {
       return changes.length > 0
     }
     return {
-      chunks: (memory) => encodeEffects(changes, undefined, memory),
+      chunks: (memory) => encodeEffects(effectsIn(changes), undefined, memory),
       undo: () => {
         if (!settle()) return
         assert(this.pendingBytes === 0, 'later changes are undone first')

@@ -141,7 +141,7 @@ export class RedisServer {
       },
       close: (client) => client.close(),
     })
-    this.#turns = new Turns(time, () => this.#data?.storage.hold() ?? nothing)
+    this.#turns = new Turns(time, () => this.#beginSteps())
     this.admin = new Administration(options, this.counts, (request) => {
       const server = this.#data?.server
       return server === undefined ? [] : this.#turns.run(() => respondToNode(server, request))
@@ -198,6 +198,16 @@ export class RedisServer {
   *#countKeys(): Steps<number> {
     const count = yield* stepsOf(this.#data?.server.databaseOf(0).start(new Request(['DBSIZE'])) ?? 0)
     return typeof count === 'number' ? count : 0
+  }
+
+  /** Returns the function that ends them. */
+  #beginSteps(): () => void {
+    const release = this.#data?.storage.hold() ?? nothing
+    const watch = this.#budget.watchWork?.()
+    return () => {
+      release()
+      watch?.end()
+    }
   }
 
   /** Brings the always-writable database below a lowered limit. The leader does that for the consistent ones. */

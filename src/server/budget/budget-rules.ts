@@ -70,6 +70,20 @@ export function isMemoryExhausted(use: { readonly share: number; readonly heapSh
   return use.share >= 1 || use.heapShare >= exhaustedHeapShare
 }
 
+/** With the default budget, this is nine tenths of the machine. */
+const overdrawnShare = 1.2
+/** Work that has taken less of the budget is not the cause of a shortage. */
+const blamedShareMin = 0.1
+
+/** Whether work should give up that began at `shareBefore`. Garbage alone stays below the level of collections. */
+export function isWorkTooLarge(
+  use: { readonly share: number; readonly heapShare: number },
+  shareBefore: number,
+): boolean {
+  if (use.share - shareBefore < blamedShareMin) return false
+  return use.share >= overdrawnShare || use.heapShare >= exhaustedHeapShare
+}
+
 export interface DiskSpace {
   /** The space that the node may still write to. */
   readonly freeBytes: number

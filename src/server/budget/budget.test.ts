@@ -188,6 +188,35 @@ test('a cache evicts what exceeds the budget, however rare collections are, and 
   assert.equal(await keptWith(0.7, 0.2), 1)
 })
 
+test('a cache evicts nothing for what a long command has held, and writes go on soon after its end', async () => {
+  for (const workMs of [1_000, 2_500]) {
+    const member = Object.assign(new Member(), { memoryShare: 0.5, collectionMs: 700 })
+    await member.after({})
+    const watch = member.budget.watchWork()
+    member.memoryShare = 1
+    await member.time.advance(workMs)
+    Object.assign(member, { memoryShare: 0.5, garbageShare: 0.5 })
+    watch.end()
+    assert.equal(member.budget.evictionRequest(), undefined)
+    await member.time.advance(1_000)
+    assert.deepEqual([await member.after({}), await keptBy(member)], ['ok, ok', 1])
+  }
+})
+
+test('work is too large when it has filled the heap or overdrawn the budget, but not when others have', async () => {
+  const isTooLarge = async (before: Partial<Member>, during: Partial<Member>): Promise<boolean> => {
+    const member = new Member()
+    await member.after(before)
+    const watch = member.budget.watchWork()
+    await member.after(during)
+    return watch.isTooLarge()
+  }
+  assert.equal(await isTooLarge({ memoryShare: 0.5 }, { memoryShare: 1.1 }), false)
+  assert.equal(await isTooLarge({ memoryShare: 0.5 }, { memoryShare: 1.2 }), true)
+  assert.equal(await isTooLarge({ memoryShare: 0.5 }, { memoryShare: 0.8, heapShare: 0.8 }), true)
+  assert.equal(await isTooLarge({ memoryShare: 0.8 }, { memoryShare: 0.85, heapShare: 0.85 }), false)
+})
+
 test('a cache shrinks slowly while another member is short of memory', async () => {
   const member = Object.assign(new Member(), { memoryShare: 0.5 })
   const kept = await keptBy(member, (ms) => {

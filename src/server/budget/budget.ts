@@ -5,6 +5,7 @@ import type {
   Shortage,
   Time,
   Timer,
+  WorkWatch,
   Writer,
 } from '../../base/io/index.ts'
 import type { NodeId } from '../../base/util/index.ts'
@@ -18,6 +19,7 @@ import {
   diskShortages,
   excessOf,
   isMemoryExhausted,
+  isWorkTooLarge,
   keptBytes,
   memoryLevels,
   memoryShortages,
@@ -76,6 +78,8 @@ const collection = { pauseMsMin: 1_000, pauseFactor: 10, pauseMsMax: 20_000, dou
 const collectedRise = 0.1
 /** V8 frees buffers in the background, for up to so long after a collection. */
 const sweepMs = 200
+/** Shorter work holds nothing through a collection, and smaller work too little to matter. */
+const largeWork = { msMin: 100, shareMin: 0.02 }
 /** Another member tells only that it is short, and may see freed memory much later. So caches shrink slowly for it. */
 const evictionForPeers = { share: 0.01, pauseMs: 2_000 }
 /** A shortage at its level comes and goes with each write. The log takes it for over when it stays away this long. */
@@ -107,6 +111,8 @@ export class MeasuredBudget implements NodeBudget {
   #sweep: { share: number; readonly endMs: number } | undefined
   #evictionRequest: EvictionRequest | undefined
   #nextPeerEvictionMs = 0
+  /** How often large work has ended. A collection from before that has found its memory alive. */
+  #largeWorkCount = 0
   /** The use has been below the level of garbage collections since the last one began. */
   #hasHadRoom = false
   /** Until then, the running collection may show that the excess was garbage. */
@@ -161,6 +167,22 @@ export class MeasuredBudget implements NodeBudget {
     return isMemoryExhausted(this.#memory)
   }
 
+  watchWork(): WorkWatch {
+    const { time } = this.#options
+    const [before, beganMs] = [this.#memory.share, time.monotonicMs()]
+    return {
+      isTooLarge: () => {
+        this.#measureMemory()
+        return isWorkTooLarge(this.#memory, before)
+      },
+      end: () => {
+        if (time.monotonicMs() - beganMs < largeWork.msMin) return
+        this.#measureMemory()
+        if (this.#memory.share - before >= largeWork.shareMin) this.#forgetCollection()
+      },
+    }
+  }
+
   status(): BudgetStatus {
     this.#measureMemory()
     const memory = { ...this.#memory, bytesMax: this.memoryBytesMax }
@@ -187,11 +209,19 @@ export class MeasuredBudget implements NodeBudget {
     if (this.#memory.share < memoryLevels.collected) this.#hasHadRoom = true
   }
 
+  #forgetCollection(): void {
+    this.#largeWorkCount++
+    this.#sweep = undefined
+    this.#evictionRequest = undefined
+    if (Number.isFinite(this.#nextCollection.atMs)) this.#nextCollection.atMs = 0
+  }
+
   async #collect(startMs: number): Promise<void> {
     this.#nextCollection = { atMs: Number.POSITIVE_INFINITY, share: Number.POSITIVE_INFINITY }
     // Only once after a time with room: data just below the level must not grow past it during each collection.
     if (this.#hasHadRoom) this.#doubtEndMs = startMs + collection.doubtMsMax
     this.#hasHadRoom = false
+    const largeWorkCount = this.#largeWorkCount
     await this.#options.memory.collect()
     this.#doubtEndMs = 0
     const endMs = this.#options.time.monotonicMs()
@@ -202,6 +232,7 @@ export class MeasuredBudget implements NodeBudget {
     const { share } = this.#memory
     this.#nextCollection = { atMs: endMs + pauseMs, share: share + collectedRise }
     this.#sweep = { share, endMs: endMs + sweepMs }
+    if (largeWorkCount !== this.#largeWorkCount) this.#forgetCollection()
   }
 
   /** Once for each collection: only that shows what the last eviction has freed, and what was garbage. */
