@@ -15,6 +15,7 @@ export class MemoryStore implements ObjectStore {
   readonly objects: Map<string, VersionedObject> = new Map()
   /** Runs each request. A test can delay it, repeat it, or fail before or after it. */
   around: <Result>(request: () => Result) => Promise<Result> = async (request) => request()
+  /** It is also the clock of the store. */
   #writes = 0
 
   set(key: string, bytes: Uint8Array): void {
@@ -54,7 +55,12 @@ export class MemoryStore implements ObjectStore {
 
   async *list(prefix: string, after = ''): AsyncGenerator<ListedObject, void, void> {
     yield* await this.around(() =>
-      Array.from(this.objects, ([key, { bytes, version }]) => ({ key, bytes: bytes.length, tag: version }))
+      Array.from(this.objects, ([key, { bytes, version }]) => ({
+        key,
+        bytes: bytes.length,
+        tag: version,
+        modifiedMs: Number(version),
+      }))
         .filter(({ key }) => key.startsWith(prefix) && key > after)
         .sort((left, right) => (left.key < right.key ? -1 : 1)),
     )

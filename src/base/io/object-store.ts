@@ -42,6 +42,8 @@ export interface ListedObject {
   readonly bytes: number | undefined
   /** It changes with the content. Only lists have it in this form. */
   readonly tag: string | undefined
+  /** When it was last written, by the clock of the store. S3 tells whole seconds. */
+  readonly modifiedMs: number | undefined
 }
 
 export interface VersionedObject {

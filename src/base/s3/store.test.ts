@@ -114,6 +114,16 @@ test('a list tells the size of each object, and a tag that follows its content',
   assert.notEqual(listed[0]?.tag, listed[1]?.tag)
 })
 
+test('a list tells when an object was written, if the server does', async (t) => {
+  const { server, store } = await start(t)
+  const dated = '<Contents><Key>a</Key><LastModified>1970-01-01T00:00:07.000Z</LastModified></Contents>'
+  const body = `<ListBucketResult>${dated}<Contents><Key>b</Key></Contents></ListBucketResult>`
+  server.quirk = () => ({ status: 200, body })
+  const times: unknown[] = []
+  for await (const { modifiedMs } of store.list('')) times.push(modifiedMs)
+  assert.deepEqual(times, [7_000, undefined])
+})
+
 test('a list that cannot be continued is an error', async (t) => {
   const { server, store } = await start(t)
   const body = '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>'

@@ -105,8 +105,8 @@ class S3Store implements ObjectStore {
       const page = await this.#requests.run({ verb: 'list', key: prefix }, (options) =>
         client.send(new sdk.ListObjectsV2Command(input), options),
       )
-      for (const { Key: key = '', Size: bytes, ETag: tag } of page.Contents ?? [])
-        yield { key: key.slice(location.prefix.length), bytes, tag }
+      for (const { Key: key = '', Size: bytes, ETag: tag, LastModified: modified } of page.Contents ?? [])
+        yield { key: key.slice(location.prefix.length), bytes, tag, modifiedMs: modified?.getTime() }
       token = page.IsTruncated ? page.NextContinuationToken : undefined
       if (page.IsTruncated && !token)
         throw new QuorateError('unimplemented', `${this.url} cannot continue a list: it lacks ListObjectsV2`)

@@ -18,7 +18,13 @@ import {
   type StoreIndex,
   type TimelineLink,
 } from './store-index.ts'
-import { downloadWhole, StoredDirectory, type StoredFile } from './stored-directory.ts'
+import {
+  downloadWhole,
+  StoredDirectory,
+  type StoredFile,
+  type StoredObject,
+  verifyObject,
+} from './stored-directory.ts'
 import { Timeline } from './timeline.ts'
 
 export interface SaveRequest {
@@ -103,9 +109,15 @@ export class BackupStore {
     return new StoredDirectory(this.#store, this.#secret, await this.#readTable(backup))
   }
 
-  /** The objects that a restore of this backup reads, with their least sizes. */
-  async objectsOf(backup: StoredBackup): Promise<ReadonlyMap<string, number>> {
-    return this.#sizesOf(await this.#readTable(backup)).set(tableKeyOf(backup), 1)
+  /** The objects that a restore of this backup reads, by key. The table is verified by this call, and has no files. */
+  async objectsOf(backup: StoredBackup): Promise<ReadonlyMap<string, StoredObject>> {
+    const key = tableKeyOf(backup)
+    return this.#objectsWith(await this.#readTable(backup)).set(key, { key, bytesMin: 1, files: [] })
+  }
+
+  /** Reads the object as a restore does, and yields the sizes of its parts. */
+  verify(object: StoredObject): AsyncGenerator<number, void, void> {
+    return verifyObject(this.#store, this.#secret, object)
   }
 
   /** An object of the last backup has changed. So the next save shares none with it. */
@@ -229,7 +241,7 @@ export class BackupStore {
       if (object !== undefined) return { index: decodeIndex(object.bytes, path), version: object.version }
       // A new index would turn the backups into garbage.
       for await (const { key } of this.#store.list(savesPrefix))
-        if (objectForm.test(key) && key.endsWith('/files'))
+        if (objectForm.test(key) && isTableKey(key))
           throw new QuorateError('data-damaged', `${path} is missing`)
       return undefined
     } catch (error) {
@@ -314,20 +326,25 @@ export class BackupStore {
     })
     // One file of a pack would keep the deleted records of all others beyond the retention.
     const files = table.filter(({ range }) => range === undefined)
-    const missing = this.#sizesOf(files)
-    for await (const { key, bytes = missing.get(key) } of this.#store.list(savesPrefix))
-      if (bytes === missing.get(key)) missing.delete(key)
+    const missing = this.#objectsWith(files)
+    for await (const { key, bytes } of this.#store.list(savesPrefix))
+      if (bytes === undefined || bytes === missing.get(key)?.bytesMin) missing.delete(key)
     return missing.size === 0 ? files : []
   }
 
-  /** The least sizes: a pack also has the files that were removed before the commit. */
-  #sizesOf(files: readonly StoredFile[]): Map<string, number> {
-    const sizes = new Map<string, number>()
-    for (const { key, bytes, range } of files) {
-      if (range === undefined) sizes.set(key, storedBytesOf(bytes, this.#secret))
-      else sizes.set(range.pack, Math.max(range.end, sizes.get(range.pack) ?? 0))
+  #objectsWith(files: readonly StoredFile[]): Map<string, StoredObject> {
+    const objects = new Map<
+      string,
+      { readonly key: string; bytesMin: number; readonly files: StoredFile[] }
+    >()
+    for (const file of files) {
+      const key = file.range?.pack ?? file.key
+      const object = objects.get(key) ?? { key, bytesMin: 0, files: [] }
+      objects.set(key, object)
+      object.bytesMin = Math.max(object.bytesMin, file.range?.end ?? storedBytesOf(file.bytes, this.#secret))
+      object.files.push(file)
     }
-    return sizes
+    return objects
   }
 
   async #readTable(backup: StoredBackup): Promise<readonly StoredFile[]> {
@@ -382,6 +399,10 @@ export class BackupStore {
 
 export function tableKeyOf({ folder }: Pick<StoredBackup, 'folder'>): string {
   return `${folder}/files`
+}
+
+export function isTableKey(key: string): boolean {
+  return key.endsWith('/files')
 }
 
 /** Undefined if it is damaged. Error: `format-unsupported`. */

@@ -36,6 +36,11 @@ function encoded(series: string, bytes: Uint8Array): Uint8Array {
   return writer.view()
 }
 
+/** A read that never ends. */
+async function* endless(): AsyncGenerator<number, void, void> {
+  yield await new Promise<number>(() => undefined)
+}
+
 class Story {
   readonly world = new WiredCluster(0)
   readonly machine = this.world.createMachine('n1')
@@ -133,6 +138,19 @@ class Story {
       'the object exists',
     )
     this.objects.objects.delete(key)
+    return key
+  }
+
+  /** Changes the last byte of the first object with such a key, and returns that. A disk does so and keeps the version. */
+  overwrite(form: RegExp, keepsVersion = false): string {
+    const { objects } = this.objects
+    const [key, { bytes, version }] = present(
+      [...objects].find(([each]) => form.test(each)),
+      'the object exists',
+    )
+    const changed = bytes.map((byte, at) => (at === bytes.length - 1 ? byte ^ 1 : byte))
+    if (keepsVersion) objects.set(key, { bytes: changed, version })
+    else this.objects.set(key, changed)
     return key
   }
 
@@ -457,7 +475,72 @@ test('an object that is truncated or overwritten counts as lost, and the next ba
     }
 })
 
-test('reading back takes one request for an increment, and three in a minute', async () => {
+test('an object that is overwritten while no writer runs is found by the next one, and not shared again', async () => {
+  for (const secret of [undefined, randomBytes(32)])
+    for (const form of [/^saves.*\/1$/, /timeline\/0+2$/]) {
+      const story = new Story(secret)
+      await story.start()
+      await story.countTo(3)
+      await story.world.scheduler.run(60_000)
+      await story.interrupt()
+      const key = story.overwrite(form)
+      await story.start()
+      await story.countTo(5)
+      assert.deepEqual([story.record.savedMs, story.record.problem?.includes(key)], [undefined, true])
+      await story.countTo(12)
+      assert.deepEqual([await story.restore(), story.record.problem, story.problems], [12, undefined, []])
+    }
+})
+
+test('damage is found that no tag or time shows: before the first list, or by a disk', async () => {
+  for (const keepsVersion of [false, true])
+    for (const form of [/^saves.*\/1$/, /timeline\/0+4$/]) {
+      const story = new Story()
+      await story.start()
+      await story.countTo(3)
+      const key = story.overwrite(form, keepsVersion)
+      await story.world.scheduler.run(40_000)
+      assert.ok(story.record.loss?.problem.includes(key))
+      await story.countTo(12)
+      assert.deepEqual([await story.restore(), story.record.problem, story.problems], [12, undefined, []])
+    }
+})
+
+test('a new writer first reads an object whose time is too late, also one that a later base shares', async () => {
+  for (const form of [/0001-\w+\/1$/, /timeline\/0+2$/]) {
+    const story = new Story()
+    await story.start()
+    await story.countTo(3)
+    await story.interrupt()
+    const key = story.overwrite(form)
+    const { store, objects } = story
+    // A newer base, which needs the same increments. So the object is not the newest one.
+    const first = present((await store.index()).backups.find(isBase), 'there is a base')
+    const request = { cluster: 'a', beganMs: 0, retentionMs: undefined, link: async () => first.timeline }
+    await store.save(request, async (disk) => {
+      await writeDurably(disk, disk.path, 'newer', [Uint8Array.of(1)])
+      return { directories: {} }
+    })
+    const download = objects.download.bind(objects)
+    const readKeys: string[] = []
+    objects.download = (each, range) => {
+      if (!each.endsWith('/files')) readKeys.push(each)
+      return download(each, range)
+    }
+    await new Promise<void>((resolve) => void new ReadBack(store, first, resolve).check(4))
+    assert.deepEqual(readKeys, [key])
+  }
+})
+
+test('increments go on while the content of an object does not arrive', async () => {
+  const story = new Story()
+  story.store.timeline.verify = endless
+  await story.start()
+  await story.countTo(20)
+  assert.deepEqual([await story.restore(), story.record.loss, story.problems], [20, undefined, []])
+})
+
+test('reading back takes two requests for an increment, and three in a minute', async () => {
   const story = new Story()
   await story.start()
   await story.world.scheduler.run(60_000)
@@ -469,7 +552,8 @@ test('reading back takes one request for an increment, and three in a minute', a
   await story.world.scheduler.run(60_000)
   assert.equal(requestCount, 3)
   await story.countTo(6)
-  assert.equal(requestCount, 3 + 6 * 2 + 3)
+  await story.world.scheduler.run(60_000)
+  assert.equal(requestCount, 3 * 3 + 6 * (1 + 2))
 })
 
 test('a check lists a limited number of objects, and the next one goes on', async () => {
@@ -478,7 +562,10 @@ test('a check lists a limited number of objects, and the next one goes on', asyn
   const keys = pieceKeys(2, 7_000)
   for (const key of keys) story.objects.set(key, Uint8Array.of(1))
   const base = present((await story.store.index()).backups.find(isBase), 'there is a base')
-  const [readBack, fresh] = [new ReadBack(story.store, base), new ReadBack(story.store, base)]
+  // These pieces have no content, so their reads never end.
+  story.store.timeline.verify = endless
+  const create = (): ReadBack => new ReadBack(story.store, base, assert.fail)
+  const [readBack, fresh] = [create(), create()]
   assert.equal(await readBack.check(7_000), undefined)
   story.objects.objects.delete('timeline/000000006001')
   const found = []

@@ -85,7 +85,9 @@ class ContinuousBackup {
     const { store, time, report, periodMs, loggedBytes } = this.#options
     // Without any increment, a base cannot be continued.
     const base = this.#writer.end.commit && newest
-    const readBack = new ReadBack(store, base ?? (await this.#saveFirstBase()))
+    const readBack = new ReadBack(store, base ?? (await this.#saveFirstBase()), () => {
+      this.#nextCheckMs = 0
+    })
     this.#readBack = readBack
     this.#rest()
     // A first base has found the store in order just now.

@@ -21,6 +21,14 @@ test('of concurrent conditional writes into a directory, one succeeds', async (t
   }
 })
 
+test('a list tells when a file was written', async (t) => {
+  const directory = temporaryDirectory(t)
+  const store = new DirectoryStore(parseStoreUrl(`file://${directory}`))
+  await store.putIf('saves/1', Uint8Array.of(1), undefined)
+  utimesSync(join(directory, 'saves+1'), 0, 7)
+  assert.partialDeepStrictEqual((await store.list('').next()).value, { key: 'saves/1', modifiedMs: 7_000 })
+})
+
 test('an unfinished upload is no object, and goes when it is old', async (t) => {
   const directory = temporaryDirectory(t)
   const store = new DirectoryStore(parseStoreUrl(`file://${directory}`))

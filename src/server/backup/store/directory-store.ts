@@ -98,7 +98,8 @@ export class DirectoryStore implements ObjectStore {
     const keys = (await this.#run(() => readdir(this.#directory))).map((name) => name.replaceAll('+', '/'))
     for (const key of keys.filter((each) => each.startsWith(prefix) && each > after).sort()) {
       const file = await this.#run(() => stat(this.#pathOf(key)).catch(ignoreMissing))
-      if (file !== undefined) yield { key, bytes: file.size, tag: String(file.mtimeMs) }
+      if (file !== undefined)
+        yield { key, bytes: file.size, tag: String(file.mtimeMs), modifiedMs: file.mtimeMs }
     }
   }
 

@@ -17,9 +17,9 @@
  * 8. A base has a copy of the data of offline groups, so no expired backup has their last one.
  *
  * Files in reading order: `store-index` (with the rules of retention and choice), `backup-store`, `stored-directory`,
- * `encryption`, `checked-json`. Then `timeline`, `increment-writer`, `continuous-backup`, `pace`, `read-back`. A restore
- * uses `restore-plan` and `clock-steps`. `directory-store` stands in for S3, and `open-store` chooses between them.
- * `older-text` names the data of offline groups. Format: docs/internals/formats/backups.md.
+ * `encryption`, `checked-json`. Then `timeline`, `increment-writer`, `continuous-backup`, `pace`, `read-back`,
+ * `content-check`. A restore uses `restore-plan` and `clock-steps`. `directory-store` stands in for S3, and `open-store` chooses
+ * between them. `older-text` names the data of offline groups. Format: docs/internals/formats/backups.md.
  */
 export { BackupStore, type SaveRequest } from './backup-store.ts'
 export { decodeChecked, encodeChecked } from './checked-json.ts'

@@ -1,7 +1,9 @@
 import type { ListedObject } from '../../../base/io/index.ts'
 import { isQuorateError } from '../../../base/util/index.ts'
-import { type BackupStore, savesPrefix, tableKeyOf } from './backup-store.ts'
+import { type BackupStore, isTableKey, savesPrefix, tableKeyOf } from './backup-store.ts'
+import { ContentCheck, suspectKeys } from './content-check.ts'
 import { type Base, isBase } from './store-index.ts'
+import type { StoredObject } from './stored-directory.ts'
 import { pieceKeys, timelinePrefix } from './timeline.ts'
 
 export interface Loss {
@@ -21,11 +23,14 @@ const listedKeysMax = 3_000
 
 /**
  * Finds out whether the store still has what a restore of the newest state needs: the index, the objects of the newest base, and
- * the pieces since. It reads their names, sizes and tags, not their content. Errors: those of the store.
+ * the pieces since. A check lists their names, sizes and tags. A tag shows only the changes since this writer first saw it, so
+ * each check also starts a round of `ContentCheck`. Errors: those of the store.
  */
 export class ReadBack {
   readonly #store: BackupStore
+  readonly #content: ContentCheck
   #base: Base
+  #baseObjects: ReadonlyMap<string, StoredObject> = new Map()
   /** Of the base, sorted. Undefined until its first check. */
   #keys: readonly string[] | undefined
   /** Of the objects of the base, and of the pieces since. */
@@ -34,8 +39,13 @@ export class ReadBack {
   readonly #listed = new Map<string, string>()
   #loss: Loss | undefined
 
-  constructor(store: BackupStore, base: Base) {
+  /** After `onDamage`, the next check finds a loss, unless a newer base does without that object. */
+  constructor(store: BackupStore, base: Base, onDamage: () => void) {
     this.#store = store
+    this.#content = new ContentCheck((key) => {
+      const object = this.#baseObjects.get(key)
+      return object === undefined ? store.timeline.verify(key) : store.verify(object)
+    }, onDamage)
     this.#base = base
   }
 
@@ -91,18 +101,33 @@ export class ReadBack {
     }
     const problem =
       (await this.#findProblem(savesPrefix, this.#keys, keysMax)) ??
-      (await this.#findProblem(timelinePrefix, pieces, keysMax))
-    return problem === undefined ? undefined : { problem: `${this.#store.url} ${problem}`, isReplaced: false }
+      (await this.#findProblem(timelinePrefix, pieces, keysMax)) ??
+      this.#contentProblem()
+    if (problem !== undefined) return { problem: `${this.#store.url} ${problem}`, isReplaced: false }
+    this.#content.startRound()
+    return undefined
+  }
+
+  #contentProblem(): string | undefined {
+    const { damage } = this.#content
+    if (damage === undefined) return undefined
+    if (damage.key.startsWith(savesPrefix)) this.#store.distrustObjects()
+    return `has lost the content of the object ${damage.key}: ${damage.cause}`
   }
 
   /** Forgets the objects that only earlier bases need, and returns the sorted keys of this one. */
   async #expectBase(pieces: readonly string[]): Promise<readonly string[]> {
-    const sizes = await this.#store.objectsOf(this.#base)
+    const objects = await this.#store.objectsOf(this.#base)
     const before = this.#expected
-    const keys = [...sizes.keys()].sort()
+    const keys = [...objects.keys()].sort()
     this.#expected = new Map(
-      [...keys, ...pieces].map((key) => [key, before.get(key) ?? { bytesMin: sizes.get(key) ?? 1 }]),
+      [...keys, ...pieces].map((key) => [
+        key,
+        before.get(key) ?? { bytesMin: objects.get(key)?.bytesMin ?? 1 },
+      ]),
     )
+    this.#baseObjects = objects
+    this.#content.keepOnly((key) => this.#expected.has(key))
     return keys
   }
 
@@ -111,9 +136,12 @@ export class ReadBack {
     const after = this.#listed.get(prefix) ?? keys[0]?.slice(0, -1) ?? ''
     this.#listed.delete(prefix)
     const wanted = keys.filter((key) => key > after)
+    // Those that are wanted, and the tables of earlier bases, whose times vouch for the objects that this one shares.
+    const seen: ListedObject[] = []
     let [foundCount, listedCount] = [0, 0]
     for await (const object of this.#store.list(prefix, after)) {
       const { key } = object
+      if (key === wanted[foundCount] || isTableKey(key)) seen.push(object)
       if (key === wanted[foundCount]) {
         foundCount++
         if (this.#hasChanged(object))
@@ -123,13 +151,23 @@ export class ReadBack {
       if (next === undefined || next < key) break
       if (++listedCount < keysMax) continue
       this.#listed.set(prefix, key)
-      return undefined
+      break
     }
-    const missing = wanted[foundCount]
+    this.#addContent(seen)
+    const missing = this.#listed.has(prefix) ? undefined : wanted[foundCount]
     // Some servers list in an order of their own.
     return missing === undefined || (await this.#store.has(missing))
       ? undefined
       : `has lost the object ${missing}`
+  }
+
+  /** `objectsOf` has read the table. */
+  #addContent(seen: readonly ListedObject[]): void {
+    const suspects = suspectKeys(seen)
+    for (const object of seen.filter(({ key }) => !isTableKey(key))) {
+      const bytes = object.bytes ?? this.#expected.get(object.key)?.bytesMin
+      this.#content.add({ ...object, bytes }, suspects.has(object.key))
+    }
   }
 
   #hasChanged({ key, bytes, tag }: ListedObject): boolean {

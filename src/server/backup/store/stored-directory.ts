@@ -1,5 +1,12 @@
 import { createHash } from 'node:crypto'
-import type { Disk, DiskFile, ObjectStore, OpenOptions } from '../../../base/io/index.ts'
+import {
+  type ByteRange,
+  type Disk,
+  type DiskFile,
+  type ObjectStore,
+  type OpenOptions,
+  wholeRange,
+} from '../../../base/io/index.ts'
 import { assert, ByteQueue, concatBytes, isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import { encrypted, type Objects } from './encryption.ts'
 import { type PackedRange, Packs } from './packs.ts'
@@ -13,6 +20,14 @@ export interface StoredFile {
   readonly sha256: string
   /** Set if the object is in a pack. */
   readonly range?: PackedRange | undefined
+}
+
+/** A pack, or the object of one file. */
+export interface StoredObject {
+  readonly key: string
+  /** A pack also has the files that were removed before the commit. */
+  readonly bytesMin: number
+  readonly files: readonly StoredFile[]
 }
 
 interface Writing {
@@ -83,7 +98,7 @@ export class StoredDirectory implements Disk {
   async *read(path: string): AsyncGenerator<Uint8Array, void, void> {
     const content = this.#contentOf(path)
     try {
-      yield* this.#verified(content)
+      yield* verified(encrypted(this.packs, this.#secret), content)
     } catch (error) {
       if (!isQuorateError(error, 'data-damaged')) throw error
       this.damagedKeys.add(content.key)
@@ -91,18 +106,6 @@ export class StoredDirectory implements Disk {
       if (range === undefined) throw error
       throw new QuorateError(error.code, `${error.message}. It is a part of the object ${range.pack}`)
     }
-  }
-
-  async *#verified({ key, bytes, sha256 }: Content): AsyncGenerator<Uint8Array, void, void> {
-    const hash = createHash('sha256')
-    let readBytes = 0
-    for await (const chunk of downloadRequired(encrypted(this.packs, this.#secret), key, bytes)) {
-      hash.update(chunk)
-      readBytes += chunk.length
-      yield chunk
-    }
-    if (readBytes !== bytes || hash.digest('hex') !== sha256)
-      throw new QuorateError('data-damaged', `${this.path}/${key} is damaged: it does not match its checksum`)
   }
 
   async open(path: string, { create }: OpenOptions): Promise<DiskFile> {
@@ -215,6 +218,62 @@ export class StoredDirectory implements Disk {
     if (directory.length > this.path.length) this.#filesIn(parentOf(directory))
     return files
   }
+}
+
+/**
+ * Checks the files that one object has, and yields the sizes of the parts that it has read. A pack is downloaded once, not by
+ * the range of each file. Errors: `data-damaged`, those of the store.
+ */
+export async function* verifyObject(
+  store: ObjectStore,
+  secret: Uint8Array | undefined,
+  { key, files }: StoredObject,
+): AsyncGenerator<number, void, void> {
+  const chunks = downloadRequired(store, key, Number.POSITIVE_INFINITY)
+  const waiting = new ByteQueue()
+  let position = 0
+  async function* readTo(end: number): AsyncGenerator<Uint8Array, void, void> {
+    while (position < end) {
+      if (waiting.length === 0) {
+        const next = await chunks.next()
+        if (next.done) return
+        waiting.push(next.value)
+      }
+      const part = waiting.take(end - position)
+      position += part.length
+      yield part
+    }
+  }
+  try {
+    for (const file of files.toSorted((left, right) => compareRanges(left.range, right.range))) {
+      const { start, end } = file.range ?? wholeRange
+      for await (const unused of readTo(start)) yield unused.length
+      const objects = { url: store.url, upload: refuse, download: () => readTo(end) }
+      for await (const chunk of verified(encrypted(objects, secret), file)) yield chunk.length
+    }
+  } finally {
+    await chunks.return()
+  }
+}
+
+/** An empty range comes before the one that begins at its place. */
+function compareRanges(left: ByteRange = wholeRange, right: ByteRange = wholeRange): number {
+  return left.start - right.start || left.end - right.end
+}
+
+async function* verified(
+  objects: Objects,
+  { key, bytes, sha256 }: Content,
+): AsyncGenerator<Uint8Array, void, void> {
+  const hash = createHash('sha256')
+  let readBytes = 0
+  for await (const chunk of downloadRequired(objects, key, bytes)) {
+    hash.update(chunk)
+    readBytes += chunk.length
+    yield chunk
+  }
+  if (readBytes !== bytes || hash.digest('hex') !== sha256)
+    throw new QuorateError('data-damaged', `${objects.url}/${key} is damaged: it does not match its checksum`)
 }
 
 /** Error `data-damaged`: the object is missing, or larger than `bytesMax`. */

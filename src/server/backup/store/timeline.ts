@@ -200,6 +200,11 @@ export class Timeline {
     return { commit: reached.commit, isNewest: true }
   }
 
+  /** Reads a piece as a restore does, and yields its size. */
+  async *verify(key: string): AsyncGenerator<number, void, void> {
+    yield (await this.#read(Number(key.slice(timelinePrefix.length)))).frames.length
+  }
+
   async *piecesBefore(number: number): AsyncGenerator<ListedObject, void, void> {
     for await (const object of this.#store.list(timelinePrefix)) {
       if (object.key >= keyOf(number)) return
