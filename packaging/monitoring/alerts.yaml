@@ -433,13 +433,14 @@ groups:
             Replace the files now: afterwards no client or member can connect. If you have replaced them, look for
             tls-files-not-renewed in the log.
       - alert: QuorateTlsFilesUnusable
-        expr: quorate_tls_files_unusable == 1
+        expr: max by (job, instance) (quorate_tls_files_unusable) == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot use its renewed TLS files."
+          summary: "{{ $labels.instance }} has TLS files that do not work."
           description: >-
-            It keeps the earlier ones, and would not start again. "quorate doctor" names the file and the cause.
+            Either renewed files do not load: it keeps the earlier ones, and would not start again. Or its certificate lacks a
+            host that it advertises: new connections there fail. "quorate doctor" names the cause.
       - alert: QuorateProviderUnreachable
         expr: max by (job, instance) (quorate_oidc_fetch_failing) == 1
         for: 10m

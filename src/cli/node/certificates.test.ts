@@ -39,6 +39,19 @@ test('a certificate is valid for its hosts, as server and client, also after its
     })
 })
 
+test('a renewal warns of the hosts that it drops', async (t) => {
+  const { run } = place(t)
+  const write = t.mock.method(process.stderr, 'write', () => true)
+  await run('10.0.0.1', '10.0.0.2', '::1', 'a.db.example', '*.nodes.example', '*.old.example')
+  await run('10.0.0.1', '::1', '*.db.example', '*.nodes.example')
+  await run('10.0.0.1', '::1', '*.db.example', '*.nodes.example', 'more')
+  assert.equal(write.mock.callCount(), 1)
+  assert.match(
+    String(write.mock.calls[0]?.arguments[0]),
+    /also had 10\.0\.0\.2, \*\.old\.example\. Connections/,
+  )
+})
+
 test('what would lock out the nodes or expose the authority is refused', async (t) => {
   if (isLeftOut(t)) return
   const { home, tls, run } = place(t)

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { isIP } from 'node:net'
 import { join, resolve, sep } from 'node:path'
 import { domainToASCII } from 'node:url'
-import { createCertificate, type KeyPair } from '../../base/platform/index.ts'
-import { print } from '../../base/terminal/index.ts'
+import { createCertificate, isValidFor, type KeyPair } from '../../base/platform/index.ts'
+import { print, printMessage } from '../../base/terminal/index.ts'
 import { messageOf } from '../../base/util/index.ts'
 import { ClientArguments, invalid } from '../shared/client-arguments.ts'
 
@@ -22,7 +22,7 @@ Usage:
   quorate certificates HOST... [flags]
 
 Name every host name and IP address at which clients or members reach the nodes. Run it again to renew the certificate or to
-add a host: running nodes use the new files without a restart.
+add a host, each time with all hosts: running nodes use the new files without a restart.
 
   --authority DIRECTORY
         Has ca.crt and ca.key, and is created for ten years if they are missing (default: ./authority). Give ca.crt to clients.
@@ -71,9 +71,28 @@ export async function runCertificates(words: readonly string[]): Promise<void> {
     validUntil,
     authority: issuer,
   })
+  const dropped = droppedHosts(join(directory, 'tls.crt'), hosts, new X509Certificate(own.certificate))
   writeFiles(directory, { 'ca.crt': authority.certificate, 'tls.key': own.key, 'tls.crt': own.certificate })
   const until = validUntil.toISOString().slice(0, 10)
   print(`created a certificate in ${directory} for ${hosts.join(', ')}, valid until ${until}\n`)
+  if (dropped.length === 0) return
+  printMessage(
+    `quorate: warning: the replaced certificate also had ${dropped.join(', ')}. Connections to these hosts will fail. ` +
+      'If they are in use, run the command again with all hosts\n',
+  )
+}
+
+/** The hosts of the certificate in `path` that `next` is not valid for. */
+function droppedHosts(path: string, hosts: readonly string[], next: X509Certificate): string[] {
+  let names = ''
+  try {
+    names = new X509Certificate(readFileSync(path)).subjectAltName ?? ''
+  } catch {
+    // A missing or damaged certificate is replaced without a comparison.
+  }
+  return Array.from(names.matchAll(/(?:DNS|IP Address):([^\s",]+)/g), ([, host = '']) => host).filter(
+    (host) => !hosts.includes(host) && !isValidFor(next, host),
+  )
 }
 
 /** An IP address, or a name in ASCII that may begin with `*.`. */

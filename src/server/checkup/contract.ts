@@ -115,6 +115,8 @@ export interface NodeFacts {
   readonly damagedFiles?: number
   /** Why renewed TLS files are not in use. */
   readonly tlsProblem?: string | undefined
+  /** The hosts that it advertises, and that its certificates lack. */
+  readonly uncertifiedHosts?: readonly string[] | undefined
   /** Why the last fetch of the identity provider's keys has failed. */
   readonly providerProblem?: string | undefined
   readonly failingWebhooks?: readonly { readonly name: string; readonly problem: string }[]

@@ -289,6 +289,12 @@ const cases: readonly (readonly [claim: string, given: Case, findings: string, t
     'warning tls-files n1',
     /no PEM/,
   ],
+  [
+    'a certificate lacks an advertised host',
+    { n1: { with: { uncertifiedHosts: ['10.0.0.1'] } } },
+    'warning tls-files n1',
+    /advertises 10\.0\.0\.1, which its certificate lacks/,
+  ],
 
   [
     'a node is not ready',

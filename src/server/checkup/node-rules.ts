@@ -98,13 +98,25 @@ function* aboutListeners({ listeners }: NodeFacts, { hasUsers }: Checkup): Itera
     }
 }
 
-function* aboutCertificates({ certificates, wallMs, tlsProblem }: NodeFacts): Iterable<Own> {
+function* aboutCertificates({
+  certificates,
+  wallMs,
+  tlsProblem,
+  uncertifiedHosts = [],
+}: NodeFacts): Iterable<Own> {
   if (tlsProblem !== undefined)
     yield {
       level: 'warning',
       check: 'tls-files',
       problem: `The node uses its earlier TLS files, and would not start with the present ones: ${tlsProblem}.`,
       remedy: 'Correct the files before the next restart. The node reads them again by itself.',
+    }
+  if (uncertifiedHosts.length > 0)
+    yield {
+      level: 'warning',
+      check: 'tls-files',
+      problem: `The node advertises ${uncertifiedHosts.join(', ')}, which its certificate lacks, so new connections there fail.`,
+      remedy: 'Replace the certificate by one with all hosts, or correct the flags that advertise.',
     }
   for (const { flag, endMs } of certificates) {
     const days = Math.floor((endMs - wallMs) / dayMs)

@@ -17,6 +17,7 @@ export function factsOfProcesses(main: NodeFacts, parts: readonly NodeFacts[]): 
     refusingMemoryShare: first('refusingMemoryShare'),
     damagedFiles: all.reduce((sum, { damagedFiles = 0 }) => sum + damagedFiles, 0),
     tlsProblem: first('tlsProblem'),
+    uncertifiedHosts: [...new Set(all.flatMap(({ uncertifiedHosts = [] }) => uncertifiedHosts))],
     providerProblem: first('providerProblem'),
     failingWebhooks: all.flatMap(({ failingWebhooks = [] }) => failingWebhooks),
     transactions: all.flatMap(({ transactions = [] }) => transactions),

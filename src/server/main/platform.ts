@@ -9,6 +9,8 @@ import { type Instruments, instrumented } from '../monitor/index.ts'
 import {
   certificateEndsOf,
   createTlsServer,
+  missingHostsOf,
+  peerHostsOf,
   peerNetwork,
   renewalProblemOf,
   secureNetwork,
@@ -36,7 +38,7 @@ export async function createPlatform(
   { tls, ports, instruments, parts }: PlatformParts,
 ): Promise<NodePlatform> {
   const { network, redisNetwork = network, time, entropy, logger, budget } = environment
-  const peerTls = config.peerTls && (await createTlsServer(config.peerTls, logger))
+  const peerTls = config.peerTls && (await createTlsServer(config.peerTls, logger, peerHostsOf(config)))
   const tokens = await readTokenKeys(config.authentication)
   const oidc = config.oidc && {
     ...config.oidc,
@@ -82,6 +84,9 @@ export async function createPlatform(
       ...(await certificateEndsOf(peerTls, config.peerTls)),
     ],
     tlsProblem: async () => (await renewalProblemOf(tls)) ?? (await renewalProblemOf(peerTls)),
+    uncertifiedHosts: async () => [
+      ...new Set([...(await missingHostsOf(tls)), ...(await missingHostsOf(peerTls))]),
+    ],
     provider: oidc?.keys,
     httpGet: (...request) => httpGet(tls, ...request),
     roundTrip: (leader, seconds) => instruments.roundTrip(leader, seconds),

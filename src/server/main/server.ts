@@ -24,7 +24,7 @@ import {
   withStopProbe,
 } from '../monitor/index.ts'
 import type { LocalReply } from '../redis/index.ts'
-import { createTlsServer } from '../tls/index.ts'
+import { clientHostsOf, createTlsServer } from '../tls/index.ts'
 import {
   budgetClusterOf,
   type LocalRoute,
@@ -155,7 +155,7 @@ async function open(
   const backup = config.joinAddresses.length === 0 ? config.backup : undefined
   if (backup?.keyFile !== undefined) readBackupKey(backup.keyFile)
   const instruments = new Instruments()
-  const tls = config.tls && (await createTlsServer(config.tls, logger))
+  const tls = config.tls && (await createTlsServer(config.tls, logger, clientHostsOf(config)))
   const ports = parts.add(new ReservedPorts(environment.network))
   const platform = await createPlatform(config, environment, { tls, ports, instruments, parts })
   await removeOldDownloads(disk, config.dataDirectory)

@@ -32,6 +32,7 @@ export async function nodeFactsOf(
   const volume = await statfs(config.dataDirectory).catch(() => undefined)
   const certificates = (await wired.platform.certificateEnds?.()) ?? []
   const tlsProblem = await wired.platform.tlsProblem?.()
+  const uncertifiedHosts = await wired.platform.uncertifiedHosts?.()
   const isRefusing = Object.values(budget.shortages).some(
     (one) => one?.resource === 'memory' && one.isRefused,
   )
@@ -71,6 +72,7 @@ export async function nodeFactsOf(
     // The scrub finds the same files of partitions as a read does.
     damagedFiles: Math.max(status.scrub?.damagedFiles ?? 0, status.topics.damagedSegments),
     tlsProblem,
+    uncertifiedHosts,
     providerProblem: wired.platform.provider?.problem,
     failingWebhooks: [...(wired.served?.webhooks?.problems() ?? [])].flatMap(([name, problem]) =>
       problem === undefined ? [] : [{ name, problem }],

@@ -18,7 +18,7 @@ const responseMsMax = 3_000
 
 /** What a role process measures itself. All other metrics are about keys, the cluster or the shared budgets. */
 const ownMetrics =
-  /^(?:process_|os_fd_|etcd_disk_wal_|quorate_(?:wal|loop_lag|node|moved|scrub|unrepaired|incomplete|peer|oidc)_)/
+  /^(?:process_|os_fd_|etcd_disk_wal_|quorate_(?:wal|loop_lag|node|moved|scrub|unrepaired|incomplete|peer|oidc|tls)_)/
 const metricsOfRole = {
   kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook)_)/,
   redis: /^(?:redis_|quorate_redis_)/,

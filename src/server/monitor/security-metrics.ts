@@ -3,6 +3,7 @@ import { type Family, gauge } from './metric-text.ts'
 
 export async function securityFamilies({ platform, access }: WiredNode): Promise<readonly Family[]> {
   const ends = (await platform.certificateEnds?.()) ?? []
+  const uncertifiedHosts = (await platform.uncertifiedHosts?.()) ?? []
   return [
     gauge(
       'quorate_certificate_expiry_timestamp_seconds',
@@ -11,8 +12,8 @@ export async function securityFamilies({ platform, access }: WiredNode): Promise
     ),
     gauge(
       'quorate_tls_files_unusable',
-      'Whether renewed TLS files cannot be used, so that the earlier ones stay.',
-      Number((await platform.tlsProblem?.()) !== undefined),
+      'Whether TLS files do not load, or a certificate lacks an advertised host.',
+      Number((await platform.tlsProblem?.()) !== undefined || uncertifiedHosts.length > 0),
     ),
     gauge(
       'quorate_oidc_fetch_failing',

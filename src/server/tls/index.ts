@@ -2,8 +2,9 @@
  * tls: certificates for clients and peers, which are reloaded when their files change.
  *
  * Files in reading order: `tls`, `revocation-list`, `tls-networks` (connections), `tls-addresses` (where a peer may come from),
- * `expiry`.
+ * `advertised-hosts` (what a certificate must name), `expiry`.
  */
+export { clientHostsOf, peerHostsOf } from './advertised-hosts.ts'
 export { certificateEndsOf } from './expiry.ts'
-export { createTlsServer, renewalProblemOf } from './tls.ts'
+export { createTlsServer, missingHostsOf, renewalProblemOf } from './tls.ts'
 export { peerNetwork, secureNetwork } from './tls-networks.ts'

@@ -18,7 +18,7 @@ import {
 import { configFromFlags, parseFlags } from '../config/index.ts'
 import type { TlsConfig } from '../config/tls-config.ts'
 import { revokedSerials } from './revocation-list.ts'
-import { createTlsServer, renewalProblemOf } from './tls.ts'
+import { createTlsServer, missingHostsOf, renewalProblemOf } from './tls.ts'
 import { secureNetwork } from './tls-networks.ts'
 
 const hourMs = 3_600_000
@@ -176,6 +176,30 @@ test('a renewed file that cannot be used is a problem until the old one is back'
   assert.match((await nextProblem()) ?? '', /has no certificate in PEM format/)
   renameSync(`${files.certificate}.old`, files.certificate)
   assert.equal(await nextProblem(), undefined)
+})
+
+test('a certificate that lacks an advertised host is used, and reported until it is replaced', async (t) => {
+  const files = createFiles(t, create({ hosts: ['10.0.0.1'] }))
+  const logger = recordingLogger()
+  const server = await createTlsServer(configOf(files), logger, ['10.0.0.1', 'fd00::1', 'n1.db.example'])
+  let nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  const missingWith = (hosts: string[]): Promise<readonly string[]> => {
+    const renewed = createFiles(t, create({ hosts }))
+    renameSync(renewed.certificate, files.certificate)
+    renameSync(renewed.key, files.key)
+    nowMs += 2_000
+    return missingHostsOf(server)
+  }
+  assert.deepEqual(await missingHostsOf(server), ['fd00::1', 'n1.db.example'])
+  assert.deepEqual(await missingWith(['10.0.0.1', 'fd00::1', '*.db.example']), [])
+  assert.deepEqual(await missingWith(['fd00::1', '*.db.example']), ['10.0.0.1'])
+  assert.deepEqual(
+    logger.lines.flatMap(({ event, fields }) =>
+      event === 'tls-certificate-lacks-host' ? fields?.hosts : [],
+    ),
+    ['fd00::1,n1.db.example', '10.0.0.1'],
+  )
 })
 
 test('revoked certificates and those for another host are refused', async (t) => {

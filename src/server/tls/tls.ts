@@ -22,10 +22,14 @@ const sources = new WeakMap<TlsServer, TlsSource>()
 
 /**
  * Serves TLS with the files in `config`, and with what replaces them later. Error `flag-invalid`: a file cannot be used. The
- * message names it and the cause.
+ * message names it and the cause. A certificate that lacks one of `advertisedHosts` is used, with a warning.
  */
-export async function createTlsServer(config: TlsConfig, logger: Logger): Promise<TlsServer> {
-  const source = new TlsSource(config, logger)
+export async function createTlsServer(
+  config: TlsConfig,
+  logger: Logger,
+  advertisedHosts: readonly string[] = [],
+): Promise<TlsServer> {
+  const source = new TlsSource(config, logger, advertisedHosts)
   const settings = await source.read()
   // A member with a wrong certificate tries again and again.
   const clock = { monotonicMs: () => performance.now() }
@@ -41,10 +45,19 @@ export async function renewalProblemOf(server: TlsServer | undefined): Promise<s
   return server && sources.get(server)?.problem
 }
 
+/** The advertised hosts that the certificate in use is not valid for. */
+export async function missingHostsOf(server: TlsServer | undefined): Promise<readonly string[]> {
+  await server?.currentSettings()
+  return (server && sources.get(server)?.missingHosts) ?? []
+}
+
 /** Reads the settings from files, again when these change. */
 class TlsSource {
   /** Why the present files cannot be used. */
   problem: string | undefined
+  /** Of the certificate that was last read and can be used. */
+  missingHosts: readonly string[] = []
+  readonly #advertisedHosts: readonly string[]
   readonly #config: TlsConfig
   readonly #logger: Logger
   /** Describes the files that were last read. */
@@ -52,7 +65,8 @@ class TlsSource {
   /** The certificate that the server created itself. */
   #created: (Pair & { readonly renewMs: number }) | undefined
 
-  constructor(config: TlsConfig, logger: Logger) {
+  constructor(config: TlsConfig, logger: Logger, advertisedHosts: readonly string[]) {
+    this.#advertisedHosts = advertisedHosts
     this.#config = config
     this.#logger = logger
   }
@@ -82,7 +96,22 @@ class TlsSource {
       throw config.files === undefined ? error : invalid(config.files.certificate, text)
     }
     this.#versions = versions
+    this.#checkHosts(settings.certificate)
     return settings
+  }
+
+  /** Nobody can verify a certificate that the server has created itself. */
+  #checkHosts(certificate: Buffer): void {
+    const { files, isForMembers } = this.#config
+    if (files === undefined) return
+    const parsed = new X509Certificate(certificate)
+    this.missingHosts = this.#advertisedHosts.filter((host) => !isValidFor(parsed, host))
+    if (this.missingHosts.length === 0) return
+    this.#logger.log('warn', 'tls-certificate-lacks-host', {
+      file: files.certificate.path,
+      hosts: this.missingHosts.join(),
+      refusedBy: isForMembers ? 'members' : 'clients',
+    })
   }
 
   /** How other members are verified. Undefined: nobody has signed their certificates, or the authority is not known here. */

@@ -153,6 +153,8 @@ export interface NodePlatform extends GroupZeroPlatform {
   certificateEnds?(): Promise<readonly { readonly flag: string; readonly endMs: number }[]>
   /** Why renewed certificates, keys or authorities are not in use. Default: they are. */
   tlsProblem?(): Promise<string | undefined>
+  /** The hosts that the node advertises, and that its certificates lack. Default: there are none. */
+  uncertifiedHosts?(): Promise<readonly string[]>
   /** `problem`: why the last fetch of its keys has failed. Default: there is no identity provider. */
   readonly provider?: { readonly problem: string | undefined } | undefined
   /** Resolves with the body of a short response with the status 200, and otherwise with undefined. Default: it always fails. */

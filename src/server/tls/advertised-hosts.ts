@@ -1,0 +1,34 @@
+import type { Address } from '../../base/io/index.ts'
+import { parseAddress } from '../../replication/groups/index.ts'
+import { parseClientUrl, type ServerConfig } from '../config/index.ts'
+import { isWildcard } from '../wiring/index.ts'
+
+/** The hosts that a process sends its clients to, where they meet its certificate. */
+export function clientHostsOf(config: ServerConfig): readonly string[] {
+  const ports = [config.redisCluster, config.redisSentinel?.port, config.schemaRegistry]
+  const hosts = [
+    ...secureHosts(config.advertisedClientUrls.map(parseClientUrl), config.clientAddresses),
+    ...secureHosts([config.advertisedKafka], config.kafkaAddresses),
+    ...secureHosts([config.advertisedRedis], config.redisAddresses),
+    ...ports.flatMap((port) => secureHosts([port?.advertised], port?.addresses ?? [])),
+  ]
+  return [...new Set(hosts)]
+}
+
+/** The same for the other members. */
+export function peerHostsOf({ peerUrls, peerAddresses }: ServerConfig): readonly string[] {
+  return [...new Set(secureHosts(peerUrls.map(parseAddress), peerAddresses))]
+}
+
+/**
+ * An address may be advertised without a scheme, so it also counts if all listeners demand TLS. If none of them has TLS, a proxy
+ * shows its own certificate.
+ */
+function secureHosts(advertised: readonly (Address | undefined)[], listeners: readonly Address[]): string[] {
+  if (!listeners.some(({ isSecure, isTlsOptional }) => isSecure || isTlsOptional)) return []
+  const isDemanded = listeners.every(({ isSecure, isTlsOptional }) => isSecure && !isTlsOptional)
+  return advertised.flatMap((address) => {
+    const hasHost = address !== undefined && address.host !== '' && !isWildcard(address)
+    return hasHost && (address.isSecure || isDemanded) ? [address.host] : []
+  })
+}
