@@ -490,5 +490,7 @@ test('a script that exceeds its limit gets its error from a leader that is depos
   const story = await Story.begin()
   const [leader] = story.roles
   story.isolate(leader)
-  assert.match(await story.run(leader, 'eval while(true)do\tend 0'), /^-ERR The script was ended/)
+  // A script cannot pause in the callback of a library function.
+  const script = 'table.sort({1,2},function()while(true)do\tend\tend)'
+  assert.match(await story.run(leader, `eval ${script} 0`), /^-ERR The script was ended/)
 })
