@@ -198,7 +198,7 @@ async function startQuorate(
   return { cluster, target, addresses }
 }
 
-/** Only addresses, the password and the path of the authority differ from the file. */
+/** Only addresses, the password, the path of the authority and two timeouts differ from the file. */
 function startMirror(
   t: TestContext,
   classPath: string,
@@ -213,7 +213,11 @@ function startMirror(
     )
     .replace('PASSWORD', password)
     .replace('authority/', `${directory}/authority/`)
-  writeFileSync(file, text)
+  // On a busy machine, a task that is not given the time to store its offsets would copy its records again.
+  const patience = ['offset.flush.timeout.ms', 'task.shutdown.graceful.timeout.ms'].map(
+    (name) => `${name}=60000\n`,
+  )
+  writeFileSync(file, text + patience.join(''))
   const java = ['java', '-Xmx512m', '-XX:TieredStopAtLevel=1', '-Dlog4j2.level=WARN', '-cp', classPath]
   const mirror = new Program([...java, 'org.apache.kafka.connect.mirror.MirrorMaker', file], {
     environment: process.env,
