@@ -249,6 +249,15 @@ test('with TLS, users and role processes, only root restores a topic, and a dama
   assert.match(await refusal(...as('ann'), '--topic=orders', '--as=copy'), /permission denied/)
   assert.match(await refusal(...as('ann'), '--prefix=/shop/', '--as=/copy/'), /permission denied/)
   assert.match(await refusal(...as('ann'), '--redis-db=1', '--as=2'), /NOPERM/)
+  const asRoot = [...secured, '--user=root', `--password-file=${path('word')}`]
+  await quorate('role', 'add', 'own', ...asRoot)
+  await quorate('role', 'grant', 'own', 'readwrite', '/own/', '--prefix', ...asRoot)
+  await quorate('user', 'grant', 'ann', 'own', ...asRoot)
+  assert.match(
+    await quorate(...as('ann'), '--prefix=/shop/', '--as=/own/'),
+    /progress to \/own\/quorate-restore/,
+  )
+  assert.equal(await quorate('get', '/own/', '--prefix', ...asRoot), '/own/mode\topen\n')
   assert.match(await refusal(...as('root'), '--topic=ordres'), /did you mean orders\?/)
   assert.match(await refusal(...as('root'), '--topic=orders', '--as=a/b'), /other characters/)
   assert.match(await refusal(...as('root'), '--topic=orders', '--prefix=/'), /name one part/)

@@ -132,7 +132,12 @@ async function forDatabase(...[args, name, options]: Parameters<Connect>): Promi
     title: databaseName(saved),
     async open(state, scratch) {
       const part = await readSavedRedis(state, saved, scratch)
-      const restore = await prepareDatabase({ ...part, ...options, target, calls, time: createNodeTime() })
+      const world = {
+        calls,
+        time: createNodeTime(),
+        warn: (text: string) => warn(shownText(Buffer.from(text))),
+      }
+      const restore = await prepareDatabase({ ...part, ...options, ...world, target })
       return { part, restore }
     },
     close: () => calls.close(),
@@ -163,4 +168,9 @@ async function run(args: ClientArguments, restore: PartRestore): Promise<void> {
   } finally {
     clearInterval(logging)
   }
+  await restore.removeMarker?.().catch((error: unknown) => {
+    if (!isQuorateError(error)) throw error
+    const remedy = 'Do not restore again, but delete the keys that have quorate-restore: in their names'
+    warn(`the restore is complete, but its marker may remain: ${error.message}. ${remedy}`)
+  })
 }

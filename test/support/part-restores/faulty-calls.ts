@@ -120,8 +120,10 @@ export class FaultyCalls implements PartCluster {
     this.#isKilled = false
     const run = async (): Promise<string | undefined> => {
       const restore = await prepare()
-      if (restore.plan.refusal === undefined && !restore.plan.isDone) await restore.run()
-      return restore.plan.refusal
+      if (restore.plan.refusal !== undefined || restore.plan.isDone) return restore.plan.refusal
+      await restore.run()
+      await restore.removeMarker?.()
+      return undefined
     }
     try {
       return await this.#cluster.scheduler.complete(run(), runMsMax)

@@ -1,7 +1,7 @@
 /**
  * backup/part-plans: what the restore of one part into a running cluster will do, or why it must not begin.
  *
- * Files in reading order: `plan`, `room`, then one for each kind of part.
+ * Files in reading order: `plan`, `room`, `resumption`, then one for each kind of part.
  */
 export {
   type KeyFacts,
@@ -21,5 +21,6 @@ export {
   planDatabase,
   type RedisDatabase,
 } from './redis-plan.ts'
+export { lostProgressText, resumptionOf, type SavedSource, type UnfinishedRestore } from './resumption.ts'
 export { type Rooms, roomsOf } from './room.ts'
 export { missingTopicText, planTopic } from './topic-plan.ts'

@@ -1,4 +1,12 @@
 import { counted, listed, type Plan, type PlanOptions, sizeText } from './plan.ts'
+import {
+  continuationText,
+  otherRestoreText,
+  restartWarnings,
+  resumptionOf,
+  type SavedSource,
+  type UnfinishedRestore,
+} from './resumption.ts'
 import { type Room, shortageOf } from './room.ts'
 
 /** Enough of a key to tell whether it is the same. */
@@ -10,8 +18,13 @@ export interface KeyFacts {
 /** `conflict` stands for a change that needs a flag. */
 export type KeyFate = 'equal' | 'add' | 'overwrite' | 'delete' | 'keep' | 'conflict'
 
-export interface KeySurvey {
+export interface KeySurvey extends PlanOptions, SavedSource {
   readonly target: string
+  readonly marker: UnfinishedRestore | undefined
+  readonly markerKey: string
+  readonly nowMs: number
+  /** The target is no longer known as the first plan has seen it. */
+  readonly isCompacted: boolean
   /** Of the saved keys under the prefix. */
   readonly leftOut: { readonly leased: number; readonly expired: number }
   readonly counts: Readonly<Record<KeyFate, number>>
@@ -46,15 +59,26 @@ export function keyFateOf(
   return saved === undefined ? 'delete' : 'overwrite'
 }
 
-export function planKeys({ target, leftOut, counts, conflicts, bytes }: KeySurvey, room: Room): Plan {
+export function planKeys(survey: KeySurvey, room: Room): Plan {
+  const { target, marker, markerKey, leftOut, counts, conflicts, bytes } = survey
+  const name = target === '' ? 'all keys' : `the keys under ${target}`
+  const resumption = resumptionOf(marker, survey)
+  if (marker !== undefined && resumption === 'refuse')
+    return {
+      lines: [`target    ${name}`],
+      warnings: [],
+      refusal: otherRestoreText(marker, markerKey),
+      isDone: false,
+    }
+  const continued = resumption === 'continue' ? marker : undefined
   const lines = [
-    `target    ${target === '' ? 'all keys' : `the keys under ${target}`}`,
+    `target    ${name}${continued === undefined ? '' : `: ${continuationText(continued, survey.nowMs)}`}`,
     `adds      ${counted(counts.add, 'key')}`,
     ...(counts.overwrite > 0 ? [`REPLACES  ${counted(counts.overwrite, 'key')}`] : []),
     ...(counts.delete > 0 ? [`DELETES   ${counted(counts.delete, 'key')}`] : []),
     `leaves    ${counted(counts.equal, 'key')} with the saved value, and ${counts.keep} with another value or a lease`,
     `omits     ${counted(leftOut.leased, 'saved key')} with an ordinary lease, and ${leftOut.expired} after their TTL`,
-    `writes    ${sizeText(bytes)}`,
+    `writes    ${sizeText(bytes)}, and its progress to ${markerKey}`,
   ]
   const conflict =
     `the target has ${counted(counts.conflict, 'key')} that the backup lacks or has with another value: ` +
@@ -63,8 +87,15 @@ export function planKeys({ target, leftOut, counts, conflicts, bytes }: KeySurve
   const shortage = shortageOf(room, bytes)
   const remedy = 'Delete keys and compact their history, or raise --quota-backend-bytes or enlarge the disks'
   const refusal = counts.conflict > 0 ? conflict : shortage && `the keys do not fit: ${shortage}. ${remedy}`
-  const isDone = counts.add + counts.overwrite + counts.delete + counts.conflict === 0
-  return { lines, warnings: [], refusal, isDone }
+  const isDone = marker === undefined && counts.add + counts.overwrite + counts.delete + counts.conflict === 0
+  const compaction =
+    'the history since the first run is compacted. No delivered key comes back, but one that the target had before, ' +
+    'and that a client has deleted since, can'
+  const warnings = [
+    ...restartWarnings(marker, survey),
+    ...(continued && survey.isCompacted ? [compaction] : []),
+  ]
+  return { lines, warnings, refusal, isDone }
 }
 
 /** `names` are all keys of the backup. `lastSeen` is a value for --at. */

@@ -1,5 +1,13 @@
 import { alwaysWritableStringSizeMax } from '../../../redis/commands/index.ts'
 import { counted, listed, type Plan, type PlanOptions, sizeText } from './plan.ts'
+import {
+  continuationText,
+  otherRestoreText,
+  restartWarnings,
+  resumptionOf,
+  type SavedSource,
+  type UnfinishedRestore,
+} from './resumption.ts'
 
 /** A number from 0 to 15, or the sharded database of Redis Cluster. */
 export type RedisDatabase = number | 'cluster'
@@ -19,19 +27,20 @@ export interface DatabaseSurvey {
 export interface FoundDatabase {
   /** Without the marker. */
   readonly keyCount: number
-  /** Of the content whose restore is incomplete. */
-  readonly marker: string | undefined
+  readonly marker: UnfinishedRestore | undefined
   readonly isAlwaysWritable: boolean
   readonly takesLists: boolean
+  /** A script can write keys and the progress at once. */
+  readonly isAtomic: boolean
   /** The memory that Redis data may still use. */
   readonly freeBytes: number
 }
 
-interface DatabaseFacts extends PlanOptions {
+interface DatabaseFacts extends PlanOptions, SavedSource {
   readonly saved: DatabaseSurvey
-  readonly source: string
   readonly target: RedisDatabase
   readonly found: FoundDatabase
+  readonly nowMs: number
 }
 
 export function databaseName(database: RedisDatabase): string {
@@ -39,31 +48,43 @@ export function databaseName(database: RedisDatabase): string {
 }
 
 export function planDatabase(facts: DatabaseFacts): Plan {
-  const { saved } = facts
+  const { saved, found } = facts
   const lines = [
     `keys      ${saved.keyCount}, about ${sizeText(saved.bytes)} in memory`,
     `target    ${targetText(facts)}`,
   ]
-  const warnings = saved.isHalfRestored
-    ? ['this state is from the middle of another restore, and lacks keys']
-    : []
+  const warnings = [
+    ...(saved.isHalfRestored ? ['this state is from the middle of another restore, and lacks keys'] : []),
+    ...restartWarnings(found.marker, facts),
+    ...(found.isAtomic ? [] : [repetitionWarning(found)]),
+  ]
   return { lines, warnings, refusal: refusalOf(facts), isDone: false }
 }
 
-function targetText({ target, found, source, onConflict }: DatabaseFacts): string {
+function repetitionWarning({ isAlwaysWritable, takesLists }: FoundDatabase): string {
+  const cause = isAlwaysWritable && !takesLists ? 'the target is always writable' : 'the target refuses EVAL'
+  return `${cause}, so after an interruption, the keys of the last batch can be written twice. The command then names them`
+}
+
+function targetText(facts: DatabaseFacts): string {
+  const { target, found, onConflict } = facts
   const [name, keys] = [databaseName(target), counted(found.keyCount, 'key')]
-  if (found.marker === source) return `continues the interrupted restore of ${name}, which has ${keys}`
+  if (found.marker !== undefined && resumptionOf(found.marker, facts) === 'continue')
+    return `${name}: ${continuationText(found.marker, facts.nowMs)}`
   if (found.keyCount === 0) return `fills ${name}, which is empty`
   if (onConflict === 'replace') return `DELETES the ${keys} of ${name} first`
   return onConflict === 'keep' ? `adds the missing keys to the ${keys} of ${name}` : `${name} has ${keys}`
 }
 
-function refusalOf({ saved, source, target, found, onConflict }: DatabaseFacts): string | undefined {
-  const isContinued = found.marker === source
+function refusalOf(facts: DatabaseFacts): string | undefined {
+  const { saved, target, found, onConflict } = facts
+  const resumption = resumptionOf(found.marker, facts)
+  if (found.marker !== undefined && resumption === 'refuse')
+    return otherRestoreText(found.marker, 'the keys that begin with quorate-restore:')
+  const isContinued = resumption === 'continue'
   if (found.keyCount > 0 && !isContinued && onConflict === 'refuse')
     return (
-      `${databaseName(target)} has ${counted(found.keyCount, 'key')}` +
-      `${found.marker === undefined ? '' : ', from an interrupted restore of another state'}. Give --keep to add only ` +
+      `${databaseName(target)} has ${counted(found.keyCount, 'key')}. Give --keep to add only ` +
       'the missing keys, --replace to delete all first, or --as NUMBER to restore into another database'
     )
   const unfit = unfitPart(saved, found)

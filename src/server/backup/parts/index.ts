@@ -4,9 +4,11 @@
  * Invariants
  * 1. Nothing changes before `run`.
  * 2. All progress is in the cluster. After an interruption at any point, a new run gives the result of an uninterrupted one.
+ * 3. No attempt writes a key that an earlier one has delivered. Where it cannot know, it names the key first.
  *
- * Files in reading order: `part-restore`; `topic-restore`; `saved-keys` and `key-restore`; `last-names`, `saved-database`,
- * `redis-values`, `redis-calls` and `redis-restore`. Reasons: docs/internals/design/backups.md.
+ * Files in reading order: `part-restore`; `topic-restore`; `saved-keys`, `key-progress` and `key-restore`; `last-names`,
+ * `saved-database`, `redis-values`, `redis-calls`, `redis-progress` and `redis-restore`.
+ * Reasons: docs/internals/design/backups.md.
  */
 export { prepareKeys } from './key-restore.ts'
 export type { PartCluster, PartRestore } from './part-restore.ts'

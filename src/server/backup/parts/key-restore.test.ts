@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import test from 'node:test'
-import { FaultyCalls } from '../../../../test/support/part-restores/faulty-calls.ts'
+import { FaultyCalls, Killed } from '../../../../test/support/part-restores/faulty-calls.ts'
 import { WiredCluster } from '../../../../test/support/wired-cluster.ts'
-import { emptyBytes, latin1FromBytes, utf8Encode } from '../../../base/util/index.ts'
+import { emptyBytes, latin1FromBytes, QuorateError, utf8Encode } from '../../../base/util/index.ts'
 import * as codec from '../../../etcd/codec/index.ts'
 import type { StateItem } from '../../../etcd/mvcc/index.ts'
 import { missingKeysText, type PlanOptions } from '../part-plans/index.ts'
@@ -15,10 +15,15 @@ type Saved = readonly (readonly [key: string, value: string | undefined, lease?:
 const digest = (value: Uint8Array): string => hash('sha256', value, 'base64')
 const [session, token, oldToken] = [1n, 2n ** 63n + 2n, 3n]
 
+/** Three batches, which are not in the order of their names. */
+const jobs = Array.from({ length: 250 }, (_, at) => `app/job${999 - at}`)
+const savedJobs: Saved = jobs.map((key) => [key, 'payload'])
+const hasJobs = (request: Uint8Array): boolean => latin1FromBytes(request).includes('payload')
+
 class Story {
   readonly cluster: WiredCluster
   readonly calls: FaultyCalls
-  readonly #items: StateItem[]
+  readonly items: StateItem[]
 
   static async start(saved: Saved, voters = 1, seed = 1): Promise<Story> {
     const story = new Story(saved, voters, seed)
@@ -31,7 +36,7 @@ class Story {
     this.calls = new FaultyCalls(this.cluster, seed)
     const nowMs = this.calls.time.wallMs()
     const times = { ttlSeconds: 3_600, remainingSeconds: 0 }
-    this.#items = [
+    this.items = [
       { kind: 'lease', lease: { id: session, ...times } },
       { kind: 'lease', lease: { id: token, ...times, deadlineMs: nowMs + 60_000 } },
       { kind: 'lease', lease: { id: oldToken, ...times, deadlineMs: nowMs - 1 } },
@@ -52,14 +57,15 @@ class Story {
     onConflict: PlanOptions['onConflict'] = 'refuse',
     target = 'app/',
   ): Promise<PartRestore> => {
-    const saved = savedKeysIn(this.#items, 'app/', digest)
+    const saved = savedKeysIn(this.items, 'app/', digest)
     return prepareKeys(this.calls, {
       saved,
+      savedAt: 'noon',
       prefix: 'app/',
       target,
       onConflict,
       digest,
-      withItems: (use) => use(this.#items),
+      withItems: (use) => use(this.items),
     })
   }
 
@@ -75,6 +81,33 @@ class Story {
       'KV/Put',
       codec.encodePutRequest({ ...put, prevKv: false, ignoreValue: false, ignoreLease: false }),
     )
+  }
+
+  /** A client deletes keys, by default all jobs. Returns their names. */
+  async take(key = 'app/j', end = 'app/k'): Promise<string[]> {
+    const request = codec.encodeDeleteRangeRequest({
+      key: utf8Encode(key),
+      rangeEnd: utf8Encode(end),
+      prevKv: true,
+    })
+    const response = await this.calls.send('/etcdserverpb.KV/DeleteRange', request)
+    return codec.decodeDeleteRangeResponse(response).prevKvs.map((pair) => latin1FromBytes(pair.key))
+  }
+
+  /** Runs the command until its first batch is written. */
+  async interrupt(prepare: () => Promise<PartRestore>): Promise<void> {
+    const { before } = this.calls
+    let count = 0
+    this.calls.before = (path, request) => {
+      if (hasJobs(request) && ++count > 1) throw new Killed()
+      return before(path, request)
+    }
+    assert.equal(await this.calls.once(prepare), 'killed')
+    this.calls.before = before
+  }
+
+  async names(): Promise<string[]> {
+    return (await this.keys()).map((line) => line.slice(0, line.indexOf('=')))
   }
 
   /** Each with its value and its version. */
@@ -131,6 +164,7 @@ test('a key that a client writes after the plan keeps its value', async () => {
     await story.cluster.scheduler.complete(planned.run()),
     /restored 2 keys; 2 keys that clients have changed/,
   )
+  await story.cluster.scheduler.complete(planned.removeMarker?.() ?? Promise.resolve())
   assert.deepEqual(await story.keys(), ['app/a=1 1', 'app/b=later 1', 'app/c=3 1', 'app/d=later 2'])
 })
 
@@ -191,3 +225,101 @@ test('for a missing prefix, the error names its neighbours', () => {
   assert.match(missingKeysText('/app/user/', state), /as of noon\. It has \/app\/mode, \/app\/users\/$/)
   assert.match(missingKeysText('/ap/users/', state), /It has \/app\/, \/jobs\/$/)
 })
+
+test('after a kill at any step, no key comes back that a client has deleted', async () => {
+  const story = await Story.start(savedJobs)
+  const { calls, cluster, prepare } = story
+  for (let step = 1; ; step++) {
+    const onConflict = (['refuse', 'keep', 'replace'] as const)[step % 3]
+    calls.killAfter(step)
+    if ((await calls.once(() => prepare(onConflict))) !== 'killed') return assert.ok(step > 6)
+    const taken = await cluster.scheduler.complete(story.take())
+    assert.equal(await calls.once(() => prepare(onConflict)), undefined)
+    assert.deepEqual([...taken, ...(await story.names())].sort(), jobs.toSorted())
+    await cluster.scheduler.complete(story.take())
+  }
+})
+
+test('neither a retry nor a late request brings a deleted key back', async () => {
+  const story = await Story.start(savedJobs)
+  const { calls, cluster } = story
+  const taken: string[] = []
+  const sent: Uint8Array[] = []
+  const sendAll = async (): Promise<void> => {
+    for (const request of sent) await calls.send('/etcdserverpb.KV/Txn', request)
+  }
+  // The command sends the request a second time, as after a lost reply.
+  calls.before = async (_, request) => {
+    if (!hasJobs(request)) return
+    sent.push(request)
+    await sendAll()
+    taken.push(...(await story.take()))
+  }
+  assert.equal(await calls.once(story.prepare), undefined)
+  await cluster.scheduler.complete(sendAll())
+  assert.deepEqual([taken.sort(), await story.names()], [jobs.toSorted(), []])
+})
+
+for (const [onConflict, isCompacted] of [
+  ['refuse', false],
+  ['replace', false],
+  ['replace', true],
+] as const) {
+  const history = isCompacted ? 'without' : 'with'
+  test(`a second run (${onConflict}) keeps what clients have done since, ${history} the history`, async () => {
+    const story = await Story.start(savedJobs)
+    const { calls, cluster } = story
+    const prepare = (): Promise<PartRestore> => story.prepare(onConflict)
+    await story.put('app/job750', 'payload')
+    await story.interrupt(prepare)
+    for (const key of ['app/job999', 'app/job751', 'app/new']) await story.put(key, 'own')
+    for (const key of ['app/job998', 'app/job750']) await cluster.scheduler.complete(story.take(key, ''))
+    if (isCompacted) {
+      const range = codec.encodeRangeRequest({ ...codec.plainRangeRequest, key: utf8Encode('any') })
+      const revision = codec.decodeRangeResponse(await story.call('KV/Range', range)).header?.revision ?? 0
+      await story.call('KV/Compact', codec.encodeCompactionRequest({ revision, physical: false }))
+    }
+    const { plan } = await cluster.scheduler.complete(prepare())
+    assert.match(plan.lines.join(), /continues the restore that began 0 minutes ago/)
+    assert.equal(/is compacted/.test(plan.warnings.join()), isCompacted)
+    assert.equal(await calls.once(prepare), undefined)
+    const keys = await story.keys()
+    assert.deepEqual(
+      keys.filter((line) => !line.endsWith('=payload 1')),
+      ['app/job751=own 1', 'app/job999=own 2', 'app/new=own 1'],
+    )
+    const deleted = isCompacted ? ['app/job998'] : ['app/job998', 'app/job750']
+    assert.deepEqual([...deleted, ...(await story.names())].sort(), [...jobs, 'app/new'].sort())
+  })
+}
+
+test('the marker of other saved keys is refused also with --keep, and --replace begins anew', async () => {
+  const story = await Story.start([...savedJobs, ['apple', 'x'], ['app/newer', 'x']])
+  const { calls, cluster, prepare } = story
+  await story.interrupt(prepare)
+  await cluster.scheduler.complete(story.take())
+  story.items.pop()
+  assert.match((await calls.once(() => prepare('keep'))) ?? '', /unfinished restore of another part or time/)
+  assert.equal(await calls.once(() => prepare('replace')), undefined)
+  assert.deepEqual(await story.names(), jobs.toSorted())
+})
+
+for (const [marker, place] of [
+  ['quorate-restore:unfinished:app/', 'outside the prefix'],
+  ['app/quorate-restore:unfinished', 'within the prefix for a user who may write only that'],
+]) {
+  test(`the marker is ${place}`, async () => {
+    const story = await Story.start(savedJobs)
+    const { calls, cluster, prepare } = story
+    calls.before = (path, request) => {
+      const isOutside = path.endsWith('Txn') && latin1FromBytes(request).includes('unfinished:app/')
+      if (isOutside && marker?.startsWith('app/'))
+        throw new QuorateError('invalid-argument', 'etcdserver: permission denied')
+    }
+    await story.interrupt(() => prepare('replace'))
+    const taken = await cluster.scheduler.complete(story.take())
+    assert.deepEqual(await story.names(), [marker])
+    assert.equal(await calls.once(() => prepare('replace')), undefined)
+    assert.deepEqual([...taken, ...(await story.names())].sort(), jobs.toSorted())
+  })
+}

@@ -1,21 +1,19 @@
 import {
   bytesFromLatin1,
   copyBytes,
-  emptyBytes,
   equalBytes,
   type LeaseId,
   latin1FromBytes,
   present,
 } from '../../../base/util/index.ts'
 import {
-  type Compare,
   decodeRangeResponse,
-  decodeTxnResponse,
   encodeLeaseGrantRequest,
   encodeRangeRequest,
-  encodeTxnRequest,
   type KeyValue,
   plainRangeRequest,
+  type RangeRequest,
+  type RangeResponse,
   type RequestOp,
   type ResponseOp,
 } from '../../../etcd/codec/index.ts'
@@ -28,14 +26,27 @@ import {
   leaseFateOf,
   type PlanOptions,
   planKeys,
+  resumptionOf,
   shownName,
 } from '../part-plans/index.ts'
-import { inParallel, type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
-import { type Digest, nameUnder, type SavedKey, type SavedKeys } from './saved-keys.ts'
+import {
+  callKeys,
+  deleteOf,
+  foundIn,
+  ifUnchanged,
+  isMarkerKey,
+  type KeyMarker,
+  KeyProgress,
+  putOf,
+  readOf,
+} from './key-progress.ts'
+import { type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
+import { type Digest, nameUnder, type SavedKey, type SavedKeys, sourceOf } from './saved-keys.ts'
 
 /** Prefixes have a character for each byte. */
 interface KeyOptions extends PlanOptions {
   readonly saved: SavedKeys
+  readonly savedAt: string
   readonly prefix: string
   readonly target: string
   readonly digest: Digest
@@ -47,12 +58,14 @@ interface Change {
   readonly key: Uint8Array
   /** That which the plan has seen. 0: the key did not exist. */
   readonly modRevision: number
+  /** Among the saved keys. Deletions come after them, and have none: their condition makes them safe to repeat. */
+  readonly position: number | undefined
   /** Undefined deletes the key. */
   readonly put: { readonly value: Uint8Array; readonly lease: LeaseId } | undefined
 }
 
 /** The default limits of a transaction are 128 operations and 1.5 MiB. */
-const transaction = { changesMax: 100, bytesMax: 1024 * 1024, atOnce: 4 }
+const transaction = { changesMax: 100, bytesMax: 1024 * 1024 }
 const page = { firstKeys: 16, keysMax: 1_000, bytes: 4 * 1024 * 1024 }
 /** What the quota adds for each put. */
 const keyBytes = 256
@@ -61,31 +74,54 @@ const zero = Uint8Array.of(0)
 
 /** Compares the target with the saved keys. Errors: those of the cluster. */
 export async function prepareKeys(cluster: PartCluster, options: KeyOptions): Promise<PartRestore> {
-  const copy = new KeyRestore(cluster, options)
+  const progress = await KeyProgress.read(cluster, options.target)
+  const copy = new KeyRestore(cluster, options, progress)
   return {
     plan: planKeys(await copy.survey(), cluster.rooms.keys),
     run: () => copy.run(),
+    removeMarker: () => progress.remove(),
     progress: () => `${copy.doneCount} of ${counted(copy.plannedCount, 'key')} restored`,
   }
 }
 
 /**
- * Each change is a transaction of its own within a larger one, and happens only if its key is as the plan has seen it. So a retry
- * adds no revision, and a write of a client in between stays.
+ * Each change is a transaction of its own within a larger one, and happens only if its key is as the plan has seen it. So a write
+ * of a client in between stays. A later run plans with the target as the first one saw it, and leaves out what is delivered.
  */
 class KeyRestore {
   doneCount = 0
   readonly #cluster: PartCluster
   readonly #options: KeyOptions
-  /** The mod revision of each key that changes, by its name after the prefix. */
-  readonly #puts = new Map<string, number>()
+  readonly #progress: KeyProgress
+  /** As this run finds or begins it. */
+  readonly #marker: KeyMarker
+  readonly #isContinued: boolean
+  /** The keys that change, by their names after the prefix. A deletion has only its mod revision. */
+  readonly #puts = new Map<string, { readonly modRevision: number; readonly position: number }>()
   readonly #deletions = new Map<string, number>()
   readonly #grants = new Map<LeaseId, Promise<unknown>>()
   #overtakenCount = 0
+  #isCompacted = false
 
-  constructor(cluster: PartCluster, options: KeyOptions) {
+  constructor(cluster: PartCluster, options: KeyOptions, progress: KeyProgress) {
+    const { saved, savedAt, digest, onConflict } = options
+    const source = sourceOf(saved, digest)
+    const continued =
+      resumptionOf(progress.marker, { source, savedAt, onConflict }) === 'continue'
+        ? progress.marker
+        : undefined
     this.#cluster = cluster
     this.#options = options
+    this.#progress = progress
+    this.#isContinued = continued !== undefined
+    this.#marker = continued ?? {
+      source,
+      savedAt,
+      begunMs: cluster.time.wallMs(),
+      replaces: onConflict === 'replace',
+      revision: progress.revision,
+      position: 0,
+    }
   }
 
   get plannedCount(): number {
@@ -93,13 +129,16 @@ class KeyRestore {
   }
 
   async survey(): Promise<KeySurvey> {
-    const { saved, target, digest } = this.#options
+    const { saved, savedAt, target, digest, onConflict } = this.#options
     const nowMs = this.#cluster.time.wallMs()
     const leftOut = { leased: 0, expired: 0 }
-    const unseen = new Map<string, SavedKey>()
+    const unseen = new Map<string, SavedKey & { readonly position: number }>()
+    const delivered = new Set<string>()
+    let position = 0
     for (const [name, key] of saved.keys) {
       const fate = key.lease === 0n ? 'restored' : leaseFateOf(saved.leases.get(key.lease), nowMs)
-      if (fate === 'restored') unseen.set(name, key)
+      if (++position <= this.#marker.position) delivered.add(name)
+      else if (fate === 'restored') unseen.set(name, { ...key, position })
       else leftOut[fate]++
     }
     const counts: Record<KeyFate, number> = {
@@ -114,30 +153,46 @@ class KeyRestore {
     let bytes = 0
     const decide = (name: string, found: KeyValue | undefined): void => {
       const key = unseen.get(name)
-      const fate = keyFateOf(key, found && { digest: digest(found.value), lease: found.lease }, this.#options)
+      const isNewer = (found?.modRevision ?? 0) > this.#marker.revision
+      const facts = found && { digest: digest(found.value), lease: found.lease }
+      const fate = keyFateOf(key, facts, { onConflict: isNewer ? 'keep' : onConflict })
       unseen.delete(name)
       counts[fate]++
       if (fate === 'conflict' && conflicts.length < shownConflictsMax)
         conflicts.push(shownName(target + name))
       if (fate === 'delete') this.#deletions.set(name, found?.modRevision ?? 0)
-      if (fate !== 'add' && fate !== 'overwrite') return
-      this.#puts.set(name, found?.modRevision ?? 0)
-      bytes += keyBytes + target.length + name.length + (key?.valueBytes ?? 0)
+      if (key === undefined || (fate !== 'add' && fate !== 'overwrite')) return
+      this.#puts.set(name, { modRevision: found?.modRevision ?? 0, position: key.position })
+      bytes += keyBytes + target.length + name.length + key.valueBytes
     }
-    for await (const found of this.#targetKeys())
-      decide(latin1FromBytes(found.key).slice(target.length), found)
+    for await (const found of this.#targetKeys()) {
+      const key = latin1FromBytes(found.key)
+      if (!isMarkerKey(key) && !delivered.has(key.slice(target.length)))
+        decide(key.slice(target.length), found)
+    }
     for (const name of unseen.keys()) decide(name, undefined)
-    return { target: shownName(target), leftOut, counts, conflicts, bytes }
+    return {
+      source: this.#marker.source,
+      savedAt,
+      onConflict,
+      target: shownName(target),
+      marker: this.#progress.marker,
+      markerKey: shownName(this.#progress.key),
+      nowMs,
+      isCompacted: this.#isCompacted,
+      leftOut,
+      counts,
+      conflicts,
+      bytes,
+    }
   }
 
   async run(): Promise<string> {
-    await this.#options.withItems((items) =>
-      inParallel(
-        packed(this.#changes(items), sizeOfChange, transaction.bytesMax),
-        transaction.atOnce,
-        (changes) => this.#write(changes),
-      ),
-    )
+    if (!this.#isContinued) await this.#progress.begin(this.#marker)
+    await this.#options.withItems(async (items) => {
+      for (const changes of packed(this.#changes(items), sizeOfChange, transaction.bytesMax))
+        await this.#write(changes)
+    })
     const overtaken = `; ${counted(this.#overtakenCount, 'key')} that clients have changed meanwhile stay as they are`
     return `restored ${counted(this.doneCount - this.#overtakenCount, 'key')}${this.#overtakenCount > 0 ? overtaken : ''}`
   }
@@ -147,8 +202,7 @@ class KeyRestore {
     const { end } = prefixRange(first)
     let limit = page.firstKeys
     for (let key: Uint8Array | undefined = first.length > 0 ? first : zero; key !== undefined; ) {
-      const request = encodeRangeRequest({ ...plainRangeRequest, key, rangeEnd: end ?? zero, limit })
-      const { kvs, more } = decodeRangeResponse(await this.#call('/etcdserverpb.KV/Range', request))
+      const { kvs, more } = await this.#readPage({ ...plainRangeRequest, key, rangeEnd: end ?? zero, limit })
       yield* kvs
       const last = kvs.at(-1)
       key = more && last !== undefined ? bytesFromLatin1(`${latin1FromBytes(last.key)}\0`) : undefined
@@ -157,22 +211,34 @@ class KeyRestore {
     }
   }
 
+  /** At the revision of the first plan, while the history has it. */
+  async #readPage(range: RangeRequest): Promise<RangeResponse> {
+    const request = encodeRangeRequest({ ...range, revision: this.#isCompacted ? 0 : this.#marker.revision })
+    try {
+      return decodeRangeResponse(await callKeys(this.#cluster, 'Range', request))
+    } catch (error) {
+      if (this.#isCompacted || !String(error).includes('required revision has been compacted')) throw error
+      this.#isCompacted = true
+      return await this.#readPage(range)
+    }
+  }
+
   *#changes(items: Iterable<StateItem>): Iterable<Change> {
     const { saved, prefix, target } = this.#options
     for (const item of items) {
       const name = nameUnder(prefix, item)
       if (item.kind !== 'change' || name === undefined) continue
-      const [key, modRevision] = [saved.keys.get(name), this.#puts.get(name)]
-      if (modRevision === undefined || key?.revision !== item.revision) continue
+      const [key, planned] = [saved.keys.get(name), this.#puts.get(name)]
+      if (planned === undefined || key?.revision !== item.revision) continue
       // The reader may use the memory of the value again.
       yield {
         key: bytesFromLatin1(target + name),
-        modRevision,
+        ...planned,
         put: { value: copyBytes(item.record.value), lease: key.lease },
       }
     }
     for (const [name, modRevision] of this.#deletions)
-      yield { key: bytesFromLatin1(target + name), modRevision, put: undefined }
+      yield { key: bytesFromLatin1(target + name), modRevision, position: undefined, put: undefined }
   }
 
   async #write(changes: readonly Change[]): Promise<void> {
@@ -180,16 +246,35 @@ class KeyRestore {
     const isLive = ({ put }: Change): boolean => this.#deadlineOf(put?.lease ?? 0n) > time.wallMs()
     const live = changes.filter(isLive)
     await Promise.all(live.map(({ put }) => put?.lease && this.#grant(put.lease)))
-    const request = encodeTxnRequest({ compare: [], success: live.map(guarded), failure: [] })
+    let rest: readonly Change[]
     try {
-      const { responses } = decodeTxnResponse(await this.#call('/etcdserverpb.KV/Txn', request))
-      this.#overtakenCount += live.filter((change, at) => isOvertaken(change, responses[at])).length
-      this.doneCount += live.length
+      rest = await this.#commit(live)
     } catch (error) {
       // A lease has ended on the way.
       if (live.every(isLive)) throw error
-      await this.#write(live)
+      rest = live
     }
+    if (rest.length > 0) await this.#write(rest)
+  }
+
+  /** Returns the changes that must be sent again, because an earlier request has moved the marker, but not past them. */
+  async #commit(changes: readonly Change[]): Promise<readonly Change[]> {
+    const storedPosition = (): number => this.#progress.marker?.position ?? 0
+    const isDelivered = ({ position }: Change): boolean =>
+      position !== undefined && position <= storedPosition()
+    const open = changes.filter((change) => !isDelivered(change))
+    this.doneCount += changes.length - open.length
+    const last = open.at(-1)
+    if (last === undefined) return []
+    const next = { ...this.#marker, position: last.position ?? this.#options.saved.keys.size }
+    const reads = open.map(({ key }) => readOf(key))
+    const { succeeded, responses } = await this.#progress.advance(next, open.map(guarded), reads)
+    const isMade = (change: Change): boolean => succeeded || isDelivered(change)
+    this.#overtakenCount += open.filter(
+      (change, at) => isMade(change) && isOvertaken(change, responses[at]),
+    ).length
+    this.doneCount += open.filter(isMade).length
+    return open.filter((change) => !isMade(change))
   }
 
   #deadlineOf(lease: LeaseId): number {
@@ -213,37 +298,21 @@ class KeyRestore {
     this.#grants.set(id, granting)
     return granting
   }
-
-  #call(path: string, request: Uint8Array): Promise<Uint8Array> {
-    return persistently(this.#cluster.time, () => this.#cluster.call(path, request))
-  }
 }
 
 /** No change counts for less than its share of a full transaction. */
 function sizeOfChange({ key, put }: Change): number {
-  return Math.max(3 * key.length + (put?.value.length ?? 0), transaction.bytesMax / transaction.changesMax)
+  return Math.max(4 * key.length + (put?.value.length ?? 0), transaction.bytesMax / transaction.changesMax)
 }
 
 function guarded({ key, modRevision, put }: Change): RequestOp {
-  const unset = { version: 0, createRevision: 0, value: emptyBytes, lease: 0n, rangeEnd: emptyBytes }
-  const isEqualMod = { result: 0, target: 2 }
-  const compare: Compare = { ...unset, ...isEqualMod, key, modRevision }
-  const write: RequestOp =
-    put === undefined
-      ? { kind: 'requestDeleteRange', requestDeleteRange: { key, rangeEnd: emptyBytes, prevKv: false } }
-      : {
-          kind: 'requestPut',
-          requestPut: { key, ...put, prevKv: false, ignoreValue: false, ignoreLease: false },
-        }
-  const read: RequestOp = { kind: 'requestRange', requestRange: { ...plainRangeRequest, key } }
-  return { kind: 'requestTxn', requestTxn: { compare: [compare], success: [write], failure: [read] } }
+  const write = put === undefined ? deleteOf(key) : putOf(key, put)
+  return { kind: 'requestTxn', requestTxn: ifUnchanged(key, modRevision, [write], [readOf(key)]) }
 }
 
-/** False also if an earlier attempt has made the change. */
+/** `response` is that of `guarded`, or of a read. False also if an earlier attempt has made the change. */
 function isOvertaken({ put }: Change, response: ResponseOp | undefined): boolean {
-  const [read] =
-    response?.kind === 'responseTxn' && !response.responseTxn.succeeded ? response.responseTxn.responses : []
-  if (read?.kind !== 'responseRange') return false
-  const [found] = read.responseRange.kvs
+  if (response?.kind === 'responseTxn' && response.responseTxn.succeeded) return false
+  const found = foundIn(response?.kind === 'responseTxn' ? response.responseTxn.responses[0] : response)
   return found === undefined || put === undefined ? found !== put : !equalBytes(found.value, put.value)
 }

@@ -14,6 +14,8 @@ export interface PartRestore {
   readonly plan: Plan
   /** Only if the plan has no refusal, and is not done. Resolves with a line about the result. */
   run(): Promise<string>
+  /** Removes the marker of the progress. Call it when the result of `run` is shown: after it, the same command begins anew. */
+  removeMarker?(): Promise<void>
   /** A line about the state of `run`. */
   progress(): string
 }

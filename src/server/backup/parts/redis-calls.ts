@@ -44,14 +44,14 @@ export class RedisCalls {
     this.#database = database
   }
 
-  /** The first argument of each is its key. Those of one key keep their order. Other errors are among the replies. */
+  /** The first key of each chooses its node. Those of one key keep their order. Other errors are among the replies. */
   send(commands: readonly Command[]): Promise<readonly unknown[]> {
     return this.#closingOnError(async () => {
       if (this.#database !== 'cluster') return await this.#sendTo(undefined, commands)
       this.#primaries ??= await this.#readPrimaries()
       const primaries = this.#primaries
-      const byNode = Map.groupBy(commands.entries(), ([, [, key = '']]) => {
-        const slot = slotOf(key)
+      const byNode = Map.groupBy(commands.entries(), ([, command]) => {
+        const slot = slotOf(command[command[0] === 'EVAL' ? 3 : 1] ?? '')
         return nameOf(primaries.find(({ first, last }) => first <= slot && slot <= last))
       })
       const replies: unknown[] = []
@@ -66,6 +66,12 @@ export class RedisCalls {
       await Promise.all(sending)
       return replies
     })
+  }
+
+  /** Like `send`, with the errors of `required`. A RESTORE whose key exists is no error. */
+  async run(commands: readonly Command[]): Promise<readonly unknown[]> {
+    const replies = await this.send(commands)
+    return replies.map((reply, at) => (isBusyKey(reply) ? reply : required(reply, commands[at]?.[0] ?? '')))
   }
 
   /** For commands without a key. Returns the replies of each node that has a share of the database. */
@@ -136,8 +142,20 @@ export function required(reply: unknown, command: string): unknown {
   const refusal = /^NO(?:PERM|AUTH)/.test(message) ? 'permission-denied' : 'invalid-argument'
   throw new QuorateError(
     passingError.test(message) ? 'connection-lost' : refusal,
-    `Redis has refused ${command}: ${message}`,
+    `Redis has refused ${command}: ${message.replace(/\.$/, '')}${remedyOf(message)}`,
   )
+}
+
+export function isBusyKey(reply: unknown): boolean {
+  return reply instanceof Error && reply.message.startsWith('BUSYKEY')
+}
+
+function remedyOf(refusal: string): string {
+  if (refusal.startsWith('OOM '))
+    return '. Make room first: delete other keys, or raise maxmemory or --memory-budget'
+  return refusal.startsWith('MISCONF The disk')
+    ? '. Make room first: delete other data, or enlarge the disks'
+    : ''
 }
 
 function primariesIn(reply: unknown): readonly Primary[] {

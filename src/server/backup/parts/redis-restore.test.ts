@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { temporaryDirectory } from '../../../../test/processes/harness.ts'
-import { FaultyCalls } from '../../../../test/support/part-restores/faulty-calls.ts'
+import { FaultyCalls, Killed } from '../../../../test/support/part-restores/faulty-calls.ts'
 import { portFlag } from '../../../../test/support/redis-shards.ts'
+import { isLeftOut } from '../../../../test/support/slow.ts'
 import { WiredCluster } from '../../../../test/support/wired-cluster.ts'
 import { createNodeDisk } from '../../../base/platform/index.ts'
 import { present, QuorateError } from '../../../base/util/index.ts'
@@ -15,6 +16,7 @@ import type { PlanOptions, RedisDatabase } from '../part-plans/index.ts'
 import { readSavedRedis, type SavedState } from '../restore/index.ts'
 import { type ConnectRedis, type PartRestore, prepareDatabase, RedisCalls } from './index.ts'
 import { persistently } from './part-restore.ts'
+import type { Command } from './redis-calls.ts'
 
 const clusterPort = 7_000
 const later = 4_000_000_000_000
@@ -43,6 +45,9 @@ const allTypes = [
     `XDEL ${key} 1-0`,
   ]),
 ]
+/** Three batches. */
+const jobs = numbers.slice(0, 180).map((at) => `job:{${at % 5}}${at}`)
+const jobLines = jobs.map((key) => `SET ${key} ${'v'.repeat(3_000)}`)
 const readers: Readonly<Record<string, readonly string[]>> = {
   string: ['GET KEY'],
   list: ['LRANGE KEY 0 -1'],
@@ -57,6 +62,11 @@ class Story {
   readonly calls: FaultyCalls
   /** As an older release does for a large value. */
   refusesRenames = false
+  /** As for a user without that permission. */
+  refusesScripts = false
+  /** Runs before the command gets the replies, and may throw. */
+  afterReplies: (commands: readonly Command[]) => Promise<void> | void = () => undefined
+  readonly warnings: string[] = []
   readonly #t: TestContext
 
   static async start(t: TestContext, voters: number, seed = 1): Promise<Story> {
@@ -74,23 +84,44 @@ class Story {
 
   /** Without faults. */
   async run(database: RedisDatabase, ...lines: readonly string[]): Promise<readonly unknown[]> {
-    const calls = new RedisCalls(
-      this.#connector(database, (send) => send()),
-      database,
-    )
     const commands = lines.map((line) => line.split(' '))
-    const isRouted = (command: readonly string[]): boolean =>
-      command[0] !== 'KEYS' && command[0] !== 'FLUSHDB'
-    const send = async (): Promise<readonly unknown[]> =>
-      commands.every(isRouted) ? await calls.send(commands) : (await calls.sendToEach(commands)).flat(2)
-    const replies = await this.cluster.scheduler
-      .complete(persistently(this.calls.time, send))
-      .finally(() => calls.close())
+    const replies = await this.cluster.scheduler.complete(this.send(database, commands))
     assert.deepEqual(
       replies.filter((reply) => reply instanceof Error),
       [],
     )
     return replies
+  }
+
+  /** While the scheduler runs. */
+  send(database: RedisDatabase, commands: readonly Command[]): Promise<readonly unknown[]> {
+    const calls = new RedisCalls(
+      this.#connector(database, (send) => send()),
+      database,
+    )
+    const isRouted = (command: Command): boolean => command[0] !== 'KEYS' && command[0] !== 'FLUSHDB'
+    const send = async (): Promise<readonly unknown[]> =>
+      commands.every(isRouted) ? await calls.send(commands) : (await calls.sendToEach(commands)).flat(2)
+    return persistently(this.calls.time, send).finally(() => calls.close())
+  }
+
+  /** A client deletes all jobs that have arrived. */
+  async takeJobs(database: RedisDatabase): Promise<readonly string[]> {
+    const keys = (await this.send(database, [['KEYS', 'job*']])).map(String)
+    await this.send(
+      database,
+      keys.map((key) => ['DEL', key]),
+    )
+    return keys
+  }
+
+  /** Runs the command until the replies to its first saved keys arrive. */
+  async interrupt(prepare: () => Promise<PartRestore>): Promise<void> {
+    this.afterReplies = (commands) => {
+      if (hasSavedKeys(commands)) throw new Killed()
+    }
+    assert.equal(await this.calls.once(prepare), 'killed')
+    this.afterReplies = () => undefined
   }
 
   async content(database: RedisDatabase): Promise<Record<string, unknown>> {
@@ -129,7 +160,11 @@ class Story {
       onConflict: PlanOptions['onConflict'] = 'refuse',
     ): Promise<PartRestore> => {
       const calls = new RedisCalls(
-        this.#connector(target, (send) => this.calls.attempt(send)),
+        this.#connector(target, async (send, commands) => {
+          const replies = await this.calls.attempt(send)
+          await this.afterReplies(commands)
+          return replies
+        }),
         target,
       )
       return prepareDatabase({
@@ -138,12 +173,16 @@ class Story {
         target,
         onConflict,
         time: this.calls.time,
+        warn: (text) => this.warnings.push(text),
         wholeBytesMax: 4_000,
       })
     }
   }
 
-  #connector(database: RedisDatabase, attempt: FaultyCalls['attempt']): ConnectRedis {
+  #connector(
+    database: RedisDatabase,
+    attempt: (send: () => Promise<unknown[]>, commands: readonly Command[]) => Promise<unknown[]>,
+  ): ConnectRedis {
     let place = 0
     return async (node) => {
       const { nodes } = this.cluster
@@ -157,17 +196,24 @@ class Story {
           throw new QuorateError('connection-lost', 'the node is down')
         })
       const call = (command: readonly string[]): Promise<Reply> | Reply =>
-        this.refusesRenames && command[0] === 'RENAMENX'
+        (this.refusesRenames && command.includes('RENAMENX')) ||
+        (this.refusesScripts && command[0] === 'EVAL')
           ? { error: 'ERR too much' }
           : connection.call(command, 30_000)
       const send = async (commands: readonly (readonly string[])[]): Promise<unknown[]> =>
         (await Promise.all(commands.map(call))).map(answerOf)
       return {
-        send: (commands) => attempt(() => send(commands)),
+        send: (commands) => attempt(() => send(commands), commands),
         close: () => connection.close('the restore ends'),
       }
     }
   }
+}
+
+function hasSavedKeys(commands: readonly Command[]): boolean {
+  return commands.some(
+    (command) => command.includes('RESTORE') && command.some((text) => text.startsWith('job')),
+  )
 }
 
 function answerOf(reply: Reply): unknown {
@@ -306,5 +352,152 @@ for (const [key, write, read, written] of [
     if (key === 'list') await assert.rejects(second, /the large key list was changed by a client/)
     else assert.deepEqual([await second, await story.run(2, 'HLEN fields')], [undefined, [300]])
     assert.deepEqual(await story.run(2, read), [written])
+    assert.match(story.warnings.join(), new RegExp(`the large key ${key} was incomplete`))
   })
 }
+
+for (const target of [2, 'cluster', 0] as const) {
+  test(`after a kill at any step, no job comes back that a client has taken from database ${target}`, async (t) => {
+    if (target !== 2 && isLeftOut(t)) return
+    const story = await Story.start(t, 1)
+    const { calls, cluster } = story
+    const large =
+      target === 0
+        ? {}
+        : {
+            'job:list': `RPUSH job:list ${numbers.join(' ')}`,
+            'job:text': `SET job:text ${'v'.repeat(5_000)}`,
+          }
+    // Each large key ends a batch too.
+    const count = target === 0 ? 90 : 4
+    await story.run(1, ...jobLines.slice(0, count), ...Object.values(large))
+    const prepare = await story.read(await story.save(), 1)
+    const all = [...jobs.slice(0, count), ...Object.keys(large)].sort()
+    for (let step = 4; ; step++) {
+      const onConflict = (['refuse', 'keep', 'replace'] as const)[step % 3]
+      await story.run(target, 'FLUSHDB')
+      calls.killAfter(step)
+      if ((await calls.once(() => prepare(target, onConflict))) !== 'killed') return assert.ok(step > 10)
+      const taken = await cluster.scheduler.complete(story.takeJobs(target))
+      assert.equal(await calls.once(() => prepare(target, onConflict)), undefined)
+      assert.deepEqual([...taken, ...(await story.run(target, 'KEYS *'))].sort(), all)
+      assert.deepEqual(story.warnings, [])
+    }
+  })
+}
+
+for (const target of [2, 'cluster'] as const) {
+  test(`neither a retry nor a late request brings a taken job back to database ${target}`, async (t) => {
+    const story = await Story.start(t, 1)
+    await story.run(1, ...jobLines)
+    const prepare = await story.read(await story.save(), 1)
+    const taken: string[] = []
+    const sent: Command[] = []
+    story.afterReplies = async (commands) => {
+      if (!hasSavedKeys(commands)) return
+      taken.push(...(await story.takeJobs(target)))
+      sent.push(...commands)
+      await story.send(target, sent)
+      if (taken.length <= jobs.length) throw new QuorateError('connection-lost', 'the reply is lost')
+    }
+    assert.equal(await story.calls.once(() => prepare(target)), undefined)
+    await story.cluster.scheduler.complete(story.send(target, sent))
+    assert.deepEqual([taken.sort(), await story.run(target, 'KEYS *')], [jobs.toSorted(), []])
+  })
+}
+
+for (const [voters, target, cause] of [
+  [3, 0, 'is always writable'],
+  [1, 2, 'refuses EVAL'],
+] as const) {
+  test(`if the target ${cause}, only the jobs of the last batch come back, and they are named`, async (t) => {
+    const story = await Story.start(t, voters)
+    const { calls, cluster } = story
+    story.refusesScripts = target !== 0
+    await story.run(1, ...jobLines)
+    const prepare = await story.read(await story.save(), 1)
+    assert.match((await cluster.scheduler.complete(prepare(target))).plan.warnings.join(), new RegExp(cause))
+    const batches: (readonly string[])[] = []
+    story.afterReplies = async (commands) => {
+      if (!hasSavedKeys(commands) || batches.length === 2) return
+      await new Promise<void>((resolve) => cluster.scheduler.after(100, resolve))
+      if (batches.push(await story.takeJobs(target)) === 2) throw new Killed()
+    }
+    assert.equal(await calls.once(() => prepare(target)), 'killed')
+    await cluster.scheduler.run(1_000)
+    assert.equal(await calls.once(() => prepare(target)), undefined)
+    const [first = [], second = []] = batches
+    assert.deepEqual([...first, ...(await story.run(target, 'KEYS *'))].sort(), jobs.toSorted())
+    assert.deepEqual(
+      story.warnings.map((text) => text.split('deleted them: ')[1]?.split(', ').sort()),
+      [second.toSorted()],
+    )
+  })
+}
+
+test('keys that expire between two runs do not shift the progress', async (t) => {
+  const story = await Story.start(t, 1)
+  await story.run(1, ...jobLines, ...numbers.slice(0, 20).map((at) => `SET brief:${at} x PX 30000`))
+  const state = await story.save()
+  const prepare = await story.read(state, 1)
+  await story.interrupt(() => prepare(2))
+  await story.cluster.scheduler.run(30_000)
+  assert.equal(await story.calls.once(() => prepare(2)), undefined)
+  assert.deepEqual((await story.run(2, 'KEYS *')).toSorted(), jobs.toSorted())
+})
+
+test('the marker of another time is refused also with --keep, and --replace begins anew', async (t) => {
+  const story = await Story.start(t, 1)
+  const { calls, cluster } = story
+  await story.run(1, ...jobLines)
+  const earlier = await story.read(await story.save(), 1)
+  await story.run(1, 'SET newer x')
+  const newer = await story.read(await story.save(), 1)
+  for (const [prepare, count] of [
+    [newer, jobs.length + 1],
+    [earlier, jobs.length],
+  ] as const) {
+    await story.run(2, 'FLUSHDB')
+    await story.interrupt(() => earlier(2))
+    await cluster.scheduler.complete(story.takeJobs(2))
+    for (const onConflict of ['refuse', 'keep'] as const)
+      assert.match(
+        (await calls.once(() => newer(2, onConflict))) ?? '',
+        /unfinished restore of another part or time/,
+      )
+    assert.match((await cluster.scheduler.complete(prepare(2, 'replace'))).plan.warnings.join(), /gives up/)
+    assert.equal(await calls.once(() => prepare(2, 'replace')), undefined)
+    assert.deepEqual(await story.run(2, 'DBSIZE'), [count])
+  }
+})
+
+test('a restore stops if the progress of a slot is lost', async (t) => {
+  const story = await Story.start(t, 1)
+  await story.run(1, ...jobLines)
+  const prepare = await story.read(await story.save(), 1)
+  await story.interrupt(() => prepare('cluster'))
+  await story.run('cluster', `DEL ${(await story.run('cluster', 'KEYS quorate-restore:slot:*'))[0]}`)
+  await assert.rejects(
+    story.calls.once(() => prepare('cluster')),
+    /the progress of the restore is lost/,
+  )
+})
+
+test('when the memory ends, the error says to make room, and the next run continues', async (t) => {
+  const story = await Story.start(t, 1)
+  const { calls, cluster } = story
+  await story.run(1, ...jobLines)
+  const prepare = await story.read(await story.save(), 1)
+  story.afterReplies = async (commands) => {
+    if (hasSavedKeys(commands)) await story.send(2, [['CONFIG', 'SET', 'maxmemory', '1000']])
+  }
+  await assert.rejects(
+    calls.once(() => prepare(2)),
+    /OOM .*'maxmemory'\. Make room first/,
+  )
+  story.afterReplies = () => undefined
+  await story.run(2, 'CONFIG SET maxmemory 0')
+  const taken = await cluster.scheduler.complete(story.takeJobs(2))
+  assert.equal(await calls.once(() => prepare(2)), undefined)
+  assert.deepEqual([...taken, ...(await story.run(2, 'KEYS *'))].sort(), jobs.toSorted())
+})

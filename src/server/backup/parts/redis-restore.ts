@@ -1,5 +1,6 @@
 import type { Time } from '../../../base/io/index.ts'
-import { QuorateError } from '../../../base/util/index.ts'
+import { present, QuorateError } from '../../../base/util/index.ts'
+import { alwaysWritableStringSizeMax } from '../../../redis/commands/index.ts'
 import { slotOf } from '../../../redis/structures/index.ts'
 import {
   counted,
@@ -9,37 +10,51 @@ import {
   type PlanOptions,
   planDatabase,
   type RedisDatabase,
+  resumptionOf,
+  type SavedSource,
   shownName,
 } from '../part-plans/index.ts'
 import { type PartRestore, packed, persistently } from './part-restore.ts'
-import { type Command, type RedisCalls, required } from './redis-calls.ts'
+import { type Command, isBusyKey, type RedisCalls, required } from './redis-calls.ts'
+import {
+  createMarker,
+  isOwnKey,
+  type Marker,
+  markerKey,
+  RedisProgress,
+  readMarker,
+  type Step,
+} from './redis-progress.ts'
 import { expiryCommandsOf, piecesOf, restoreCommandOf, sizeOfValue } from './redis-values.ts'
 import type { SavedDatabase, SavedValue } from './saved-database.ts'
 
-interface DatabaseOptions extends PlanOptions {
+interface DatabaseOptions extends PlanOptions, SavedSource {
   readonly time: Time
   readonly calls: RedisCalls
   readonly database: SavedDatabase
   readonly saved: DatabaseSurvey
-  /** Names the saved content. */
-  readonly source: string
   readonly target: RedisDatabase
+  /** Hears of keys before they are perhaps written a second time. */
+  warn(text: string): void
   /** A larger collection is written in pieces. Default: what every node lets one command write. */
   readonly wholeBytesMax?: number
 }
 
-/**
- * A hash in the target, from before its first saved key until after the last. It has `source`. While a large key is incomplete,
- * `staged` names it if it has a temporary name, and `large` if it is written in place.
- */
-const markerKey = 'quorate-restore:unfinished'
-const temporaryPrefix = 'quorate-restore:large:'
+interface Found extends FoundDatabase {
+  readonly marker: Marker | undefined
+}
+
+interface PlacedValue extends SavedValue {
+  readonly position: number
+  readonly bytes: number
+}
+
 const wholeBytesDefault = 15 * 1024 * 1024
+/** A script has less time and memory than a command, so a larger value does not pass through one. */
+const smallBytesMax = 1024 * 1024
 const batchBytesMax = 256 * 1024
 /** The share of its memory budget at which a node refuses Redis writes. */
 const budgetShare = 0.75
-/** It waits for all replicas that run, for this time. */
-const replication: Command = ['WAIT', '1000', '2000']
 
 export function surveyDatabase(database: SavedDatabase, nowMs: number): DatabaseSurvey {
   const survey = {
@@ -69,23 +84,31 @@ export async function prepareDatabase(options: DatabaseOptions): Promise<PartRes
   const found = await persistently(options.time, () => inspect(options))
   const copy = new DatabaseRestore(options, found)
   return {
-    plan: planDatabase({ ...options, found }),
+    plan: planDatabase({ ...options, found, nowMs: options.time.wallMs() }),
     run: () => copy.run(),
+    removeMarker: () => copy.removeMarker(),
     progress: () => `${copy.doneCount} of ${counted(options.saved.keyCount, 'key')} restored`,
   }
 }
 
-async function inspect({ calls, target }: DatabaseOptions): Promise<FoundDatabase> {
-  const [marker] = await calls.send([['HGET', markerKey, 'source']])
+async function inspect({ calls, target }: DatabaseOptions): Promise<Found> {
+  const marker = await readMarker(calls)
   const nodes = await calls.sendToEach([['DBSIZE'], ['INFO', 'memory'], ['CONFIG', 'GET', 'maxmemory']])
   const count = nodes.reduce((sum, [size]) => sum + Number(required(size, 'DBSIZE')), 0)
-  const source = required(marker, 'HGET') ?? undefined
+  const abilities = target === 0 ? await abilitiesOf(calls) : { isAlwaysWritable: false, takesLists: true }
   return {
-    keyCount: Math.max(count - (source === undefined ? 0 : 1), 0),
-    marker: source === undefined ? undefined : String(source),
+    ...abilities,
+    keyCount: Math.max(count - (marker === undefined ? 0 : 1), 0),
+    marker,
     freeBytes: nodes.reduce((sum, [, information, setting]) => sum + freeBytesIn(information, setting), 0),
-    ...(target === 0 ? await abilitiesOf(calls) : { isAlwaysWritable: false, takesLists: true }),
+    isAtomic:
+      !isReplicatedLater(abilities) && (await calls.send([['EVAL', 'return 1', '1', markerKey]]))[0] === 1,
   }
+}
+
+/** The always-writable database takes lists only on a single node, where it behaves as a consistent one. */
+function isReplicatedLater(found: Pick<FoundDatabase, 'isAlwaysWritable' | 'takesLists'>): boolean {
+  return found.isAlwaysWritable && !found.takesLists
 }
 
 /** It asks by commands that change nothing. */
@@ -115,148 +138,170 @@ function freeBytesIn(information: unknown, setting: unknown): number {
 }
 
 /**
- * RESTORE writes a key only if it does not exist, so any of them can be sent again. The marker tells a later run that the keys of
- * the target are its own.
+ * RESTORE writes a key only if it does not exist, which keeps what a client has written. `RedisProgress` tells which keys are
+ * delivered, which keeps what a client has deleted.
  */
 class DatabaseRestore {
   doneCount = 0
   readonly #options: DatabaseOptions
-  readonly #isAlwaysWritable: boolean
-  /** One time for all attempts, so that they have the same keys. */
-  readonly #nowMs: number
-  #sentCountMax = 0
+  readonly #found: Found
+  readonly #wholeBytesMax: number
+  /** Also the time at which the saved keys are read, so that they have the same positions in all runs. */
+  #begunMs: number | undefined
+  #knownProgress: RedisProgress | undefined
 
-  constructor(options: DatabaseOptions, { isAlwaysWritable }: FoundDatabase) {
+  constructor(options: DatabaseOptions, found: Found) {
     this.#options = options
-    this.#isAlwaysWritable = isAlwaysWritable
-    this.#nowMs = options.time.wallMs()
+    this.#found = found
+    this.#wholeBytesMax = options.wholeBytesMax ?? wholeBytesDefault
+    if (resumptionOf(found.marker, options) === 'continue') this.#begunMs = found.marker?.begunMs
   }
 
   async run(): Promise<string> {
     const { time, target, saved } = this.#options
+    if (this.#begunMs !== undefined && this.#found.marker?.isClosed)
+      return `an earlier run has restored ${databaseName(target)}, so this one writes no key`
+    this.#begunMs ??= await persistently(time, () => this.#begin())
     await persistently(
       time,
       () => this.#fill(),
-      () => this.#sentCountMax,
+      () => this.doneCount,
     )
-    await persistently(time, async () => {
-      await this.#run([['DEL', markerKey]])
-      if (this.#isAlwaysWritable) await this.#run([replication])
+    return `restored ${databaseName(target)}: ${counted(saved.keyCount, 'saved key')}, with the later changes of clients`
+  }
+
+  removeMarker(): Promise<void> {
+    return persistently(this.#options.time, () => this.#progress.remove())
+  }
+
+  get #progress(): RedisProgress {
+    const { time, calls, target } = this.#options
+    this.#knownProgress ??= new RedisProgress({
+      time,
+      calls,
+      begunMs: present(this.#begunMs, 'the restore has begun'),
+      slots: target === 'cluster' ? slotsOf(this.#values()) : undefined,
+      isReplicatedLater: isReplicatedLater(this.#found),
     })
-    return `restored ${databaseName(target)}: it has the ${counted(saved.keyCount, 'saved key')}, or newer values of them`
+    return this.#knownProgress
+  }
+
+  /** Returns the time in the marker. An earlier attempt may have written it, also one of a run that was killed. */
+  async #begin(): Promise<number> {
+    const { time, calls, source, savedAt, onConflict } = this.#options
+    const replaces = onConflict === 'replace'
+    if (resumptionOf(await readMarker(calls), this.#options) === 'begin') {
+      if (replaces) for (const [reply] of await calls.sendToEach([['FLUSHDB']])) required(reply, 'FLUSHDB')
+      await createMarker(calls, { source, savedAt, replaces, begunMs: time.wallMs() })
+    }
+    const marker = await readMarker(calls)
+    if (marker?.source === source) return marker.begunMs
+    throw new QuorateError('conflict', 'another restore has begun in the database, or it was flushed')
   }
 
   async #fill(): Promise<void> {
-    const { source, database, wholeBytesMax = wholeBytesDefault } = this.#options
-    const [marked, large, staged] = await this.#readMarker()
-    // A node of the always-writable database can be lost with keys that it has acknowledged.
-    if (marked !== source || this.#isAlwaysWritable) this.doneCount = 0
-    if (marked !== source) await this.#begin()
-    else if (typeof large === 'string') await this.#resumeLarge(large)
-    else if (typeof staged === 'string') await this.#resumeStaged(staged)
-    const sized = sizedAfter(database(this.#nowMs), this.doneCount)
-    for (const batch of packed(
-      sized,
-      ({ bytes }) => (bytes > wholeBytesMax ? Infinity : bytes),
-      batchBytesMax,
-    )) {
-      const [first] = batch
-      if (first !== undefined && first.bytes > wholeBytesMax && first.value.type !== 'string')
-        await this.#writeLarge(first)
+    const bytesMax = Math.min(smallBytesMax, this.#wholeBytesMax)
+    const sizeOf = ({ bytes }: PlacedValue): number => (bytes > bytesMax ? Infinity : bytes)
+    await this.#progress.load()
+    for (const batch of packed(this.#undelivered(), sizeOf, batchBytesMax)) {
+      const last = present(batch.at(-1), 'no batch is empty')
+      await this.#warnOfRepetition(batch)
+      if (last.bytes > bytesMax) await this.#writeLarge(last)
       else await this.#writeWhole(batch)
-      this.doneCount += batch.length
-      this.#sentCountMax = Math.max(this.#sentCountMax, this.doneCount)
+      this.doneCount = Math.max(this.doneCount, last.position)
     }
-    if (this.#isAlwaysWritable) await this.#run([replication])
-    if ((await this.#readMarker())[0] !== source)
-      throw new QuorateError(
-        'conflict',
-        'the database was flushed during the restore, or its keys were evicted',
+    await this.#progress.close()
+  }
+
+  *#values(): Iterable<SavedValue> {
+    for (const saved of this.#options.database(present(this.#begunMs, 'the restore has begun')))
+      if (!isOwnKey(saved.key)) yield saved
+  }
+
+  *#undelivered(): Iterable<PlacedValue> {
+    let position = 0
+    for (const saved of this.#values())
+      if (this.#progress.deliveryOf(saved.key, ++position) !== 'done')
+        yield { ...saved, position, bytes: sizeOfValue(saved).bytes }
+  }
+
+  async #warnOfRepetition(batch: readonly PlacedValue[]): Promise<void> {
+    const { calls, warn } = this.#options
+    const keysWith = (delivery: string): readonly string[] =>
+      batch.flatMap(({ key, position }) =>
+        this.#progress.deliveryOf(key, position) === delivery ? [key] : [],
+      )
+    for (const key of keysWith('partly'))
+      warn(
+        `the large key ${shownName(key)} was incomplete: elements that a client has removed from it can come back`,
+      )
+    const doubtful = keysWith('perhaps')
+    if (doubtful.length === 0) return
+    const counts = await calls.run(doubtful.map((key) => ['EXISTS', key]))
+    const missing = doubtful.filter((_, at) => counts[at] === 0).map(shownName)
+    if (missing.length > 0)
+      warn(
+        `these keys were on their way at the interruption, and come back if a client has deleted them: ${missing.join(', ')}`,
       )
   }
 
-  async #readMarker(): Promise<readonly unknown[]> {
-    return (await this.#run([['HMGET', markerKey, 'source', 'large', 'staged']]))[0] as readonly unknown[]
+  async #writeWhole(batch: readonly PlacedValue[]): Promise<void> {
+    const steps = batch.map((saved) => ({ position: saved.position, command: restoreCommandOf(saved) }))
+    required(await this.#deliver(steps), 'RESTORE')
   }
 
-  async #begin(): Promise<void> {
-    const { calls, source, onConflict } = this.#options
-    if (onConflict === 'replace')
-      for (const [reply] of await calls.sendToEach([['FLUSHDB']])) required(reply, 'FLUSHDB')
-    // The interrupted restore of another state may have left half of a key.
-    const [, large, staged] = await this.#readMarker()
-    if (typeof staged === 'string') await this.#unstage(staged)
-    if (typeof large === 'string') {
-      if ((await this.#run([['EXISTS', large]]))[0] !== 0)
-        throw largeKeyError(large, 'is half of another saved state')
-      await this.#run([['HDEL', markerKey, 'large']])
-    }
-    await this.#run([['HSET', markerKey, 'source', source]])
-    if (this.#isAlwaysWritable) await this.#run([replication])
-  }
-
-  async #writeWhole(batch: readonly SavedValue[]): Promise<void> {
-    const replies = await this.#options.calls.send(batch.map(restoreCommandOf))
-    for (const [at, reply] of replies.entries())
-      if (!isBusyKey(reply)) required(reply, `RESTORE ${shownName(batch[at]?.key ?? '')}`)
-  }
-
-  /** The marker names the key while it is incomplete, so that the next attempt continues it. */
-  async #writeLarge(saved: SavedValue): Promise<void> {
-    if ((await this.#run([['EXISTS', saved.key]]))[0] !== 0) return
-    if (this.#isAlwaysWritable) return await this.#writeInPlace(saved)
-    // An earlier marker may have been evicted.
-    await this.#run([['DEL', temporaryNameOf(saved.key)]])
-    await this.#run([['HSET', markerKey, 'staged', saved.key]])
-    await this.#completeStaged(saved)
-  }
-
-  async #resumeStaged(key: string): Promise<void> {
-    if ((await this.#run([['EXISTS', key]]))[0] === 0)
-      for (const saved of this.#options.database(this.#nowMs))
-        if (saved.key === key) return await this.#completeStaged(saved)
-    await this.#unstage(key)
-  }
-
-  /** A key that a client has written meanwhile stays. */
-  async #completeStaged(saved: SavedValue): Promise<void> {
-    const temporary = temporaryNameOf(saved.key)
+  async #writeLarge(saved: PlacedValue): Promise<void> {
+    const { key, position } = saved
+    if (this.#progress.deliveryOf(key, position) === 'partly') return await this.#writeInPlace(saved)
+    const temporary = this.#progress.temporaryNameOf(key, position)
+    const cleaning: Step = { position, command: ['DEL', temporary] }
+    const skip = async (): Promise<void> => void required(await this.#deliver([cleaning]), 'DEL')
+    if (saved.expiresAt <= this.#options.time.wallMs() || (await this.#exists(key))) return await skip()
+    if (this.#found.isAlwaysWritable) return await this.#writeInPlace(saved)
     await this.#addMissing({ ...saved, key: temporary })
-    const [reply] = await this.#options.calls.send([['RENAMENX', temporary, saved.key]])
-    await this.#unstage(saved.key)
+    // A key that a client has written meanwhile stays.
+    const refusal = await this.#deliver([{ position, command: ['RENAMENX', temporary, key] }, cleaning])
+    // The steps have not run if a late request of an earlier attempt came first.
+    await this.#run([cleaning.command])
+    if (refusal === undefined) return
     // An older release copies the value, up to a limit. A missing key has expired.
-    const isRefused = reply instanceof Error && !reply.message.includes('no such key')
-    if (isRefused && (await this.#run([['EXISTS', saved.key]]))[0] === 0) await this.#writeInPlace(saved)
+    if (refusal.message.includes('no such key') || (await this.#exists(key))) await skip()
+    else await this.#writeInPlace(saved)
   }
 
-  async #unstage(key: string): Promise<void> {
-    await this.#run([['DEL', temporaryNameOf(key)]])
-    await this.#run([['HDEL', markerKey, 'staged']])
-  }
-
-  async #writeInPlace(saved: SavedValue): Promise<void> {
-    await this.#run([['HSET', markerKey, 'large', saved.key]])
-    await this.#completeLarge(saved)
-  }
-
-  async #resumeLarge(key: string): Promise<void> {
-    for (const saved of this.#options.database(this.#nowMs))
-      if (saved.key === key) return await this.#completeLarge(saved)
-    // It has expired meanwhile. The marker may be in another shard, so this takes two steps.
-    await this.#run([['DEL', key]])
-    await this.#run([['HDEL', markerKey, 'large']])
-  }
-
-  async #completeLarge(saved: SavedValue): Promise<void> {
+  async #writeInPlace(saved: PlacedValue): Promise<void> {
+    const { key, position } = saved
+    const span = { done: position - 1, sent: position }
+    await this.#progress.announce(this.#isWhole(saved) ? span : { ...span, incomplete: key })
     await this.#addMissing(saved)
-    await this.#run([['HDEL', markerKey, 'large']])
+    await this.#progress.confirm(position)
+  }
+
+  #deliver(steps: readonly Step[]): Promise<Error | undefined> {
+    return this.#found.isAtomic ? this.#progress.deliverOnce(steps) : this.#progress.deliverAnnounced(steps)
+  }
+
+  #isWhole(saved: PlacedValue): boolean {
+    if (saved.value.type === 'string') return true
+    if (saved.bytes > this.#wholeBytesMax) return false
+    const isTaken = (argument: string): boolean => argument.length <= alwaysWritableStringSizeMax
+    return !this.#found.isAlwaysWritable || restoreCommandOf(saved).every(isTaken)
+  }
+
+  async #exists(key: string): Promise<boolean> {
+    return (await this.#run([['EXISTS', key]]))[0] !== 0
   }
 
   /** It only adds, because clients may have written to the key. */
-  async #addMissing(saved: SavedValue): Promise<void> {
+  async #addMissing(saved: PlacedValue): Promise<void> {
+    if (this.#isWhole(saved)) {
+      const [reply] = await this.#options.calls.send([restoreCommandOf(saved)])
+      if (!isBusyKey(reply)) required(reply, `RESTORE ${shownName(saved.key)}`)
+      return
+    }
     const { key, value } = saved
     const presentCount = await this.#countPresent(saved)
-    await this.#runAll(piecesOf(saved, { presentCount, keepsValues: !this.#isAlwaysWritable }))
+    await this.#runAll(piecesOf(saved, { presentCount, keepsValues: !this.#found.isAlwaysWritable }))
     const hasOrder = value.type === 'list' || value.type === 'stream'
     if (hasOrder && (await this.#countPresent(saved)) !== value.count) throw changedError(key)
     await this.#runAll(expiryCommandsOf(saved))
@@ -283,43 +328,21 @@ class DatabaseRestore {
     for (const batch of packed(commands, sizeOf, batchBytesMax)) await this.#run(batch)
   }
 
-  async #run(commands: readonly Command[]): Promise<readonly unknown[]> {
-    const replies = await this.#options.calls.send(commands)
-    // The empty stream that begins a large one is there already.
-    return replies.map((reply, at) => (isBusyKey(reply) ? reply : required(reply, commands[at]?.[0] ?? '')))
+  #run(commands: readonly Command[]): Promise<readonly unknown[]> {
+    return this.#options.calls.run(commands)
   }
 }
 
-function isOwnKey(key: string): boolean {
-  return key === markerKey || key.startsWith(temporaryPrefix)
-}
-
-/** It has the key's slot, because Redis Cluster renames only within one. */
-function temporaryNameOf(key: string): string {
-  const slot = slotOf(key)
-  let tag = 0
-  while (slotOf(`${tag}`) !== slot) tag++
-  return `${temporaryPrefix}{${tag}}`
-}
-
-function isBusyKey(reply: unknown): boolean {
-  return reply instanceof Error && reply.message.startsWith('BUSYKEY')
+function slotsOf(values: Iterable<SavedValue>): readonly number[] {
+  const slots = new Set<number>()
+  for (const { key } of values) slots.add(slotOf(key))
+  return [...slots]
 }
 
 function changedError(key: string): QuorateError {
-  return largeKeyError(key, 'was changed by a client while it was incomplete')
-}
-
-function largeKeyError(key: string, problem: string): QuorateError {
-  const remedy = 'Copy what you need of it, delete it, and run this command again'
-  return new QuorateError('conflict', `the large key ${shownName(key)} ${problem}. ${remedy}`)
-}
-
-function* sizedAfter(
-  values: Iterable<SavedValue>,
-  skippedCount: number,
-): Iterable<SavedValue & { bytes: number }> {
-  let count = 0
-  for (const saved of values)
-    if (!isOwnKey(saved.key) && ++count > skippedCount) yield { ...saved, bytes: sizeOfValue(saved).bytes }
+  const remedy = 'Copy what you need of it, and delete it: the next run writes all its saved elements'
+  return new QuorateError(
+    'conflict',
+    `the large key ${shownName(key)} was changed by a client while it was incomplete. ${remedy}`,
+  )
 }

@@ -1,7 +1,8 @@
 // The keys of a backup under one prefix. Their names are in memory, and their values are read again when they are written.
-import { type LeaseId, latin1FromBytes } from '../../../base/util/index.ts'
+import { bytesFromLatin1, type LeaseId, latin1FromBytes } from '../../../base/util/index.ts'
 import type { LeaseRecord, StateItem } from '../../../etcd/mvcc/index.ts'
 import type { KeyFacts } from '../part-plans/index.ts'
+import { isMarkerKey } from './key-progress.ts'
 
 /** Two values with the same result are taken for equal. */
 export type Digest = (value: Uint8Array) => string
@@ -13,7 +14,7 @@ export interface SavedKey extends KeyFacts {
 }
 
 export interface SavedKeys {
-  /** By their names after the prefix, with a character for each byte. */
+  /** By their names after the prefix, with a character for each byte. They are in the order of their last changes. */
   readonly keys: ReadonlyMap<string, SavedKey>
   readonly leases: ReadonlyMap<LeaseId, LeaseRecord>
   /** The first deletion after the last put, if the history has it. */
@@ -32,6 +33,7 @@ export function savedKeysIn(items: Iterable<StateItem>, prefix: string, digest: 
     const { revision, record } = item
     if (record.isPut) {
       const lease = BigInt.asIntN(64, record.lease)
+      keys.delete(name)
       keys.set(name, { revision, lease, digest: digest(record.value), valueBytes: record.value.length })
       deletionRevision = undefined
     } else if (keys.delete(name)) deletionRevision ??= revision
@@ -39,8 +41,16 @@ export function savedKeysIn(items: Iterable<StateItem>, prefix: string, digest: 
   return { keys, leases, deletionRevision }
 }
 
-/** The name of the changed key after the prefix. Undefined for all other items. */
+/** Equal only for the same keys in the same order. So a later backup has the same one if nothing under the prefix has changed. */
+export function sourceOf({ keys }: SavedKeys, digest: Digest): string {
+  let source = ''
+  for (const [name, key] of keys)
+    source = digest(bytesFromLatin1(`${source} ${key.digest} ${key.lease} ${name}`))
+  return source
+}
+
+/** The name of the changed key after the prefix. Undefined for all other items, and for the marker of a restore. */
 export function nameUnder(prefix: string, item: StateItem): string | undefined {
   const name = item.kind === 'change' ? latin1FromBytes(item.record.key) : undefined
-  return name?.startsWith(prefix) ? name.slice(prefix.length) : undefined
+  return name?.startsWith(prefix) && !isMarkerKey(name) ? name.slice(prefix.length) : undefined
 }
