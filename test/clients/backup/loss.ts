@@ -105,9 +105,11 @@ test('the loss of all nodes just before an upload costs at most 15 s of writes, 
   )
   const requests: number[] = []
   let readCount = 0
-  seaweed.faultOf = ({ method }) => {
-    if (method === 'GET') readCount++
-    else requests.push(performance.now())
+  const verified: string[] = []
+  seaweed.faultOf = ({ method, url: path = '' }) => {
+    if (method !== 'GET') requests.push(performance.now())
+    else if (/^[^?]*\/\d+(?:\?|$)/.test(path)) verified.push(path)
+    else readCount++
     return requests.length > 6 ? 'silent' : undefined
   }
   const steps = new Steps()
@@ -124,6 +126,7 @@ test('the loss of all nodes just before an upload costs at most 15 s of writes, 
   assert.ok(lostMs <= 15_000 && monthly <= 300_000)
   // One for each increment, and up to four for each of two checks.
   assert.ok(readCount <= requests.length + 2 * 4, `${readCount} reads`)
+  assert.deepEqual(verified, [...new Set(verified)], 'the content of each object is read at most once')
 })
 
 test('a new prefix and a base of 200 small partitions take at most 30 requests', async (t) => {
