@@ -5,6 +5,7 @@ import {
   closeSync,
   constants,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -57,6 +58,16 @@ test('the user of the directory can read a lock file that root has left', async 
   chownSync(directory, user, statSync(directory).gid)
   await (await takeLockFile(directory, me, noWatch)).release()
   assert.equal(statSync(onlyFile(directory)).uid, user)
+})
+
+test('a process whose attempt has failed after it created its file can try again', async (t) => {
+  const directory = temporaryDirectory(t)
+  const unremovable = join(directory, 'lock-draft.1')
+  mkdirSync(unremovable)
+  await assert.rejects(takeLockFile(directory, me, noWatch), { code: 'ERR_FS_EISDIR' })
+  rmSync(unremovable, { recursive: true })
+  await takeLockFile(directory, me, noWatch)
+  assert.equal(onlyFile(directory), join(directory, 'lock.2'))
 })
 
 test('an empty lock file has no owner', async (t) => {

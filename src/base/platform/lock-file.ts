@@ -53,13 +53,19 @@ export async function takeLockFile(directory: string, me: Owner, watch: Watch): 
     }
     const mine = newest + 1
     if (!(await createLock(directory, mine, me))) continue
-    const numbers = await lockNumbers(directory)
-    if (numbers.at(-1) !== mine) {
+    const held = new HeldLockFile(directory, mine, me)
+    try {
+      const numbers = await lockNumbers(directory)
+      if (numbers.at(-1) === mine) {
+        await removeOlder(directory, mine, numbers)
+        return held
+      }
       await rm(pathOf(directory, mine), { force: true })
-      continue
+    } catch (error) {
+      // This process may try again, as on a full disk, and must not find itself in the way.
+      await held.release().catch(() => undefined)
+      throw error
     }
-    await removeOlder(directory, mine, numbers)
-    return new HeldLockFile(directory, mine, me)
   }
   throw new QuorateError(
     'data-locked',
@@ -158,7 +164,8 @@ async function createLock(directory: string, number: number, owner: Owner): Prom
     if (systemCodeOf(error) === 'EEXIST' || systemCodeOf(error) === 'ENOENT') return false
     throw error
   } finally {
-    await rm(draft, { force: true })
+    // The next owner removes a draft that stays.
+    await rm(draft, { force: true }).catch(() => undefined)
   }
 }
 
