@@ -89,7 +89,8 @@ async function open(
   }
   try {
     // Disable snapshots: one would release the log while it is being read.
-    const calm = { ...config, ...nowhere, snapshotCount: Number.MAX_SAFE_INTEGER }
+    const never = Number.MAX_SAFE_INTEGER
+    const calm = { ...config, ...nowhere, snapshotCount: never, snapshotLogBytesMin: never }
     const opened = await startServer(calm, { failed }, world)
     try {
       await settled(opened, applied)

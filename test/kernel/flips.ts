@@ -53,7 +53,8 @@ export async function sweepFlips(lab: Lab): Promise<SweepResult> {
   const untouched = new Map<string, Expected & { state: string }>()
   for (const target of targets) {
     const found = await (workers[0] as FlipWorker).ask(target.directory, undefined, { applied: 0, base: 0 })
-    if (found.how !== 'open') throw new Error(`the unchanged directory ${target.name} does not open`)
+    if (found.how !== 'open')
+      throw new Error(`the unchanged directory ${target.name} does not open: ${JSON.stringify(found)}`)
     untouched.set(target.name, { ...found, base: JSON.parse(found.state).base })
   }
   const random = new SeededRandom(options.seed)
