@@ -75,6 +75,7 @@ export class ChangeLog {
     run.count++
     run.bytes += size
     if (run.bytes < packedBytesMin) return
+    assert(this.#changes.length - run.count >= this.#first, 'a run lies within the innermost transaction')
     this.#changes.push(pack(this.#changes.splice(-run.count) as Change[]))
     this.#endRun()
   }
@@ -162,7 +163,6 @@ export class ChangeLog {
 
 /** For `encodeEffects`. */
 export function effectsIn(changes: readonly Logged[]): readonly (Effect | Encoded)[] {
-  if (changes.length <= looseCountMax) return changes as readonly Change[]
   return changes.map((change) => ('kind' in change ? change : change.effects))
 }
 

@@ -111,7 +111,7 @@ export class MeasuredBudget implements NodeBudget {
   #sweep: { share: number; readonly endMs: number } | undefined
   #evictionRequest: EvictionRequest | undefined
   #nextPeerEvictionMs = 0
-  /** How often large work has ended. A collection from before that has found its memory alive. */
+  /** Counts the ends of large work. A garbage collection that overlaps one has counted its memory as live. */
   #largeWorkCount = 0
   /** The use has been below the level of garbage collections since the last one began. */
   #hasHadRoom = false
