@@ -36,13 +36,10 @@ function timedProgram({ program }: Library): Program {
   return shop
 }
 
-function countingProgram({ program }: Library): Program {
+function countingProgram({ program }: Library, names: readonly string[] = ['counts']): Program {
   const count = program('count')
-  count
-    .stream<string>('words')
-    .groupBy((word) => word)
-    .count({ name: 'counts' })
-    .to('counts')
+  const words = count.stream<string>('words').groupBy((word) => word)
+  for (const name of names) words.count({ name }).to(name)
   return count
 }
 
@@ -110,6 +107,27 @@ for (const release of chosenReleases.filter(({ features }) => features.includes(
     if (!hasGrowingSources) return await assert.rejects(again.done, { code: 'format-unsupported' })
     await caughtUp(again)
     await again.stop()
+  })
+
+  test(`a stream program of ${release.commit} gains an operator, and workers of that release then stop`, async (t) => {
+    if (isLeftOut(t)) return
+    const { released, oldClient, client } = await connectBoth(t, release)
+    const words = client.topic<string>('words')
+    await words.create({ partitions: 1 })
+    await words.publish('a')
+    const startOld = () => released.startWorker(oldClient, countingProgram(released), workerOptions)
+    const old = await startOld()
+    await caughtUp(old)
+    await old.stop()
+
+    await words.publish('a')
+    const grown = countingProgram(presentLibrary, ['added', 'counts'])
+    const present = await presentLibrary.startWorker(client, grown, workerOptions)
+    await caughtUp(present)
+    const countIn = (table: string) => present.get(table, 'a', { timeoutMs: deadlineMs })
+    assert.deepEqual([await countIn('counts'), await countIn('added')], [2, 1])
+    await present.stop()
+    await assert.rejects(startOld(), /its operators have changed/)
   })
 
   test(`workers of ${release.commit} share a group under either leader, and follow a growing source or stop`, async (t) => {

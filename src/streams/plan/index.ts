@@ -5,8 +5,9 @@
  * even if its input seems to be partitioned by the right key: nobody can tell which partitioner wrote a topic, and a wrong guess
  * would give wrong joins and counts silently. So joined topics need nothing in common, and any task can run on any worker.
  *
- * Files in reading order: `graph`, `plan`, `windows`, `outline`, `traits`.
+ * Files in reading order: `graph`, `plan`, `windows`, `outline`, `traits`, `change`.
  */
+export { carriedOver, changeBetween, isSource, namesOf, obstacleToChange, smallPartsOf } from './change.ts'
 export type {
   Awaitable,
   Encoding,
@@ -31,9 +32,11 @@ export {
   hasSameOrder,
   hasSameStages,
   inOrderOf,
+  mayHaveSwaps,
   needsOutline,
   type Outline,
   outlineOf,
+  signatureOfOutline,
   swapBetween,
 } from './outline.ts'
 export {

@@ -14,24 +14,27 @@ const swapText = 'seem to have changed places, so one would get the state of the
 /** The stages of a plan in their order, as JSON. */
 export type Outline = readonly StageOutline[]
 
-interface StageOutline {
+export interface StageOutline {
   readonly name: string
   /** Its line of the signature. */
   readonly line: string
   /** In the order in which its state lists them. */
   readonly receivers: readonly string[]
-  /** Only if other operators have its kind and its sources. */
+  /** Only if it has no name, or other operators have its kind and its sources. */
   readonly likeness?: Likeness | undefined
   /** Only of a join whose two sides come from the same stages. */
   readonly sides?: readonly [Traits, Traits] | undefined
 }
 
-interface Likeness {
+interface Looks {
+  readonly input: Traits
+  readonly output: Traits
+}
+
+interface Likeness extends Looks {
   /** The same for all operators that can be taken for each other. */
   readonly family: number
   readonly isNamed: boolean
-  readonly input: Traits
-  readonly output: Traits
 }
 
 type Sibling = StageOutline & { readonly likeness: Likeness }
@@ -53,7 +56,7 @@ export function outlineOf({ stages, signature }: Plan): Outline {
     })
     return {
       ...outline,
-      likeness: family < 0 ? undefined : likeness(),
+      likeness: stage.node.isNamed && families[family]?.length === 1 ? undefined : likeness(),
       sides: hasEqualSides(line)
         ? [sideTraits(stage, 0, countMax), sideTraits(stage, 1, countMax)]
         : undefined,
@@ -61,9 +64,18 @@ export function outlineOf({ stages, signature }: Plan): Outline {
   })
 }
 
-/** False if nothing in the plan can change places, so its signature says all. */
-export function needsOutline(outline: Outline): boolean {
+/** False if nothing in the plan can change places. */
+export function mayHaveSwaps(outline: Outline): boolean {
   return outline.length > 2 || outline.some(({ sides }) => sides !== undefined)
+}
+
+/** False if the signature says all. An operator without a name can later be taken for one that is added. */
+export function needsOutline(outline: Outline): boolean {
+  return mayHaveSwaps(outline) || outline.some(({ likeness }) => likeness !== undefined)
+}
+
+export function signatureOfOutline(outline: Outline): string {
+  return outline.map(({ line }) => line).join('\n')
 }
 
 /** Whether both have the same stages with the same inputs, in any order. */
@@ -90,21 +102,18 @@ export function inOrderOf(recorded: Outline, plan: Plan): Plan {
       receiver.senders.push(copyOf(name))
     }
   }
-  const signature = recorded.map(({ line }) => line).join('\n')
-  return { ...plan, stages: recorded.map(({ name }) => copyOf(name)), signature }
+  const stages = recorded.map(({ name }) => copyOf(name))
+  return { ...plan, stages, signature: signatureOfOutline(recorded) }
 }
 
-/** Says which state would go to the wrong operator, and what to do. Undefined: none. Both must have the same stages. */
+/** Says which state would go to the wrong operator, and what to do. Undefined: none. */
 export function swapBetween(recorded: Outline, outline: Outline): string | undefined {
   const past = ({ name }: StageOutline): StageOutline | undefined =>
     recorded.find((each) => each.name === name)
   for (const [left, right] of unnamedPairs(outline)) {
     const [leftPast, rightPast] = [past(left)?.likeness, past(right)?.likeness]
     if (leftPast === undefined || rightPast === undefined) continue
-    const signs = (part: 'input' | 'output'): number =>
-      signsOfSwap([leftPast[part], rightPast[part]], [left.likeness[part], right.likeness[part]])
-    // The input decides what a state means. The output counts only where the input tells nothing.
-    if ((signs('input') || signs('output')) > 0) {
+    if (signsBetween([leftPast, rightPast], [left.likeness, right.likeness]) > 0) {
       const advice = `restore their order, or give each the name of its state, as in { name: '${right.name}' }`
       return `${left.name} and ${right.name} ${swapText}; ${advice}`
     }
@@ -115,6 +124,13 @@ export function swapBetween(recorded: Outline, outline: Outline): string | undef
       return `the two sides of ${stage.name} ${swapText}; restore their order`
   }
   return undefined
+}
+
+/** As `signsOfSwap`. The input decides what a state means, so the output counts only where the input tells nothing. */
+export function signsBetween(before: readonly [Looks, Looks], now: readonly [Looks, Looks]): number {
+  const signs = (part: keyof Looks): number =>
+    signsOfSwap([before[0][part], before[1][part]], [now[0][part], now[1][part]])
+  return signs('input') || signs('output')
 }
 
 /** Warns of operators whose swap nothing would show: their handlers differ at most in the variables that they capture. */
@@ -149,7 +165,7 @@ function familiesOf(stages: readonly Stage[], lines: readonly string[]): Stage[]
     const key = `${kind} of ${sources.get(stage)}`
     families.set(key, [...(families.get(key) ?? []), stage])
   }
-  return [...families.values()].filter((members) => members.length > 1)
+  return [...families.values()]
 }
 
 function hasEqualSides(line: string): boolean {

@@ -29,6 +29,8 @@ export interface TaskOptions {
   readonly partitionCountOf: (topic: string) => number
   /** The present count of this stage's input, if that is a source which has gained partitions since. */
   readonly grownCount: number | undefined
+  /** The program has gained or lost stages since the last commit of this task. */
+  readonly mayHaveOtherReceivers?: boolean | undefined
   readonly schemas: Schemas
   /** The task only reads it. */
   readonly store: Store

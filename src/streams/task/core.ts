@@ -30,7 +30,7 @@ export class Core<Progress> {
     this.#options = options
     this.state = new State(options.store)
     this.#saved = this.state.get(progressKey)
-    const [version = 1, promised, progress] = (thaw(this.#saved ?? '') ?? []) as [
+    const [version = 1, promised = [], progress] = (thaw(this.#saved ?? '') ?? []) as [
       number?,
       number[]?,
       Progress?,
@@ -46,6 +46,9 @@ export class Core<Progress> {
     this.#version = mayHaveMovedKeys && this.#saved === undefined ? 3 : version
     const sourceCount = grownCount ?? (mayHaveMovedKeys && this.#version === 3 ? firstCount : undefined)
     this.restored = progress
+    // Promises are stored by the position of their receiver. One that is too great only keeps some records from being combined.
+    const promiseTo = (position: number): number =>
+      options.mayHaveOtherReceivers ? Math.max(...promised) : (promised[position] ?? Number.NEGATIVE_INFINITY)
     this.outbox = new Outbox(
       stage.receivers.map((receiver, i) => ({
         stage: receiver,
@@ -53,7 +56,7 @@ export class Core<Progress> {
         sourceCount,
         partitionCount: partitionCountOf(receiver.topic),
         cells: new Map(),
-        promisedMs: promised?.[i] ?? Number.NEGATIVE_INFINITY,
+        promisedMs: promiseTo(i),
         lastMark: undefined,
       })),
       options.schemas,

@@ -3,6 +3,8 @@ import type { KafkaLink } from '../../sdk/topics/index.ts'
 import type { Plan } from '../plan/index.ts'
 import type { StateStores } from '../state/index.ts'
 
+export const sessionMsDefault = 10_000
+
 export interface WorkerSettings {
   readonly link: KafkaLink
   /** Its name is that of the consumer group, and begins the transactional ids. */

@@ -14,13 +14,14 @@
  * 7. A task runs on into a new generation only if it is assigned here again, and no other worker has committed for it in between.
  *    That holds whatever the leader assigns, so workers of older releases, which rebalance eagerly, can lead the group.
  * 8. A source's watermark is committed only with a partition count that a broker has confirmed after the records were read.
+ * 9. A task never returns to an earlier version of the program, so an operator that was added gets its input without a gap.
  *
  * A task moves in two rebalances: the first tells its worker to commit and release it, and the second gives it away. The other
  * tasks run and commit meanwhile. There are no standby copies.
  *
- * Files in reading order: `contract`, `checkpoint`, `topics`, `scan`, `ownership`, `growth`, `layout`, `outlines`, `assignment`,
- * `membership`, `local-state` (restoring), `uncommitted`, `runner` (one task), `committer`, `processing` (all tasks), `worker`,
- * `queries`, `status`, `reset`.
+ * Files in reading order: `contract`, `checkpoint`, `topics`, `scan`, `ownership`, `growth`, `history`, `layout`, `outline-log`,
+ * `outlines`, `changes`, `assignment`, `membership`, `local-state` (restoring), `uncommitted`, `runner` (one task), `committer`,
+ * `processing` (all tasks), `worker`, `queries`, `status`, `reset`.
  *
  * Sources: KIP-98 (transactions), KIP-447 (fencing by the group's generation).
  */

@@ -6,10 +6,11 @@ import {
   type TopicPartition,
   topicConfiguration,
 } from '../../kafka/client/index.ts'
-import type { Plan, Stage } from '../plan/index.ts'
+import type { Outline, Plan, Stage } from '../plan/index.ts'
 import { type Checkpoint, checkpointOfRecord, readCheckpoint, tombstoneMs } from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
 import { growTopic } from './growth.ts'
+import type { Change } from './history.ts'
 import { isForeign, isSourceOrOutput, queryTopics, secondChangelog, settingsOf } from './ownership.ts'
 import { lastRecords, type Reading } from './scan.ts'
 import { ensureTopic, findTopics, onceKnown, topicIfAny } from './topics.ts'
@@ -31,6 +32,21 @@ export interface Layout {
   readonly tombstonesKeptMs: number
   /** Changes with the program and with the partition counts of its first start. */
   readonly fingerprint: string
+  /** Each time that the program has gained or lost stages. */
+  readonly changes: readonly Change[]
+}
+
+export interface Prepared {
+  readonly plan: Plan
+  readonly layout: Layout
+}
+
+/** Of a change that is not recorded yet. */
+interface Additions {
+  /** The names of the stages whose topics may be created. */
+  readonly stages: readonly string[]
+  /** That of the keyed stages which the program has had so far. */
+  readonly shuffleCount: number | undefined
 }
 
 interface StageTopics {
@@ -46,21 +62,29 @@ type Settings = Pick<WorkerSettings, 'plan' | 'bounds' | 'partitions' | 'replica
  * `permission-denied`, `invalid-argument` if the program or a partition count has changed, or if the user has a topic with the
  * name of an internal one.
  */
-export async function prepareTopics(reading: Reading, settings: Settings): Promise<Layout> {
+export async function prepareTopics(
+  reading: Reading,
+  settings: Settings,
+  changes: readonly Change[] = [],
+  additions?: Additions,
+): Promise<Layout> {
   const { client } = reading
   const { plan, bounds, replicas } = settings
   const realName = (name: string): string => bounds?.topicOf(name) ?? name
   const inputOf = ({ kind, topic }: Stage): string => (kind === 'source' ? realName(topic) : topic)
   const sources = await findTopics(client, plan.stages.filter(({ kind }) => kind === 'source').map(inputOf))
-  const shuffleCount = settings.partitions ?? Math.max(...sources.map(({ partitions }) => partitions.length))
-  const checkpoints = (await committedOffsets(client, plan.name)).flatMap(({ topic, metadata }) => {
-    const checkpoint = readCheckpoint(metadata)
-    return checkpoint === undefined ? [] : { ...checkpoint, topic }
-  })
+  const shuffleCount =
+    additions?.shuffleCount ??
+    settings.partitions ??
+    Math.max(...sources.map(({ partitions }) => partitions.length))
+  const checkpoints = await checkpointsInGroup(client, plan)
   // Offsets expire. A changed program must still be refused before one of its tasks commits, and a deleted topic not be created.
-  const earlier = checkpoints[0] ?? (await checkpointInChangelogs(reading, plan))
-  const signature = hashOf(plan.signature)
-  if (earlier?.program.startsWith(signature) === false)
+  const recorded =
+    additions === undefined
+      ? (changes.at(-1)?.fingerprint ??
+        (checkpoints[0] ?? (await checkpointInChangelogs(reading, plan)))?.program)
+      : undefined
+  if (recorded !== undefined && !hasSignature(recorded, plan.signature))
     throw changedProgram(plan, 'its operators have changed')
 
   let tombstonesKeptMs = tombstoneMs
@@ -68,7 +92,7 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
     name: string,
     partitions: number,
     kind: 'shuffle' | 'changelog',
-    mayBeNew = earlier === undefined,
+    mayBeNew: boolean,
   ) => {
     if (isSourceOrOutput(plan, name)) throw takenName(plan, name, 'is also one of its sources or outputs')
     const configuration = settingsOf(kind)
@@ -96,9 +120,10 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
   }
   const prepareStage = async (stage: Stage): Promise<StageTopics> => {
     const source = sources.find(({ name }) => name === inputOf(stage))
-    const input = source ?? (await internal(stage.topic, shuffleCount, 'shuffle'))
+    const mayBeNew = additions?.stages.includes(stage.name) ?? recorded === undefined
+    const input = source ?? (await internal(stage.topic, shuffleCount, 'shuffle', mayBeNew))
     const count = input.partitions.length
-    const changelog = await internal(stage.changelog, count, 'changelog')
+    const changelog = await internal(stage.changelog, count, 'changelog', mayBeNew)
     const firstCount = changelog.partitions.length
     const wanted = source === undefined ? (settings.partitions ?? count) : count
     const fits = source === undefined ? firstCount === wanted && count === wanted : firstCount <= count
@@ -138,8 +163,9 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
     }
   }
   const prepared = await Promise.all(plan.stages.map(prepareStage))
-  const fingerprint = signature + hashOf(prepared.map(({ changelog }) => changelog.partitions.length).join())
-  if (earlier !== undefined && earlier.program !== fingerprint)
+  const counts = prepared.map(({ changelog }) => changelog.partitions.length)
+  const fingerprint = fingerprintOf(plan.signature, counts, changes.length + Number(additions !== undefined))
+  if (recorded !== undefined && recorded !== fingerprint)
     throw changedProgram(plan, 'its topics have other partition counts')
   const stages = await Promise.all(prepared.map(withTasks))
   const output = { partitions: undefined, replicas, configuration: new Map() }
@@ -153,7 +179,37 @@ export async function prepareTopics(reading: Reading, settings: Settings): Promi
     hasQueryTopics: forQueries.length > 0,
     tombstonesKeptMs,
     fingerprint,
+    changes,
   }
+}
+
+/** `counts` are the partitions of the changelogs. A program that returns to earlier stages does not return to their fingerprint. */
+export function fingerprintOf(signature: string, counts: readonly number[], changeCount: number): string {
+  return hashOf(signature) + hashOf(counts.join()) + (changeCount === 0 ? '' : `-${changeCount}`)
+}
+
+export function hasSignature(fingerprint: string, signature: string): boolean {
+  return fingerprint.startsWith(hashOf(signature))
+}
+
+/** The changelog whose id an entry of these stages has. It does not depend on their order. */
+export function stateTopicOf(plan: Plan, stages: Outline): string {
+  return present(stages.map(({ name }) => `${plan.name}.${name}.changelog`).sort()[0], 'a plan has a stage')
+}
+
+/** Undefined: no task of the program has committed. */
+export async function anyCheckpoint(reading: Reading, plan: Plan): Promise<Checkpoint | undefined> {
+  return (await checkpointsInGroup(reading.client, plan))[0] ?? (await checkpointInChangelogs(reading, plan))
+}
+
+async function checkpointsInGroup(
+  client: KafkaClient,
+  plan: Plan,
+): Promise<(Checkpoint & { readonly topic: string })[]> {
+  return (await committedOffsets(client, plan.name)).flatMap(({ topic, metadata }) => {
+    const checkpoint = readCheckpoint(metadata)
+    return checkpoint === undefined ? [] : { ...checkpoint, topic }
+  })
 }
 
 async function checkpointInChangelogs(reading: Reading, plan: Plan): Promise<Checkpoint | undefined> {

@@ -14,6 +14,7 @@ import {
 import type { StateStore } from '../state/index.ts'
 import { type Checkpoint, checkpointIn, commitOf, leadsTo, readCheckpoint } from './checkpoint.ts'
 import type { WorkerSettings } from './contract.ts'
+import { earlierFingerprints } from './history.ts'
 import {
   changedProgram,
   type Layout,
@@ -164,7 +165,8 @@ export class LocalState {
     if (commitOf(checkpoint) < commitOf(inGroup)) throw lostChangelog(plan, place)
     if (checkpoint === undefined)
       return { ...task, offset: committed?.offset ?? (await this.#firstOffset(client, place)) }
-    if (checkpoint.program !== this.layout.fingerprint)
+    const { fingerprint, changes } = this.layout
+    if (![fingerprint, ...earlierFingerprints(changes, place.stage.name)].includes(checkpoint.program))
       throw changedProgram(plan, 'its operators or its partition counts have changed')
     if (checkpoint.input !== topicIn(this.layout, place.topic).id) throw replacedTopic(plan, place.topic)
     const { offset } = task.isInGroup ? checkpoint : (committed ?? checkpoint)

@@ -1,75 +1,76 @@
 // The topic PROGRAM.outlines has an outline for each version of the program that has run. Its order decides for all workers:
 // an outline counts if it fits the last one that counts. So if two workers start together with swapped operators, one fails.
-import {
-  isQuorateError,
-  messageOf,
-  present,
-  QuorateError,
-  utf8Decode,
-  utf8Encode,
-} from '../../base/util/index.ts'
-import { type ClusterTopic, Producer } from '../../kafka/client/index.ts'
+import { QuorateError } from '../../base/util/index.ts'
 import {
   doubtAbout,
-  hasSameOrder,
   hasSameStages,
   inOrderOf,
+  mayHaveSwaps,
   needsOutline,
   type Outline,
   outlineOf,
-  type Plan,
+  signatureOfOutline,
+  smallPartsOf,
   swapBetween,
 } from '../plan/index.ts'
+import { announceChange, type Past, prepareChange, unrecordedChange } from './changes.ts'
 import type { WorkerSettings } from './contract.ts'
-import { changedProgram, type Layout, prepareTopics, topicIn } from './layout.ts'
-import { isForeign, isSourceOrOutput, outlineTopic, settingsOf } from './ownership.ts'
-import { allRecords, type Reading } from './scan.ts'
-import { ensureTopic, findTopics, onceKnown, topicIfAny } from './topics.ts'
+import { changesOf, countingChanges, countingOutlines, type Entry } from './history.ts'
+import {
+  anyCheckpoint,
+  changedProgram,
+  hasSignature,
+  type Prepared,
+  prepareTopics,
+  stateTopicOf,
+  topicIn,
+} from './layout.ts'
+import { OutlineLog } from './outline-log.ts'
+import type { Reading } from './scan.ts'
+import { topicIfAny } from './topics.ts'
 
-const format = 1
-/** An outline is written again only if another worker has recorded another order at the same moment. */
-const writesMax = 3
-
-interface Entry {
-  /** The id of a changelog. It ties the entry to its state, which the reset of an earlier release deletes alone. */
-  readonly state: string
-  readonly outline: Outline
-}
+/** An outline is written again only if another worker has recorded another version at the same moment. */
+const attemptsMax = 3
 
 /**
  * Returns the plan in the order that its state has, and its topics. No task may run before: it would send records to the wrong
- * operator. Errors: those of `prepareTopics`, `invalid-argument` if operators have changed places.
+ * operator. Errors: those of `prepareTopics` and `prepareChange`, `invalid-argument` if operators have changed places.
  */
-export async function prepareProgram(
-  reading: Reading,
-  settings: WorkerSettings,
-): Promise<{ readonly plan: Plan; readonly layout: Layout }> {
+export async function prepareProgram(reading: Reading, settings: WorkerSettings): Promise<Prepared> {
   const { plan: given, bounds, link, warn = link.warn } = settings
   const outline = outlineOf(given)
-  const prepare = async (plan: Plan) => ({
-    plan,
-    layout: await prepareTopics(reading, { ...settings, plan }),
-  })
   const doubt = doubtAbout(outline)
   if (doubt !== undefined) warn(`program ${given.name}: ${doubt}`)
   // The journal has the outline of a batch job.
-  if (bounds !== undefined || !needsOutline(outline)) return await prepare(given)
+  if (bounds !== undefined) return { plan: given, layout: await prepareTopics(reading, settings) }
 
   const log = new OutlineLog(reading, settings)
-  let counting = await log.read(outline)
-  for (let writes = 0; writes < writesMax; writes++) {
-    const last = counting.at(-1)
-    const swap = last && swapBetween(last, outline)
+  for (let attempts = 0; attempts < attemptsMax; attempts++) {
+    const entries = await log.read()
+    const past = await findPast(reading, settings, entries, outline)
+    const isChange = past !== undefined && !hasSameStages(past.last.outline, outline)
+    const swap = isChange ? undefined : past && swapBetween(past.last.outline, outline)
     if (swap !== undefined) throw changedProgram(given, swap)
-    // This refuses a plan that does not fit the state, so no such plan is recorded.
-    const prepared = await prepare(last === undefined ? given : inOrderOf(last, given))
-    const own = outlineOf(prepared.plan)
-    const isOwn = (other: Outline | undefined): boolean => JSON.stringify(other) === JSON.stringify(own)
-    if (isOwn(last)) return prepared
-    counting = await log.add({ state: topicIn(prepared.layout, log.changelog).id, outline: own })
-    if (counting.some(isOwn)) return prepared
+    if (isChange && log.obstacle !== undefined) throw unrecordedChange(given, log.obstacle)
+    const isOutdated = async (): Promise<boolean> => (await log.read()).length > entries.length
+    // Both refuse a plan that does not fit the state, so no such plan is recorded.
+    const prepared = isChange
+      ? await prepareChange(reading, settings, past, isOutdated)
+      : await prepareSame(reading, settings, past)
+    if (prepared === undefined) continue
+
+    const own = entryOf(prepared)
+    const isOwn = (other: Entry | undefined): boolean => JSON.stringify(other) === JSON.stringify(own)
+    if (isOwn(past?.last) || (own.change === undefined && !needsOutline(outline))) return prepared
+    const all = await log.add(own)
+    if ((own.change === undefined ? countingOutlines(all, own) : countingChanges(all)).some(isOwn)) {
+      if (isChange) await announceChange(reading, settings, past.last.outline)
+      return prepared
+    }
     if (log.obstacle === undefined) continue
-    warn(`program ${given.name}: it cannot notice operators that change places: ${log.obstacle}`)
+    if (isChange) throw unrecordedChange(given, log.obstacle)
+    if (mayHaveSwaps(outline))
+      warn(`program ${given.name}: it cannot notice operators that change places: ${log.obstacle}`)
     return prepared
   }
   throw new QuorateError(
@@ -78,91 +79,47 @@ export async function prepareProgram(
   )
 }
 
-class OutlineLog {
-  /** The one whose id the entries have. It does not depend on the order of the stages. */
-  readonly changelog: string
-  /** Why the topic cannot be used. Programs of earlier releases did not need it, so they run without. */
-  obstacle: string | undefined
-  readonly #reading: Reading
-  readonly #settings: WorkerSettings
-  readonly #topic: string
-
-  constructor(reading: Reading, settings: WorkerSettings) {
-    const [changelog] = settings.plan.stages.map((stage) => stage.changelog).sort()
-    this.changelog = present(changelog, 'a plan has a stage')
-    this.#reading = reading
-    this.#settings = settings
-    this.#topic = outlineTopic(settings.plan)
+/** The version that the present state belongs to. Undefined: there is no state, or no outline of it. */
+async function findPast(
+  reading: Reading,
+  { plan }: WorkerSettings,
+  entries: readonly Entry[],
+  outline: Outline,
+): Promise<Past | undefined> {
+  const stateOf = async (stages: Outline): Promise<string | undefined> =>
+    (await topicIfAny(reading.client, stateTopicOf(plan, stages)))?.id
+  const recordedFor = async (stages: Outline): Promise<Entry | undefined> => {
+    const state = entries.length === 0 ? undefined : await stateOf(stages)
+    return state === undefined ? undefined : countingOutlines(entries, { state, outline: stages }).at(-1)
   }
 
-  /** The outlines that count, for the present state and these stages. */
-  read(outline: Outline): Promise<Outline[]> {
-    return this.#unlessForbidden(async () => {
-      const { client } = this.#reading
-      const [topic, changelog] = [
-        await topicIfAny(client, this.#topic),
-        await topicIfAny(client, this.changelog),
-      ]
-      if (topic === undefined || changelog === undefined || (await this.#isUsers(topic))) return []
-      return await this.#counting(topic, { state: changelog.id, outline })
-    })
-  }
+  const counting = countingChanges(entries)
+  const changed = counting.at(-1)
+  if (changed !== undefined && changed.state === (await stateOf(changed.outline)))
+    return { last: changed, changes: changesOf(counting), fingerprint: changed.change?.fingerprint }
+  const same = await recordedFor(outline)
+  if (same !== undefined) return { last: same, changes: [], fingerprint: undefined }
 
-  /** Returns the outlines that count afterwards. */
-  add(entry: Entry): Promise<Outline[]> {
-    return this.#unlessForbidden(async () => {
-      const { client } = this.#reading
-      const [name, replicas] = [this.#topic, this.#settings.replicas]
-      // An output with this name exists by now, so it does not get these settings.
-      await ensureTopic(client, { name, partitions: 1, replicas, configuration: settingsOf('outlines') })
-      const topic = present((await findTopics(client, [name]))[0], 'a topic was found')
-      if (await this.#isUsers(topic)) return []
-      const producer = await onceKnown(client, () => Producer.open(client, name))
-      const record = { partition: 0, value: utf8Encode(JSON.stringify({ quorateOutline: format, ...entry })) }
-      producer.add(record)
-      await producer.flush()
-      return await this.#counting(topic, entry)
-    })
-  }
-
-  async #counting(topic: ClusterTopic, wanted: Entry): Promise<Outline[]> {
-    const counting: Outline[] = []
-    await allRecords(this.#reading, topic, ({ value }) => {
-      const entry = entryOf(value)
-      if (entry?.state !== wanted.state || !hasSameStages(entry.outline, wanted.outline)) return
-      const last = counting.at(-1)
-      if (
-        last === undefined ||
-        (hasSameOrder(last, entry.outline) && swapBetween(last, entry.outline) === undefined)
-      )
-        counting.push(entry.outline)
-    })
-    return counting
-  }
-
-  async #isUsers(topic: ClusterTopic): Promise<boolean> {
-    const isUsers =
-      isSourceOrOutput(this.#settings.plan, topic.name) || (await isForeign(this.#reading, topic, 'outlines'))
-    if (isUsers) this.obstacle = `it needs the topic ${topic.name}, which is one of yours`
-    return isUsers
-  }
-
-  async #unlessForbidden(work: () => Promise<Outline[]>): Promise<Outline[]> {
-    try {
-      return await work()
-    } catch (error) {
-      if (!isQuorateError(error, 'permission-denied')) throw error
-      this.obstacle = messageOf(error)
-      return []
-    }
-  }
+  // A checkpoint has only a hash of its program, which tells it among the candidates.
+  const fingerprint = (await anyCheckpoint(reading, plan))?.program
+  if (fingerprint === undefined || hasSignature(fingerprint, plan.signature)) return undefined
+  const candidates = [...entries.map((entry) => entry.outline), ...smallPartsOf(outline)]
+  const stages = candidates.find((each) => hasSignature(fingerprint, signatureOfOutline(each)))
+  const state = stages && (await stateOf(stages))
+  if (stages === undefined || state === undefined) return undefined
+  return { last: (await recordedFor(stages)) ?? { state, outline: stages }, changes: [], fingerprint }
 }
 
-/** Undefined: no worker has written it. Error `format-unsupported`. */
-function entryOf(value: Uint8Array | undefined): Entry | undefined {
-  const text = value && utf8Decode(value)
-  if (text?.startsWith('{"quorateOutline":') !== true) return undefined
-  const { quorateOutline, ...entry } = JSON.parse(text)
-  if (quorateOutline === format) return entry
-  throw new QuorateError('format-unsupported', 'a newer version of quorate/streams has run this program')
+async function prepareSame(
+  reading: Reading,
+  settings: WorkerSettings,
+  past: Past | undefined,
+): Promise<Prepared> {
+  const plan = past === undefined ? settings.plan : inOrderOf(past.last.outline, settings.plan)
+  return { plan, layout: await prepareTopics(reading, { ...settings, plan }, past?.changes) }
+}
+
+function entryOf({ plan, layout }: Prepared): Entry {
+  const outline = outlineOf(plan)
+  return { state: topicIn(layout, stateTopicOf(plan, outline)).id, outline, change: layout.changes.at(-1) }
 }

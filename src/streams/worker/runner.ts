@@ -106,7 +106,8 @@ export class Runner {
     this.offset = this.#readOffset = offset
     this.#host = host
     this.#grownCount = count > firstCountOf(host.layout, stage.topic) ? count : undefined
-    this.#owesCommit = !isInGroup || checkpoint?.grownCount !== this.#grownCount
+    const isOfEarlierVersion = checkpoint !== undefined && checkpoint.program !== host.layout.fingerprint
+    this.#owesCommit = !isInGroup || isOfEarlierVersion || checkpoint?.grownCount !== this.#grownCount
     this.#time = link.time
     this.#first = this.#last = checkpoint
     this.#bound = sourceBounds?.rangeOf(topic, partition).end ?? Number.POSITIVE_INFINITY
@@ -121,6 +122,7 @@ export class Runner {
       isBatch: bounds !== undefined,
       partitionCountOf: (name) => firstCountOf(host.layout, name),
       grownCount: this.#grownCount,
+      mayHaveOtherReceivers: isOfEarlierVersion,
     })
   }
 

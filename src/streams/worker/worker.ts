@@ -17,7 +17,7 @@ import {
   type Position,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
-import type { ProgramStatus, WorkerSettings } from './contract.ts'
+import { type ProgramStatus, sessionMsDefault, type WorkerSettings } from './contract.ts'
 import { SourceGrowth } from './growth.ts'
 import { checkTopics, isTable, type Layout, prepareTopics, type TaskPlace } from './layout.ts'
 import { isSame, LocalState } from './local-state.ts'
@@ -27,7 +27,6 @@ import { handlerTimeoutMsDefault, Processing, Stall, type WorkerParts } from './
 import { Queries } from './queries.ts'
 import { programStatus } from './status.ts'
 
-const sessionMsDefault = 10_000
 const retries: BackoffPolicy = { firstMs: 100, maxMs: 2_000 }
 /** Servers learn of a new topic one after the other. */
 const unknownTopicFailuresMax = 4
@@ -191,7 +190,8 @@ export class ProgramWorker {
   async #grow(): Promise<void> {
     const parts = this.#parts
     const { client, settings } = parts
-    const layout = await prepareTopics({ client, decompress: settings.link.compression.decompress }, settings)
+    const reading = { client, decompress: settings.link.compression.decompress }
+    const layout = await prepareTopics(reading, settings, parts.layout.changes)
     await checkTopics(client, settings.plan, parts.layout)
     parts.layout = parts.state.layout = layout
     await this.#member.renew()
