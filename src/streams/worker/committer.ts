@@ -2,7 +2,7 @@ import { isQuorateError, present } from '../../base/util/index.ts'
 import type { Delivery, KafkaClient, Transaction, TransactionalProducer } from '../../kafka/client/index.ts'
 import { compressionCodec } from '../../kafka/codec/index.ts'
 import type { WorkerSettings } from './contract.ts'
-import { confirmSizes } from './growth.ts'
+import { SizeCheck } from './growth.ts'
 import { type Layout, topicIn } from './layout.ts'
 import type { Tenure } from './membership.ts'
 import type { Contribution, Runner } from './runner.ts'
@@ -38,7 +38,7 @@ const generationMsMax = 2_000
 export class Committer {
   readonly #settings: WorkerSettings
   readonly #layout: Layout
-  readonly #client: KafkaClient
+  readonly #sizes: SizeCheck
   readonly #producer: TransactionalProducer
   readonly #pace: CommitterParts['pace']
   readonly #commits: CommitterParts['commits']
@@ -59,7 +59,7 @@ export class Committer {
   constructor(parts: CommitterParts, runners: ReadonlyMap<string, Runner>) {
     this.#settings = parts.settings
     this.#layout = parts.layout
-    this.#client = parts.commitClient
+    this.#sizes = new SizeCheck(parts.commitClient)
     this.#producer = parts.producer
     this.#pace = parts.pace
     this.#commits = parts.commits
@@ -217,7 +217,7 @@ export class Committer {
   #confirmSizes(contributions: readonly Contribution[]): Promise<void> {
     const relying = contributions.filter(({ outputs }) => outputs.some(({ reliesOnCount }) => reliesOnCount))
     const sources = new Set(relying.map(({ position }) => topicIn(this.#layout, position.topic)))
-    return confirmSizes(this.#client, [...sources])
+    return this.#sizes.confirm([...sources])
   }
 
   #deliveryTo(name: string): Delivery {

@@ -5,8 +5,9 @@ import { checkOrders, type Order, orderProgram } from '../../../test/support/kaf
 import { Story } from '../../../test/support/kafka/stream-story.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { deleteGroup, deleteTopic, setPartitionCount } from '../../kafka/client/index.ts'
+import { deleteGroup, deleteTopic, type KafkaClient, setPartitionCount } from '../../kafka/client/index.ts'
 import { program } from '../program/index.ts'
+import { SizeCheck } from './growth.ts'
 
 const second = 'count.more-words.changelog'
 
@@ -39,6 +40,51 @@ test('no watermark overtakes a partition that is added while workers run, with o
   }
   assert.equal(await checkOrders(s.user.read, 300_000), 0)
   assert.equal((await s.status(host)).lateRecords, 0)
+})
+
+test('no watermark overtakes a new partition while a broker that is cut off reports the old count', async (t) => {
+  if (isLeftOut(t)) return
+  const s = await Story.begin(1)
+  const { cluster } = s
+  const orders = s.user.topic<Order>('orders')
+  await s.do(orders.create({ partitions: 1 }))
+  const order = (id: number, partition: number, atMs: number) =>
+    s.do(orders.publish({ id, customer: 'ada', atMs }, { partition }))
+  await order(0, 0, 0)
+  await s.runOnce(orderProgram(Infinity))
+  // This broker leads nothing, so commits do not need it. The worker knows it first.
+  const [far = assert.fail()] = await cluster.addDataNodes(['far'], ['--listen-kafka-urls=kafka://far:9092'])
+  await cluster.until(() => far.wired?.broker.brokers().length === 2, 'it is a broker')
+  cluster.nodes.reverse()
+  const host = s.start(orderProgram(Infinity))
+  cluster.nodes.reverse()
+  await cluster.pass(5_000)
+
+  cluster.network.partition([far.name], [cluster.node(0).name], 'both')
+  await grow(s, 'orders', 2)
+  await order(1, 0, 100_000)
+  await order(2, 1, 0)
+  await order(3, 1, 100_000)
+  await cluster.pass(2_000)
+  cluster.network.heal()
+  await cluster.eventually(async () => (await s.status(host)).tasks.length === 5, 'it has the new task')
+  await s.catchUp(host)
+  assert.equal(await checkOrders(s.user.read, 50_000), 0)
+})
+
+test('a silent broker does not hold up each commit of a watermark', async () => {
+  let nowMs = 0
+  const client = {
+    time: { monotonicMs: () => nowMs },
+    async topics(_: unknown, asked: string) {
+      if (asked === 'several') nowMs += 500
+      return []
+    },
+  }
+  const check = new SizeCheck(client as unknown as KafkaClient)
+  for (let commit = 0; commit < 500; commit++, nowMs += 100)
+    await check.confirm([{ name: 'words', id: '', isInternal: false, partitions: [] }])
+  assert.equal(nowMs, 500 * 100 + 2 * 500)
 })
 
 test('state stays with its keys when a source grows between runs, also without offsets', async (t) => {

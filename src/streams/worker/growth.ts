@@ -4,6 +4,9 @@ import { isQuorateError, messageOf, present, QuorateError, shareClass } from '..
 import { type ClusterTopic, type KafkaClient, setPartitionCount } from '../../kafka/client/index.ts'
 import { onceKnown } from './topics.ts'
 
+/** The client waits a little longer than `ms` for a silent broker. */
+const slowSurvey = { ms: 400, pauseMs: 30_000 } as const
+
 /** A source has more partitions than the tasks know. What they have not committed is void. */
 export class SourceGrowth extends QuorateError {
   constructor(topic: string) {
@@ -13,14 +16,36 @@ export class SourceGrowth extends QuorateError {
 shareClass(SourceGrowth, 'SourceGrowth')
 
 /**
- * Error `SourceGrowth`. Call it after tasks have read their records, and before they commit a watermark: a partition that is
- * missing then is younger than all those records, so the watermark has not overtaken it.
+ * Confirms the partition counts of sources. It asks several brokers, because one that is cut off from the others reports the old
+ * count. A silent broker would hold up each commit, so after a slow survey only the best informed one is asked for a while.
  */
-export async function confirmSizes(client: KafkaClient, sources: readonly ClusterTopic[]): Promise<void> {
-  if (sources.length === 0) return
-  for (const { name, partitions } of await client.topics(sources.map((source) => source.name)))
-    if (sources.some((known) => known.name === name && known.partitions.length < partitions.length))
-      throw new SourceGrowth(name)
+export class SizeCheck {
+  readonly #client: KafkaClient
+  #nextSurveyMs = Number.NEGATIVE_INFINITY
+
+  constructor(client: KafkaClient) {
+    this.#client = client
+  }
+
+  /**
+   * Error `SourceGrowth`. Call it after tasks have read their records, and before they commit a watermark: a partition that is
+   * missing then is younger than all those records, so the watermark has not overtaken it.
+   */
+  async confirm(sources: readonly ClusterTopic[]): Promise<void> {
+    if (sources.length === 0) return
+    const { time } = this.#client
+    const beganMs = time.monotonicMs()
+    const asked = beganMs < this.#nextSurveyMs ? 'one' : 'several'
+    const found = await this.#client.topics(
+      sources.map(({ name }) => name),
+      asked,
+    )
+    if (asked === 'several' && time.monotonicMs() - beganMs >= slowSurvey.ms)
+      this.#nextSurveyMs = beganMs + slowSurvey.pauseMs
+    for (const { name, partitions } of found)
+      if (sources.some((known) => known.name === name && known.partitions.length < partitions.length))
+        throw new SourceGrowth(name)
+  }
 }
 
 /** Returns the topic with at least `count` partitions. Errors: `permission-denied`, `timeout`. */

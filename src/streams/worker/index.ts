@@ -13,7 +13,7 @@
  * 6. A worker joins the group only if its plan fits the recorded outline, and it runs the stages in the order of that.
  * 7. A task runs on into a new generation only if it is assigned here again, and no other worker has committed for it in between.
  *    That holds whatever the leader assigns, so workers of older releases, which rebalance eagerly, can lead the group.
- * 8. A source's watermark is committed only with a partition count that a broker has confirmed after the records were read.
+ * 8. A source's watermark is committed only with a partition count that the brokers have confirmed after the records were read.
  * 9. A task never returns to an earlier version of the program, so an operator that was added gets its input without a gap.
  *
  * A task moves in two rebalances: the first tells its worker to commit and release it, and the second gives it away. The other
