@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { utf8Decode } from '../../base/util/index.ts'
+import { utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import { type Program, planOf, program, type Stream } from '../program/index.ts'
 import { type TestDriver, testDriver } from './driver.ts'
 import { MemoryJob } from './memory-job.ts'
@@ -350,4 +350,26 @@ test('a table is grouped with retractions, and an aggregate of its changes is re
   )
   const wrong = shopOf((stream) => stream.groupBy().latest().changes().map(String).groupBy().count())
   assert.throws(() => testDriver(wrong), /count-1 aggregates the changes\(\) of table-1/)
+})
+
+test('a blank line does not stop a program that reads JSON, and stays a record for all others', async () => {
+  const copied = async (options: {
+    onError?: 'dead-letter'
+    format?: 'text'
+    key?: string
+    batch?: boolean
+  }) => {
+    const { onError, format, key, batch } = options
+    const shop = program('shop', { onError })
+    shop.stream('in', { format }).to('out')
+    const driver = testDriver(shop, { batch })
+    for (const line of ['1', '', ' 2', ' \t']) await driver.publish('in', utf8Encode(line), { key })
+    await driver.end()
+    const dead = onError === undefined ? [] : await driver.read('shop.dead', { format: 'text' })
+    return [await outputOf(driver), dead.length]
+  }
+  for (const batch of [false, true]) assert.deepEqual(await copied({ batch }), [[1, 2], 0])
+  assert.deepEqual(await copied({ onError: 'dead-letter' }), [[1, 2], 2])
+  assert.deepEqual(await copied({ format: 'text' }), [['1', '', ' 2', ' \t'], 0])
+  await assert.rejects(copied({ key: 'k' }), /the program stops at offset 1/)
 })

@@ -126,6 +126,8 @@ export interface SourceNode extends Encoding {
   readonly topic: string
   /** Its tombstones are records, and a batch job reads it from its start. */
   readonly isTable: boolean
+  /** Its values are JSON without a schema. */
+  readonly isJson: boolean
   /** Default: the timestamp of the record. */
   readonly time: Handler | undefined
   readonly delayMs: number

@@ -122,7 +122,10 @@ export function readSource(
   const { format, schema, ...fields } = isTable
     ? readFields(what, options, { ...common, ...nameField })
     : { ...readFields(what, options, common), name: undefined }
-  return { ...fields, ...readEncoding(what, topic, options), isTable, next: [] }
+  const encoding = readEncoding(what, topic, options)
+  const given = (options as { format?: unknown } | undefined)?.format
+  const isJson = (given ?? 'json') === 'json' && encoding.schema === undefined
+  return { ...fields, ...encoding, isTable, isJson, next: [] }
 }
 
 export function readWindows(options: unknown): Windows {

@@ -24,6 +24,8 @@ export class SourceTask implements Task {
   readonly #time: SourceTime
   readonly #codec: ValueCodec
   readonly #run: Run
+  /** A blank line of a file holds nothing that could be lost, so it stops no program. Dead letters can take it. */
+  readonly #skipsBlanks: boolean
   /** The source has gained this partition, and the task has not seen the clock yet. */
   #isNewcomer: boolean
 
@@ -36,6 +38,7 @@ export class SourceTask implements Task {
     if (restored !== undefined) [this.#time.latestMs, this.#time.readMs, this.#time.hasEnded] = restored
     this.#codec = codecOf(node, options.schemas)
     this.#run = runOf(node.next, this.#core.outbox, this.#time)
+    this.#skipsBlanks = node.isJson && options.plan.deadLetterTopic === undefined
     this.isFinished = this.#time.hasEnded
     this.#isNewcomer = restored === undefined && options.partition >= options.partitionCountOf(node.topic)
     if (this.#isNewcomer) this.#promise(Number.POSITIVE_INFINITY)
@@ -59,6 +62,7 @@ export class SourceTask implements Task {
 
   feed(record: KafkaRecord, nowMs: number): Pending {
     if (record.value === undefined && !this.#node.isTable) return undefined
+    if (this.#skipsBlanks && isBlank(record)) return undefined
     this.#time.nowMs = nowMs
     this.#core.outbox.keep()
     try {
@@ -132,4 +136,13 @@ export class SourceTask implements Task {
     const place = `offset ${record.offset} of partition ${this.#options.partition} of ${this.#node.topic}`
     return this.#core.fail(error, place, record)
   }
+}
+
+/** With a key, an empty value may have been meant as a tombstone. */
+function isBlank({ key, value }: KafkaRecord): boolean {
+  return key === undefined && value?.every(isSpace) === true
+}
+
+function isSpace(byte: number): boolean {
+  return byte === 32 || byte === 9 || byte === 10 || byte === 13
 }
