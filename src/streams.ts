@@ -13,6 +13,7 @@ export {
   type FormatOptions,
   type Grouped,
   type GroupedTable,
+  type LeftJoinOptions,
   type NameOptions,
   type Program,
   type ProgramOptions,

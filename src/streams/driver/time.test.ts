@@ -198,6 +198,81 @@ test('with disorder across pauses, each record that a batch job joins with a tab
   }
 })
 
+const strictLookup: Build = (left, shop) =>
+  left.leftJoin(shop.table<string>('rows'), pair, { onMissedRow: 'reject' }).to('out')
+
+test('a left join counts a record that has missed its row as late, and rejects it if the program asks', async () => {
+  const stories: Record<string, [topic: string, timeMs: number, value?: string][][]> = {
+    'its row comes after a pause': [[['in', 10_000, '"a"']], [['rows', 9_000, '"row"']]],
+    'its row was deleted before a pause': [
+      [
+        ['rows', 1_000, '"row"'],
+        ['rows', 11_000],
+      ],
+      [['in', 10_000, '"a"']],
+    ],
+  }
+  for (const [name, phases] of Object.entries(stories))
+    for (const build of [lookup, strictLookup]) {
+      const job = new MemoryJob(planOf(shopOf(build)), () => 1, false, nowMs)
+      let lateCount = 0
+      const settle = async (): Promise<void> => {
+        await job.settle()
+        for (const slot of job.slots) lateCount += slot.task.counts.late
+        job.crash(job.slots.at(-1) ?? assert.fail())
+      }
+      for (const records of phases) {
+        for (const [topic, timestamp, value] of records)
+          job.append({ topic, key: utf8Encode('k'), value, timestamp })
+        await settle()
+        job.nowMs += minute
+        await settle()
+      }
+      for (const { task } of job.slots) task.end()
+      await settle()
+      const counts = [job.recordsOf('out').length, job.recordsOf('shop.late').length, lateCount]
+      assert.deepEqual(counts, build === lookup ? [1, 0, 1] : [0, 1, 1], name)
+    }
+})
+
+test('the operators behind a left join that rejects wait for a record that has no row', async () => {
+  const driver = driverOf((left, shop) =>
+    left
+      .leftJoin(shop.table<string>('rows'), pair, { onMissedRow: 'reject' })
+      .groupBy()
+      .process<never, string>({ onRecord: (text, { emit }) => emit(text) })
+      .to('out'),
+  )
+  await publishAt(driver, 'in', 1_000)
+  await publishAt(driver, 'rows', 2_000)
+  await publishAt(driver, 'in', 3_000)
+  await driver.advance(minute)
+  assert.deepEqual(await valuesOf(driver), [])
+  await driver.end()
+  assert.deepEqual(await valuesOf(driver), ['1000 undefined', '3000 2000'])
+})
+
+test('with disorder across pauses, such a left join emits no record without the row that a batch job finds', async () => {
+  const run = async (seed: number, batch: boolean) => {
+    const random = new SeededRandom(seed)
+    const driver = driverOf(strictLookup, { batch, partitions: random.between(1, 3) })
+    for (let id = 0; id < 30; id++) {
+      if (random.chance(0.15)) await driver.advance(12_000)
+      const record = { key: `k${random.between(0, 4)}`, timeMs: 500 * (id + random.between(0, 10)) }
+      if (random.chance(0.6)) await driver.publish('in', `${id}`, record)
+      else await driver.publish('rows', random.chance(0.3) ? undefined : 'row', record)
+    }
+    await driver.end()
+    return [...(await valuesOf(driver)), ...(await valuesOf(driver, 'shop.late'))].map(String)
+  }
+  const idsOf = (results: string[]): number[] => results.map((text) => Number.parseInt(text, 10)).sort()
+  for (let seed = 1; seed <= (isThorough ? 60 : 10); seed++) {
+    const [found, exact] = [await run(seed, false), await run(seed, true)]
+    const wrong = found.filter((text) => text.endsWith('undefined') && !exact.includes(text))
+    assert.deepEqual([wrong, idsOf(found)], [[], idsOf(exact)], `seed ${seed}`)
+  }
+})
+
 test('a table with a fixed time does not hold back its join while it changes', async () => {
   const driver = driverOf((left, shop) =>
     left.leftJoin(shop.table<string>('rows', { time: () => 0 }), pair).to('out'),

@@ -52,6 +52,14 @@ export interface NameOptions {
   readonly name?: string | undefined
 }
 
+export interface LeftJoinOptions extends NameOptions {
+  /**
+   * For a record that finds no row, but may have had one: it is late, or out of order across a pause. Default: `emit` it without a
+   * row, and count it as late. `reject` sends it to the late records; a record without a row then waits for the watermark.
+   */
+  readonly onMissedRow?: 'emit' | 'reject' | undefined
+}
+
 export interface WindowOptions {
   readonly sizeMs: number
   /** A window begins this often. Default: `sizeMs`, so that they do not overlap. */
@@ -133,7 +141,7 @@ export interface Grouped<Value> {
   leftJoin<Row, Result>(
     table: Table<Row>,
     join: (value: Value, row: Row | undefined, key: string) => Awaitable<Result>,
-    options?: NameOptions,
+    options?: LeftJoinOptions,
   ): TimedStream<Result, Value>
   /** For a join with the records of another stream that are at most this far away in event time. */
   within(distanceMs: number): Within<Value>

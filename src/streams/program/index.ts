@@ -8,6 +8,7 @@ export type {
   FormatOptions,
   Grouped,
   GroupedTable,
+  LeftJoinOptions,
   NameOptions,
   Program,
   ProgramOptions,

@@ -214,12 +214,11 @@ function groupedOf(builder: Builder, outlet: Outlet): object {
   const lookup = (join: JoinKind) => (table: unknown, handler: unknown, options?: unknown) => {
     const other = builder.partOf(table, 'table', 'a join without within()')
     const joined = joinedBy(handler)
-    const node = builder.keyed(
-      { kind: 'lookup', join },
-      readName('join', options),
-      [other.outlet, outlet],
-      true,
-    )
+    const { name, onMissedRow } =
+      join === 'left'
+        ? readFields('join', options, { ...nameField, onMissedRow: oneOf(['emit', 'reject']) })
+        : { name: readName('join', options), onMissedRow: 'reject' as const }
+    const node = builder.keyed({ kind: 'lookup', join, onMissedRow }, name, [other.outlet, outlet], true)
     for (const each of other.tables) each.isOrdered = true
     return timedOf(builder, node, builder.step(node.next, 'map', joined))
   }

@@ -35,7 +35,7 @@ export class Core<Progress> {
       number[]?,
       Progress?,
     ]
-    if (![1, 2, 3].includes(version))
+    if (![1, 2, 3, 4].includes(version))
       throw new QuorateError(
         'format-unsupported',
         `${stage.changelog} was written by a newer version of quorate/streams`,
@@ -74,7 +74,7 @@ export class Core<Progress> {
    * Call it before the state gets something that earlier versions lack. Until then, a worker of an older release can take the
    * task.
    */
-  useVersion(version: 2 | 3): void {
+  useVersion(version: 2 | 3 | 4): void {
     this.#version = Math.max(this.#version, version)
   }
 

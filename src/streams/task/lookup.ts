@@ -1,7 +1,10 @@
-import type { JoinKind } from '../plan/index.ts'
-import { itemKinds, type KeyedEntry, type KeyedOperator, type Scope } from './operator.ts'
+import type { Operator } from '../plan/index.ts'
+import { itemKinds, type KeyedEntry, type KeyedOperator, type LateRecord, type Scope } from './operator.ts'
 import { fromStored, type State, sortable, sortableLength, toStored } from './state.ts'
 import { thaw } from './values.ts'
+
+/** The last field of a waiting record whose result without a row is still to be emitted. */
+const owed = 'o'
 
 /** The records of a key that were released and found no row. Those with a number below `missedEnd` may have missed one. */
 type Waiting = [count: number, end: number, missedEnd: number]
@@ -10,15 +13,20 @@ type Waiting = [count: number, end: number, missedEnd: number]
  * Joins each record with the row that its key had at its position. The result does not depend on which input is read first.
  *
  * Only the current rows are kept, so a record can miss its row if it is late, or if idle input has released entries before the
- * watermark. An inner join would leave no trace of such a record, and therefore rejects it as late.
+ * watermark. An inner join would leave no trace of such a record, and therefore rejects it as late. A left join either emits it
+ * and counts it as late, or rejects it too. Then it can emit a record without a row only when the watermark has passed that.
  */
-export function lookupOperator(scope: Scope, join: JoinKind): KeyedOperator {
-  const { state, expiries, emit } = scope
+export function lookupOperator(
+  scope: Scope,
+  operator: Operator & { readonly kind: 'lookup' },
+): KeyedOperator {
+  const { state, expiries, pending, emit } = scope
   /** A record before this time may have had a row that is deleted by now, or that takes effect later than it should. */
   const doubted = new GreatestTime(state, 'd')
   /** Of the entries that idle input has released, here or in the table. */
   const released = new GreatestTime(state, 'i')
-  const isInner = join === 'inner'
+  const isEmitting = operator.onMissedRow === 'emit'
+  const isHolding = holdsUnmatched(operator)
   const waitingOf = (stored: string): Waiting =>
     (state.get(`w${stored}`) ?? '0\t0\t0').split('\t').map(Number) as Waiting
 
@@ -31,7 +39,13 @@ export function lookupOperator(scope: Scope, join: JoinKind): KeyedOperator {
   function wait(stored: string, { timeMs, positionMs, text }: KeyedEntry): void {
     const [count, end, missedEnd] = waitingOf(stored)
     setWaiting(stored, [count + 1, end + 1, missedEnd])
-    expiries.set(positionMs, itemKinds.timer + sortable(end) + stored, `${timeMs}\t${text}`)
+    const id = itemKinds.timer + sortable(end) + stored
+    expiries.set(positionMs, id, isHolding ? `${timeMs}\t${text}\t${owed}` : `${timeMs}\t${text}`)
+    if (isHolding) pending.set(positionMs, id, '0')
+  }
+
+  function emitPair({ key, timeMs, positionMs, text }: LateRecord, row = ''): undefined {
+    emit(key, timeMs, [thaw(text), thaw(row)], positionMs)
   }
 
   return {
@@ -43,34 +57,43 @@ export function lookupOperator(scope: Scope, join: JoinKind): KeyedOperator {
       }
       return positionMs
     },
-    onIdleTable(watermarkMs) {
-      if (isInner) released.raise(watermarkMs)
-    },
+    onIdleTable: (watermarkMs) => released.raise(watermarkMs),
     onEntry(entry) {
       const { kind, key, timeMs, positionMs, text } = entry
       const stored = toStored(key)
       const rowKey = `s${stored}`
-      const isReleased = isInner && positionMs >= scope.watermarkMs()
+      const isReleased = positionMs >= scope.watermarkMs()
       if (isReleased) released.raise(positionMs)
       if (kind === '0') {
-        if (isInner && text === '') doubted.raise(positionMs)
+        if (text === '') doubted.raise(positionMs)
         return void (text === '' ? state.delete(rowKey) : state.set(rowKey, text))
       }
       const row = state.get(rowKey)
-      if (row !== undefined || !isInner) emit(key, timeMs, [thaw(text), thaw(row ?? '')], positionMs)
-      else if (timeMs < doubted.timeMs) return scope.reject(entry)
-      else if (isReleased) wait(stored, entry)
+      if (row !== undefined) return emitPair(entry, row)
+      if (isEmitting) emitPair(entry)
+      if (timeMs < doubted.timeMs) return isEmitting ? scope.countLate(entry) : scope.reject(entry)
+      if (isReleased) wait(stored, entry)
+      else if (isHolding) emitPair(entry)
       return undefined
     },
     onDue({ id, timeMs: positionMs, value }) {
       const stored = id.slice(1 + sortableLength)
       const [count, end, missedEnd] = waitingOf(stored)
       setWaiting(stored, [count - 1, end, missedEnd])
-      if (Number.parseInt(id.slice(1, 1 + sortableLength), 16) >= missedEnd) return undefined
-      const [time, text = ''] = value.split('\t')
-      return scope.reject({ key: fromStored(stored), timeMs: Number(time), positionMs, text })
+      // The entry decides, because the program may have changed its option since.
+      const [time, text = '', result] = value.split('\t')
+      const record = { key: fromStored(stored), timeMs: Number(time), positionMs, text }
+      if (result === owed) pending.delete(positionMs, id)
+      const isMissed = Number.parseInt(id.slice(1, 1 + sortableLength), 16) < missedEnd
+      if (!isMissed) return result === owed ? emitPair(record) : undefined
+      return result === owed || operator.join === 'inner' ? scope.reject(record) : scope.countLate(record)
     },
   }
+}
+
+/** Whether a join with a table emits a record without a row only when the watermark has passed it. */
+export function holdsUnmatched(operator: Operator): boolean {
+  return operator.kind === 'lookup' && operator.join === 'left' && operator.onMissedRow === 'reject'
 }
 
 /** A time in the state that only grows. */

@@ -24,6 +24,8 @@ export interface Scope {
   readonly isBatch: boolean
   nowMs(): number
   watermarkMs(): number
+  /** Counts a record that the operator has taken although it came too late, unless it was counted when it arrived. */
+  countLate(record: LateRecord): undefined
   /** Gives a record to the late ones, and counts it once. */
   reject(record: LateRecord): Pending
   /** The input of a batch job has ended, and has no record after this time. */

@@ -6,7 +6,7 @@ import type { Task, TaskCounts, TaskOptions, TaskOutput } from './contract.ts'
 import { Core, headersOf } from './core.ts'
 import { Element } from './element.ts'
 import { behind, isChangeOfTable } from './lateness.ts'
-import { lookupOperator } from './lookup.ts'
+import { holdsUnmatched, lookupOperator } from './lookup.ts'
 import { itemKinds, type KeyedEntry, type KeyedOperator, type LateRecord, type Scope } from './operator.ts'
 import {
   type Entry,
@@ -94,6 +94,7 @@ export class ShuffleTask implements Task {
       for (const [sender, text] of marks.entries()) if (text !== '') this.#addSender(sender, readMark(text))
     } else for (const sender of this.#senders.first.keys()) this.#addSender(sender, noMark)
     if (node.operator.kind === 'stream-join') this.#core.useVersion(2)
+    if (holdsUnmatched(node.operator)) this.#core.useVersion(4)
     this.#clockAgenda = new Agenda(state, 'c')
     this.#backlog = new Agenda(state, 'b')
     this.#run = runOf(node.next, outbox, this.#origin)
@@ -108,9 +109,9 @@ export class ShuffleTask implements Task {
       isBatch: options.isBatch,
       nowMs: () => this.#origin.nowMs,
       watermarkMs: () => this.watermarkMs,
+      countLate: (record) => this.#countLate(record),
       reject: (record) => {
-        // One behind its position was counted when it arrived.
-        if (record.timeMs === record.positionMs) this.#core.counts.late++
+        this.#countLate(record)
         return this.#onTooLate(record)
       },
       isInputOver: (timeMs) => timeMs >= (this.#time.inputEndMs ?? Number.POSITIVE_INFINITY),
@@ -301,6 +302,11 @@ export class ShuffleTask implements Task {
     return this.#runEmitted({ run: this.#run, key: undefined, timeMs, positionMs, value })
   }
 
+  /** One behind its position was counted when it arrived. */
+  #countLate({ timeMs, positionMs }: LateRecord): undefined {
+    if (timeMs === positionMs) this.#core.counts.late++
+  }
+
   #onTooLate({ key, timeMs, text }: LateRecord): Pending {
     if (this.#late !== undefined)
       return this.#runEmitted({ run: this.#late, key, timeMs, positionMs: timeMs, value: thaw(text) })
@@ -390,7 +396,7 @@ function operatorOf(operator: Operator, scope: Scope): KeyedOperator {
     case 'process':
       return processOperator(scope, operator.processor)
     case 'lookup':
-      return lookupOperator(scope, operator.join)
+      return lookupOperator(scope, operator)
     case 'table-join':
       return tableJoinOperator(scope, operator.join)
     case 'stream-join':

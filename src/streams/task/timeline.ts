@@ -51,10 +51,11 @@ export class Timeline {
   /** Time has passed for the receivers only as far as this task has done what was due. */
   mark(): Mark {
     const { idleUntilMs, inputEndMs } = this.#time
-    const isJoin = this.#node.operator.kind === 'stream-join'
+    const { kind } = this.#node.operator
+    const isJoin = kind === 'stream-join'
     const outputMs = Math.min(
       this.agenda.firstMs(),
-      isJoin ? this.pending.firstMs() : Number.POSITIVE_INFINITY,
+      isJoin || kind === 'lookup' ? this.pending.firstMs() : Number.POSITIVE_INFINITY,
     )
     const expiryMs = isJoin ? this.expiries.firstMs() : Number.POSITIVE_INFINITY
     const watermarkMs = Math.min(this.#time.watermarkMs, outputMs, expiryMs)
