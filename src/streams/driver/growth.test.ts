@@ -185,5 +185,36 @@ test('a table with a fixed time forgets its tombstones when all partitions have 
   await runWithout(job, 1)
   assert.ok(storedKeys().includes('rk'))
   await fallIdle(job)
-  assert.deepEqual(storedKeys(), ['p'])
+  assert.deepEqual(storedKeys(), ['f', 'f6b08', 'p'])
+})
+
+test('an older row from another partition does not bring a key back after its tombstone has expired', async () => {
+  for (const isJoined of [false, true]) {
+    const job = jobOf((shop) => {
+      const rows = shop.table('rows', { time: () => 0 })
+      if (isJoined) shop.stream('in').groupBy().join(rows, String).to('out')
+    })
+    const table = job.slots.find(({ stage }) => stage.name === 'rows') ?? assert.fail()
+    const expire = async (deleted: string, timestamp: number): Promise<void> => {
+      job.append({ topic: 'rows', partition: 0, key: utf8Encode(deleted), value: undefined, timestamp })
+      await job.settle()
+      job.nowMs += 7_200_000
+      await fallIdle(job)
+      assert.equal(table.store.get(utf8Encode(`r${deleted}`)), undefined)
+      job.crash(table)
+    }
+    const rowAfter = async (timestamp: number): Promise<unknown[]> => {
+      publish(job, 'rows', 1, timestamp)
+      await fallIdle(job)
+      return [readRow(table.store, 'k'), table.task.counts.late]
+    }
+    await expire('k', 200)
+    assert.deepEqual(await rowAfter(100), [undefined, 0])
+    assert.deepEqual(await rowAfter(300), ['300', 0])
+
+    await expire('k', 400)
+    // This key has the same slot.
+    await expire('k15342', 500)
+    assert.deepEqual(await rowAfter(350), ['350', 1], 'a row that may bring its key back counts as late')
+  }
 })

@@ -17,8 +17,8 @@
  *    pack of any partition on.
  *
  * Files in reading order: `contract`, `create`, `source-task`, `watermarks`, `steps`, `lateness`, `outbox`, `senders`, `packs`,
- * `shuffle-task`, `timeline`, `agenda`; `operator` with `tables`, `windows`, `lookup`, `stream-join` and `process`; `core`,
- * `state`, `values`, `element`, `pending`, `failures`.
+ * `shuffle-task`, `timeline`, `agenda`; `operator` with `tables`, `tombstones`, `windows`, `lookup`, `stream-join` and `process`;
+ * `core`, `state`, `values`, `element`, `pending`, `failures`.
  */
 export { codecOf } from './codecs.ts'
 export type {

@@ -1,6 +1,6 @@
 import type { Operator } from '../plan/index.ts'
 import { itemKinds, type KeyedEntry, type KeyedOperator, type LateRecord, type Scope } from './operator.ts'
-import { fromStored, type State, sortable, sortableLength, toStored } from './state.ts'
+import { fromStored, GreatestTime, sortable, sortableLength, toStored } from './state.ts'
 import { thaw } from './values.ts'
 
 /** The last field of a waiting record whose result without a row is still to be emitted. */
@@ -94,23 +94,4 @@ export function lookupOperator(
 /** Whether a join with a table emits a record without a row only when the watermark has passed it. */
 export function holdsUnmatched(operator: Operator): boolean {
   return operator.kind === 'lookup' && operator.join === 'left' && operator.onMissedRow === 'reject'
-}
-
-/** A time in the state that only grows. */
-class GreatestTime {
-  timeMs: number
-  readonly #state: State
-  readonly #key: string
-
-  constructor(state: State, key: string) {
-    this.timeMs = Number(state.get(key) ?? -1)
-    this.#state = state
-    this.#key = key
-  }
-
-  raise(timeMs: number): void {
-    if (timeMs <= this.timeMs) return
-    this.timeMs = timeMs
-    this.#state.set(this.#key, String(timeMs))
-  }
 }

@@ -85,6 +85,25 @@ export class State {
   }
 }
 
+/** A time in the state that only grows. */
+export class GreatestTime {
+  timeMs: number
+  readonly #state: State
+  readonly #key: string
+
+  constructor(state: State, key: string) {
+    this.timeMs = Number(state.get(key) ?? -1)
+    this.#state = state
+    this.#key = key
+  }
+
+  raise(timeMs: number): void {
+    if (timeMs <= this.timeMs) return
+    this.timeMs = timeMs
+    this.#state.set(this.#key, String(timeMs))
+  }
+}
+
 /** The key of a record as a part of a key of the state. */
 export function toStored(key: string): string {
   return beyondAscii.test(key) ? latin1FromBytes(utf8Encode(key)) : key

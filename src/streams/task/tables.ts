@@ -11,6 +11,7 @@ import {
 } from './operator.ts'
 import { after } from './pending.ts'
 import { fromStored, State, sortable, toStored } from './state.ts'
+import { ExpiredTombstones } from './tombstones.ts'
 import { checkStoredSize, freeze, thaw, timeMsMax } from './values.ts'
 
 /** In a batch job, each row has an item at this time, which only the end of the input makes due. */
@@ -34,12 +35,23 @@ export function readRow(store: Store, key: string): string | undefined {
  * Between partitions the later time wins, so a tombstone stays until the watermark has passed it.
  *
  * Keys move when their topic gains partitions. Where the table's own times cannot order two records then, their timestamps do.
+ * No watermark covers those, so such a tombstone is remembered beyond it.
  */
 export function latestOperator(scope: Scope): KeyedOperator {
   const { state, isOrdered } = scope
   const rows = new Rows(scope, ({ value }) => thaw(value))
   /** Has the position of the last record of a key and sender that waits. */
   const keyOfHeld = ({ key, sender }: KeyedEntry): string => `o${sortable(sender)}${toStored(key)}`
+  const expired = new ExpiredTombstones(state)
+  /** For a key without a row. If its tombstone may have been lost, the entry is taken and counted as late. */
+  function isDeleted(entry: KeyedEntry): boolean {
+    const { key, text, writtenMs = Number.POSITIVE_INFINITY } = entry
+    const slot = expired.find(key, writtenMs)
+    if (slot === undefined) return false
+    if (slot.tombstone !== undefined && !replaces(entry, { ...slot.tombstone, value: '' })) return true
+    if (text !== '' && writtenMs <= slot.lostMs) scope.countLate(entry)
+    return false
+  }
   return {
     onHold(entry) {
       const held = state.get(keyOfHeld(entry))
@@ -51,7 +63,7 @@ export function latestOperator(scope: Scope): KeyedOperator {
       const { key, text, sender, writtenMs } = entry
       if (isOrdered && state.get(keyOfHeld(entry)) === String(entry.timeMs)) state.delete(keyOfHeld(entry))
       const old = rowOf(state, key)
-      if (old !== undefined && !replaces(entry, old)) return
+      if (old === undefined ? isDeleted(entry) : !replaces(entry, old)) return
       const timeMs = Math.max(entry.timeMs, old?.timeMs ?? 0)
       const other = writtenMs === undefined ? String(sender) : `${sender}@${writtenMs}`
       rows.change(key, old, { timeMs, value: text, other })
@@ -63,8 +75,9 @@ export function latestOperator(scope: Scope): KeyedOperator {
       if (item.timeMs === finalMs) return rows.onFinal(item)
       const key = fromStored(item.id.slice(1))
       const row = rowOf(state, key)
-      if (row?.value === '' && Math.max(row.timeMs, writtenMsOf(row)) <= item.timeMs)
-        state.delete(keyOfRow(key))
+      if (row?.value !== '' || Math.max(row.timeMs, writtenMsOf(row)) > item.timeMs) return
+      state.delete(keyOfRow(key))
+      if (writtenMsOf(row) >= 0 && !scope.isBatch) expired.add(key, row, writtenMsOf(row))
     },
     onDrain: () => rows.onDrain(),
   }
