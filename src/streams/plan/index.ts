@@ -29,6 +29,7 @@ export type {
 } from './graph.ts'
 export {
   doubtAbout,
+  doubtBetween,
   hasSameOrder,
   hasSameStages,
   inOrderOf,

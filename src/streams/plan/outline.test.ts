@@ -171,6 +171,14 @@ test('operators that differ only in what their handlers capture cause a warning,
   assert.equal(doubtAbout(outlineWith(paid, open)), undefined)
 })
 
+test('a program with requireNames refuses a keyed operator without a name', () => {
+  const shop = program('shop', { requireNames: true })
+  const orders = shop.stream<Order>('orders')
+  byState(orders, true).count({ name: 'paid' })
+  shop.table<Order>('rows').groupBy(amountOf).count({ name: 'sizes' })
+  assert.throws(() => byState(orders, false).count(), /requireNames, but count-1 has no option name/)
+})
+
 test('the outline of a program with many long handlers fits into a record', () => {
   const words = Array.from({ length: 300 }, (_, i) => `order.field${i}`)
   const long = Object.assign(() => true, { toString: () => words.join(' + ') })

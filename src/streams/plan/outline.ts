@@ -145,6 +145,20 @@ export function doubtAbout(outline: Outline): string | undefined {
   return undefined
 }
 
+/** Warns of two operators that have both changed. If they have also changed places, too little may be left to show it. */
+export function doubtBetween(recorded: Outline, outline: Outline): string | undefined {
+  const hasChanged = ({ name, likeness }: Sibling): boolean => {
+    const past = recorded.find((each) => each.name === name)?.likeness
+    return past !== undefined && `${past.input}` !== `${likeness.input}`
+  }
+  for (const [left, right] of unnamedPairs(outline)) {
+    if (!hasChanged(left) || !hasChanged(right)) continue
+    const risk = 'if they have changed places, each has the state of the other'
+    return `${left.name} and ${right.name} have both changed: ${risk}; name them, as in { name: '${left.name}' }`
+  }
+  return undefined
+}
+
 /** A name is the user's word on which state an operator has. */
 function* unnamedPairs(outline: Outline): Generator<readonly [Sibling, Sibling]> {
   const unnamed = outline.filter((stage): stage is Sibling => stage.likeness?.isNamed === false)

@@ -13,6 +13,8 @@ export interface ProgramOptions {
    * `dead-letter` sends it to the topic `NAME.dead` and goes on.
    */
   readonly onError?: 'stop' | 'dead-letter' | undefined
+  /** A keyed operator without a name is an error, so no change of the program's text can give one the state of another. */
+  readonly requireNames?: boolean | undefined
 }
 
 export interface FormatOptions<Value> {

@@ -1,4 +1,4 @@
-import { describe, invalid, oneOf, optional, readFields } from '../../sdk/arguments/index.ts'
+import { booleanValue, describe, invalid, oneOf, optional, readFields } from '../../sdk/arguments/index.ts'
 import {
   compile,
   type Fold,
@@ -45,13 +45,12 @@ const parts = new WeakMap<object, Part>()
 
 /** Begins a program. Workers with the same name share the work, and the name begins those of its internal topics. */
 export function program(name: string, options?: ProgramOptions): Program {
-  const { onError } = readFields('program', options, { onError: oneOf(['stop', 'dead-letter']) })
-  const builder = new Builder({
-    name: plainName(name, 'the name of a program'),
-    onError,
-    sources: [],
-    keyed: [],
+  const { onError, requireNames } = readFields('program', options, {
+    onError: oneOf(['stop', 'dead-letter']),
+    requireNames: booleanValue,
   })
+  const graph = { name: plainName(name, 'the name of a program'), onError, sources: [], keyed: [] }
+  const builder = new Builder(graph, requireNames)
   const built = {
     name,
     stream: (topic: unknown, given?: unknown) => streamOf(builder, builder.source(topic, given, false).next),
@@ -81,11 +80,13 @@ export function planOf(given: Program, name?: string): Plan {
 
 class Builder {
   readonly #graph: Graph
+  readonly #requiresNames: boolean
   readonly #counts = new Map<string, number>()
   #isSealed = false
 
-  constructor(graph: Graph) {
+  constructor(graph: Graph, requiresNames: boolean) {
     this.#graph = graph
+    this.#requiresNames = requiresNames
   }
 
   source(topic: unknown, options: unknown, isTable: boolean): ReturnType<typeof readSource> {
@@ -125,6 +126,8 @@ class Builder {
       next: [],
       late: [],
     }
+    if (this.#requiresNames && !node.isNamed)
+      throw invalid(`the program ${this.#graph.name} has requireNames, but ${node.name} has no option name`)
     for (const [port, input] of inputs.entries())
       this.add(input, { kind: 'send', to: node, port: port as 0 | 1 })
     this.#graph.keyed.push(node)

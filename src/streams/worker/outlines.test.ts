@@ -41,6 +41,29 @@ test('a worker refuses operators that have changed places, and goes on once they
   assert.deepEqual(await lastCounts(s), [4, 1])
 })
 
+test('a worker warns once of two operators without names that were both rewritten', async (t) => {
+  if (isLeftOut(t)) return
+  const s = await Story.begin(1)
+  const filtered = (...tests: ((word: string) => unknown)[]): Program => {
+    const count = program('count')
+    const words = count.stream<string>('words')
+    for (const isWanted of tests) words.filter(isWanted).groupBy(String).count()
+    return count
+  }
+  const warnings: string[] = []
+  for (const tests of [
+    [String, decodeURI],
+    [String, Number],
+    [Boolean, encodeURI],
+    [Boolean, encodeURI],
+  ])
+    warnings.push((await s.runOnce(filtered(...tests))).warnings.join())
+  assert.deepEqual(
+    warnings.map((text) => text.includes('count-1 and count-2 have both changed')),
+    [false, false, true, false],
+  )
+})
+
 test('of two workers that start together with swapped operators, one is refused', async (t) => {
   if (isLeftOut(t)) return
   const s = await Story.begin(2, 3)

@@ -3,6 +3,7 @@
 import { QuorateError } from '../../base/util/index.ts'
 import {
   doubtAbout,
+  doubtBetween,
   hasSameStages,
   inOrderOf,
   mayHaveSwaps,
@@ -64,6 +65,8 @@ export async function prepareProgram(reading: Reading, settings: WorkerSettings)
     if (isOwn(past?.last) || (own.change === undefined && !needsOutline(outline))) return prepared
     const all = await log.add(own)
     if ((own.change === undefined ? countingOutlines(all, own) : countingChanges(all)).some(isOwn)) {
+      const risk = past && doubtBetween(past.last.outline, outline)
+      if (risk !== undefined) link.warn(`program ${given.name}: ${risk}`)
       if (isChange) await announceChange(reading, settings, past.last.outline)
       return prepared
     }
