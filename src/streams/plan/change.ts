@@ -46,7 +46,7 @@ export function obstacleToChange(recorded: Outline, outline: Outline, plan: Plan
   return takenPlace(recorded, outline) ?? swapBetween(recorded, outline)
 }
 
-/** The stages of `outline`: those that stay in their recorded order, and the new ones behind them. So no sender gets another number. */
+/** The stages of `outline`: those that stay in their recorded order, so senders keep their numbers, and then the new ones. */
 export function carriedOver(recorded: Outline, outline: Outline): Outline {
   const { added } = changeBetween(recorded, outline)
   const kept = recorded.flatMap(({ name, receivers }) => {

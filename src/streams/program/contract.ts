@@ -56,8 +56,8 @@ export interface NameOptions {
 
 export interface LeftJoinOptions extends NameOptions {
   /**
-   * For a record that finds no row, but may have had one: it is late, or out of order across a pause. Default: `emit` it without a
-   * row, and count it as late. `reject` sends it to the late records; a record without a row then waits for the watermark.
+   * For a record that finds no row, but may have had one: it is late, or out of order across a pause. Default: `emit` it without
+   * a row, and count it as late. `reject` sends it to the late records; a record without a row then waits for the watermark.
    */
   readonly onMissedRow?: 'emit' | 'reject' | undefined
 }

@@ -123,7 +123,7 @@ export function unrecordedChange(plan: Plan, obstacle: string): QuorateError {
 /**
  * Waits for the sessions of workers that have just died. False: the members may be of a version that was recorded meanwhile.
  *
- * Exactness does not rest on this, but on the group and the checkpoints. It keeps a worker that cannot run from recording a change.
+ * Exactness does not rest on this, but on the group and the checkpoints. It keeps a refused worker from recording a change.
  */
 async function othersHaveStopped(
   client: KafkaClient,

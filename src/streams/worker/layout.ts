@@ -183,7 +183,7 @@ export async function prepareTopics(
   }
 }
 
-/** `counts` are the partitions of the changelogs. A program that returns to earlier stages does not return to their fingerprint. */
+/** `counts` are the partitions of the changelogs. A program that returns to earlier stages gets a new fingerprint. */
 export function fingerprintOf(signature: string, counts: readonly number[], changeCount: number): string {
   return hashOf(signature) + hashOf(counts.join()) + (changeCount === 0 ? '' : `-${changeCount}`)
 }
