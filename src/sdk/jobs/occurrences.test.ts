@@ -78,3 +78,18 @@ test('the last of a year of missed seconds is found in few steps', () => {
     msOf('12-31T08:59:59'),
   ])
 })
+
+test('a step may begin at a number, as in Quartz', () => {
+  const minutesOf = (cron: string): number[] => {
+    const next = calendarOf({ cron, timeZone: 'UTC' })
+    const times = dueOccurrences(next, {
+      firstMs: next(-1) ?? 0,
+      nowMs: 3_600_000,
+      missed: 'all',
+      countMax: 9,
+    })
+    return times.map((timeMs) => timeMs / 60_000)
+  }
+  assert.deepEqual(minutesOf('0/20 * * * *'), [0, 20, 40, 60])
+  assert.deepEqual(minutesOf('5/25 * * * *'), [5, 30, 55])
+})

@@ -14,7 +14,8 @@ export function calendarOf(timing: Timing): Calendar {
   const parsed = checked(`cron ${JSON.stringify(cron)}`, () => {
     // The library would take it for a single date.
     if (cron.includes(':')) throw new Error('it has a colon')
-    return new (loadCroner().Cron)(cron, { timezone: timeZone })
+    // `0/5` is Quartz' way to write `0-59/5`.
+    return new (loadCroner().Cron)(cron, { timezone: timeZone, sloppyRanges: true })
   })
   return (afterMs) => parsed.nextRun(new Date(afterMs))?.getTime()
 }
