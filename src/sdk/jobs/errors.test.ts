@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { stackOf } from './errors.ts'
+import { stackOf, textOf } from './errors.ts'
 
 const linesOf = (error: unknown): string[] =>
   stackOf(error)
@@ -36,4 +36,12 @@ test('anything can be thrown', () => {
   }
   assert.deepEqual([linesOf(circle), linesOf(null), linesOf(hostile)], [['Error: circle'], ['null'], ['']])
   assert.equal(linesOf(endless()).length, 9)
+})
+
+test('a plain object is told by the fields that name a failure, or else by the names of its fields', () => {
+  const response = { status: 503, statusText: 'Unavailable', headers: { authorization: 'secret' } }
+  assert.equal(textOf(response), 'status: 503, statusText: Unavailable')
+  assert.equal(textOf({ token: 'secret', body: {} }), 'an object with the fields token, body')
+  assert.equal(textOf({ toString: () => 'its own words' }), 'its own words')
+  assert.deepEqual([textOf({}), textOf(Object.create(null)), textOf(new Error('plain'))], ['', '', 'plain'])
 })

@@ -2,13 +2,34 @@
 import { messageOf } from '../../base/util/index.ts'
 
 const causesMax = 8
+/** The fields in which libraries say what has failed. Other fields of HTTP clients hold credentials. */
+const tellingFields = [
+  'message',
+  'error',
+  'reason',
+  'name',
+  'type',
+  'code',
+  'status',
+  'statusCode',
+  'statusText',
+]
 
 export function textOf(error: unknown): string {
   try {
-    return String(messageOf(error))
+    const { toString: toText = Object.prototype.toString } = Object(error)
+    const isPlain = typeof error === 'object' && error !== null && toText.call(error) === '[object Object]'
+    return isPlain ? textOfObject(error as Record<string, unknown>) : String(messageOf(error))
   } catch {
     return ''
   }
+}
+
+function textOfObject(error: Record<string, unknown>): string {
+  const told = tellingFields.filter((name) => ['string', 'number'].includes(typeof error[name]))
+  if (told.length > 0) return told.map((name) => `${name}: ${error[name]}`).join(', ')
+  const names = Object.keys(error)
+  return names.length === 0 ? '' : `an object with the fields ${names.join(', ')}`
 }
 
 /**
