@@ -10,6 +10,9 @@ import {
   type Table,
 } from './table.ts'
 
+/** The tagged fields from here on are Quorate's own. */
+const firstOwnTag = 10_000
+
 interface JarField {
   readonly name: string
   readonly type: string
@@ -67,7 +70,7 @@ function flexibleLine(api: Api, version: number): string {
 /** One line for each field that exists in `version`, in the order of the wire, with all that changes the encoding. */
 function linesOf(table: Table, struct: Struct, version: number, path: string): string[] {
   return struct.fields.flatMap((field) => {
-    if (!includes(field.versions, version)) return []
+    if (!includes(field.versions, version) || (field.tag ?? 0) >= firstOwnTag) return []
     const name = `${path}${field.name}`
     const isScalar = scalarTypes.includes(field.type)
     const type = `${field.isArray ? '[]' : ''}${isScalar ? field.type : 'struct'}`

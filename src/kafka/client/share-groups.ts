@@ -10,8 +10,22 @@ export interface ShareGroup {
   readonly name: string
   /** Kafka's word for it: "Stable" or "Empty". */
   readonly state: string
-  readonly members: readonly { readonly id: string; readonly clientId: string; readonly host: string }[]
+  readonly members: readonly ShareMember[]
   readonly partitions: readonly SharedPartition[]
+}
+
+export interface ShareMember {
+  readonly id: string
+  readonly clientId: string
+  readonly host: string
+  readonly rack?: string
+}
+
+/** Records that a member has got. Those that are not done have a holder, or wait for their redelivery. */
+export interface DeliveredRange {
+  readonly firstOffset: number
+  readonly endOffset: number
+  readonly isDone: boolean
 }
 
 export interface SharedPartition extends TopicPartition {
@@ -19,28 +33,40 @@ export interface SharedPartition extends TopicPartition {
   readonly start: number
   /** Records that are not done. Undefined if the server does not know it. */
   readonly records: number | undefined
+  /** After `start`, in their order. Only on request, and not from Kafka or an older release. */
+  readonly delivered?: readonly DeliveredRange[]
 }
 
 /** Undefined if there is no such share group. */
-export async function describeShareGroup(client: KafkaClient, name: string): Promise<ShareGroup | undefined> {
+export async function describeShareGroup(
+  client: KafkaClient,
+  name: string,
+  { includeDelivered = false }: { readonly includeDelivered?: boolean } = {},
+): Promise<ShareGroup | undefined> {
   return await client.atCoordinator(name, async (broker) => {
     try {
       const wanted = { groupIds: [name], includeAuthorizedOperations: false }
       const [group] = (await client.callBroker(broker, calls.shareGroupDescribe, wanted)).groups
       if (group === undefined || group.errorCode === errorCodes.groupIdNotFound) return undefined
       check(group.errorCode, `share group ${name}`, group.errorMessage)
-      const members = group.members.map(({ memberId: id, clientId, clientHost: host }) => ({
+      const members = group.members.map(({ memberId: id, clientId, clientHost: host, rackId }) => ({
         id,
         clientId,
         host,
+        ...(rackId !== undefined && { rack: rackId }),
       }))
-      const places = { groups: [{ groupId: name, topics: undefined }] }
-      const [offsets] = (await client.callBroker(broker, calls.describeShareGroupOffsets, places)).groups
+      const places = { groups: [{ groupId: name, topics: undefined }], includeDelivered }
+      const response = await client.callBroker(broker, calls.describeShareGroupOffsets, places)
+      const [offsets] = response.groups
       check(offsets?.errorCode ?? 0, `share group ${name}`, offsets?.errorMessage)
       const partitions = (offsets?.topics ?? []).flatMap((topic) =>
-        topic.partitions.map(({ partitionIndex: partition, startOffset: start, lag }) => {
-          return { topic: topic.topicName, partition, start, records: lag < 0 ? undefined : lag }
-        }),
+        topic.partitions.map(({ partitionIndex: partition, startOffset: start, lag, delivered }) => ({
+          topic: topic.topicName,
+          partition,
+          start,
+          records: lag < 0 ? undefined : lag,
+          ...(response.includesDelivered && { delivered }),
+        })),
       )
       return { name, state: group.groupState, members, partitions }
     } catch (error) {

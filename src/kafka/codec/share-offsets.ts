@@ -4,6 +4,7 @@ import type { KafkaWriter } from './writer.ts'
 
 export interface DescribeShareGroupOffsetsRequest {
   readonly groups: readonly DescribeShareGroupOffsetsRequestGroup[]
+  readonly includeDelivered: boolean
 }
 
 export function readDescribeShareGroupOffsetsRequest(
@@ -12,8 +13,14 @@ export function readDescribeShareGroupOffsetsRequest(
 ): DescribeShareGroupOffsetsRequest {
   reader.begin('DescribeShareGroupOffsetsRequest', true)
   const groups = reader.array('groups', readDescribeShareGroupOffsetsRequestGroup)
-  reader.skipTags()
-  return { groups }
+  let includeDelivered: boolean = false
+  for (let left = reader.tagCount(); left > 0; left--) {
+    const end = reader.openTag()
+    if (reader.tag === 10000) includeDelivered = reader.bool('includeDelivered')
+    else reader.skipTo(end)
+    reader.closeTag(end)
+  }
+  return { groups, includeDelivered }
 }
 
 export function writeDescribeShareGroupOffsetsRequest(
@@ -23,7 +30,13 @@ export function writeDescribeShareGroupOffsetsRequest(
 ): void {
   writer.isFlexible = true
   writer.array(message.groups, writeDescribeShareGroupOffsetsRequestGroup)
-  writer.noTags()
+  const hasIncludeDelivered = message.includeDelivered !== false
+  writer.tagCount(Number(hasIncludeDelivered))
+  if (hasIncludeDelivered) {
+    const start = writer.openTag(10000)
+    writer.bool(message.includeDelivered)
+    writer.closeTag(start)
+  }
 }
 
 export interface DescribeShareGroupOffsetsRequestGroup {
@@ -75,6 +88,7 @@ function writeDescribeShareGroupOffsetsRequestTopic(
 export interface DescribeShareGroupOffsetsResponse {
   readonly throttleTimeMs: number
   readonly groups: readonly DescribeShareGroupOffsetsResponseGroup[]
+  readonly includesDelivered: boolean
 }
 
 export function readDescribeShareGroupOffsetsResponse(
@@ -84,8 +98,14 @@ export function readDescribeShareGroupOffsetsResponse(
   reader.begin('DescribeShareGroupOffsetsResponse', true)
   const throttleTimeMs = reader.int32('throttleTimeMs')
   const groups = reader.array('groups', readDescribeShareGroupOffsetsResponseGroup, version)
-  reader.skipTags()
-  return { throttleTimeMs, groups }
+  let includesDelivered: boolean = false
+  for (let left = reader.tagCount(); left > 0; left--) {
+    const end = reader.openTag()
+    if (reader.tag === 10000) includesDelivered = reader.bool('includesDelivered')
+    else reader.skipTo(end)
+    reader.closeTag(end)
+  }
+  return { throttleTimeMs, groups, includesDelivered }
 }
 
 export function writeDescribeShareGroupOffsetsResponse(
@@ -96,7 +116,13 @@ export function writeDescribeShareGroupOffsetsResponse(
   writer.isFlexible = true
   writer.int32(message.throttleTimeMs)
   writer.array(message.groups, writeDescribeShareGroupOffsetsResponseGroup, version)
-  writer.noTags()
+  const hasIncludesDelivered = message.includesDelivered !== false
+  writer.tagCount(Number(hasIncludesDelivered))
+  if (hasIncludesDelivered) {
+    const start = writer.openTag(10000)
+    writer.bool(message.includesDelivered)
+    writer.closeTag(start)
+  }
 }
 
 export interface DescribeShareGroupOffsetsResponseGroup {
@@ -165,6 +191,7 @@ export interface DescribeShareGroupOffsetsResponsePartition {
   readonly lag: number // from version 1
   readonly errorCode: number
   readonly errorMessage: string | undefined
+  readonly delivered: readonly DescribeShareGroupOffsetsResponseRange[]
 }
 
 function readDescribeShareGroupOffsetsResponsePartition(
@@ -177,8 +204,15 @@ function readDescribeShareGroupOffsetsResponsePartition(
   const lag = version >= 1 ? reader.int64('lag') : -1
   const errorCode = reader.int16('errorCode')
   const errorMessage = reader.nullableString('errorMessage')
-  reader.skipTags()
-  return { partitionIndex, startOffset, leaderEpoch, lag, errorCode, errorMessage }
+  let delivered: readonly DescribeShareGroupOffsetsResponseRange[] = []
+  for (let left = reader.tagCount(); left > 0; left--) {
+    const end = reader.openTag()
+    if (reader.tag === 10000)
+      delivered = reader.array('delivered', readDescribeShareGroupOffsetsResponseRange)
+    else reader.skipTo(end)
+    reader.closeTag(end)
+  }
+  return { partitionIndex, startOffset, leaderEpoch, lag, errorCode, errorMessage, delivered }
 }
 
 function writeDescribeShareGroupOffsetsResponsePartition(
@@ -194,6 +228,38 @@ function writeDescribeShareGroupOffsetsResponsePartition(
   }
   writer.int16(message.errorCode)
   writer.nullableString(message.errorMessage)
+  const hasDelivered = message.delivered.length !== 0
+  writer.tagCount(Number(hasDelivered))
+  if (hasDelivered) {
+    const start = writer.openTag(10000)
+    writer.array(message.delivered, writeDescribeShareGroupOffsetsResponseRange)
+    writer.closeTag(start)
+  }
+}
+
+export interface DescribeShareGroupOffsetsResponseRange {
+  readonly firstOffset: number
+  readonly endOffset: number
+  readonly isDone: boolean
+}
+
+function readDescribeShareGroupOffsetsResponseRange(
+  reader: KafkaReader,
+): DescribeShareGroupOffsetsResponseRange {
+  const firstOffset = reader.int64('firstOffset')
+  const endOffset = reader.int64('endOffset')
+  const isDone = reader.bool('isDone')
+  reader.skipTags()
+  return { firstOffset, endOffset, isDone }
+}
+
+function writeDescribeShareGroupOffsetsResponseRange(
+  writer: KafkaWriter,
+  message: DescribeShareGroupOffsetsResponseRange,
+): void {
+  writer.int64(message.firstOffset)
+  writer.int64(message.endOffset)
+  writer.bool(message.isDone)
   writer.noTags()
 }
 

@@ -18,7 +18,8 @@ function messageOf(
 ): DescribeShareGroupOffsetsRequest {
   const list = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i))
   const topicOf = (i: number) => ({ topicName: `t${i}`, partitions: list(partitionCount, (j) => i + j) })
-  return { groups: list(groupCount, (i) => ({ groupId: `g${i}`, topics: list(topicCount, topicOf) })) }
+  const groups = list(groupCount, (i) => ({ groupId: `g${i}`, topics: list(topicCount, topicOf) }))
+  return { groups, includeDelivered: false }
 }
 
 function encode(writer: KafkaWriter, message: DescribeShareGroupOffsetsRequest): Uint8Array {

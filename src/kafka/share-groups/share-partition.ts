@@ -108,6 +108,13 @@ export class SharePartition {
     return Math.max(0, end - this.#startOffset - this.doneCount)
   }
 
+  /** The records after `startOffset` that a member has got, in their order. */
+  delivered(): { firstOffset: number; endOffset: number; isDone: boolean }[] {
+    return Array.from(this.#deliveries)
+      .filter(({ state }) => state.kind !== 'available' || state.count > 0)
+      .map(({ first, end, state }) => ({ firstOffset: first, endOffset: end, isDone: state.kind === 'done' }))
+  }
+
   /** First record that a member can get now; it may be one that does not exist yet. Undefined: too many are not done. */
   nextOffset(nowMs: number): number | undefined {
     for (const { first, state } of this.#deliveries)

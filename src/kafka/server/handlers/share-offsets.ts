@@ -50,21 +50,23 @@ export const describeShareGroupOffsets: Handler<
       await distinct(call.time, request.groups, ({ groupId }) => groupId),
       (group) =>
         orRefused(
-          () => describeGroup(call, group),
+          () => describeGroup(call, group, request.includeDelivered),
           (failure) => ({ groupId: group.groupId, topics: [], ...fieldsOf(failure) }),
         ),
     )
-    return { throttleTimeMs: 0, groups }
+    return { throttleTimeMs: 0, groups, includesDelivered: request.includeDelivered }
   },
   fail: ({ groups }, { errorCode, text }) => ({
     throttleTimeMs: 0,
     groups: groups.map(({ groupId }) => ({ groupId, topics: [], errorCode, errorMessage: text })),
+    includesDelivered: false,
   }),
 }
 
 async function describeGroup(
   call: Call,
   { groupId, topics: wanted }: DescribeShareGroupOffsetsRequestGroup,
+  includesDelivered: boolean,
 ): Promise<DescribeShareGroupOffsetsResponseGroup> {
   const { broker, groups } = call
   const refusalFor = (name: string): Failure | undefined => forbidden(call, 'describe', 'topic', name)
@@ -72,6 +74,7 @@ async function describeGroup(
     return { groupId, topics: [], ...fieldsOf(noGroup(groupId)) }
   const named = wanted && [...new Set(wanted.flatMap(({ topicName }) => broker.topic(topicName) ?? []))]
   const progress = await broker.shares.read(groupId, partitionsOf(named ?? broker.topics()), timeoutMs)
+  const described = { broker, group: groupId, progress, includesDelivered }
   const isFirst = firstTimes()
   const topics =
     wanted === undefined
@@ -79,9 +82,7 @@ async function describeGroup(
           .topics()
           .filter(({ name }) => refusalFor(name) === undefined)
           .map((topic) => {
-            const all = topic.partitions.map((_, partition) =>
-              describePartition(broker, groupId, progress, topic, partition),
-            )
+            const all = topic.partitions.map((_, partition) => describePartition(described, topic, partition))
             return {
               topicName: topic.name,
               topicId: topic.id,
@@ -91,7 +92,7 @@ async function describeGroup(
       : wanted.map(({ topicName, partitions }) => {
           const refused = refusalFor(topicName)
           if (refused !== undefined) {
-            const unseen = { startOffset: -1, leaderEpoch: 0, lag: -1, ...fieldsOf(refused) }
+            const unseen = { startOffset: -1, leaderEpoch: 0, lag: -1, delivered: [], ...fieldsOf(refused) }
             return {
               topicName,
               topicId: noTopicId,
@@ -104,22 +105,27 @@ async function describeGroup(
             topicId: topic?.id ?? noTopicId,
             partitions: partitions
               .filter((partition) => isFirst(topicName, partition))
-              .map((partition) => describePartition(broker, groupId, progress, topic, partition)),
+              .map((partition) => describePartition(described, topic, partition)),
           }
         })
   const found = topics.filter(({ partitions }) => wanted !== undefined || partitions.length > 0)
   return { groupId, topics: found, ...fieldsOf(none) }
 }
 
+interface DescribedGroup {
+  readonly broker: Broker
+  readonly group: string
+  readonly progress: ReadonlyMap<string, ShareProgress>
+  readonly includesDelivered: boolean
+}
+
 /** A group that has not begun has the offset -1. */
 function describePartition(
-  broker: Broker,
-  group: string,
-  progress: ReadonlyMap<string, ShareProgress>,
+  { broker, group, progress, includesDelivered }: DescribedGroup,
   topic: Topic | undefined,
   partitionIndex: number,
 ): DescribeShareGroupOffsetsResponsePartition {
-  const unknown = { partitionIndex, startOffset: -1, leaderEpoch: 0, lag: -1 }
+  const unknown = { partitionIndex, startOffset: -1, leaderEpoch: 0, lag: -1, delivered: [] }
   if (topic?.partitions[partitionIndex] === undefined)
     return { ...unknown, ...fieldsOf(refusal('unknownTopicOrPartition', 'there is no such partition')) }
   const saved = progress.get(partitionName(topic, partitionIndex))
@@ -132,6 +138,7 @@ function describePartition(
     startOffset: share.startOffset,
     leaderEpoch: broker.leaderOf(topic, partitionIndex).epoch,
     lag: share.lag(endOffset),
+    delivered: includesDelivered ? share.delivered() : [],
     ...fieldsOf(none),
   }
 }
