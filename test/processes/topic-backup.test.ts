@@ -102,7 +102,14 @@ async function publish(endpoint: string, isOver: () => boolean): Promise<void> {
     const key = utf8Encode(`event ${i}`)
     const put = { key, value: key, lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }
     const success = [{ kind: 'requestPut' as const, requestPut: put }]
-    const record = { topic: 'events', partition: undefined, key, value: key, headers: [] }
+    const record = {
+      topic: 'events',
+      partition: undefined,
+      key,
+      value: key,
+      headers: [],
+      timestamp: undefined,
+    }
     const request = { txn: { compare: [], success, failure: [] }, records: [record] }
     await client.call('/quorate.Records/Transact', encodeTransactRequest(request))
   }

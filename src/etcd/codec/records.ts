@@ -66,7 +66,7 @@ export function writeTransactRequest(to: MessageWriter, message: TransactRequest
 
 /**
  * TopicRecord { topic string=1, partition optional u32=2, key optional bytes=3, value optional
- * bytes=4, headers repeated RecordHeader=5 }
+ * bytes=4, headers repeated RecordHeader=5, timestamp optional count=6 }
  */
 export interface TopicRecord {
   readonly topic: string
@@ -74,15 +74,17 @@ export interface TopicRecord {
   readonly key: Uint8Array | undefined
   readonly value: Uint8Array | undefined
   readonly headers: readonly RecordHeader[]
+  readonly timestamp: number | undefined
 }
 
-const fieldsOfTopicRecord: readonly number[] = [1, 2, 3, 4, 5]
+const fieldsOfTopicRecord: readonly number[] = [1, 2, 3, 4, 5, 6]
 export function readTopicRecord(reader: MessageReader): TopicRecord {
   let topic: string = ''
   let partition: number | undefined
   let key: Uint8Array | undefined
   let value: Uint8Array | undefined
   const headers: RecordHeader[] = []
+  let timestamp: number | undefined
   while (reader.position < reader.end) {
     const tag = reader.tag()
     switch (tag) {
@@ -104,14 +106,18 @@ export function readTopicRecord(reader: MessageReader): TopicRecord {
         reader.close(outer)
         break
       }
+      case 0x30:
+        timestamp = reader.count()
+        break
       default:
         reader.skip(tag, fieldsOfTopicRecord)
     }
   }
-  return { topic, partition, key, value, headers }
+  return { topic, partition, key, value, headers, timestamp }
 }
 
 export function writeTopicRecord(to: MessageWriter, message: TopicRecord): void {
+  if (message.timestamp !== undefined) to.countAlways(0x30, message.timestamp)
   for (let i = message.headers.length - 1; i >= 0; i--) {
     const mark = to.mark()
     writeRecordHeader(to, message.headers[i] as RecordHeader)

@@ -175,7 +175,7 @@ message TransactRequest
   TxnRequest txn 1; repeated TopicRecord records 2
 message TopicRecord
   string topic 1; optional uint32 partition 2; optional bytes key 3; optional bytes value 4
-  repeated RecordHeader headers 5
+  repeated RecordHeader headers 5; optional int64 timestamp 6
 message RecordHeader
   string name 1; bytes value 2
 message TransactResponse
@@ -304,6 +304,7 @@ service v3electionpb.Election
   Resign ResignRequest ResignResponse election/resign
 service quorate.Records
   Transact TransactRequest TransactResponse
+  TransactTimed TransactRequest TransactResponse
 service quorate.Backup
   Open OpenBackupRequest stream OpenBackupResponse
   Read ReadBackupRequest stream ReadBackupResponse

@@ -138,6 +138,7 @@ const otherMethods: Readonly<
   '/etcdserverpb.Watch/Watch': undefined,
   '/etcdserverpb.Lease/LeaseKeepAlive': undefined,
   '/quorate.Records/Transact': undefined,
+  '/quorate.Records/TransactTimed': undefined,
   '/etcdserverpb.KV/Compact': [[writersOfAll, 'CompactionRequest {}']],
   '/quorate.Backup/Open': [[root, '']],
   '/quorate.Backup/Read': [[root, '']],

@@ -75,6 +75,7 @@ const methodsByRule: Readonly<Record<MethodRule, readonly string[]>> = {
     'etcdserverpb.Lease/LeaseKeepAlive',
     'etcdserverpb.Maintenance/Snapshot',
     'quorate.Records/Transact',
+    'quorate.Records/TransactTimed',
     'quorate.Backup/Open',
     'quorate.Backup/Read',
     'quorate.Backup/Redis',

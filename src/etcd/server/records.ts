@@ -12,11 +12,10 @@ import { checkReadsOfWrite } from './transaction-reads.ts'
 /** quorate.Records of docs/quorate.proto: transactions that change keys and append records to topics. */
 export function recordsService(node: EtcdNode): [string, GrpcMethod][] {
   const acls = new AclDirectory(node.core.catalog)
+  const method = unary(node, writeRules, (bytes, call) => transact(node, acls, bytes, call))
   return [
-    [
-      '/quorate.Records/Transact',
-      unary(node, writeRules, (bytes, call) => transact(node, acls, bytes, call)),
-    ],
+    ['/quorate.Records/Transact', method],
+    ['/quorate.Records/TransactTimed', method],
   ]
 }
 
@@ -42,8 +41,9 @@ async function transact(
       'invalid-argument',
       'Transact takes no session: put a compare into the transaction',
     )
-  const topicRecords = records.map(({ headers, ...record }) => ({
+  const topicRecords = records.map(({ headers, timestamp, ...record }) => ({
     ...record,
+    ...(timestamp !== undefined && { timestamp }),
     headers: headers.map(({ name: key, value }) => ({ key, value })),
   }))
   const options = {

@@ -162,6 +162,8 @@ export interface RecordInput {
   /** Without a value, the record is a tombstone for its key. */
   readonly value?: Key | undefined
   readonly headers?: Readonly<Record<string, Key>> | undefined
+  /** The timestamp, in milliseconds since 1970. Default: the time of the member. */
+  readonly timeMs?: number | undefined
 }
 
 export interface RecordTransactionResult extends TransactionResult {

@@ -84,11 +84,12 @@ export function transactRequest(
 ): TransactRequest {
   return {
     txn: transactionRequest(transaction),
-    records: records.map(({ topic, partition, key, value, headers = [] }) => ({
+    records: records.map(({ topic, partition, key, value, timestamp, headers = [] }) => ({
       topic,
       partition,
       key,
       value,
+      timestamp,
       headers: headers.map((header) => ({ name: header.key, value: header.value ?? emptyBytes })),
     })),
   }

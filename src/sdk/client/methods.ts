@@ -66,6 +66,8 @@ export const methods: {
   readonly transaction: Method<TxnRequest, TxnResponse>
   /** Only Quorate has it. */
   readonly transact: Method<TransactRequest, TransactResponse>
+  /** A member that would ignore the timestamps of the records does not have it. */
+  readonly transactTimed: Method<TransactRequest, TransactResponse>
   /** Only Quorate has it. */
   readonly viewMembers: Method<Record<string, never>, MembersViewResponse>
   readonly compact: Method<CompactionRequest, HeaderResponse>
@@ -86,6 +88,7 @@ export const methods: {
   deleteRange: method('etcdserverpb.KV/DeleteRange', encodeDeleteRangeRequest, decodeDeleteRangeResponse),
   transaction: method('etcdserverpb.KV/Txn', encodeTxnRequest, decodeTxnResponse),
   transact: method('quorate.Records/Transact', encodeTransactRequest, decodeTransactResponse),
+  transactTimed: method('quorate.Records/TransactTimed', encodeTransactRequest, decodeTransactResponse),
   viewMembers: method('quorate.Members/View', encodeMembersViewRequest, decodeMembersViewResponse),
   compact: method('etcdserverpb.KV/Compact', encodeCompactionRequest, decodeHeaderResponse),
   grantLease,

@@ -193,7 +193,10 @@ export class RemoteStore
     transaction: TransactionOperation,
     records: readonly TopicRecord[],
   ): Promise<RecordTransactionResult> {
-    const response = await this.#call(methods.transact, transactRequest(transaction, records), 'write', wait)
+    const method = records.some(({ timestamp }) => timestamp !== undefined)
+      ? methods.transactTimed
+      : methods.transact
+    const response = await this.#call(method, transactRequest(transaction, records), 'write', wait)
     const { txn, records: stored } = response
     if (txn === undefined) throw new QuorateError('frame-malformed', 'the answer has no transaction')
     return {

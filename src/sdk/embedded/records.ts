@@ -3,7 +3,7 @@ import { bytes, describe, invalid, optional, readFields, wholeNumber } from '../
 
 /** Reads a record for a topic. */
 export function topicRecord(given: unknown, what: string): TopicRecord {
-  return readFields(what, given, {
+  const { timeMs, ...record } = readFields(what, given, {
     topic: (topic, name) => {
       if (typeof topic === 'string') return topic
       throw invalid(`${name} must be a string, not ${describe(topic)}`)
@@ -12,7 +12,9 @@ export function topicRecord(given: unknown, what: string): TopicRecord {
     key: optional(bytes),
     value: optional(bytes),
     headers,
+    timeMs: optional(wholeNumber),
   })
+  return timeMs === undefined ? record : { ...record, timestamp: timeMs }
 }
 
 function headers(given: unknown, what: string): { readonly key: string; readonly value: Uint8Array }[] {

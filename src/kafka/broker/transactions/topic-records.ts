@@ -74,6 +74,10 @@ export function planRecords(records: readonly TopicRecord[], options: PlanOption
         'invalid-argument',
         `record ${i}: topic ${topic.name} is compacted and needs keys`,
       )
+    if (!hasAllowedTime(record, topic, options.timestamp)) {
+      const text = `record ${i}: the settings of topic ${topic.name} do not allow the timestamp ${record.timestamp}`
+      throw new QuorateError('invalid-argument', text)
+    }
     const name = partitionName(topic, partition)
     let batch = batches.get(name)
     if (batch === undefined) {
@@ -103,6 +107,14 @@ export function planRecords(records: readonly TopicRecord[], options: PlanOption
 function partitionOf({ partition, key }: TopicRecord, { partitions }: Topic, turn: number): number {
   if (partition !== undefined) return partition
   return key === undefined ? turn % partitions.length : partitionOfKey(key, partitions.length)
+}
+
+/** The same rule as for the records of producers. */
+function hasAllowedTime({ timestamp }: TopicRecord, { configuration }: Topic, nowMs: number): boolean {
+  if (timestamp === undefined || configuration['message.timestamp.type'] === 'LogAppendTime') return true
+  const side = timestamp < nowMs ? 'before' : 'after'
+  const distanceMsMax = Number(configuration[`message.timestamp.${side}.max.ms`] ?? Number.POSITIVE_INFINITY)
+  return timestamp >= 0 && Math.abs(timestamp - nowMs) <= distanceMsMax
 }
 
 function batchOf(

@@ -294,6 +294,7 @@ function recordsExchange(txn: TxnRequest, records: NonNullable<KeyValueCall['rec
       key: undefined,
       value: utf8Encode(value),
       headers: [],
+      timestamp: undefined,
     })),
   })
   const answer = (bytes: Uint8Array): ServerAnswer => {
