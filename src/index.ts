@@ -50,6 +50,7 @@ export type {
   Key,
   KeyOptions,
   KeyStore,
+  KeyTransaction,
   KeyValueList,
   Lease,
   LeaseReference,
@@ -105,8 +106,11 @@ export type {
   NewJob,
   QueueSettings,
   RateLimit,
+  ResultOptions,
+  RunningJob,
   Schedule,
   ScheduleOptions,
+  TransactionKeys,
   WorkOptions,
 } from './sdk/jobs/index.ts'
 export type { Messaging, SaslMechanism } from './sdk/messaging/index.ts'
@@ -125,7 +129,6 @@ export type {
   QueueJob,
   RegisterOptions,
   Registration,
-  TransactionKeys,
   WaitOptions,
 } from './sdk/recipes/index.ts'
 export type {

@@ -30,6 +30,10 @@ export const codes = {
   'offset-out-of-range': { retry: false, deterministic: true },
   /** The transaction has committed, and its records are not yet in their topics. */
   'records-pending': { retry: false, deterministic: false },
+  /** No job has a status under this id. */
+  'job-not-found': { retry: false, deterministic: true },
+  /** The job is a dead letter or cancelled, so it has no result. */
+  'job-failed': { retry: false, deterministic: true },
   // Users, roles and permissions.
   'permission-denied': { retry: false, deterministic: true },
   /** Also when a request needs a user and has none. */

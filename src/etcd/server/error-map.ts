@@ -51,6 +51,8 @@ const grpcForms = {
   'offset-out-of-range': notApplied('unknown'),
   // No status after which a client retries the call by itself.
   'records-pending': { status: grpcStatus.deadlineExceeded, text: undefined, outcome: 'applied' },
+  'job-not-found': notApplied('unknown'),
+  'job-failed': notApplied('unknown'),
   'permission-denied': notApplied('permissionDenied', 'etcdserver: permission denied'),
   'user-name-empty': notApplied('invalidArgument', 'etcdserver: user name is empty'),
   'user-exists': notApplied('failedPrecondition', 'etcdserver: user name already exists'),

@@ -8,7 +8,7 @@ export interface JobCounts {
   readonly dead: number
 }
 
-export interface JobStatus {
+export interface JobStatus<Result = unknown, Progress = unknown> {
   readonly id: string
   /** The job of a worker that has died is `running` until another worker gets it. */
   readonly state: 'waiting' | 'running' | 'finished' | 'cancelled' | 'dead'
@@ -20,6 +20,10 @@ export interface JobStatus {
   readonly dueMs?: number | undefined
   /** When it got this state. */
   readonly timeMs: number
+  /** What a handler has reported last. */
+  readonly progress?: Progress
+  /** Of a finished job, if its worker keeps results. */
+  readonly result?: Result
 }
 
 /** At most `count` handlers start in any `perMs` milliseconds. */

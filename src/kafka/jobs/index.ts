@@ -7,10 +7,12 @@
  * 2. Nothing here creates a topic or a group, so looking at a queue changes nothing.
  *
  * Files in reading order: `contract`, `rules` (headers, levels, back-off), `queue` (the topics), `keys`, `group-commit`,
- * `statuses`, `stored-schedule`. The format is in docs/internals/formats/jobs.md.
+ * `status-rules`, `statuses`, `plain-ids`, `stored-schedule`. The format is in docs/internals/formats/jobs.md.
  */
 export type { JobCounts, JobStatus, QueueSettings, RateLimit } from './contract.ts'
+export type { Transaction } from './group-commit.ts'
 export { type Followed, type JobKeys, type KeyAccess, lacksKeys, parseValue, type QueueKeys } from './keys.ts'
+export { isOccurrenceId, isPlainId, occurrenceId, plainId, topicIdIn } from './plain-ids.ts'
 export { type DeadJob, type DeadRange, defaultSettings, Queue, queueNames, type Removal } from './queue.ts'
 export {
   afterFailure,
@@ -28,4 +30,6 @@ export {
   stackLengthMax,
   stateOf,
 } from './rules.ts'
+export { isOver, type Report, type StoredStatus, statusOf, type Verdict } from './status-rules.ts'
+export type { OwnStatus, Statuses } from './statuses.ts'
 export { dataOf, type StoredSchedule, type Timing, timingText } from './stored-schedule.ts'

@@ -1,6 +1,6 @@
 /** The keys of a queue. Their values are JSON: see docs/internals/formats/jobs.md. */
 import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
-import { GroupCommit, type RecordInput, type Transaction } from './group-commit.ts'
+import { GroupCommit, type Guess, ignorePending, type RecordInput, type Transaction } from './group-commit.ts'
 import type { Move } from './rules.ts'
 
 const format = 1
@@ -22,16 +22,25 @@ export interface Followed<Value> extends ReadonlyMap<string, Value> {
   close(): void
 }
 
-/** What `QueueKeys.change` does with a key. */
+/** What a change does with its key. */
 export interface Change<Value> {
-  /** Without `keepMs` it stays. 0 deletes the key. */
-  put(value: Value, keepMs?: number): void
+  /** Returns the text of the key. Without `keepMs` it stays. 0 deletes the key. */
+  put(value: Value, keepMs?: number): string
   delete(): void
   /** Adds a job in the same transaction. */
   append(move: Move): void
 }
 
-export class QueueKeys {
+/** Reads a key and changes it in one transaction. `work` runs again after a conflict. */
+export interface KeyChanger {
+  change<Value extends object, Result>(
+    key: string,
+    work: (value: Value | undefined, change: Change<Value>) => Result,
+    guess?: Guess,
+  ): Promise<Result>
+}
+
+export class QueueKeys implements KeyChanger {
   readonly prefix: string
   /** Workers follow the keys with this prefix. */
   readonly control: string
@@ -71,24 +80,56 @@ export class QueueKeys {
     return this.change(key, (value: Value | undefined) => value)
   }
 
-  /** Reads a key and changes it in one transaction. `work` runs again after a conflict. */
+  /** In a transaction of its own, which it may share with other keys. */
   async change<Value extends object, Result>(
     key: string,
     work: (value: Value | undefined, change: Change<Value>) => Result,
+    guess?: Guess,
   ): Promise<Result> {
     let result: Result | undefined
-    await this.#commits.run(key, (text, keys) => {
-      result = work(text === undefined ? undefined : parseValue(key, text), {
-        put(value, keepMs) {
-          const options = keepMs === undefined ? {} : { ttlSeconds: keepMs / 1_000 }
-          if (keepMs === 0) keys.delete(key)
-          else keys.put(key, JSON.stringify({ format, ...value }), options)
-        },
-        delete: () => keys.delete(key),
-        append: (move) => keys.append(this.#recordOf(move)),
-      })
-    })
+    const apply = (text: string | undefined, keys: Transaction): void => {
+      result = this.#apply(keys, key, text, work)
+    }
+    await this.#commits.run(key, apply, guess)
     return result as Result
+  }
+
+  /** Its changes are part of `keys`. Two of the same key must follow each other. */
+  within(keys: Transaction): KeyChanger {
+    return { change: async (key, work) => this.#apply(keys, key, await keys.getText(key), work) }
+  }
+
+  /** For changes of several keys. `work` runs again after a conflict. */
+  async runTransaction<Result>(work: (keys: Transaction) => Promise<Result>): Promise<Result> {
+    let result: Result | undefined
+    const run = async (keys: Transaction): Promise<void> => {
+      result = await work(keys)
+    }
+    await this.#required().runTransaction(run).catch(ignorePending)
+    return result as Result
+  }
+
+  /** Adds a job to a transaction. */
+  append(keys: Transaction, move: Move): void {
+    keys.append(this.#recordOf(move))
+  }
+
+  #apply<Value extends object, Result>(
+    keys: Transaction,
+    key: string,
+    text: string | undefined,
+    work: (value: Value | undefined, change: Change<Value>) => Result,
+  ): Result {
+    return work(text === undefined ? undefined : parseValue(key, text), {
+      put(value, keepMs) {
+        const written = printValue(value)
+        if (keepMs === 0) keys.delete(key)
+        else keys.put(key, written, keepMs === undefined ? {} : { ttlSeconds: keepMs / 1_000 })
+        return written
+      },
+      delete: () => keys.delete(key),
+      append: (move) => this.append(keys, move),
+    })
   }
 
   #recordOf({ to, partition, record: { value, headers = [] } }: Move): RecordInput {
@@ -105,6 +146,10 @@ export class QueueKeys {
 /** The program cannot use the keys of its queue, and a retry will not change that. */
 export function lacksKeys(error: unknown): error is QuorateError {
   return isQuorateError(error, 'unimplemented', 'permission-denied', 'user-name-empty')
+}
+
+function printValue(value: object): string {
+  return JSON.stringify({ format, ...value })
 }
 
 /** Errors: `data-damaged`, `format-unsupported`. */

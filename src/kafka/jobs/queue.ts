@@ -95,9 +95,9 @@ export class Queue {
   }
 
   changeSettings(changes: Partial<QueueSettings>): Promise<void> {
-    return this.keys.change<QueueSettings, void>(this.keys.settings, (old, { put }) =>
-      put({ ...defaultSettings, ...old, ...changes }),
-    )
+    return this.keys.change<QueueSettings, void>(this.keys.settings, (old, { put }) => {
+      put({ ...defaultSettings, ...old, ...changes })
+    })
   }
 
   /** Resolves when the record is durable. */
@@ -215,7 +215,7 @@ export class Queue {
   async #revive({ record, state }: DeadJob): Promise<Move> {
     const next = revived(state)
     // A letter without its key runs as a plain job, since the caller asks for it.
-    const hasKey = state.token !== '' && (await this.statuses.move(next, undefined))
+    const hasKey = state.token !== '' && (await this.statuses.of(state).move(next))
     return moveOf(record, hasKey ? next : { ...next, token: '' }, this.#link.time.wallMs())
   }
 

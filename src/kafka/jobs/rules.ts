@@ -25,6 +25,8 @@ const names = {
   stack: 'job.stack',
   token: 'job.token',
   scheduledMs: 'job.scheduled',
+  postponedMs: 'job.postponed',
+  status: 'job.status',
 } as const
 /** The server's headers on a record that it has given up. */
 const serverPrefix = '__dlq.errors.'
@@ -42,6 +44,10 @@ export interface JobState {
   readonly token: string
   /** 0 unless a schedule has added it. */
   readonly scheduledMs: number
+  /** The last postponement that this record follows, or 0. */
+  readonly postponedMs: number
+  /** The text of its key when the record was written. It is only a guess, and may be empty. */
+  readonly status: string
 }
 
 /** A record and its destination. */
@@ -60,7 +66,18 @@ export interface JobTopic {
 export type StoredJob = KafkaRecord & JobTopic & { readonly partition: number }
 
 export function newState(id: string, dueMs: number): JobState {
-  return { id, dueMs, failures: 0, interruptions: 0, error: '', stack: '', token: '', scheduledMs: 0 }
+  return {
+    id,
+    dueMs,
+    failures: 0,
+    interruptions: 0,
+    error: '',
+    stack: '',
+    token: '',
+    scheduledMs: 0,
+    postponedMs: 0,
+    status: '',
+  }
 }
 
 /** Of a dead letter that gets all its attempts again. */
@@ -84,6 +101,8 @@ export function stateOf(record: StoredJob, queue: JobTopic = record): JobState {
     stack: text(names.stack) ?? '',
     token: text(names.token) ?? '',
     scheduledMs: number(names.scheduledMs),
+    postponedMs: number(names.postponedMs),
+    status: text(names.status) ?? '',
   }
 }
 

@@ -1,110 +1,175 @@
-/** The jobs with an id of the caller. Each has a key with its status, and its records count only while that has their token. */
-import type { JobStatus } from './contract.ts'
-import type { Change, QueueKeys } from './keys.ts'
-import { type JobState, type Move, shortened } from './rules.ts'
+/** The jobs with a status. Each has a key, and its records count only while that has their token. */
+import type { NewRecord } from '../codec/index.ts'
+import type { Guess, Transaction } from './group-commit.ts'
+import type { Change, Followed, KeyChanger, QueueKeys } from './keys.ts'
+import { type JobState, moveOf } from './rules.ts'
+import {
+  type AddRules,
+  afterAdd,
+  afterBegin,
+  afterCancel,
+  afterFinish,
+  afterMove,
+  afterPostponement,
+  afterProgress,
+  isOver,
+  type Report,
+  type StoredStatus,
+  type Verdict,
+  verdictOf,
+} from './status-rules.ts'
 
-interface Stored extends Omit<JobStatus, 'id'> {
-  /** Tells this job from an earlier one with its id. */
-  readonly token: string
-  readonly keepMs: number
+type Rule = (old: StoredStatus) => StoredStatus | undefined
+
+/** The key of one job, as it changes. */
+export interface FollowedStatus extends Pick<Followed<StoredStatus>, 'signal' | 'onChange' | 'close'> {
+  /** Errors: `data-damaged`, `format-unsupported`. */
+  current(): StoredStatus | undefined
 }
-
-const isOver = ({ state }: Stored): boolean => state === 'finished' || state === 'cancelled'
 
 export class Statuses {
   readonly #keys: QueueKeys
+  readonly #changer: KeyChanger
   readonly #nowMs: () => number
 
-  constructor(keys: QueueKeys, nowMs: () => number) {
+  constructor(keys: QueueKeys, nowMs: () => number, changer: KeyChanger = keys) {
     this.#keys = keys
-    this.#nowMs = nowMs
+    this.#changer = changer
+    this.#nowMs = () => Math.floor(nowMs())
+  }
+
+  /** The same calls as parts of a transaction. */
+  within(transaction: Transaction): Statuses {
+    return new Statuses(this.#keys, this.#nowMs, this.#keys.within(transaction))
   }
 
   /** False: the id is in use. */
-  add({ id, token, dueMs }: JobState, move: Move, keepMs: number): Promise<boolean> {
-    return this.#keys.change<Stored, boolean>(this.#keys.ofJob(id), (old, change) => {
-      if (old !== undefined && old.state !== 'cancelled') return false
-      this.#put(change, { token, keepMs, state: 'waiting', attempts: 0, dueMs: dueMs || undefined })
-      change.append(move)
+  add(job: JobState, record: NewRecord, rules: AddRules): Promise<boolean> {
+    const add = (old: StoredStatus | undefined, change: Change<StoredStatus>): boolean => {
+      const added = afterAdd(old, job, rules, this.#nowMs())
+      if (added === undefined) return false
+      const text = change.put(added)
+      // The status of a delayed job often changes before a worker gets it.
+      change.append(moveOf(record, { ...job, status: job.dueMs === 0 ? text : '' }, this.#nowMs()))
       return true
-    })
-  }
-
-  async get(id: string): Promise<JobStatus | undefined> {
-    const stored = await this.#keys.get<Stored>(this.#keys.ofJob(id))
-    if (stored === undefined) return undefined
-    const { state, attempts, error, dueMs, timeMs } = stored
-    return { id, state, attempts, error, dueMs, timeMs }
-  }
-
-  cancel(id: string): Promise<boolean> {
-    return this.#keys.change<Stored, boolean>(this.#keys.ofJob(id), (old, change) => {
-      if (old === undefined || isOver(old) || old.state === 'dead') return false
-      this.#put(change, { ...old, state: 'cancelled', dueMs: undefined })
-      return true
-    })
-  }
-
-  /** False: the job is over, so its record must not run. */
-  begin(job: JobState): Promise<boolean> {
-    return this.#update(job, (old) =>
-      isOver(old) ? undefined : { ...old, state: 'running', dueMs: undefined },
+    }
+    return this.#changer.change(
+      this.#keys.ofJob(job.id),
+      add,
+      rules.replaces ? undefined : { text: undefined },
     )
   }
 
-  /** A job whose handler has ignored its cancellation has finished all the same. */
-  async finish(job: JobState): Promise<void> {
-    await this.#update(job, (old) => ({ ...old, state: 'finished', dueMs: undefined }))
+  get(id: string): Promise<StoredStatus | undefined> {
+    return this.#changer.change(this.#keys.ofJob(id), (stored: StoredStatus | undefined) => stored)
   }
 
-  /** Before `job` gets a new record. False: it is over, and needs none. */
-  move(job: JobState, failure: string | undefined): Promise<boolean> {
-    return this.#update(job, (old) => {
-      if (isOver(old)) return undefined
-      const error = job.error || failure
-      return {
-        ...old,
-        state: job.error === '' ? 'waiting' : 'dead',
-        attempts: job.failures,
-        error: error === undefined ? old.error : shortened(error),
-        dueMs: (job.error === '' && job.dueMs) || undefined,
-      }
+  /** Undefined: there is no status. */
+  cancel(id: string): Promise<boolean | undefined> {
+    return this.#update(id, (old) => afterCancel(old, this.#nowMs()))
+  }
+
+  /** Undefined: there is no status. */
+  postpone(id: string, untilMs: number): Promise<boolean | undefined> {
+    return this.#update(id, (old) => afterPostponement(old, untilMs))
+  }
+
+  /** The record of `job` is deleted. False: it was of no job that waits, runs or is dead. */
+  forget({ id, token }: JobState): Promise<boolean> {
+    return this.#changer.change<StoredStatus, boolean>(this.#keys.ofJob(id), (old, change) => {
+      const isLive = old?.token === token && !isOver(old)
+      if (isLive) change.delete()
+      return isLive
     })
   }
 
-  /** The dead letter of `job` is deleted. */
-  async forget({ id, token }: JobState): Promise<void> {
-    await this.#keys.change<Stored, void>(this.#keys.ofJob(id), (old, change) => {
-      if (old?.token === token && !isOver(old)) change.delete()
-    })
-  }
-
-  /** Calls `cancelled` if that happens to the job. Resolves with a function that ends the watch. */
-  async watch({ id, token }: JobState, cancelled: () => void): Promise<() => void> {
+  async follow(id: string): Promise<FollowedStatus> {
     const key = this.#keys.ofJob(id)
-    const followed = await this.#keys.follow<Stored>(key)
-    const check = (): void => {
-      const stored = followed.get(key)
-      if (stored?.token !== token || stored.state === 'cancelled') cancelled()
+    const followed = await this.#keys.follow<StoredStatus>(key)
+    return {
+      signal: followed.signal,
+      onChange: (listener) => followed.onChange(listener),
+      close: () => followed.close(),
+      current() {
+        if (followed.problems.has(key)) throw followed.problems.get(key)
+        return followed.get(key)
+      },
     }
-    followed.onChange(check)
-    check()
-    return () => followed.close()
   }
 
-  #update(
-    { id, token }: JobState,
-    next: (old: Stored) => Omit<Stored, 'timeMs'> | undefined,
-  ): Promise<boolean> {
-    return this.#keys.change<Stored, boolean>(this.#keys.ofJob(id), (old, change) => {
-      const changed = old?.token === token ? next(old) : undefined
-      if (changed !== undefined) this.#put(change, changed)
+  /** For the holder of a record. */
+  of(job: JobState): OwnStatus {
+    return new OwnStatus(this.#changer, this.#keys.ofJob(job.id), job, this.#nowMs)
+  }
+
+  #update(id: string, rule: Rule): Promise<boolean | undefined> {
+    return this.#changer.change<StoredStatus, boolean | undefined>(this.#keys.ofJob(id), (old, change) => {
+      if (old === undefined) return undefined
+      const changed = rule(old)
+      if (changed !== undefined) put(change, changed)
       return changed !== undefined
     })
   }
+}
 
-  #put(change: Change<Stored>, status: Omit<Stored, 'timeMs'>): void {
-    const stored = { ...status, timeMs: Math.floor(this.#nowMs()) }
-    change.put(stored, isOver(stored) ? stored.keepMs : undefined)
+/** The status of the job of one record. Few others change it, so each change guesses that the key has what the last one wrote. */
+export class OwnStatus {
+  readonly #changer: KeyChanger
+  readonly #key: string
+  readonly #job: JobState
+  readonly #nowMs: () => number
+  #guess: Guess | undefined
+
+  constructor(changer: KeyChanger, key: string, job: JobState, nowMs: () => number) {
+    this.#changer = changer
+    this.#key = key
+    this.#job = job
+    this.#nowMs = nowMs
+    this.#guess = job.status === '' ? undefined : { text: job.status }
   }
+
+  /** What `begin` would say. */
+  check(): Promise<Verdict> {
+    return this.#changer.change(this.#key, (stored: StoredStatus | undefined) =>
+      verdictOf(stored, this.#job, this.#nowMs()),
+    )
+  }
+
+  async begin(): Promise<Verdict> {
+    let verdict: Verdict = 'over'
+    const rule = (old: StoredStatus): StoredStatus | undefined => {
+      verdict = verdictOf(old, this.#job, this.#nowMs())
+      return verdict === 'due' ? afterBegin(old, this.#nowMs()) : undefined
+    }
+    return (await this.#update(rule)) === undefined ? 'over' : verdict
+  }
+
+  async progress(value: unknown): Promise<void> {
+    await this.#update((old) => afterProgress(old, value))
+  }
+
+  async finish(report: Report): Promise<void> {
+    await this.#update((old) => afterFinish(old, report, this.#nowMs()))
+  }
+
+  /** Before the job gets its next record. False: it is over, and needs none. */
+  async move(next: JobState, outcome: Parameters<typeof afterMove>[2] = {}): Promise<boolean> {
+    return (await this.#update((old) => afterMove(old, next, outcome, this.#nowMs()))) === true
+  }
+
+  /** Resolves with whether the rule has changed it. Undefined: the key does not have the token of the record. */
+  #update(rule: Rule): Promise<boolean | undefined> {
+    const update = (old: StoredStatus | undefined, change: Change<StoredStatus>): boolean | undefined => {
+      this.#guess = undefined
+      if (old?.token !== this.#job.token) return undefined
+      const changed = rule(old)
+      if (changed !== undefined) this.#guess = { text: put(change, changed) }
+      return changed !== undefined
+    }
+    return this.#changer.change(this.#key, update, this.#guess)
+  }
+}
+
+function put(change: Change<StoredStatus>, status: StoredStatus): string {
+  return change.put(status, isOver(status) ? status.keepMs : undefined)
 }

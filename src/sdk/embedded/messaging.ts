@@ -1,3 +1,4 @@
+import type { JobsOptions } from '../jobs/index.ts'
 import type { Messaging, MessagingOwner } from '../messaging/index.ts'
 import type { TopicOptions } from '../topics/index.ts'
 import type { Holdings } from './holdings.ts'
@@ -17,6 +18,6 @@ export function lazyMessaging(owner: MessagingOwner, holdings: Holdings): Messag
   return {
     topicTransaction: (work, options) => open().topicTransaction(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => open().topic(name, options),
-    jobs: (name, options) => open().jobs(name, options),
+    jobs: <Data>(name: string, options?: JobsOptions<Data>) => open().jobs(name, options),
   }
 }

@@ -1,10 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { JobCounts, JobStatus, QueueSettings, RateLimit } from '../../kafka/jobs/index.ts'
-import type { CallOptions } from '../api/index.ts'
-import type { TopicOptions } from '../topics/index.ts'
+import type { CallOptions, KeyTransaction } from '../api/index.ts'
+import type { RecordOptions, Topic, TopicOptions } from '../topics/index.ts'
 
-export type JobsOptions<Data> = Pick<TopicOptions<Data>, 'format'>
+export interface JobsOptions<Data> extends Pick<TopicOptions<Data>, 'format'> {
+  /** Each job gets a status, also without an id, and workers store in it what their handler returns, as JSON. */
+  readonly results?: boolean | undefined
+}
 
 /**
  * A queue of background jobs. Its first call creates its topics.
@@ -12,9 +15,9 @@ export type JobsOptions<Data> = Pick<TopicOptions<Data>, 'format'>
  * Delivery is at least once: after `add` has resolved, the job stays until a handler has finished it or it is a dead letter. It
  * can run again, also during another run, after a worker has died or lost contact. Jobs can overtake each other.
  */
-export interface Jobs<Data> {
+export interface Jobs<Data, Result = unknown, Progress = unknown> {
   readonly name: string
-  /** The topic of the jobs that are due. Any record in it is a job, so a transaction can add one. */
+  /** The topic of the jobs that are due. Any record in it is a job. */
   readonly topic: string
   /** Creates the topics if they are missing. Only programs that write to `topic` themselves need it. */
   create(options?: Pick<CallOptions, 'signal'>): Promise<void>
@@ -25,13 +28,22 @@ export interface Jobs<Data> {
   add(data: Data, options?: AddJobOptions): Promise<AddedJob>
   /** A mistake in one job adds none. After any other error, some may have been added. */
   addAll(jobs: readonly NewJob<Data>[], options?: Pick<CallOptions, 'signal'>): Promise<AddedJob[]>
-  /** The status of a job that was added with this `id`. Undefined for all other jobs, and `keepMs` after its end. */
-  get(id: string, options?: Pick<CallOptions, 'signal'>): Promise<JobStatus | undefined>
   /**
-   * A job that was added with this `id` does not start any more, and the signal of a running one is aborted. False: there is no
-   * such job that waits or runs.
+   * Undefined: no job has this id, or `keepMs` has passed since its end. This call and the next four fail with `job-not-found`
+   * for an id that the queue has given to a job without a status.
    */
+  get(id: string, options?: Pick<CallOptions, 'signal'>): Promise<JobStatus<Result, Progress> | undefined>
+  /** The job does not start any more, and the signal of a running one is aborted. False: no such job waits or runs. */
   cancel(id: string, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
+  /** The job does not start before `delayMs` has passed. It never starts earlier than planned. False: no such job waits. */
+  postpone(id: string, delayMs: number, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
+  /**
+   * The status now and after changes, until the job is finished, cancelled or dead. A slow loop gets only the newest one. Error
+   * `job-not-found`: it has no status, or no more.
+   */
+  watch(id: string, options?: Pick<CallOptions, 'signal'>): AsyncIterableIterator<JobStatus<Result, Progress>>
+  /** Waits until the job has finished. Errors: `job-failed` if it is dead or cancelled, `job-not-found`, `timeout`. */
+  result(id: string, options?: ResultOptions): Promise<Result>
   /** Creates or replaces a recurring job. Workers add one job for each occurrence. */
   schedule(name: string, data: Data, options: ScheduleOptions): Promise<Schedule<Data>>
   /** Jobs that the schedule has added stay. False: there was none. */
@@ -47,7 +59,10 @@ export interface Jobs<Data> {
    * Calls `handler` for jobs until the worker is stopped. A job is finished when the handler resolves, and fails when it throws.
    * Resolves when the worker has joined the others.
    */
-  work(handler: (job: Job<Data>) => unknown, options?: WorkOptions<Data>): Promise<JobWorker>
+  work(
+    handler: (job: RunningJob<Data, Result, Progress>) => Result | PromiseLike<Result>,
+    options?: WorkOptions<Data>,
+  ): Promise<JobWorker>
   /** A job on its way from one state to another may count twice, but none is left out. */
   counts(options?: Pick<CallOptions, 'signal'>): Promise<JobCounts>
   /** Since when the oldest job that waits for a worker or runs is due, in milliseconds since 1970. Undefined: there is none. */
@@ -63,7 +78,9 @@ export interface Jobs<Data> {
 export interface AddJobOptions extends Pick<CallOptions, 'signal'> {
   /** While the queue has a job with this id that is not cancelled, no other is added. Up to 256 characters. */
   readonly id?: string | undefined
-  /** With `id`: how long the status stays after the job has finished or was cancelled. Default: a day. */
+  /** With `id`: takes the place of a job with this id that waits. */
+  readonly replace?: boolean | undefined
+  /** How long the status stays after the job has finished or was cancelled. Default: a day. */
   readonly keepMs?: number | undefined
   /** The job does not run before this time has passed, by the wall clocks of this program and the workers. */
   readonly delayMs?: number | undefined
@@ -77,6 +94,37 @@ export interface AddedJob {
   readonly id: string
   /** False: the queue already has a job with this id, which stays as it is. */
   readonly isNew: boolean
+}
+
+export interface ResultOptions extends Pick<CallOptions, 'signal'> {
+  /** Default: no limit. */
+  readonly waitMs?: number | undefined
+}
+
+/**
+ * What the function of `runTransaction` gets. Its keys, records and jobs commit together or not at all. Topics and queues must
+ * be of the same node or client.
+ */
+export interface TransactionKeys extends KeyTransaction {
+  /** The topic must exist. */
+  publish<Value>(topic: Topic<Value>, value: NoInfer<Value>, options?: RecordOptions): void
+  publishTombstone<Value>(
+    topic: Topic<Value>,
+    key: string | Uint8Array,
+    options?: Omit<RecordOptions, 'key'>,
+  ): void
+  /** The commit waits for this call and the next two, awaited or not. */
+  addJob<Data, Result, Progress>(
+    queue: Jobs<Data, Result, Progress>,
+    data: NoInfer<Data>,
+    options?: Omit<AddJobOptions, 'signal'>,
+  ): Promise<AddedJob>
+  cancelJob<Data, Result, Progress>(queue: Jobs<Data, Result, Progress>, id: string): Promise<boolean>
+  postponeJob<Data, Result, Progress>(
+    queue: Jobs<Data, Result, Progress>,
+    id: string,
+    delayMs: number,
+  ): Promise<boolean>
 }
 
 /** It needs either `cron` or `everyMs`. */
@@ -112,6 +160,18 @@ export interface Job<Data> {
   readonly scheduledMs?: number | undefined
 }
 
+/** A job in its handler. */
+export interface RunningJob<Data, Result = unknown, Progress = unknown> extends Job<Data> {
+  /** Stores a value of up to 4 KiB of JSON in the status, at most ten times a second. Without a status, it does nothing. */
+  progress(value: Progress): void
+  /**
+   * Runs `work` like `runTransaction`, and finishes the job in the same transaction, with the result of `work`. So its changes
+   * happen exactly once, however often the handler runs. Errors: `cancelled` if the job is cancelled or this run is over;
+   * `job-not-found` if the job has no status.
+   */
+  commit<Committed extends Result>(work: (keys: TransactionKeys) => Promise<Committed>): Promise<Committed>
+}
+
 export interface WorkOptions<Data> {
   /** Handlers that run at the same time, up to 10,000. Default: 1. */
   readonly concurrency?: number | undefined
@@ -140,8 +200,8 @@ export interface WorkOptions<Data> {
 /** It keeps the program alive until it is stopped. Closing its node or client stops it with a timeout of two seconds. */
 export interface JobWorker extends AsyncDisposable {
   /**
-   * Takes no more jobs, and waits for the running ones. After `timeoutMs` (default: 30,000) their signals are aborted, and they
-   * return to the queue without using up an attempt.
+   * Takes no more jobs, and waits for the running ones. After `timeoutMs` (default: 30,000) their signals are aborted. Their
+   * handlers get two more seconds to clean up, and the jobs return to the queue without using up an attempt.
    */
   stop(options?: { readonly timeoutMs?: number | undefined }): Promise<void>
 }

@@ -45,6 +45,10 @@ export class Control {
     return this.#settings?.isPaused ?? true
   }
 
+  get hasRateLimit(): boolean {
+    return this.#settings?.rateLimit !== undefined
+  }
+
   /** The schedules by their keys, and a signal that is aborted when they may have changed. */
   schedules(): { readonly all: readonly [string, StoredSchedule][]; readonly changed: AbortSignal } {
     const all = [...(this.#followed ?? [])].filter((entry): entry is [string, StoredSchedule] =>
@@ -57,15 +61,15 @@ export class Control {
     void this.#follow()
   }
 
-  /** Undefined: there is no rate limit. Otherwise it resolves with a permit, or when the job has to return to its queue. */
-  permit(lost: AbortSignal): Promise<void> | undefined {
-    if (this.#settings?.rateLimit === undefined) return undefined
+  /** Resolves with a permit, or without one when the job has to return to its queue or a signal is aborted. */
+  permit(...signals: readonly AbortSignal[]): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         this.#waiting.delete(end)
         resolve()
       }
-      lost.addEventListener('abort', end)
+      if (signals.some(({ aborted }) => aborted)) return resolve()
+      for (const signal of signals) signal.addEventListener('abort', end)
       this.#waiting.add(end)
       if (!this.#isGranting) void this.#grant()
     })

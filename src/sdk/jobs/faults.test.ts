@@ -5,7 +5,7 @@ import { JobProgram } from '../../../test/support/kafka/job-programs.ts'
 import { WiredBrokers } from '../../../test/support/kafka/wired-brokers.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { isQuorateError, SeededRandom, utf8Decode } from '../../base/util/index.ts'
-import type { Job, JobWorker } from './index.ts'
+import type { JobWorker, RunningJob } from './index.ts'
 
 interface Plan {
   readonly number: number
@@ -49,7 +49,7 @@ async function run(seed: number): Promise<void> {
     program.keys.lossRate = lossRate
     programs.push(program)
     let running = 0
-    const handler = async ({ id, data, attempt, scheduledMs }: Job<Plan>): Promise<void> => {
+    const handler = async ({ id, data, attempt, scheduledMs, commit }: RunningJob<Plan>): Promise<void> => {
       if (scheduler.now < data.dueMs - earlyMsMax) violations.push(`${data.number} ran early`)
       if (attempt > attempts) violations.push(`${data.number} had attempt ${attempt}`)
       if (++running > concurrency) violations.push(`${running} jobs ran at once`)
@@ -58,6 +58,17 @@ async function run(seed: number): Promise<void> {
       if (attempt <= data.failures) throw new Error('planned')
       if (scheduledMs === undefined) finished.set(data.number, id)
       else occurrences.add(scheduledMs)
+      if (!id.startsWith('unique')) return
+      // The attempts of a job are planned, so a commit is repeated here until it has happened or is refused.
+      for (let isOver = false; !isOver; await program.sleep(100)) {
+        try {
+          await commit(async (keys) => keys.putJson(id, ((await keys.getJson<number>(id)) ?? 0) + 1))
+          isOver = true
+        } catch (error) {
+          if (isQuorateError(error, 'cancelled')) throw error
+          expected(error)
+        }
+      }
     }
     const started = program.jobs.work(handler, { concurrency, attempts, backoffMs: 300, interruptions: 100 })
     return { program, started: started.catch(expected) }
@@ -67,7 +78,11 @@ async function run(seed: number): Promise<void> {
   /** A job with an id of the caller is added again until that has succeeded. */
   const addUnique = async (plan: Plan, delayMs: number): Promise<{ readonly id: string }> => {
     for (;;) {
-      const result = await adder.jobs.add(plan, { delayMs, id: `unique ${plan.number}` }).catch(expected)
+      const options = { delayMs, id: `unique ${plan.number}` }
+      const inTransaction = () => adder.keys.runTransaction((keys) => keys.addJob(adder.jobs, plan, options))
+      const result = await (plan.number % 2 === 0 ? inTransaction() : adder.jobs.add(plan, options)).catch(
+        expected,
+      )
       if (result !== undefined) return result
       await adder.sleep(200)
     }
@@ -149,6 +164,8 @@ async function run(seed: number): Promise<void> {
     const state = id.startsWith('unique') && (await scheduler.complete(adder.jobs.get(id)))?.state
     if (state !== false && state !== (wanted === dead ? 'dead' : 'finished'))
       violations.push(`${id} is ${state}`)
+    const commitCount = state === 'finished' ? await scheduler.complete(adder.keys.getJson(id)) : 1
+    if (commitCount !== 1) violations.push(`${id} has committed ${commitCount} times`)
   }
   for (let timeMs = schedule.nextMs ?? 0; timeMs <= lastMs; timeMs += everyMs)
     if (!occurrences.has(timeMs)) violations.push(`the occurrence ${timeMs} has not run`)
@@ -166,7 +183,7 @@ function expected(error: unknown): undefined {
 }
 
 for (const seed of process.env.SIMULATION_SEED?.split(',').map(Number) ?? [2]) {
-  test(`each added job is finished or a dead letter, and none runs early or is added twice: seed ${seed}`, async (t) => {
+  test(`each added job is finished or a dead letter, and none runs early, is added twice or commits twice: seed ${seed}`, async (t) => {
     if (isLeftOut(t)) return
     await run(seed)
   })

@@ -35,8 +35,11 @@ export type {
   JobsOptions,
   JobWorker,
   NewJob,
+  ResultOptions,
+  RunningJob,
   Schedule,
   ScheduleOptions,
+  TransactionKeys,
   WorkOptions,
 } from './contract.ts'
 export { OpenJobs } from './jobs.ts'

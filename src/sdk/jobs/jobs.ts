@@ -1,36 +1,48 @@
-import { copyBytes, emptyBytes, hexFromBytes, QuorateError } from '../../base/util/index.ts'
+import { copyBytes, emptyBytes, hexFromBytes, present, QuorateError } from '../../base/util/index.ts'
 import {
   type DeadJob,
   dataOf,
+  isOccurrenceId,
+  isPlainId,
   type JobCounts,
   type JobKeys,
   type JobStatus,
   moveOf,
   newState,
+  plainId,
   type QueueSettings,
   type RateLimit,
   type Removal,
+  type Statuses,
   type StoredSchedule,
+  type StoredStatus,
+  statusOf,
+  type Transaction,
+  topicIdIn,
 } from '../../kafka/jobs/index.ts'
-import { bytes, describe, invalid, optional, readFields } from '../arguments/index.ts'
-import { type Codec, type KafkaLink, OpenTopic } from '../topics/index.ts'
+import type { OpenTransaction, Participant } from '../api/index.ts'
+import { booleanValue, bytes, describe, invalid, optional, readFields } from '../arguments/index.ts'
+import { type Codec, type KafkaLink, readFormat } from '../topics/index.ts'
 import type {
   AddedJob,
   AddJobOptions,
   DeadLetter,
   DeadLetterOptions,
-  Job,
   Jobs,
   JobsOptions,
   JobWorker,
   NewJob,
+  ResultOptions,
+  RunningJob,
   Schedule,
   ScheduleOptions,
+  TransactionKeys,
   WorkOptions,
 } from './contract.ts'
 import {
   callable,
   count,
+  delay,
   duration,
   jobFields,
   readRateLimit,
@@ -43,6 +55,7 @@ import {
   within,
 } from './options.ts'
 import { JobStore } from './store.ts'
+import { resultOf, type WatchLimits, watchStatus } from './watch.ts'
 import { Worker } from './worker.ts'
 
 /** With its headers and an error, a job still fits into a record of 1 MB. */
@@ -65,14 +78,18 @@ interface CheckedJob {
   readonly id: string | undefined
   readonly delayMs: number
   readonly keepMs: number
+  readonly replace: boolean
 }
 
 /** Checks the arguments of each call. */
-export class OpenJobs<Data> implements Jobs<Data> {
+export class OpenJobs<Data, Result = unknown, Progress = unknown>
+  implements Jobs<Data, Result, Progress>, Participant<TransactionKeys>
+{
   readonly name: string
   readonly topic: string
   readonly #store: JobStore
   readonly #codec: Codec<Data>
+  readonly #keepsResults: boolean
 
   /** It does no I/O. Error `invalid-argument`. */
   constructor(link: KafkaLink, name: string, options?: JobsOptions<Data>, keys?: JobKeys) {
@@ -85,8 +102,9 @@ export class OpenJobs<Data> implements Jobs<Data> {
     this.name = name
     this.#store = new JobStore(link, name, keys)
     this.topic = this.#store.queue.topics.ready
-    readFields('jobs', options, { format: () => undefined })
-    this.#codec = new OpenTopic(link, this.topic, options).codec
+    const { format, results } = readFields('jobs', options, { format: readFormat, results: booleanValue })
+    this.#codec = format as Codec<Data>
+    this.#keepsResults = results
   }
 
   async create(options?: SignalOption): Promise<void> {
@@ -95,7 +113,7 @@ export class OpenJobs<Data> implements Jobs<Data> {
 
   async add(data: Data, options?: AddJobOptions): Promise<AddedJob> {
     const { signal, ...fields } = readFields('add', options, { ...jobFields, ...signalField })
-    const job = { ...fields, value: this.#encode('add', data, dataBytesMax) }
+    const job = this.#checked('add', data, fields)
     return await this.#store.run(signal, () => this.#add(job))
   }
 
@@ -107,9 +125,10 @@ export class OpenJobs<Data> implements Jobs<Data> {
         ...jobFields,
         data: (each) => each as Data,
       })
-      return { ...fields, value: this.#encode(`addAll: job ${i}`, data, dataBytesMax) }
+      return this.#checked(`addAll: job ${i}`, data, fields)
     })
-    const laneCount = jobs.some(({ id }) => id !== undefined) ? writesMax.transactions : writesMax.records
+    const hasStatuses = this.#keepsResults || jobs.some(({ id }) => id !== undefined)
+    const laneCount = hasStatuses ? writesMax.transactions : writesMax.records
     return await this.#store.run(signal, async () => {
       const { publisher } = this.#store.link
       const added: AddedJob[] = []
@@ -129,17 +148,35 @@ export class OpenJobs<Data> implements Jobs<Data> {
     })
   }
 
-  async #add({ value, id, delayMs, keepMs }: CheckedJob): Promise<AddedJob> {
-    const { time, entropy } = this.#store.link
+  #checked(call: string, data: Data, fields: Omit<CheckedJob, 'value'>): CheckedJob {
+    if (fields.replace && fields.id === undefined) throw invalid(`${call}: replace needs an id`)
+    return { ...fields, value: this.#encode(call, data, dataBytesMax) }
+  }
+
+  async #add(
+    { value, id, delayMs, keepMs, replace }: CheckedJob,
+    transaction?: Transaction,
+  ): Promise<AddedJob> {
+    const { link, queue } = this.#store
     const random = new Uint8Array(16)
-    entropy.fill(random)
+    link.entropy.fill(random)
     const token = hexFromBytes(random)
-    const dueMs = delayMs > 0 ? Math.ceil(time.wallMs() + delayMs) : 0
-    const state = id === undefined ? newState(token, dueMs) : { ...newState(id, dueMs), token }
-    const move = moveOf({ value }, state, time.wallMs())
-    if (id !== undefined) return { id, isNew: await this.#store.queue.statuses.add(state, move, keepMs) }
-    await this.#store.queue.write(move)
-    return { id: state.id, isNew: true }
+    const dueMs = this.#timeAfter(delayMs)
+    if (id !== undefined || this.#keepsResults) {
+      const job = { ...newState(id ?? token, dueMs), token }
+      const isNew = await this.#statuses(transaction).add(job, { value }, { keepMs, replaces: replace })
+      return { id: job.id, isNew }
+    }
+    const job = newState(plainId(this.name, token), dueMs)
+    const move = moveOf({ value }, job, link.time.wallMs())
+    if (transaction === undefined) await queue.write(move)
+    else queue.keys.append(transaction, move)
+    return { id: job.id, isNew: true }
+  }
+
+  /** 0: at once. */
+  #timeAfter(delayMs: number): number {
+    return delayMs > 0 ? Math.ceil(this.#store.link.time.wallMs() + delayMs) : 0
   }
 
   #encode(call: string, data: Data, bytesMax: number): Uint8Array {
@@ -151,21 +188,111 @@ export class OpenJobs<Data> implements Jobs<Data> {
     )
   }
 
-  async get(id: string, options?: SignalOption): Promise<JobStatus | undefined> {
+  // ---- jobs with a status -----------------------------------------------------------------------------------------
+
+  async get(id: string, options?: SignalOption): Promise<JobStatus<Result, Progress> | undefined> {
     shortText(id, 'get: the id')
-    return await this.#onKeys('get', options, () => this.#store.queue.statuses.get(id))
+    const stored = await this.#onKeys('get', options, () => this.#ask(id, this.#statuses().get(id)))
+    return stored && this.#statusOf(id, stored)
   }
 
   async cancel(id: string, options?: SignalOption): Promise<boolean> {
     shortText(id, 'cancel: the id')
-    return await this.#onKeys('cancel', options, () => this.#store.queue.statuses.cancel(id))
+    return await this.#onKeys('cancel', options, () => this.#cancel(id))
   }
 
-  #onKeys<Result>(call: string, options: unknown, work: () => Promise<Result>): Promise<Result> {
+  async postpone(id: string, delayMs: number, options?: SignalOption): Promise<boolean> {
+    shortText(id, 'postpone: the id')
+    const untilMs = this.#timeAfter(delay(delayMs, 'postpone: delayMs'))
+    return await this.#onKeys('postpone', options, () => this.#postpone(id, untilMs))
+  }
+
+  async *watch(id: string, options?: SignalOption): AsyncGenerator<JobStatus<Result, Progress>, undefined> {
+    shortText(id, 'watch: the id')
+    for await (const stored of this.#watch(id, { signal: readSignal('watch', options) }))
+      yield this.#statusOf(id, stored)
+    return undefined
+  }
+
+  async result(id: string, options?: ResultOptions): Promise<Result> {
+    shortText(id, 'result: the id')
+    const limits = readFields('result', options, { waitMs: optional(timeout), ...signalField })
+    let last: StoredStatus | undefined
+    for await (const stored of this.#watch(id, limits)) last = stored
+    return resultOf(id, present(last, 'a watch ends with a status')) as Result
+  }
+
+  async *#watch(id: string, limits: WatchLimits): AsyncGenerator<StoredStatus, undefined> {
+    const { link, queue } = this.#store
+    await link.calls.run(limits.signal, () => this.#ask(id, queue.statuses.get(id)))
+    return yield* watchStatus({ statuses: queue.statuses, time: link.time }, id, limits)
+  }
+
+  async #cancel(id: string, transaction?: Transaction): Promise<boolean> {
+    return (await this.#ask(id, this.#statuses(transaction).cancel(id))) ?? false
+  }
+
+  async #postpone(id: string, untilMs: number, transaction?: Transaction): Promise<boolean> {
+    return (await this.#ask(id, this.#statuses(transaction).postpone(id, untilMs))) ?? false
+  }
+
+  /** "There is no such job" would be wrong for one that has no status. Error `job-not-found`. */
+  async #ask<Answer>(id: string, asking: Promise<Answer | undefined>): Promise<Answer | undefined> {
+    const answer = await asking
+    if (answer !== undefined || !(await this.#isOfPlainJob(id))) return answer
+    const text = `job ${id} has no status; add jobs with an id, or open their queue with the option results`
+    throw new QuorateError('job-not-found', text)
+  }
+
+  async #isOfPlainJob(id: string): Promise<boolean> {
+    const { link, queue } = this.#store
+    if (isPlainId(this.name, id) || isOccurrenceId(queue.keys.prefix, id)) return true
+    const topicId = topicIdIn(id)
+    if (topicId === undefined) return false
+    const topics = await (await link.client()).topics()
+    return topics.some((topic) => topic.name === this.topic && topic.id === topicId)
+  }
+
+  #statuses(transaction?: Transaction): Statuses {
+    const { statuses } = this.#store.queue
+    return transaction === undefined ? statuses : statuses.within(transaction)
+  }
+
+  /** The types of results and of progress are what the caller expects. */
+  #statusOf(id: string, stored: StoredStatus): JobStatus<Result, Progress> {
+    return statusOf(id, stored) as JobStatus<Result, Progress>
+  }
+
+  // ---- in a transaction -------------------------------------------------------------------------------------------
+
+  joinTransaction(transaction: OpenTransaction, owner: object): Partial<TransactionKeys> | undefined {
+    if (owner !== this.#store.link.keys) return undefined
+    const defer = <Value>(id: string, work: () => Promise<Value>): Promise<Value> =>
+      transaction.defer(this.#store.queue.keys.ofJob(id), work)
+    return {
+      addJob: (_, data, options) => {
+        const job = this.#checked('addJob', data as unknown as Data, readFields('addJob', options, jobFields))
+        transaction.onEnd((error) => this.#store.noteFailure(error))
+        return defer(job.id ?? '', () => this.#store.run(undefined, () => this.#add(job, transaction)))
+      },
+      cancelJob: (_, id) => defer(shortText(id, 'cancelJob: the id'), () => this.#cancel(id, transaction)),
+      postponeJob: (_, id, delayMs) => {
+        const untilMs = this.#timeAfter(delay(delayMs, 'postponeJob: delayMs'))
+        return defer(shortText(id, 'postponeJob: the id'), () => this.#postpone(id, untilMs, transaction))
+      },
+    }
+  }
+
+  #onKeys<Value>(call: string, options: unknown, work: () => Promise<Value>): Promise<Value> {
     return this.#store.link.calls.run(readSignal(call, options), work)
   }
 
-  async work(handler: (job: Job<Data>) => unknown, options?: WorkOptions<Data>): Promise<JobWorker> {
+  // ---- workers and counts -----------------------------------------------------------------------------------------
+
+  async work(
+    handler: (job: RunningJob<Data, Result, Progress>) => unknown,
+    options?: WorkOptions<Data>,
+  ): Promise<JobWorker> {
     callable(handler, 'work: the handler')
     const given = readFields('work', options, {
       concurrency: count(1, concurrencyMax),
@@ -179,7 +306,14 @@ export class OpenJobs<Data> implements Jobs<Data> {
       onError: optional(callable<NonNullable<WorkOptions<Data>['onError']>>),
     })
     const { backoffMs = 1_000, backoffMsMax = Math.max(backoffMs, hourMs) } = given
-    const settings = { ...given, backoffMs, backoffMsMax, handler, codec: this.#codec }
+    const settings = {
+      ...given,
+      backoffMs,
+      backoffMsMax,
+      handler,
+      codec: this.#codec,
+      keepsResults: this.#keepsResults,
+    }
     const { link } = this.#store
     return await this.#store.run(undefined, async (client) => {
       const worker = new Worker(this.#store, client, settings)

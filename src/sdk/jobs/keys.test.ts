@@ -1,20 +1,8 @@
 // The features of a queue that use its keys, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
-import test from 'node:test'
-import { Story } from '../../../test/support/kafka/job-story.ts'
-import { isLeftOut } from '../../../test/support/slow.ts'
+import { forever, none, quiet, type Story, story } from '../../../test/support/kafka/job-story.ts'
 import { messageOf, QuorateError } from '../../base/util/index.ts'
 import { type Job, type JobStatus, type NewJob, OpenJobs } from './index.ts'
-
-const none = { pending: 0, delayed: 0, dead: 0 }
-const forever = new Promise<never>(() => undefined)
-const quiet = { onError: () => undefined }
-
-function story(name: string, tell: (story: Story<string>) => Promise<void>): void {
-  test(name, async (t) => {
-    if (!isLeftOut(t)) await tell(await Story.start<string>(1))
-  })
-}
 
 async function statusOf(s: Story<string>, id: string): Promise<Partial<JobStatus> | undefined> {
   const status = await s.complete(s.adder.jobs.get(id))
@@ -191,6 +179,26 @@ story('a rate limit holds for all workers together, and ends at once when it is 
   await s.untilCounts(none, 3_000)
   assert.equal(starts.length, 100)
 })
+
+story(
+  'a cancelled job takes no permit, whether it was cancelled before its delivery or in its slot',
+  async (s) => {
+    const { jobs } = s.adder
+    const ran: string[] = []
+    const add = (...ids: string[]) => s.complete(jobs.addAll(ids.map((id) => ({ id, data: id }))))
+    const cancel = (...ids: string[]) => s.complete(Promise.all(ids.map((id) => jobs.cancel(id))))
+    await s.complete(jobs.setRateLimit({ count: 2, perMs: 20_000 }))
+    await add('a', 'b', 'c', 'd')
+    await cancel('a', 'b')
+    await s.worker('w', ({ data }) => ran.push(data), { concurrency: 2 })
+    await s.untilCounts(none, 5_000)
+    await add('e', 'f', 'g', 'h')
+    await s.cluster.pass(2_000)
+    await cancel('e', 'f')
+    await s.untilCounts(none, 20_000)
+    assert.deepEqual(ran, ['c', 'd', 'g', 'h'])
+  },
+)
 
 story(
   'a schedule adds one job for each occurrence, and after a gap the last or all that it missed',

@@ -1,8 +1,10 @@
 /** Readers of the arguments of a queue's calls. Error `invalid-argument`. */
 
+import { messageOf, QuorateError } from '../../base/util/index.ts'
 import type { RateLimit, Timing } from '../../kafka/jobs/index.ts'
 import {
   abortSignal,
+  booleanValue,
   describe,
   invalid,
   oneOf,
@@ -30,11 +32,34 @@ export const jobFields: {
   readonly id: Reader<string | undefined>
   readonly delayMs: Reader<number>
   readonly keepMs: Reader<number>
+  readonly replace: Reader<boolean>
 } = {
   id: optional(shortText),
-  // The difference to a time that has passed is no delay.
-  delayMs: (given = 0, name) => duration(typeof given === 'number' ? Math.max(given, 0) : given, name),
+  delayMs: (given = 0, name) => delay(given, name),
   keepMs: (given = dayMs, name) => within(0, keepMsMax)(given, name),
+  replace: booleanValue,
+}
+
+/** The difference to a time that has passed is no delay. */
+export function delay(given: unknown, name: string): number {
+  return duration(typeof given === 'number' ? Math.max(given, 0) : given, name)
+}
+
+/** Returns a copy of a result or a progress, as JSON makes it. Also the error `request-too-large`. */
+export function jsonValue(given: unknown, name: string, bytesMax: number): unknown {
+  let text: string | undefined
+  try {
+    text = JSON.stringify(given)
+  } catch (cause) {
+    throw new QuorateError('invalid-argument', `${name} has no form in JSON: ${messageOf(cause)}`, { cause })
+  }
+  if (text === undefined) return undefined
+  const size = Buffer.byteLength(text)
+  if (size <= bytesMax) return JSON.parse(text)
+  throw new QuorateError(
+    'request-too-large',
+    `${name} has ${size} bytes of JSON, and ${bytesMax} is the limit`,
+  )
 }
 
 export function readSchedule(options: unknown): {

@@ -1,5 +1,5 @@
 import { randomUnit, type Timer } from '../../base/io/index.ts'
-import { assert, emptyBytes, QuorateError } from '../../base/util/index.ts'
+import { assert, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { HeldRecord, KafkaClient } from '../../kafka/client/index.ts'
 import {
   afterFailure,
@@ -7,26 +7,30 @@ import {
   type JobState,
   lacksKeys,
   moveOf,
+  type Report,
   type RetryPolicy,
   runsOnItsOwn,
   stateOf,
+  type Verdict,
 } from '../../kafka/jobs/index.ts'
 import type { Codec } from '../topics/index.ts'
-import type { Job, WorkOptions } from './contract.ts'
+import type { Job, RunningJob, WorkOptions } from './contract.ts'
 import type { Control } from './control.ts'
 import { stackOf, textOf } from './errors.ts'
 import { Failures } from './member.ts'
+import { Run } from './run.ts'
 import type { JobStore } from './store.ts'
 
-/** A handler that runs for longer learns of its cancellation. Most end before, and need no watch. */
-const watchAfterMs = 250
+/** The time in which a handler can undo its work after the worker has given it up. */
+const cleanUpMs = 2_000
 
 export interface WorkerSettings<Data>
   extends RetryPolicy,
     Pick<WorkOptions<Data>, 'retryIf' | 'onError' | 'timeoutMs'> {
   readonly concurrency: number
   readonly codec: Codec<Data>
-  handler(job: Job<Data>): unknown
+  readonly keepsResults: boolean
+  handler(job: RunningJob<Data>): unknown
 }
 
 /** What a runner needs of its worker. */
@@ -41,7 +45,7 @@ export interface RunnerHost<Data> {
   guarded<T>(what: string, call: () => T): T | undefined
 }
 
-type Outcome = 'finished' | 'abandoned' | { readonly error: unknown }
+type Outcome = { readonly result: unknown } | 'abandoned' | { readonly error: unknown }
 
 /** What becomes of a record. */
 interface Step {
@@ -50,6 +54,8 @@ interface Step {
   readonly hasRun?: true
   /** The message of the handler's error. */
   readonly failure?: string
+  /** For the status of a job that has finished, unless its handler has stored that. */
+  readonly finished?: Report
 }
 
 /** Runs the job of a record, and stores what follows from it. */
@@ -57,7 +63,7 @@ export class Runner<Data> {
   readonly #host: RunnerHost<Data>
   readonly #failures: Failures
   /** The outcomes of the running handlers, each with the function that gives up the wait for it. */
-  readonly #handlers = new Map<Promise<Outcome>, () => void>()
+  readonly #handlers = new Map<Promise<Outcome>, (reason: QuorateError) => void>()
 
   constructor(host: RunnerHost<Data>) {
     this.#host = host
@@ -66,11 +72,16 @@ export class Runner<Data> {
 
   /** Resolves when the running handlers have ended. Those that take longer than `timeoutMs` return to their queue. */
   async finish(timeoutMs: number): Promise<void> {
-    const timer = this.#host.client.time.startTimer(timeoutMs, () => {
-      for (const abandon of this.#handlers.values()) abandon()
-    })
+    const timer = this.#host.client.time.startTimer(timeoutMs, () =>
+      this.abandon(new QuorateError('stopped', 'the worker has stopped, and the job returns to its queue')),
+    )
     await Promise.all(this.#handlers.keys())
     timer.cancel()
+  }
+
+  /** Aborts the running handlers. Their jobs return to the queue. */
+  abandon(reason: QuorateError): void {
+    for (const abandon of this.#handlers.values()) abandon(reason)
   }
 
   /** A job that is not finished gets a new record first. The old one is accepted only after that is durable. */
@@ -78,22 +89,26 @@ export class Runner<Data> {
     record: HeldRecord,
     isAlone: boolean,
   ): Promise<{ type: 'accept' | 'release'; hasRun: boolean }> {
-    const { store, report } = this.#host
+    const { store, settings, report } = this.#host
     const state = { ...stateOf(record), error: '', stack: '' }
-    const { next, failure, hasRun = false } = await this.#step(record, state, isAlone)
+    const run = new Run(store, state, settings.keepsResults)
+    const { next, failure, finished, hasRun = false } = await this.#step(record, state, run, isAlone)
     const done = (type: 'accept' | 'release') => ({ type, hasRun })
+    const { status } = run
+    const ending = run.end()
+    if (ending !== undefined) await ending
     if (next === undefined) {
-      if (!hasRun || state.token === '') return done('accept')
-      await this.#persist(record.lost, () => store.queue.statuses.finish(state))
+      if (status !== undefined && finished !== undefined)
+        await this.#persist(record.lost, () => status.finish(finished))
       return done('accept')
     }
-    if (state.token !== '' && (hasRun || next !== state)) {
-      const isLive = await this.#persist(record.lost, () => store.queue.statuses.move(next, failure))
+    if (status !== undefined && (hasRun || next !== state)) {
+      const isLive = await this.#persist(record.lost, () => status.move(next, { ...run.report, failure }))
       if (isLive === false) return done('accept')
     }
     if (record.lost.aborted) return done('release')
     try {
-      await store.queue.write(moveOf(record, next, store.link.time.wallMs()))
+      await store.queue.write(moveOf(record, { ...next, status: '' }, store.link.time.wallMs()))
     } catch (error) {
       await this.#failures.failed(error, record.lost)
       return done('release')
@@ -103,7 +118,7 @@ export class Runner<Data> {
     return done('accept')
   }
 
-  async #step(record: HeldRecord, state: JobState, isAlone: boolean): Promise<Step> {
+  async #step(record: HeldRecord, state: JobState, run: Run, isAlone: boolean): Promise<Step> {
     const { store, settings, control, stopping } = this.#host
     const { time } = store.link
     // So a record runs at most once, and the count of interruptions stays with the job through its retries.
@@ -119,107 +134,92 @@ export class Runner<Data> {
         next: { ...state, error: `its data cannot be decoded: ${textOf(error)}`, stack: stackOf(error) },
       }
     }
-    const permit = control.permit(record.lost)
-    if (permit !== undefined) await permit
-    if (mustReturn()) return { next: state }
-    if (state.token !== '') {
-      const isLive = await this.#persist(record.lost, () => store.queue.statuses.begin(state), stopping)
-      if (isLive === false) return { next: undefined }
-      if (isLive instanceof QuorateError)
-        return {
-          next: { ...state, error: `its worker cannot tell whether it is cancelled: ${isLive.message}` },
-        }
+    const { status } = run
+    /** Undefined: the job may start. */
+    const ask = async (question: () => Promise<Verdict>): Promise<Step | undefined> =>
+      stepAfter(await this.#persist(record.lost, question, stopping), state)
+    if (control.hasRateLimit) {
+      // A job that will not start must not take a permit.
+      const refusal = status && (await ask(() => status.check()))
+      if (refusal !== undefined) return refusal
+      await control.permit(record.lost, run.signal)
+      if (run.signal.aborted) return { next: undefined }
+      if (mustReturn()) return { next: state }
+    }
+    if (status !== undefined) {
+      const refusal = await ask(() => status.begin())
+      if (refusal !== undefined) return refusal
       // A copy, so that its status changes back.
       if (mustReturn()) return { next: { ...state } }
     }
-    return { ...(await this.#run(record, state, data)), hasRun: true }
+    return { ...(await this.#run(record, state, run, data)), hasRun: true }
   }
 
-  async #run(record: HeldRecord, state: JobState, data: Data): Promise<Step> {
+  async #run(record: HeldRecord, state: JobState, run: Run, data: Data): Promise<Step> {
     assert(record.deliveryCount <= 1, 'a record runs at most once')
-    const { store, settings, report, guarded } = this.#host
-    const { time, entropy } = store.link
-    const ended = new AbortController()
-    const { id, failures, scheduledMs } = state
-    const job: Job<Data> = {
-      id,
-      data,
-      attempt: failures + 1,
-      signal: ended.signal,
-      ...(scheduledMs > 0 && { scheduledMs }),
-    }
-    const outcome = await this.#runHandler(job, state, record.lost, ended)
-    if (outcome === 'finished') return { next: undefined }
+    const { settings, report, guarded } = this.#host
+    const job = run.jobOf(data)
+    const outcome = await this.#runHandler(job, run, record.lost)
+    if (outcome !== 'abandoned' && 'error' in outcome) report(outcome.error, job)
+    if (run.isCommitted) return { next: undefined }
     if (outcome === 'abandoned') return { next: state }
-    const { error } = outcome
-    report(error, job)
-    if (record.lost.aborted) return { next: state }
-    const isPermanent = guarded('retryIf', () => settings.retryIf?.(error, job)) === false
-    const random = randomUnit(entropy)
-    const failure = { message: textOf(error), isPermanent, nowMs: time.wallMs(), random }
+    if ('error' in outcome) {
+      if (record.lost.aborted) return { next: state }
+      const isPermanent = guarded('retryIf', () => settings.retryIf?.(outcome.error, job)) === false
+      return this.#failed(state, outcome.error, isPermanent)
+    }
+    try {
+      return { next: undefined, finished: run.reportWith(outcome.result) }
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      // A retry would repeat the work, and end in the same way.
+      return this.#failed(state, error, true)
+    }
+  }
+
+  #failed(state: JobState, error: unknown, isPermanent: boolean): Step {
+    const { store, settings } = this.#host
+    const { time, entropy } = store.link
+    const failure = { message: textOf(error), isPermanent, nowMs: time.wallMs(), random: randomUnit(entropy) }
     const next = afterFailure(state, failure, settings)
     return { next: next.error === '' ? next : { ...next, stack: stackOf(error) }, failure: failure.message }
   }
 
   /** A handler keeps its slot until it returns or its time is over, so that no more run than the user allows. */
-  async #runHandler(
-    job: Job<Data>,
-    state: JobState,
-    lost: AbortSignal,
-    ended: AbortController,
-  ): Promise<Outcome> {
+  async #runHandler(job: RunningJob<Data>, run: Run, lost: AbortSignal): Promise<Outcome> {
     const { settings, client } = this.#host
     const { timeoutMs = Number.POSITIVE_INFINITY } = settings
     const { promise, resolve } = Promise.withResolvers<Outcome>()
-    const end = (outcome: Outcome, reason: QuorateError): void => {
-      resolve(outcome)
-      ended.abort(reason)
-    }
-    lost.addEventListener('abort', () => ended.abort(lost.reason))
-    this.#handlers.set(promise, () =>
-      end(
-        'abandoned',
-        new QuorateError('stopped', 'the worker has stopped, and the job returns to its queue'),
-      ),
-    )
     const timers: Timer[] = []
+    let isAbandoned = false
+    const settle = (outcome: Outcome): void => resolve(isAbandoned ? 'abandoned' : outcome)
+    lost.addEventListener('abort', () => run.abort(lost.reason))
+    this.#handlers.set(promise, (reason) => {
+      isAbandoned = true
+      run.abort(reason)
+      timers.push(client.time.startTimer(cleanUpMs, () => settle('abandoned')))
+    })
     if (timeoutMs < Number.POSITIVE_INFINITY)
       timers.push(
         client.time.startTimer(timeoutMs, () => {
           const error = new QuorateError('timeout', `the handler has taken more than ${timeoutMs} ms`)
-          end({ error }, error)
+          settle({ error })
+          run.abort(error)
         }),
       )
-    if (state.token !== '')
-      timers.push(
-        client.time.startTimer(watchAfterMs, () => void this.#watchCancellation(state, promise, ended)),
-      )
-    const run = async (): Promise<unknown> => await settings.handler(job)
-    run().then(
-      () => resolve('finished'),
-      (error: unknown) => resolve({ error }),
+    const handle = async (): Promise<unknown> => {
+      const result = await settings.handler(job)
+      if (run.committing !== undefined) await run.committing
+      return result
+    }
+    handle().then(
+      (result) => settle({ result }),
+      (error: unknown) => settle({ error }),
     )
     const outcome = await promise
     for (const timer of timers) timer.cancel()
     this.#handlers.delete(promise)
     return outcome
-  }
-
-  async #watchCancellation(
-    state: JobState,
-    outcome: Promise<Outcome>,
-    ended: AbortController,
-  ): Promise<void> {
-    const over = new AbortController()
-    void outcome.then(() => over.abort())
-    const cancelled = (): void => {
-      if (!over.signal.aborted) ended.abort(new QuorateError('cancelled', 'the job was cancelled'))
-    }
-    const close = await this.#persist(over.signal, () =>
-      this.#host.store.queue.statuses.watch(state, cancelled),
-    )
-    await outcome
-    if (typeof close === 'function') close()
   }
 
   /** Repeats a call on the keys until a signal is aborted, and then returns undefined. Returns the error if they are denied. */
@@ -240,4 +240,12 @@ export class Runner<Data> {
     } while (!signal.aborted && !other.aborted)
     return undefined
   }
+}
+
+/** Undefined if the job is due. A worker that has given up the question has to return the job, which its caller checks. */
+function stepAfter(verdict: Verdict | QuorateError | undefined, state: JobState): Step | undefined {
+  if (verdict === 'due' || verdict === undefined) return undefined
+  if (verdict === 'over') return { next: undefined }
+  if ('postponedMs' in verdict) return { next: { ...state, ...verdict, dueMs: verdict.postponedMs } }
+  return { next: { ...state, error: `its worker cannot tell whether it is cancelled: ${verdict.message}` } }
 }

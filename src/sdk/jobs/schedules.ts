@@ -5,6 +5,7 @@ import {
   dataOf,
   moveOf,
   newState,
+  occurrenceId,
   type QueueKeys,
   type StoredSchedule,
   type Timing,
@@ -74,7 +75,7 @@ export class Schedules {
       const countMax = Math.min(batch.countMax, Math.ceil(batch.bytesMax / value.length))
       const times = dueOccurrences(next, { firstMs: stored.nextMs, nowMs, missed: stored.missed, countMax })
       for (const scheduledMs of times) {
-        const id = `${this.#keys.prefix}${key.slice(this.#keys.schedules.length)}/${scheduledMs}`
+        const id = occurrenceId(this.#keys.prefix, key.slice(this.#keys.schedules.length), scheduledMs)
         change.append(moveOf({ value }, { ...newState(id, 0), scheduledMs }, nowMs))
       }
       const lastMs = Math.max(...times)

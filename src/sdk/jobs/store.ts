@@ -54,13 +54,20 @@ export class JobStore {
       try {
         return await work(client)
       } catch (error) {
-        if (isQuorateError(error, 'topic-not-found')) {
-          this.#prepared = undefined
-          client.forgetLeaders()
-        }
+        this.noteFailure(error)
         throw error
       }
     })
+  }
+
+  /** A call that has used the topics has failed. */
+  noteFailure(error: unknown): void {
+    if (!isQuorateError(error, 'topic-not-found')) return
+    this.#prepared?.then(
+      (client) => client.forgetLeaders(),
+      () => undefined,
+    )
+    this.#prepared = undefined
   }
 
   /** The topic of the levels comes last, so a program that finds it knows that the rest is done. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { Story } from '../../../test/support/kafka/job-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
-import { emptyBytes, present } from '../../base/util/index.ts'
+import { emptyBytes, messageOf, present } from '../../base/util/index.ts'
 import { findOffsets, offsetAt, ShareConsumer, setPartitionCount } from '../../kafka/client/index.ts'
 import { type Job, OpenJobs } from './index.ts'
 
@@ -327,6 +327,7 @@ test('a job that kills its workers becomes a dead letter, and the jobs beside it
   const story = await Story.start<string>(1)
   await story.add(['a', 'b', 'killer', 'c', 'd'])
   const finished: string[] = []
+  const told: string[] = []
   let killCount = 0
   const start = async (): Promise<void> => {
     const program = story.program(`w${killCount}`)
@@ -338,13 +339,17 @@ test('a job that kills its workers becomes a dead letter, and the jobs beside it
       void start()
       await forever
     }
-    await program.jobs.work(handler, { concurrency: 10 })
+    await program.jobs.work(handler, { concurrency: 10, onError: (error) => told.push(messageOf(error)) })
   }
   await story.complete(start())
   await story.untilCounts({ pending: 0, delayed: 0, dead: 1 }, 180_000)
   const letters = (await story.deadLetters()).map(({ data, error }) => [data, error])
   assert.deepEqual(letters, [['killer', 'its worker died or lost the lock 6 times']])
   assert.deepEqual([killCount, finished.sort()], [6, ['a', 'b', 'c', 'd']])
+  assert.match(
+    told.join('\n'),
+    /runs alone, and this worker takes no other until it ends: it was interrupted 5 times/,
+  )
 })
 
 test('a long job keeps its lock; cut off from the cluster, its signal aborts before another worker gets it', async (t) => {
@@ -435,6 +440,23 @@ test('stop waits for running jobs and takes no new ones; a job that takes too lo
   await story.worker('second', ({ data, attempt }) => next.push(`${data} ${attempt}`), { interruptions: 1 })
   await story.untilCounts({ pending: 0, delayed: 0, dead: 0 })
   assert.deepEqual(next.sort(), ['endless 1', 'late 1'])
+})
+
+test('stop waits for the clean-up of a handler that it has aborted, and returns its job all the same', async (t) => {
+  if (isLeftOut(t)) return
+  const story = await Story.start<string>(1)
+  const events: string[] = []
+  const { worker } = await story.worker('first', async ({ signal }) => {
+    events.push('begins')
+    await new Promise((resolve) => signal.addEventListener('abort', resolve))
+    await story.cluster.scheduler.wait(1_500)
+    events.push('has cleaned up')
+  })
+  await story.add(['export'])
+  await story.cluster.until(() => events.length === 1, 'the job runs')
+  await story.complete(worker.stop({ timeoutMs: 0 }))
+  assert.deepEqual(events, ['begins', 'has cleaned up'])
+  await story.untilCounts({ pending: 1, delayed: 0, dead: 0 })
 })
 
 test('a worker whose cluster is gone warns once, goes on when it is back, and can be stopped without it', async (t) => {

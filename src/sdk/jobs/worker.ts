@@ -110,6 +110,7 @@ export class Worker<Data> {
       const suspect = records.find((record) => this.#isSuspect(record))
       for (const record of records) if (record !== suspect) this.#begin(record, false)
       if (suspect === undefined) continue
+      this.#reportSuspect(suspect)
       await this.#finishAll()
       this.#begin(suspect, true)
       await this.#finishAll()
@@ -145,6 +146,13 @@ export class Worker<Data> {
       this.#tasks.delete(task)
     })
     this.#tasks.add(task)
+  }
+
+  #reportSuspect(record: HeldRecord): void {
+    if (this.#settings.concurrency === 1) return
+    const { id, interruptions } = stateOf(record)
+    const text = `job ${id} runs alone, and this worker takes no other until it ends: it was interrupted ${interruptions} times`
+    this.#report(new Error(text), undefined)
   }
 
   #reportLostLock(record: HeldRecord): void {

@@ -32,6 +32,10 @@ export interface Messaging {
   ): Promise<boolean>
   /** A queue of background jobs. It needs Quorate's share groups. */
   jobs<Data = unknown>(name: string, options?: JobsOptions<Data>): Jobs<Data>
+  jobs<Data, Result, Progress = unknown>(
+    name: string,
+    options: JobsOptions<Data> & { readonly results: true },
+  ): Jobs<Data, Result, Progress>
 }
 
 /** The node or client whose calls these are. */
@@ -61,7 +65,7 @@ export function openMessaging(owner: MessagingOwner): {
   const messaging: Messaging = {
     topicTransaction: (work, options) => transactions.run(work, options),
     topic: <Value>(name: string, options?: TopicOptions<Value>) => new OpenTopic(link, name, options),
-    jobs: (name, options) => new OpenJobs(link, name, options, owner.keys),
+    jobs: <Data>(name: string, options?: JobsOptions<Data>) => new OpenJobs(link, name, options, owner.keys),
   }
   return { messaging, link }
 }

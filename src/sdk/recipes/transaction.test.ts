@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { run } from '../../../test/support/coordination/simulated-store.ts'
 import { utf8Encode } from '../../base/util/index.ts'
-import type { TransactionKeys } from './transaction.ts'
+import type { TransactionKeys } from '../jobs/index.ts'
 
 test('values are read and written as text and JSON', () =>
   run(async ({ getText, getJson, putJson }, program) => {

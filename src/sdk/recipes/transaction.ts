@@ -13,34 +13,23 @@ import type {
   CompareInput,
   DeleteInput,
   Key,
+  OpenTransaction,
+  Participant,
   PutInput,
   PutOptions,
   RangeInput,
   RecordInput,
 } from '../api/index.ts'
 import { warnOfIgnored } from '../api/index.ts'
+import type { TransactionKeys } from '../jobs/index.ts'
 import { type CoordinationEnvironment, Wait } from './environment.ts'
 import { checkOptions, invalid } from './options.ts'
 import { type TtlLeases, ttlSecondsOf } from './ttl-leases.ts'
 import { copyOf, hasModRevision, jsonBytes, jsonOf, textOf } from './values.ts'
 
-/** The keys as a transaction sees them: as they were at its first read, with its own changes. */
-export interface TransactionKeys {
-  /** A pair that this transaction has put has version and revisions 0. */
-  get(key: Key): Promise<KeyValue | undefined>
-  getText(key: Key): Promise<string | undefined>
-  getJson<T>(key: Key): Promise<T | undefined>
-  /** Returns the pairs whose keys have the prefix, ordered by key. */
-  list(prefix: Key): Promise<readonly KeyValue[]>
-  put(key: Key, value: Key, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
-  putJson(key: Key, value: unknown, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
-  delete(key: Key): void
-  /** Appends a record to a topic if the transaction commits, atomically with its keys. Not with etcd. */
-  append(record: RecordInput): void
-}
-
 const attemptsMax = 30
 const retries: BackoffPolicy = { firstMs: 8, maxMs: 500, jitter: { min: 0, max: 1 } }
+const readSetChanged = new QuorateError('conflict', 'others have changed the keys of this transaction')
 
 export async function runTransaction<T>(
   environment: CoordinationEnvironment,
@@ -60,8 +49,11 @@ export async function runTransaction<T>(
       const attempted = new Attempt(environment, signal)
       try {
         const result = await work(attempted)
-        if (await attempted.commit(leases)) return result
+        const isCommitted = await attempted.commit(leases)
+        attempted.end(isCommitted ? undefined : readSetChanged)
+        if (isCommitted) return result
       } catch (error) {
+        attempted.end(isQuorateError(error, 'records-pending') ? undefined : (error ?? 'thrown'))
         signal.throwIfAborted()
         // The state of the first read is gone. The next attempt reads a newer one.
         if (!(attempted.hasRead && isQuorateError(error, 'revision-compacted'))) throw error
@@ -86,7 +78,7 @@ interface Change {
 }
 
 /** One run of the function. It records what was read, and keeps the changes until the end. */
-class Attempt implements TransactionKeys {
+class Attempt implements TransactionKeys, OpenTransaction {
   readonly #environment: CoordinationEnvironment
   readonly #signal: AbortSignal
   /** Revision of the first read. All others see the same state. */
@@ -97,7 +89,12 @@ class Attempt implements TransactionKeys {
   readonly #prefixesRead = new Map<string, CompareInput>()
   /** By key. */
   readonly #changes = new Map<string, Change>()
-  readonly #records: RecordInput[] = []
+  readonly #records: (RecordInput | Promise<RecordInput>)[] = []
+  /** For each key, the last work that topics and queues have deferred. */
+  readonly #deferred = new Map<string, Promise<unknown>>()
+  readonly #endListeners: ((error: unknown) => void)[] = []
+  #hasAssumed = false
+  #isOpen = true
 
   constructor(environment: CoordinationEnvironment, signal: AbortSignal) {
     this.#environment = environment
@@ -133,6 +130,15 @@ class Attempt implements TransactionKeys {
       this.#keysRead.set(latin1FromBytes(key), hasModRevision(key, pair?.modRevision ?? 0))
       return pair && textOf(pair)
     })
+  }
+
+  /** For the job queues: takes the place of a read. The commit checks it. */
+  assumeText(name: string, text: string | undefined): void {
+    const key = bytesOf(name)
+    const holds =
+      text === undefined ? hasModRevision(key, 0) : ({ key, target: 'value', value: text } as const)
+    this.#keysRead.set(latin1FromBytes(key), holds)
+    this.#hasAssumed = true
   }
 
   async getJson<T>(key: Key, ignored?: unknown): Promise<T | undefined> {
@@ -198,11 +204,63 @@ class Attempt implements TransactionKeys {
     this.#records.push({ ...record, key: copyOf(key), value: copyOf(value), headers: copies })
   }
 
+  // ---- topics and jobs --------------------------------------------------------------------------------------------
+
+  readonly publish: TransactionKeys['publish'] = (...given) => this.#callOf('publish', given[0])(...given)
+
+  readonly publishTombstone: TransactionKeys['publishTombstone'] = (...given) =>
+    this.#callOf('publishTombstone', given[0])(...given)
+
+  readonly addJob: TransactionKeys['addJob'] = (...given) => this.#callOf('addJob', given[0])(...given)
+
+  readonly cancelJob: TransactionKeys['cancelJob'] = (...given) =>
+    this.#callOf('cancelJob', given[0])(...given)
+
+  readonly postponeJob: TransactionKeys['postponeJob'] = (...given) =>
+    this.#callOf('postponeJob', given[0])(...given)
+
+  #callOf<Name extends keyof TransactionKeys>(name: Name, target: unknown): TransactionKeys[Name] {
+    if (!this.#isOpen)
+      throw invalid(`${name}: the function of this transaction has ended; it has to await all its work`)
+    const participant = target as Partial<Participant<TransactionKeys>> | undefined
+    const call = participant?.joinTransaction?.(this, this.#environment.store)?.[name]
+    if (call !== undefined) return call
+    const maker = name.startsWith('publish') ? 'topic()' : 'jobs()'
+    throw invalid(`${name} needs a result of ${maker} of the same node or client as its first argument`)
+  }
+
+  appendLater(record: Promise<RecordInput>): void {
+    record.catch(() => undefined)
+    this.#records.push(record)
+  }
+
+  defer<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
+    const result = (this.#deferred.get(key) ?? Promise.resolve()).then(work)
+    result.catch(() => undefined)
+    this.#deferred.set(key, result)
+    return result
+  }
+
+  onEnd(listener: (error: unknown) => void): void {
+    this.#endListeners.push(listener)
+  }
+
+  // ---- the end ----------------------------------------------------------------------------------------------------
+
+  /** Undefined: it has committed. */
+  end(error: unknown): void {
+    this.#isOpen = false
+    for (const listener of this.#endListeners.splice(0)) listener(error)
+  }
+
   /** Returns false if the read set has changed. A read-only transaction saw one revision and needs no check. */
   async commit(leases: TtlLeases): Promise<boolean> {
     const call = { signal: this.#signal }
+    this.#isOpen = false
+    await Promise.all(this.#deferred.values())
+    const records = await Promise.all(this.#records)
     call.signal.throwIfAborted()
-    if (this.#changes.size === 0 && this.#records.length === 0) return true
+    if (this.#changes.size === 0 && records.length === 0 && !this.#hasAssumed) return true
     const changes = [...this.#changes.values()]
     const ttls = changes.flatMap(({ ttlSeconds }) => ttlSeconds ?? [])
     const write = async (ids: readonly LeaseId[]): Promise<boolean> => {
@@ -212,7 +270,7 @@ class Attempt implements TransactionKeys {
         success: changes.map(({ operation, ttlSeconds }) =>
           ttlSeconds === undefined ? operation : { ...operation, lease: ids[used++] },
         ),
-        ...(this.#records.length > 0 && { records: this.#records }),
+        ...(records.length > 0 && { records }),
       }
       return (await this.#environment.store.transaction(transaction, call)).succeeded
     }

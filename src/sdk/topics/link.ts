@@ -36,6 +36,8 @@ export interface LinkOptions {
   route(): Promise<BrokerRoute>
   /** Undefined: there is no schema registry. */
   readonly registry?: RegistryCall | undefined
+  /** The node or client. Undefined for a client of brokers. */
+  readonly keys?: object | undefined
   readonly calls: PendingCalls
   readonly time: Time
   readonly entropy: Entropy
@@ -46,6 +48,7 @@ export interface LinkOptions {
 
 /** What all topics and job queues of a node or client share. It connects with the first call. */
 export class KafkaLink {
+  readonly keys: object | undefined
   readonly calls: PendingCalls
   readonly time: Time
   readonly entropy: Entropy
@@ -64,6 +67,7 @@ export class KafkaLink {
   #isEnded = false
 
   constructor(options: LinkOptions) {
+    this.keys = options.keys
     this.calls = options.calls
     this.time = options.time
     this.entropy = options.entropy

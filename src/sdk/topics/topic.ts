@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { copyBytes, emptyBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   copyOf,
   createTopic,
@@ -9,6 +9,7 @@ import {
 import { compressionCodec } from '../../kafka/codec/index.ts'
 import type { SchemaCodec } from '../../schemas/client/index.ts'
 import { idHeaderOf, withoutIdHeader } from '../../schemas/values/index.ts'
+import type { OpenTransaction, Participant, RecordInput } from '../api/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
 import { OpenConsumer } from './consumer.ts'
 import type { ConsumedRecord, ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
@@ -20,6 +21,7 @@ import type {
   PublishOptions,
   Topic,
   TopicOptions,
+  TopicTransaction,
 } from './contract.ts'
 import { readFormat } from './formats.ts'
 import type { KafkaLink } from './link.ts'
@@ -37,7 +39,7 @@ const recordsPerTurn = 4_096
 type Encode = (value: unknown) => Uint8Array | string
 
 /** Checks the arguments of each call, and hands it to the shared client. */
-export class OpenTopic<Value> implements Topic<Value> {
+export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransaction> {
   readonly name: string
   readonly codec: Codec<Value>
   readonly delivery: Delivery
@@ -157,6 +159,36 @@ export class OpenTopic<Value> implements Topic<Value> {
     const fields = readFields('publishTombstone', options, tombstoneFields)
     const record = recordOf({ ...fields, key: bytesOf(key, 'publishTombstone: the key') }, undefined)
     return await this.#publish(record, fields.signal)
+  }
+
+  joinTransaction(transaction: OpenTransaction, owner: object): TopicTransaction | undefined {
+    if (owner !== this.link.keys) return undefined
+    return {
+      publish: (_, value, options) => {
+        const record = this.recordOf(readFields('publish', options, recordFields), undefined)
+        const [input, encode] = [this.#inputOf(record), this.encoder()]
+        if (typeof encode === 'function') return transaction.append({ ...input, value: encode(value) })
+        const copy = snapshot(value)
+        transaction.appendLater(encode.then((fetched) => ({ ...input, value: fetched(copy) })))
+      },
+      publishTombstone: (_, key, options) => {
+        const fields = readFields('publishTombstone', options, keylessFields)
+        const record = recordOf({ ...fields, key: bytesOf(key, 'publishTombstone: the key') }, undefined)
+        transaction.append(this.#inputOf(record))
+      },
+    }
+  }
+
+  /** Without its value. It shares no memory with the record. */
+  #inputOf({ key, headers = [], partition, timestamp }: OutgoingRecord): RecordInput {
+    const named = headers.map(({ key: name, value = emptyBytes }) => [name, copyBytes(value)])
+    const input = {
+      key: key && copyBytes(key),
+      headers: Object.fromEntries(named),
+      partition,
+      timeMs: timestamp,
+    }
+    return { topic: this.name, ...input }
   }
 
   #publish(record: OutgoingRecord, signal: AbortSignal | undefined): Promise<Published> {

@@ -17,6 +17,12 @@ export class JobProgram<Data> extends TopicProgram {
     )
     this.machine.clock.setWall(1_700_000_000_000 + cluster.scheduler.now)
     this.keys = keysOf(cluster, this.link)
+    Object.assign(this.link, { keys: this.keys })
     this.jobs = new OpenJobs<Data>(this.link, 'mail', undefined, this.keys)
+  }
+
+  /** The same queue with the option `results`. */
+  withResults<Result, Progress = unknown>(): Jobs<Data, Result, Progress> {
+    return new OpenJobs<Data, Result, Progress>(this.link, 'mail', { results: true }, this.keys)
   }
 }

@@ -1,11 +1,24 @@
 // The steps of a story about a job queue, on whole nodes and in virtual time.
 import assert from 'node:assert/strict'
+import test from 'node:test'
 import type { DeadLetter, JobCounts, Jobs, JobWorker } from '../../../src/sdk/jobs/index.ts'
+import { isLeftOut } from '../slow.ts'
 import { JobProgram } from './job-programs.ts'
 import { WiredBrokers } from './wired-brokers.ts'
 
 /** Ticks would take most of the time. */
 const slowTicks = (): string[] => ['--heartbeat-interval=500', '--election-timeout=2500']
+
+export const none: JobCounts = { pending: 0, delayed: 0, dead: 0 }
+export const forever: Promise<never> = new Promise(() => undefined)
+export const quiet = { onError: (): void => undefined }
+
+/** A slow test on one node. */
+export function story(name: string, tell: (story: Story<string>) => Promise<void>): void {
+  test(name, async (t) => {
+    if (!isLeftOut(t)) await tell(await Story.start<string>(1))
+  })
+}
 
 export class Story<Data> {
   readonly cluster: WiredBrokers

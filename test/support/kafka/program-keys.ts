@@ -21,17 +21,19 @@ import {
 } from '../../../src/sdk/embedded/store-arguments.ts'
 import { openWatch } from '../../../src/sdk/embedded/watch.ts'
 import type { JobKeys } from '../../../src/sdk/jobs/index.ts'
-import { createCoordination } from '../../../src/sdk/recipes/index.ts'
+import { type Coordination, createCoordination } from '../../../src/sdk/recipes/index.ts'
 import type { KafkaLink } from '../../../src/sdk/topics/index.ts'
 import type { Server } from '../../../src/server/main/index.ts'
 import type { WiredNode } from '../../../src/server/wiring/index.ts'
 import { configOf, type WiredCluster } from '../wired-cluster.ts'
 
-export interface KeysOfProgram extends JobKeys {
+export interface KeysOfProgram extends Coordination, Omit<JobKeys, keyof Coordination> {
   /** While it is set, each call fails with it. */
   refusal: QuorateError | undefined
   /** The share of writes that happen, but whose response is lost. */
   lossRate: number
+  /** Its requests that read or write in a transaction. */
+  transactionCount: number
   /** The records of its transactions that are known to have committed. */
   readonly appended: RecordInput[]
 }
@@ -99,6 +101,7 @@ export function keysOf(
     count: async (prefix, options) => (await range(readCount(prefix, options))).count,
     transaction: (given: TransactionInput) =>
       call(async (requests, { core }) => {
+        keys.transactionCount++
         const { transaction, records } = transactionOperation(given)
         if (records.length === 0 && isReadOnly(transaction))
           return copyTransactionResult(
@@ -149,12 +152,11 @@ export function keysOf(
     entropy,
     closing,
   })
-  const keys: KeysOfProgram = {
-    ...recipes,
-    count: store.count,
+  const keys: KeysOfProgram = Object.assign(store, recipes, {
     refusal: undefined,
     lossRate: 0,
+    transactionCount: 0,
     appended: [],
-  }
+  })
   return keys
 }

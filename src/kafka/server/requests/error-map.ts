@@ -93,6 +93,8 @@ const mappings = {
   'auth-not-enabled': unexpected,
   'auth-management-invalid': unexpected,
   'records-pending': unexpected,
+  'job-not-found': unexpected,
+  'job-failed': unexpected,
   'key-empty': unexpected,
   'key-not-found': unexpected,
   'value-provided': unexpected,

@@ -1,0 +1,33 @@
+import type { KeyValue } from '../../etcd/mvcc/index.ts'
+import type { Key, PutOptions, RecordInput } from './contract.ts'
+
+/** The keys as a transaction sees them: as they were at its first read, with its own changes. */
+export interface KeyTransaction {
+  /** A pair that this transaction has put has version and revisions 0. */
+  get(key: Key): Promise<KeyValue | undefined>
+  getText(key: Key): Promise<string | undefined>
+  getJson<T>(key: Key): Promise<T | undefined>
+  /** Returns the pairs whose keys have the prefix, ordered by key. */
+  list(prefix: Key): Promise<readonly KeyValue[]>
+  put(key: Key, value: Key, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
+  putJson(key: Key, value: unknown, options?: Pick<PutOptions, 'lease' | 'ttlSeconds'>): void
+  delete(key: Key): void
+  /** Appends a record to a topic if the transaction commits, atomically with its keys. Not with etcd. */
+  append(record: RecordInput): void
+}
+
+/** One run of the function of a transaction, as topics and job queues see it. */
+export interface OpenTransaction extends KeyTransaction {
+  /** The record keeps its place among the others. If the promise rejects, so does the transaction. */
+  appendLater(record: Promise<RecordInput>): void
+  /** Runs `work` after the earlier work for this key. The commit waits for it, and fails if it does. */
+  defer<Result>(key: string, work: () => Promise<Result>): Promise<Result>
+  /** Calls `listener` when this run has committed, with undefined, or else with the reason. */
+  onEnd(listener: (error: unknown) => void): void
+}
+
+/** A topic or a queue. It brings its own calls, because its code is loaded only with its first use. */
+export interface Participant<Calls> {
+  /** Undefined unless it belongs to `owner`, a node or client. */
+  joinTransaction(transaction: OpenTransaction, owner: object): Partial<Calls> | undefined
+}
