@@ -101,7 +101,7 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     await mails().addAll([{ data: 'now' }, { data: 'later', delayMs: 3_600_000 }])
     await mails().setRateLimit({ count: 5, perMs: 1_000 })
     await mails().schedule(markup.schedule, 'report', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' })
-    await visitor.shows('tbody', /imports running 0 0 230 – – mails running 1 1 5 \d+ s 5 in 1 s/)
+    await visitor.shows('tbody', /imports running 0 0 230 – – 0 0 0 mails stalled 1 1 5 \d+ s 5 in 1 s 0 0 0/)
     await visitor.picture('queues')
     await visitor.click('mails')
     await visitor.shows(
@@ -132,6 +132,52 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     )
   })
 
+  test('the jobs of a queue come in pages, with their progress and their results as text', async () => {
+    const exports = client.jobs<string, string, string>('exports', { results: true })
+    const [reported, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    await exports.setConcurrency(1)
+    await exports.add(markup.data, { id: markup.id })
+    await using _ = await exports.work(async (job) => {
+      job.progress('<b>half</b>')
+      reported.resolve()
+      await released.promise
+      return '<img src=y>'
+    })
+    await reported.promise
+    await exports.addAll(Array.from({ length: 30 }, (_, i) => ({ id: `w${i}`, data: 'plain' })))
+    await exports.add('urgent', { id: 'urgent', priority: 'high' })
+    await exports.add('tomorrow', { id: 'tomorrow', delayMs: 86_400_000 })
+    const list = '[aria-label="List of jobs"] tbody'
+    const enter = (label: string, value: string, event: string): Promise<unknown> =>
+      tab.read(`{
+        const field = document.querySelector('[aria-label="${label}"]')
+        field.value = ${JSON.stringify(value)}
+        field.dispatchEvent(new Event('${event}'))
+      }`)
+    await visitor.visit('#queue/exports')
+    await visitor.shows(
+      '.facts',
+      /running Pending 32 Delayed 1 .* Running 1 of at most 1 Overdue 0 Workers 1/,
+    )
+    await visitor.shows(list, /^ ?urgent high .* 0 – "urgent" w0 normal .* w23 normal [^w]*$/)
+    await visitor.click('Next jobs')
+    await visitor.shows(list, /^ ?w24 normal .* w29 /)
+    await enter('Which jobs', 'delayed', 'change')
+    await visitor.shows(list, /^ ?tomorrow normal /)
+    await enter('Which jobs', 'running', 'change')
+    await visitor.shows(list, /^ ?<i>a<.i> normal .* 0 "<b>half<.b>" "<img src=x>" ?$/)
+    await visitor.picture('queue-running')
+    released.resolve()
+    await exports.result(markup.id)
+    await enter('Id of a job', markup.id, 'input')
+    await visitor.shows(
+      '[aria-label="Status of a job"]',
+      /State finished .* Progress "<b>half<.b>" Result "<img src=y>"/,
+    )
+    assert.equal(await tab.read("document.querySelectorAll('main :is(img, b, i, script)').length"), 0)
+    await visitor.picture('queue-result')
+  })
+
   test('letters and schedules come in pages, and a key that no queue has written is named', async () => {
     for (let i = 10; i < 35; i++) await client.jobs('imports').schedule(`s${i}`, 0, { everyMs: 60_000 })
     await client.put('imports.jobs/control/schedules/x', 'nonsense')
@@ -140,7 +186,10 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     await visitor.visit('#queue/imports')
     await visitor.shows('main', /State not known Pending 0 .* rate limit is no object .* s34 every 60000 ms/)
     await visitor.click('Next schedules')
-    await visitor.shows('tbody', /^ ?x not known: no job queue has written .* y not known: schedule.timing/)
+    await visitor.shows(
+      '[aria-label=Schedules] tbody',
+      /^ ?x not known: no job queue has written .* y not known: schedule.timing/,
+    )
     const letters: string[] = []
     for await (const { id } of client.jobs('imports').deadLetters()) letters.push(id)
     await visitor.click('Next letters')
@@ -196,7 +245,7 @@ async function testJobs(tab: BrowserTab): Promise<void> {
     await command('acl allow alice write topic mails.jobs --prefix')
     await command('acl allow alice describe group mails.jobs')
     await open(node, '#queues', 'alice')
-    await visitor.shows('tbody', /^ ?mails not known 1 1 5 not known not known ?$/)
+    await visitor.shows('tbody', /^ ?mails not known 1 1 5( not known){5} ?$/)
     await visitor.click('mails')
     await visitor.shows('[aria-label=Schedules]', /no permission for the keys of the queue/)
     await visitor.shows('[aria-label="Dead letters"]', /mails.jobs.dead: topic authorization failed/)

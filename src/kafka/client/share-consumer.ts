@@ -46,7 +46,9 @@ export class ShareConsumer {
   #topic: ClusterTopic | undefined
   #assignment: ShareGroupHeartbeatResponse['assignment']
   #memberEpoch = joining
+  /** Undefined while a heartbeat is under way. */
   #heartbeat: Timer | undefined
+  #rack: string | undefined
   #turn = 0
   #arrivedMs = Number.NEGATIVE_INFINITY
   #isStopped = false
@@ -106,11 +108,12 @@ export class ShareConsumer {
 
   /**
    * Resolves at the next response of a leader, perhaps without records. Together with pending fetches it asks for at most
-   * `countMax`. One call at a time. The member can go on after an error.
+   * `countMax`. A leader without records responds after `waitMsMax`, or earlier. One call at a time. The member can go on after
+   * an error.
    */
-  async poll(countMax: number): Promise<readonly HeldRecord[]> {
+  async poll(countMax: number, waitMsMax: number = waitMs): Promise<readonly HeldRecord[]> {
     const hasNews = (): boolean => this.#arrived.length > 0 || this.#failure !== undefined
-    if (!hasNews() && countMax > 0) await this.#ask(Math.min(countMax, recordsMax))
+    if (!hasNews() && countMax > 0) await this.#ask(Math.min(countMax, recordsMax), waitMsMax)
     if (!hasNews()) await this.#pause(this.#fetching.size === 0 ? backoffMs : waitMs)
     if (this.#arrived.length === 0 && this.#failure !== undefined) {
       const failure = this.#failure
@@ -120,6 +123,14 @@ export class ShareConsumer {
     const arrived = this.#arrived.splice(0)
     for (const record of arrived) if (record.lost.aborted) void record.acknowledge('release')
     return arrived.filter(({ lost }) => !lost.aborted)
+  }
+
+  /** Whoever describes the group sees this text with the member. */
+  setRack(rack: string): void {
+    this.#rack = rack
+    if (this.#heartbeat === undefined) return
+    this.#heartbeat.cancel()
+    this.#beatAfter(0)
   }
 
   /** Others get the records that were not acknowledged. */
@@ -159,7 +170,7 @@ export class ShareConsumer {
         groupId: group,
         memberId,
         memberEpoch: this.#memberEpoch,
-        rackId: undefined,
+        rackId: this.#rack,
         subscribedTopicNames: this.#memberEpoch === joining ? [topic] : undefined,
       })
       const isForgotten =
@@ -178,6 +189,7 @@ export class ShareConsumer {
   #beatAfter(delayMs: number): void {
     if (this.#memberEpoch === leaving) return
     this.#heartbeat = this.#client.time.startTimer(delayMs, () => {
+      this.#heartbeat = undefined
       this.#beat().catch((error: unknown) => {
         if (!(error instanceof QuorateError)) throw error
         if (error.code !== 'stopped') this.#beatAfter(joiningHeartbeatMs)
@@ -188,7 +200,7 @@ export class ShareConsumer {
   // ---- records ------------------------------------------------------------------------------------------------
 
   /** Divides the room for records among the leaders that have no pending fetch. */
-  async #ask(countMax: number): Promise<void> {
+  async #ask(countMax: number, waitMsMax: number): Promise<void> {
     const { topic: name } = this.#options
     const topic = this.#topic ?? (await this.#client.topics([name]))[0]
     this.#topic = topic
@@ -216,7 +228,7 @@ export class ShareConsumer {
       if (count <= 0 || this.#memberEpoch === leaving) return
       room -= count
       const partitions = (byLeader.get(broker) ?? []).map(({ partition }) => partition)
-      const maxWaitMs = countMax < leaders.length ? turnMs : waitMs
+      const maxWaitMs = Math.min(countMax < leaders.length ? turnMs : waitMs, waitMsMax)
       void this.#fetch(broker, this.#sessionAt(broker, topic), { partitions, count, maxWaitMs })
     }
   }

@@ -8,6 +8,23 @@ export interface JobCounts {
   readonly dead: number
 }
 
+/** Like the counts, these include a cancelled or replaced job until a worker has dropped its record. */
+export interface QueueStats {
+  /** Due, and not with a worker. */
+  readonly waiting: number
+  /** With a worker, or interrupted and not yet delivered again. */
+  readonly running: number
+  readonly delayed: number
+  /** The delayed jobs that are due, but that no worker has moved on. Of very many, it counts only a part. */
+  readonly overdue: number
+  readonly dead: number
+  /** One that has died counts until its session ends, by default after 45 seconds. */
+  readonly workers: number
+}
+
+/** A worker takes a job only if none with a higher priority waits. */
+export type JobPriority = 'high' | 'normal' | 'low'
+
 export interface JobStatus<Result = unknown, Progress = unknown> {
   readonly id: string
   /** The job of a worker that has died is `running` until another worker gets it. */
@@ -20,6 +37,8 @@ export interface JobStatus<Result = unknown, Progress = unknown> {
   readonly dueMs?: number | undefined
   /** When it got this state. */
   readonly timeMs: number
+  /** Missing if it is normal. */
+  readonly priority?: JobPriority
   /** What a handler has reported last. */
   readonly progress?: Progress
   /** Of a finished job, if its worker keeps results. */
@@ -35,4 +54,6 @@ export interface RateLimit {
 export interface QueueSettings {
   readonly isPaused: boolean
   readonly rateLimit: RateLimit | undefined
+  /** The most jobs that all workers together run at a time. Missing if there is no such limit. */
+  readonly concurrency?: number | undefined
 }

@@ -1,4 +1,4 @@
-import { isQuorateError } from '../../base/util/index.ts'
+import { isQuorateError, type LeaseId } from '../../base/util/index.ts'
 
 export interface Transaction {
   getText(key: string): Promise<string | undefined>
@@ -6,7 +6,7 @@ export interface Transaction {
   getTexts?(keys: readonly string[]): Promise<readonly (string | undefined)[]>
   /** In place of a read. The transaction runs again unless the key has this text. */
   assumeText?(key: string, text: string | undefined): void
-  put(key: string, value: string, options?: { readonly ttlSeconds?: number }): void
+  put(key: string, value: string, options?: { readonly ttlSeconds?: number; readonly lease?: LeaseId }): void
   delete(key: string): void
   append(record: RecordInput): void
 }
@@ -14,8 +14,10 @@ export interface Transaction {
 export interface RecordInput {
   readonly topic: string
   readonly partition: number | undefined
+  readonly key: Uint8Array | undefined
   readonly value: Uint8Array | undefined
   readonly headers: Readonly<Record<string, Uint8Array | string>>
+  readonly timeMs?: number | undefined
 }
 
 type RunTransaction = (work: (keys: Transaction) => Promise<void>) => Promise<void>

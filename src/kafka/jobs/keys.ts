@@ -1,15 +1,23 @@
 /** The keys of a queue. Their values are JSON: see docs/internals/formats/jobs.md. */
-import { isQuorateError, present, QuorateError } from '../../base/util/index.ts'
+import { isQuorateError, type LeaseId, present, QuorateError } from '../../base/util/index.ts'
 import { GroupCommit, type Guess, ignorePending, type RecordInput, type Transaction } from './group-commit.ts'
 import type { Move } from './rules.ts'
 
 const format = 1
+const seatDigits = 12
 
 /** The calls of a node or client that jobs use. */
 export interface JobKeys {
   count(prefix: string): Promise<number>
   runTransaction<T>(work: (keys: Transaction) => Promise<T>): Promise<T>
   follow<Value>(prefix: string, read: (text: string) => Value): Promise<Followed<Value>>
+  holdLease(ttlSeconds: number): Promise<HeldLease>
+}
+
+export interface HeldLease {
+  readonly id: LeaseId
+  readonly signal: AbortSignal
+  release(): Promise<void>
 }
 
 /** Settings and dead letters need only transactions. */
@@ -46,7 +54,13 @@ export class QueueKeys implements KeyChanger {
   readonly control: string
   readonly settings: string
   readonly schedules: string
+  /** The priorities other than normal that have a topic. */
+  readonly priorities: string
+  /** The workers that share a limit on concurrency. */
+  readonly seats: string
   readonly permits: string
+  /** The last removal of dead letters. */
+  readonly removal: string
   readonly #keys: KeyAccess | undefined
   readonly #topics: Readonly<Record<Move['to'], string>>
   readonly #commits = new GroupCommit((work) => this.#required().runTransaction(work))
@@ -55,11 +69,14 @@ export class QueueKeys implements KeyChanger {
   constructor(keys: KeyAccess | undefined, topics: Readonly<Record<Move['to'], string>>) {
     this.#keys = keys
     this.#topics = topics
-    this.prefix = `${topics.ready}/`
+    this.prefix = `${topics.normal}/`
     this.control = `${this.prefix}control/`
     this.settings = `${this.control}settings`
     this.schedules = `${this.control}schedules/`
+    this.priorities = `${this.control}priorities`
+    this.seats = `${this.control}seats/`
     this.permits = `${this.prefix}permits`
+    this.removal = `${this.prefix}removal`
   }
 
   /** With its quotes, the key of one job is no prefix of another's. */
@@ -74,6 +91,27 @@ export class QueueKeys implements KeyChanger {
   async follow<Value>(prefix: string): Promise<Followed<Value>> {
     const read = (text: string): Value => parseValue(`a key under ${prefix}`, text)
     return await present(this.#required().follow?.(prefix, read), 'a program can follow keys')
+  }
+
+  async holdLease(ttlSeconds: number): Promise<HeldLease> {
+    return await present(this.#required().holdLease?.(ttlSeconds), 'a program can hold leases')
+  }
+
+  /** Returns the key of the seat, which ends with the lease. It sorts behind those of all earlier seats. */
+  takeSeat(lease: LeaseId, concurrency: number): Promise<string> {
+    return this.runTransaction(async (keys) => {
+      const number = await this.within(keys).change<{ last: number }, number>(
+        `${this.prefix}seats`,
+        (old, { put }) => {
+          const last = (old?.last ?? 0) + 1
+          put({ last })
+          return last
+        },
+      )
+      const key = this.seats + String(number).padStart(seatDigits, '0')
+      keys.put(key, printValue({ concurrency }), { lease })
+      return key
+    })
   }
 
   get<Value extends object>(key: string): Promise<Value | undefined> {
@@ -132,9 +170,11 @@ export class QueueKeys implements KeyChanger {
     })
   }
 
-  #recordOf({ to, partition, record: { value, headers = [] } }: Move): RecordInput {
-    const named = Object.fromEntries(headers.map(({ key, value: text }) => [key, text ?? '']))
-    return { topic: this.#topics[to], partition, value, headers: named }
+  /** A dead letter keeps the time of its death. */
+  #recordOf({ to, partition, record: { key, value, headers = [], timestamp } }: Move): RecordInput {
+    const named = Object.fromEntries(headers.map(({ key: name, value: text }) => [name, text ?? '']))
+    const input = { topic: this.#topics[to], partition, key, value, headers: named }
+    return to === 'dead' ? { ...input, timeMs: timestamp } : input
   }
 
   #required(): KeyAccess {

@@ -2,6 +2,10 @@
 import { backoffMs } from '../../base/io/index.ts'
 import { crc32c, emptyBytes, utf8Decode, utf8Encode } from '../../base/util/index.ts'
 import type { KafkaRecord, NewRecord } from '../codec/index.ts'
+import type { JobPriority } from './contract.ts'
+
+/** In the order in which workers serve them. */
+export const priorities: readonly JobPriority[] = ['high', 'normal', 'low']
 
 /** Partition `level` of the delayed jobs keeps each record for `firstLevelMs * 2 ** level`: the last one for 12 days. */
 export const levelCount = 24
@@ -27,6 +31,7 @@ const names = {
   scheduledMs: 'job.scheduled',
   postponedMs: 'job.postponed',
   status: 'job.status',
+  priority: 'job.priority',
 } as const
 /** The server's headers on a record that it has given up. */
 const serverPrefix = '__dlq.errors.'
@@ -48,11 +53,13 @@ export interface JobState {
   readonly postponedMs: number
   /** The text of its key when the record was written. It is only a guess, and may be empty. */
   readonly status: string
+  readonly priority: JobPriority
 }
 
 /** A record and its destination. */
 export interface Move {
-  readonly to: 'ready' | 'delayed' | 'dead'
+  /** A job that is due goes to the topic of its priority. */
+  readonly to: JobPriority | 'delayed' | 'dead'
   readonly partition?: number
   readonly record: NewRecord
 }
@@ -77,12 +84,13 @@ export function newState(id: string, dueMs: number): JobState {
     scheduledMs: 0,
     postponedMs: 0,
     status: '',
+    priority: 'normal',
   }
 }
 
 /** Of a dead letter that gets all its attempts again. */
-export function revived({ id, token, scheduledMs }: JobState): JobState {
-  return { ...newState(id, 0), token, scheduledMs }
+export function revived({ id, token, scheduledMs, priority }: JobState): JobState {
+  return { ...newState(id, 0), token, scheduledMs, priority }
 }
 
 /** `queue` is the topic of the ready jobs. It is needed for dead letters that the server has copied from there. */
@@ -92,6 +100,7 @@ export function stateOf(record: StoredJob, queue: JobTopic = record): JobState {
     const found = Number(text(name))
     return Number.isFinite(found) && found > 0 ? Math.ceil(found) : 0
   }
+  const priority = text(names.priority)
   return {
     id: text(names.id) || derivedId(record, queue),
     dueMs: number(names.dueMs),
@@ -103,6 +112,7 @@ export function stateOf(record: StoredJob, queue: JobTopic = record): JobState {
     scheduledMs: number(names.scheduledMs),
     postponedMs: number(names.postponedMs),
     status: text(names.status) ?? '',
+    priority: priorities.find((each) => each === priority) ?? 'normal',
   }
 }
 
@@ -131,11 +141,12 @@ function headerOf({ headers }: KafkaRecord, name: string): string | undefined {
  */
 export function moveOf({ key, value, headers = [] }: NewRecord, state: JobState, nowMs: number): Move {
   const leftMs = state.dueMs - nowMs
-  const to = state.error !== '' ? 'dead' : leftMs > 0 ? 'delayed' : 'ready'
+  const to = state.error !== '' ? 'dead' : leftMs > 0 ? 'delayed' : state.priority
   // A job that was due once stays so, also for a worker whose clock is behind.
   const values = {
     ...state,
     dueMs: to === 'delayed' ? state.dueMs : 0,
+    priority: state.priority === 'normal' ? '' : state.priority,
     error: shortened(state.error),
     stack: shortened(state.stack, stackLengthMax),
   }
@@ -159,7 +170,12 @@ export function withId({ key, value, headers, timestamp }: KafkaRecord, id: stri
 /** When a delayed record leaves its level. Records of one level leave in their order, so none waits for another. */
 export function releaseMs(record: StoredJob, nowMs: number): number {
   if (record.timestamp > nowMs + clockOffsetMsMax) return nowMs
-  return Math.min(stateOf(record).dueMs, record.timestamp + firstLevelMs * 2 ** record.partition)
+  return Math.min(stateOf(record).dueMs, record.timestamp + levelMs(record.partition))
+}
+
+/** How long a level keeps a record. Except in the last level, its job is due before that time has passed twice. */
+export function levelMs(level: number): number {
+  return firstLevelMs * 2 ** level
 }
 
 /**
@@ -167,7 +183,7 @@ export function releaseMs(record: StoredJob, nowMs: number): number {
  * time. Otherwise each record of a steady stream would cost a page to read.
  */
 export function movesAlong(record: StoredJob, nowMs: number): boolean {
-  const earlyMs = record.partition === 0 ? 0 : (firstLevelMs * 2 ** record.partition) / 4
+  const earlyMs = record.partition === 0 ? 0 : levelMs(record.partition) / 4
   return releaseMs(record, nowMs) <= nowMs + earlyMs
 }
 

@@ -28,14 +28,14 @@ export const isOver = ({ state }: StoredStatus): boolean => state === 'finished'
 
 export function afterAdd(
   old: StoredStatus | undefined,
-  { token, dueMs }: JobState,
+  { token, dueMs, priority }: JobState,
   { keepMs, replaces }: AddRules,
   timeMs: number,
 ): StoredStatus | undefined {
   const isFree = old === undefined || old.state === 'cancelled' || (replaces && old.state === 'waiting')
-  return isFree
-    ? { token, keepMs, state: 'waiting', attempts: 0, dueMs: dueMs || undefined, timeMs }
-    : undefined
+  if (!isFree) return undefined
+  const ranked = priority === 'normal' ? {} : { priority }
+  return { token, keepMs, state: 'waiting', attempts: 0, dueMs: dueMs || undefined, timeMs, ...ranked }
 }
 
 export function afterCancel(old: StoredStatus, timeMs: number): StoredStatus | undefined {
@@ -92,7 +92,7 @@ export function afterMove(
 
 /** As programs see it. */
 export function statusOf(id: string, stored: StoredStatus): JobStatus {
-  const { state, attempts, error, dueMs = 0, postponedMs = 0, timeMs, progress, result } = stored
+  const { state, attempts, error, dueMs = 0, postponedMs = 0, timeMs, priority, progress, result } = stored
   return {
     id,
     state,
@@ -100,6 +100,7 @@ export function statusOf(id: string, stored: StoredStatus): JobStatus {
     error,
     dueMs: (state === 'waiting' && Math.max(dueMs, postponedMs)) || undefined,
     timeMs,
+    ...(priority !== undefined && { priority }),
     ...(progress !== undefined && { progress }),
     ...(result?.value !== undefined && { result: result.value }),
   }

@@ -1,11 +1,18 @@
 /** The value of a schedule's key. */
 import { bytesFromLatin1 } from '../../base/util/index.ts'
+import type { JobPriority } from './contract.ts'
 
 export type Timing = { readonly cron: string; readonly timeZone: string } | { readonly everyMs: number }
 
 export interface StoredSchedule {
   readonly timing: Timing
   readonly missed: 'last' | 'all'
+  /** Missing: an occurrence adds a job whatever the one before does. */
+  readonly overlap?: 'skip' | undefined
+  /** Missing: normal. */
+  readonly priority?: JobPriority | undefined
+  /** Missing: its jobs have no status. */
+  readonly keepMs?: number | undefined
   /** The data of its jobs, in Base64. */
   readonly value: string
   /** The first occurrence that has no job yet. Undefined: there is none. */

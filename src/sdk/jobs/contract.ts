@@ -1,6 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { JobCounts, JobStatus, QueueSettings, RateLimit } from '../../kafka/jobs/index.ts'
+import type {
+  JobCounts,
+  JobPriority,
+  JobStatus,
+  QueueSettings,
+  QueueStats,
+  RateLimit,
+} from '../../kafka/jobs/index.ts'
 import type { CallOptions, KeyTransaction } from '../api/index.ts'
 import type { RecordOptions, Topic, TopicOptions } from '../topics/index.ts'
 
@@ -49,11 +56,16 @@ export interface Jobs<Data, Result = unknown, Progress = unknown> {
   /** Jobs that the schedule has added stay. False: there was none. */
   unschedule(name: string, options?: Pick<CallOptions, 'signal'>): Promise<boolean>
   schedules(options?: Pick<CallOptions, 'signal'>): Promise<Schedule<Data>[]>
-  /** Workers start no more jobs as soon as they learn of it. Running ones go on. */
+  /**
+   * Workers start no more jobs as soon as they learn of it. Running ones go on. This call and those that set a limit fail with
+   * `permission-denied` if a worker cannot read the keys of the queue; the other workers follow them all the same.
+   */
   pause(options?: Pick<CallOptions, 'signal'>): Promise<void>
   resume(options?: Pick<CallOptions, 'signal'>): Promise<void>
   /** Limits the starts of handlers in all workers together. Undefined removes the limit. */
   setRateLimit(limit: RateLimit | undefined, options?: Pick<CallOptions, 'signal'>): Promise<void>
+  /** Limits the running jobs of all workers together. Undefined removes the limit. */
+  setConcurrency(limit: number | undefined, options?: Pick<CallOptions, 'signal'>): Promise<void>
   settings(options?: Pick<CallOptions, 'signal'>): Promise<QueueSettings>
   /**
    * Calls `handler` for jobs until the worker is stopped. A job is finished when the handler resolves, and fails when it throws.
@@ -65,6 +77,14 @@ export interface Jobs<Data, Result = unknown, Progress = unknown> {
   ): Promise<JobWorker>
   /** A job on its way from one state to another may count twice, but none is left out. */
   counts(options?: Pick<CallOptions, 'signal'>): Promise<JobCounts>
+  stats(options?: Pick<CallOptions, 'signal'>): Promise<QueueStats>
+  /**
+   * A page of jobs. Waiting ones are in the order in which workers take them, and delayed ones roughly in that of their times.
+   * A list is no snapshot: a job that moves meanwhile can be on two pages, or on none.
+   */
+  list(state: 'waiting' | 'running' | 'delayed', options?: ListJobsOptions): Promise<JobPage<Data, Progress>>
+  /** Removes the waiting jobs with their statuses, and resolves with their number. Running ones go on. */
+  drain(options?: DrainOptions): Promise<number>
   /** Since when the oldest job that waits for a worker or runs is due, in milliseconds since 1970. Undefined: there is none. */
   oldestPendingMs(options?: Pick<CallOptions, 'signal'>): Promise<number | undefined>
   /** The dead letters at the time of the call. Removing some meanwhile can end it with the error `offset-out-of-range`. */
@@ -78,6 +98,8 @@ export interface Jobs<Data, Result = unknown, Progress = unknown> {
 export interface AddJobOptions extends Pick<CallOptions, 'signal'> {
   /** While the queue has a job with this id that is not cancelled, no other is added. Up to 256 characters. */
   readonly id?: string | undefined
+  /** Default: `normal`. The first use of another one creates its topic, and needs the keys of the queue. */
+  readonly priority?: JobPriority | undefined
   /** With `id`: takes the place of a job with this id that waits. */
   readonly replace?: boolean | undefined
   /** How long the status stays after the job has finished or was cancelled. Default: a day. */
@@ -94,6 +116,39 @@ export interface AddedJob {
   readonly id: string
   /** False: the queue already has a job with this id, which stays as it is. */
   readonly isNew: boolean
+}
+
+export interface ListJobsOptions extends Pick<CallOptions, 'signal'> {
+  /** Up to 1,000. Default: 100. */
+  readonly limit?: number | undefined
+  /** The `next` of the page before. */
+  readonly after?: string | undefined
+}
+
+export interface JobPage<Data, Progress = unknown> {
+  /** They can be fewer than the limit, although more follow. */
+  readonly jobs: readonly ListedJob<Data, Progress>[]
+  /** Undefined on the last page. */
+  readonly next: string | undefined
+}
+
+export interface ListedJob<Data, Progress = unknown> {
+  readonly id: string
+  /** Undefined if `bytes` cannot be decoded. */
+  readonly data: Data | undefined
+  readonly bytes: Uint8Array
+  readonly priority: JobPriority
+  /** The number of runs that have thrown. */
+  readonly attempts: number
+  /** When it is due or has become so, in milliseconds since 1970. */
+  readonly dueMs: number
+  /** Undefined for a plain job. */
+  readonly status: JobStatus<never, Progress> | undefined
+}
+
+export interface DrainOptions extends Pick<CallOptions, 'signal'> {
+  /** Also removes the delayed jobs, retries included. */
+  readonly delayed?: boolean | undefined
 }
 
 export interface ResultOptions extends Pick<CallOptions, 'signal'> {
@@ -137,6 +192,11 @@ export interface ScheduleOptions extends Pick<CallOptions, 'signal'> {
   readonly everyMs?: number | undefined
   /** Which of the occurrences that no worker was there for get a job. Default: `last`. */
   readonly missed?: 'last' | 'all' | undefined
+  /** With `skip`, an occurrence gets no job while the one before waits or runs. Default: `allow`. */
+  readonly overlap?: 'allow' | 'skip' | undefined
+  readonly priority?: JobPriority | undefined
+  /** Gives its jobs a status, which stays for this time after their end. Default: a day in a queue with results. */
+  readonly keepMs?: number | undefined
 }
 
 export interface Schedule<Data> extends Omit<ScheduleOptions, 'signal'> {

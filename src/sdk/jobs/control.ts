@@ -3,40 +3,51 @@ import type { KafkaClient } from '../../kafka/client/index.ts'
 import {
   defaultSettings,
   type Followed,
+  type JobPriority,
   lacksKeys,
+  prioritiesIn,
   type QueueSettings,
   type StoredSchedule,
+  type UsedPriorities,
 } from '../../kafka/jobs/index.ts'
 import { Failures, sleepMsMax } from './member.ts'
-import { grantPermits, type Taken } from './permits.ts'
+import { grantPermits, type SeatedWorker, type Taken } from './permits.ts'
 import type { JobStore } from './store.ts'
 
-/** Follows the control keys of a worker's queue, and applies their pause and rate limit. */
+export interface ControlledWorker {
+  readonly stopping: AbortSignal
+  report(error: unknown): void
+  /** Any of the keys has changed. */
+  onChange(): void
+  /** The worker cannot read the keys, or can do so again. */
+  onAccess(hasKeys: boolean): void
+}
+
+/** Follows the control keys of a worker's queue, and applies their rate limit. */
 export class Control {
+  seats: readonly SeatedWorker[] = []
+  priorities: readonly JobPriority[] = []
   readonly #store: JobStore
   readonly #client: KafkaClient
   readonly #report: (error: unknown) => void
   readonly #stopping: AbortSignal
-  readonly #onChange: () => void
+  readonly #worker: ControlledWorker
   /** Undefined until they are known. */
   #settings: QueueSettings | undefined
-  #followed: Followed<QueueSettings | StoredSchedule> | undefined
+  #followed: Followed<object> | undefined
   /** Each is aborted at the next change: of any key, and of the settings. */
   #changed = new AbortController()
   #settingsChanged = new AbortController()
   /** The jobs that wait for a permit, in their order. */
   readonly #waiting = new Set<() => void>()
   #isGranting = false
+  #hasKeys = true
 
-  constructor(
-    store: JobStore,
-    client: KafkaClient,
-    worker: { report(error: unknown): void; onChange(): void; readonly stopping: AbortSignal },
-  ) {
+  constructor(store: JobStore, client: KafkaClient, worker: ControlledWorker) {
     this.#store = store
     this.#client = client
     this.#report = worker.report
-    this.#onChange = worker.onChange
+    this.#worker = worker
     this.#stopping = worker.stopping
   }
 
@@ -49,12 +60,18 @@ export class Control {
     return this.#settings?.rateLimit !== undefined
   }
 
-  /** The schedules by their keys, and a signal that is aborted when they may have changed. */
-  schedules(): { readonly all: readonly [string, StoredSchedule][]; readonly changed: AbortSignal } {
-    const all = [...(this.#followed ?? [])].filter((entry): entry is [string, StoredSchedule] =>
-      entry[0].startsWith(this.#store.queue.keys.schedules),
-    )
-    return { all, changed: this.#changed.signal }
+  get concurrencyLimit(): number | undefined {
+    return this.#settings?.concurrency
+  }
+
+  /** Aborted at the next change of a key. */
+  get changed(): AbortSignal {
+    return this.#changed.signal
+  }
+
+  /** By their keys. */
+  schedules(): [string, StoredSchedule][] {
+    return this.#valuesUnder(this.#store.queue.keys.schedules)
   }
 
   start(): void {
@@ -110,9 +127,10 @@ export class Control {
     const failures = new Failures(this.#client, this.#report)
     while (!this.#stopping.aborted) {
       try {
-        const followed = await keys.follow<QueueSettings | StoredSchedule>(keys.control)
+        const followed = await keys.follow<object>(keys.control)
         failures.succeeded()
         this.#followed = followed
+        this.#setAccess(true)
         followed.onChange(() => this.#take(followed))
         this.#take(followed)
         for (const problem of followed.problems.values()) this.#report(problem)
@@ -124,25 +142,44 @@ export class Control {
         if (!lacksKeys(error)) await failures.failed(error, this.#stopping)
         else {
           // Programs of earlier releases need no keys, so this must not stop a worker.
-          const ignored = 'this worker ignores pauses, rate limits and schedules'
+          const ignored = 'this worker ignores pauses, limits, priorities and schedules'
           if (this.#settings === undefined)
             link.warn(`jobs ${name}: without the keys ${keys.prefix}*, ${ignored}: ${error.message}`)
           this.#setSettings(this.#settings ?? defaultSettings)
+          this.#setAccess(false)
+          this.#worker.onChange()
           await sleep(link.time, sleepMsMax, this.#stopping)
         }
       }
     }
   }
 
-  #take(followed: Followed<QueueSettings | StoredSchedule>): void {
-    const { settings } = this.#store.queue.keys
+  #take(followed: Followed<object>): void {
+    const { settings, seats, priorities } = this.#store.queue.keys
     // Settings that cannot be read may be a pause.
     const fallback = followed.problems.has(settings)
       ? { ...defaultSettings, isPaused: true }
       : defaultSettings
     this.#setSettings((followed.get(settings) as QueueSettings | undefined) ?? fallback)
+    this.priorities = prioritiesIn(followed.get(priorities) as UsedPriorities | undefined)
+    this.seats = this.#valuesUnder<SeatedWorker>(seats).map(([key, seat]) => ({
+      key,
+      concurrency: Number(seat.concurrency) || 0,
+    }))
     this.#changed.abort()
     this.#changed = new AbortController()
+    this.#worker.onChange()
+  }
+
+  #valuesUnder<Value extends object>(prefix: string): [string, Value][] {
+    return [...(this.#followed ?? [])].filter((entry): entry is [string, Value] =>
+      entry[0].startsWith(prefix),
+    )
+  }
+
+  #setAccess(hasKeys: boolean): void {
+    if (hasKeys !== this.#hasKeys) this.#worker.onAccess(hasKeys)
+    this.#hasKeys = hasKeys
   }
 
   #setSettings(settings: QueueSettings): void {
@@ -150,6 +187,5 @@ export class Control {
     this.#settings = settings
     this.#settingsChanged.abort()
     this.#settingsChanged = new AbortController()
-    this.#onChange()
   }
 }

@@ -9,7 +9,8 @@
  * 3. A change of the leader interrupts no job. The groups delay a redelivery, and meanwhile the worker renews its locks.
  *    If it cannot, it aborts the signal of the job before that delay is over.
  * 4. A worker holds no more jobs than it has slots, and for each level one delayed record, or one page while it moves them.
- * 5. A plain job uses no key. One with the caller's id, or of a schedule, is added once: in a transaction with its key.
+ * 5. A plain job uses no key. One with a status, or of a schedule, is added once: in a transaction with its key.
+ * 6. A job finishes once in its status, so the keys that a handler commits with that change once.
  *
  * Delays: a partition can be read only in order, so one topic for all delays would make a job wait behind a later one. Each
  * partition of NAME.jobs.delayed is therefore a level that keeps every record equally long, twice as long as the one below. A job
@@ -17,23 +18,42 @@
  * Rejected: keys sorted by time (a million jobs would burden the core), and holding all delayed records in the share group (the
  * limit of open records would stop the queue).
  *
- * Files in reading order: `contract` (the types that programs use); the module `kafka/jobs` (records, keys, dead letters);
- * `store` (creates the topics), `jobs` and `options` (the calls), `worker`, `runner`, `mover`, `member` (a share consumer that
- * never gives up), `errors`; `control` and `permits`; `schedules`, `occurrences` and `recurring`.
+ * Priorities: a share group delivers a partition in order, so each priority has a topic, which exists only if it is used. There
+ * are three, because a worker that looks for work asks each.
+ *
+ * A limit on concurrency is divided among the workers in the order of their seats, so a job costs no write for it. Rejected: the
+ * share group's limit of open records (it holds for each partition), and a semaphore (two writes for each job).
+ *
+ * Files in reading order: `contract` (the types that programs use); the module `kafka/jobs` (records, keys, lists, dead letters);
+ * `store` and `takeover` (create the topics), `jobs` and `options` (the calls), `adder`, `status-calls`, `watch`, `drain`;
+ * `worker`, `intake`, `runner`, `run`, `mover`, `member` (a share consumer that never gives up), `errors`; `control`, `permits`
+ * and `seat`; `schedules`, `occurrences` and `recurring`.
  *
  * Sources: KIP-932 (share groups), KIP-1191 (dead letters).
  */
 
-export type { JobCounts, JobKeys, JobStatus, QueueSettings, RateLimit } from '../../kafka/jobs/index.ts'
+export type {
+  JobCounts,
+  JobKeys,
+  JobPriority,
+  JobStatus,
+  QueueSettings,
+  QueueStats,
+  RateLimit,
+} from '../../kafka/jobs/index.ts'
 export type {
   AddedJob,
   AddJobOptions,
   DeadLetter,
   DeadLetterOptions,
+  DrainOptions,
   Job,
+  JobPage,
   Jobs,
   JobsOptions,
   JobWorker,
+  ListedJob,
+  ListJobsOptions,
   NewJob,
   ResultOptions,
   RunningJob,

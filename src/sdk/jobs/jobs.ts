@@ -1,36 +1,44 @@
-import { copyBytes, emptyBytes, hexFromBytes, present, QuorateError } from '../../base/util/index.ts'
+import { sleep } from '../../base/io/index.ts'
+import { copyBytes, emptyBytes, isQuorateError, present, QuorateError } from '../../base/util/index.ts'
 import {
+  countJobs,
   type DeadJob,
+  DeadLetters,
   dataOf,
-  isOccurrenceId,
-  isPlainId,
+  type FoundJob,
   type JobCounts,
   type JobKeys,
   type JobStatus,
-  moveOf,
-  newState,
-  plainId,
+  keylessWorkerCount,
+  type ListedState,
+  listedStates,
+  listJobs,
+  oldestPendingMs,
   type QueueSettings,
+  type QueueStats,
   type RateLimit,
   type Removal,
-  type Statuses,
   type StoredSchedule,
   type StoredStatus,
+  statsOf,
   statusOf,
-  type Transaction,
-  topicIdIn,
 } from '../../kafka/jobs/index.ts'
 import type { OpenTransaction, Participant } from '../api/index.ts'
-import { booleanValue, bytes, describe, invalid, optional, readFields } from '../arguments/index.ts'
+import { booleanValue, bytes, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
 import { type Codec, type KafkaLink, readFormat } from '../topics/index.ts'
+import { addJob, addJobs, type CheckedJob } from './adder.ts'
 import type {
   AddedJob,
   AddJobOptions,
   DeadLetter,
   DeadLetterOptions,
+  DrainOptions,
+  JobPage,
   Jobs,
   JobsOptions,
   JobWorker,
+  ListedJob,
+  ListJobsOptions,
   NewJob,
   ResultOptions,
   RunningJob,
@@ -39,6 +47,7 @@ import type {
   TransactionKeys,
   WorkOptions,
 } from './contract.ts'
+import { drainQueue } from './drain.ts'
 import {
   callable,
   count,
@@ -54,6 +63,7 @@ import {
   timerMsMax,
   within,
 } from './options.ts'
+import { StatusCalls } from './status-calls.ts'
 import { JobStore } from './store.ts'
 import { resultOf, type WatchLimits, watchStatus } from './watch.ts'
 import { Worker } from './worker.ts'
@@ -62,24 +72,16 @@ import { Worker } from './worker.ts'
 const dataBytesMax = 512 * 1024
 /** Each worker holds the data of all schedules. */
 const scheduleBytesMax = 16 * 1024
-/** Of one call of `addAll`, at the same time. */
-const writesMax = { records: 2_000, transactions: 64 } as const
 /** The longest name of a topic, without ".jobs.delayed". */
 const nameLengthMax = 236
 const concurrencyMax = 10_000
+const listLimit = { byDefault: 100, max: 1_000 } as const
+/** A setting is stored without the brokers, so the question about its workers must not hold it up. */
+const askWorkersMsMax = 1_000
 const stopMs = { byDefault: 30_000, atClose: 2_000 } as const
 const hourMs = 3_600_000
 
 type SignalOption = Pick<AddJobOptions, 'signal'>
-
-/** A job whose arguments are checked. */
-interface CheckedJob {
-  readonly value: Uint8Array
-  readonly id: string | undefined
-  readonly delayMs: number
-  readonly keepMs: number
-  readonly replace: boolean
-}
 
 /** Checks the arguments of each call. */
 export class OpenJobs<Data, Result = unknown, Progress = unknown>
@@ -88,6 +90,7 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
   readonly name: string
   readonly topic: string
   readonly #store: JobStore
+  readonly #statuses: StatusCalls
   readonly #codec: Codec<Data>
   readonly #keepsResults: boolean
 
@@ -101,7 +104,8 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
     }
     this.name = name
     this.#store = new JobStore(link, name, keys)
-    this.topic = this.#store.queue.topics.ready
+    this.#statuses = new StatusCalls(this.#store)
+    this.topic = this.#store.queue.topics.normal
     const { format, results } = readFields('jobs', options, { format: readFormat, results: booleanValue })
     this.#codec = format as Codec<Data>
     this.#keepsResults = results
@@ -114,7 +118,7 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
   async add(data: Data, options?: AddJobOptions): Promise<AddedJob> {
     const { signal, ...fields } = readFields('add', options, { ...jobFields, ...signalField })
     const job = this.#checked('add', data, fields)
-    return await this.#store.run(signal, () => this.#add(job))
+    return await this.#store.run(signal, () => addJob(this.#store, job))
   }
 
   async addAll(given: readonly NewJob<Data>[], options?: SignalOption): Promise<AddedJob[]> {
@@ -127,56 +131,13 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
       })
       return this.#checked(`addAll: job ${i}`, data, fields)
     })
-    const hasStatuses = this.#keepsResults || jobs.some(({ id }) => id !== undefined)
-    const laneCount = hasStatuses ? writesMax.transactions : writesMax.records
-    return await this.#store.run(signal, async () => {
-      const { publisher } = this.#store.link
-      const added: AddedJob[] = []
-      // All lanes share it, and the first that fails or is cancelled ends it for the others.
-      const left = (function* () {
-        yield* jobs.entries()
-      })()
-      const lane = async (): Promise<void> => {
-        for (const [i, job] of left) {
-          while (publisher.isFull) await publisher.hasRoom()
-          if (signal?.aborted === true) return
-          added[i] = await this.#add(job)
-        }
-      }
-      await Promise.all(Array.from({ length: Math.min(laneCount, jobs.length) }, lane))
-      return added
-    })
+    return await this.#store.run(signal, () => addJobs(this.#store, jobs, signal))
   }
 
-  #checked(call: string, data: Data, fields: Omit<CheckedJob, 'value'>): CheckedJob {
+  #checked(call: string, data: Data, fields: Omit<CheckedJob, 'value' | 'hasStatus'>): CheckedJob {
     if (fields.replace && fields.id === undefined) throw invalid(`${call}: replace needs an id`)
-    return { ...fields, value: this.#encode(call, data, dataBytesMax) }
-  }
-
-  async #add(
-    { value, id, delayMs, keepMs, replace }: CheckedJob,
-    transaction?: Transaction,
-  ): Promise<AddedJob> {
-    const { link, queue } = this.#store
-    const random = new Uint8Array(16)
-    link.entropy.fill(random)
-    const token = hexFromBytes(random)
-    const dueMs = this.#timeAfter(delayMs)
-    if (id !== undefined || this.#keepsResults) {
-      const job = { ...newState(id ?? token, dueMs), token }
-      const isNew = await this.#statuses(transaction).add(job, { value }, { keepMs, replaces: replace })
-      return { id: job.id, isNew }
-    }
-    const job = newState(plainId(this.name, token), dueMs)
-    const move = moveOf({ value }, job, link.time.wallMs())
-    if (transaction === undefined) await queue.write(move)
-    else queue.keys.append(transaction, move)
-    return { id: job.id, isNew: true }
-  }
-
-  /** 0: at once. */
-  #timeAfter(delayMs: number): number {
-    return delayMs > 0 ? Math.ceil(this.#store.link.time.wallMs() + delayMs) : 0
+    const hasStatus = fields.id !== undefined || this.#keepsResults
+    return { ...fields, hasStatus, value: this.#encode(call, data, dataBytesMax) }
   }
 
   #encode(call: string, data: Data, bytesMax: number): Uint8Array {
@@ -192,19 +153,19 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
 
   async get(id: string, options?: SignalOption): Promise<JobStatus<Result, Progress> | undefined> {
     shortText(id, 'get: the id')
-    const stored = await this.#onKeys('get', options, () => this.#ask(id, this.#statuses().get(id)))
+    const stored = await this.#onKeys('get', options, () => this.#statuses.get(id))
     return stored && this.#statusOf(id, stored)
   }
 
   async cancel(id: string, options?: SignalOption): Promise<boolean> {
     shortText(id, 'cancel: the id')
-    return await this.#onKeys('cancel', options, () => this.#cancel(id))
+    return await this.#onKeys('cancel', options, () => this.#statuses.cancel(id))
   }
 
   async postpone(id: string, delayMs: number, options?: SignalOption): Promise<boolean> {
     shortText(id, 'postpone: the id')
-    const untilMs = this.#timeAfter(delay(delayMs, 'postpone: delayMs'))
-    return await this.#onKeys('postpone', options, () => this.#postpone(id, untilMs))
+    const checkedMs = delay(delayMs, 'postpone: delayMs')
+    return await this.#onKeys('postpone', options, () => this.#statuses.postpone(id, checkedMs))
   }
 
   async *watch(id: string, options?: SignalOption): AsyncGenerator<JobStatus<Result, Progress>, undefined> {
@@ -224,38 +185,8 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
 
   async *#watch(id: string, limits: WatchLimits): AsyncGenerator<StoredStatus, undefined> {
     const { link, queue } = this.#store
-    await link.calls.run(limits.signal, () => this.#ask(id, queue.statuses.get(id)))
+    await link.calls.run(limits.signal, () => this.#statuses.get(id))
     return yield* watchStatus({ statuses: queue.statuses, time: link.time }, id, limits)
-  }
-
-  async #cancel(id: string, transaction?: Transaction): Promise<boolean> {
-    return (await this.#ask(id, this.#statuses(transaction).cancel(id))) ?? false
-  }
-
-  async #postpone(id: string, untilMs: number, transaction?: Transaction): Promise<boolean> {
-    return (await this.#ask(id, this.#statuses(transaction).postpone(id, untilMs))) ?? false
-  }
-
-  /** "There is no such job" would be wrong for one that has no status. Error `job-not-found`. */
-  async #ask<Answer>(id: string, asking: Promise<Answer | undefined>): Promise<Answer | undefined> {
-    const answer = await asking
-    if (answer !== undefined || !(await this.#isOfPlainJob(id))) return answer
-    const text = `job ${id} has no status; add jobs with an id, or open their queue with the option results`
-    throw new QuorateError('job-not-found', text)
-  }
-
-  async #isOfPlainJob(id: string): Promise<boolean> {
-    const { link, queue } = this.#store
-    if (isPlainId(this.name, id) || isOccurrenceId(queue.keys.prefix, id)) return true
-    const topicId = topicIdIn(id)
-    if (topicId === undefined) return false
-    const topics = await (await link.client()).topics()
-    return topics.some((topic) => topic.name === this.topic && topic.id === topicId)
-  }
-
-  #statuses(transaction?: Transaction): Statuses {
-    const { statuses } = this.#store.queue
-    return transaction === undefined ? statuses : statuses.within(transaction)
   }
 
   /** The types of results and of progress are what the caller expects. */
@@ -269,16 +200,19 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
     if (owner !== this.#store.link.keys) return undefined
     const defer = <Value>(id: string, work: () => Promise<Value>): Promise<Value> =>
       transaction.defer(this.#store.queue.keys.ofJob(id), work)
+    const statuses = new StatusCalls(this.#store, transaction)
     return {
       addJob: (_, data, options) => {
         const job = this.#checked('addJob', data as unknown as Data, readFields('addJob', options, jobFields))
         transaction.onEnd((error) => this.#store.noteFailure(error))
-        return defer(job.id ?? '', () => this.#store.run(undefined, () => this.#add(job, transaction)))
+        return defer(job.id ?? '', () =>
+          this.#store.run(undefined, () => addJob(this.#store, job, transaction)),
+        )
       },
-      cancelJob: (_, id) => defer(shortText(id, 'cancelJob: the id'), () => this.#cancel(id, transaction)),
+      cancelJob: (_, id) => defer(shortText(id, 'cancelJob: the id'), () => statuses.cancel(id)),
       postponeJob: (_, id, delayMs) => {
-        const untilMs = this.#timeAfter(delay(delayMs, 'postponeJob: delayMs'))
-        return defer(shortText(id, 'postponeJob: the id'), () => this.#postpone(id, untilMs, transaction))
+        const checkedMs = delay(delayMs, 'postponeJob: delayMs')
+        return defer(shortText(id, 'postponeJob: the id'), () => statuses.postpone(id, checkedMs))
       },
     }
   }
@@ -329,13 +263,43 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
   }
 
   async counts(options?: SignalOption): Promise<JobCounts> {
-    return await this.#store.run(readSignal('counts', options), (client) => this.#store.queue.counts(client))
+    return await this.#store.run(readSignal('counts', options), (client) =>
+      countJobs(this.#store.queue, client),
+    )
+  }
+
+  async stats(options?: SignalOption): Promise<QueueStats> {
+    return await this.#store.run(readSignal('stats', options), (client) => statsOf(this.#store.queue, client))
   }
 
   async oldestPendingMs(options?: SignalOption): Promise<number | undefined> {
-    return await this.#store.run(readSignal('oldestPendingMs', options), (client) =>
-      this.#store.queue.oldestPendingMs(client),
+    const signal = readSignal('oldestPendingMs', options)
+    return await this.#store.run(signal, (client) => oldestPendingMs(this.#store.queue, client))
+  }
+
+  async list(given: ListedState, options?: ListJobsOptions): Promise<JobPage<Data, Progress>> {
+    const state = oneOf(listedStates)(given ?? null, 'list: the state')
+    const { signal, ...page } = readFields('list', options, {
+      limit: count(listLimit.byDefault, listLimit.max),
+      after: optional(shortText),
+      ...signalField,
+    })
+    const found = await this.#store.run(signal, (client) =>
+      listJobs(this.#store.queue, client, { state, ...page }),
     )
+    return { jobs: found.jobs.map((job) => this.#listedOf(job)), next: found.next }
+  }
+
+  #listedOf(job: FoundJob): ListedJob<Data, Progress> {
+    const { id, priority, failures: attempts } = job.state
+    const value = copyBytes(job.record.value ?? emptyBytes)
+    const status = job.status && (statusOf(id, job.status) as JobStatus<never, Progress>)
+    return { id, data: this.#decoded(value), bytes: value, priority, attempts, dueMs: job.dueMs, status }
+  }
+
+  async drain(options?: DrainOptions): Promise<number> {
+    const fields = readFields('drain', options, { delayed: booleanValue, ...signalField })
+    return await this.#store.run(fields.signal, (client) => drainQueue(this.#store, client, fields))
   }
 
   // ---- settings and schedules -------------------------------------------------------------------------------------
@@ -356,15 +320,45 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
     await this.#set('setRateLimit', options, { rateLimit: readRateLimit(limit) })
   }
 
+  async setConcurrency(limit: number | undefined, options?: SignalOption): Promise<void> {
+    const concurrency = optional(within(1, 1e9))(limit, 'setConcurrency: the limit')
+    await this.#set('setConcurrency', options, { concurrency })
+  }
+
   #set(call: string, options: unknown, changes: Partial<QueueSettings>): Promise<void> {
-    return this.#onKeys(call, options, () => this.#store.queue.changeSettings(changes))
+    return this.#onKeys(call, options, async () => {
+      await this.#store.queue.changeSettings(changes)
+      const keylessCount = Object.values(changes).some(Boolean) ? await this.#keylessWorkerCount() : 0
+      if (keylessCount === 0) return
+      const { prefix } = this.#store.queue.keys
+      const text = `${call} is stored, but ${keylessCount} of the workers ignore it: they cannot read the keys ${prefix}*`
+      throw new QuorateError('permission-denied', text)
+    })
+  }
+
+  /** 0 if the brokers do not tell it in time, or not to this user. */
+  async #keylessWorkerCount(): Promise<number> {
+    const { link, queue } = this.#store
+    const over = new AbortController()
+    const asking = link.client().then((client) => keylessWorkerCount(queue, client))
+    try {
+      return (await Promise.race([asking, sleep(link.time, askWorkersMsMax, over.signal)])) ?? 0
+    } catch (error) {
+      if (!isQuorateError(error)) throw error
+      return 0
+    } finally {
+      over.abort()
+    }
   }
 
   async schedule(name: string, data: Data, options: ScheduleOptions): Promise<Schedule<Data>> {
     shortText(name, 'schedule: the name')
-    const { timing, missed, signal } = readSchedule(options)
+    const { rules, signal } = readSchedule(options, this.#keepsResults)
     const value = this.#encode('schedule', data, scheduleBytesMax)
-    const stored = await this.#store.run(signal, () => this.#store.schedules.put(name, timing, missed, value))
+    const stored = await this.#store.run(signal, async () => {
+      if (rules.priority !== undefined) await this.#store.preparePriority(rules.priority)
+      return await this.#store.schedules.put(name, rules, value)
+    })
     return this.#scheduleOf(name, stored)
   }
 
@@ -379,15 +373,17 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
   }
 
   #scheduleOf(name: string, stored: StoredSchedule): Schedule<Data> {
-    const { timing, missed, nextMs, lastMs } = stored
-    return { name, data: this.#decoded(dataOf(stored)), ...timing, missed, nextMs, lastMs }
+    const { timing, nextMs, lastMs, value: _, ...rules } = stored
+    return { name, data: this.#decoded(dataOf(stored)), ...timing, ...rules, nextMs, lastMs }
   }
 
   // ---- dead letters -----------------------------------------------------------------------------------------------
 
   async *deadLetters(options?: SignalOption): AsyncGenerator<DeadLetter<Data>, undefined> {
     const signal = readSignal('deadLetters', options)
-    const pages = await this.#store.run(signal, async (client) => this.#store.queue.deadPages(client))
+    const pages = await this.#store.run(signal, async (client) =>
+      new DeadLetters(this.#store.queue, client).pages(),
+    )
     for (;;) {
       const { value: page } = await this.#store.run(signal, () => pages.next())
       if (page === undefined) return
@@ -414,12 +410,13 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
     })
     return await this.#store.run(signal, async (client) => {
       let removedCount = 0
-      for await (const page of this.#store.queue.deadPages(client)) {
+      const letters = new DeadLetters(this.#store.queue, client)
+      for await (const page of letters.pages()) {
         if (signal?.aborted === true) break
         const selected = new Set(
           page.jobs.filter((job) => where === undefined || isSelected(call, where(this.#letterOf(job)))),
         )
-        await this.#store.queue.removeDeadLetters(client, page, selected, removal)
+        await letters.remove(page, selected, removal)
         removedCount += selected.size
       }
       return removedCount

@@ -73,10 +73,10 @@ export class Member {
   }
 
   /** After a failure it pauses, unless `stopping` is aborted, and returns nothing. */
-  async poll(countMax: number, stopping: AbortSignal): Promise<readonly HeldRecord[]> {
+  async poll(countMax: number, stopping: AbortSignal, waitMsMax?: number): Promise<readonly HeldRecord[]> {
     try {
       const { responseCount } = this.consumer
-      const records = await this.consumer.poll(countMax)
+      const records = await this.consumer.poll(countMax, waitMsMax)
       // A silent leader is no success.
       if (this.consumer.responseCount > responseCount) this.#failures.succeeded()
       return records

@@ -75,6 +75,6 @@ async function moveLevel(
 
 /** Leaves the moves that have failed in the set, and throws one of their errors. */
 async function writeAll(store: JobStore, moves: Set<Move>): Promise<void> {
-  const writes = Array.from(moves, (move) => store.queue.write(move).then(() => moves.delete(move)))
+  const writes = Array.from(moves, (move) => store.queue.forward(move).then(() => moves.delete(move)))
   for (const result of await Promise.allSettled(writes)) if (result.status === 'rejected') throw result.reason
 }

@@ -1,7 +1,7 @@
 /** Readers of the arguments of a queue's calls. Error `invalid-argument`. */
 
 import { messageOf, QuorateError } from '../../base/util/index.ts'
-import type { RateLimit, Timing } from '../../kafka/jobs/index.ts'
+import type { JobPriority, RateLimit, StoredSchedule } from '../../kafka/jobs/index.ts'
 import {
   abortSignal,
   booleanValue,
@@ -12,11 +12,13 @@ import {
   type Reader,
   readFields,
 } from '../arguments/index.ts'
+import type { ScheduleOptions } from './contract.ts'
 
 const textLengthMax = 256
 const everyMsMin = 100
 const dayMs = 86_400_000
 const keepMsMax = 3_650 * dayMs
+const priority = oneOf(['normal', 'high', 'low'])
 /** The longest time of a timer. */
 export const timerMsMax: number = 2 ** 31 - 1
 
@@ -33,11 +35,13 @@ export const jobFields: {
   readonly delayMs: Reader<number>
   readonly keepMs: Reader<number>
   readonly replace: Reader<boolean>
+  readonly priority: Reader<JobPriority>
 } = {
   id: optional(shortText),
   delayMs: (given = 0, name) => delay(given, name),
   keepMs: (given = dayMs, name) => within(0, keepMsMax)(given, name),
   replace: booleanValue,
+  priority,
 }
 
 /** The difference to a time that has passed is no delay. */
@@ -62,23 +66,41 @@ export function jsonValue(given: unknown, name: string, bytesMax: number): unkno
   )
 }
 
-export function readSchedule(options: unknown): {
-  timing: Timing
-  missed: 'last' | 'all'
-  signal: AbortSignal | undefined
-} {
-  const { cron, timeZone, everyMs, ...others } = readFields('schedule', options, {
+/** What the caller decides of a schedule, besides its data. */
+export type ScheduleRules = Omit<StoredSchedule, 'value' | 'nextMs' | 'lastMs'>
+
+export function readSchedule(
+  options: unknown,
+  keepsResults: boolean,
+): { rules: ScheduleRules; signal: AbortSignal | undefined } {
+  const { signal, missed, overlap, ...given } = readFields('schedule', options, {
     cron: optional(shortText),
     timeZone: optional(shortText),
     everyMs: optional(within(everyMsMin, keepMsMax)),
     missed: oneOf(['last', 'all']),
+    overlap: oneOf(['allow', 'skip']),
+    priority,
+    keepMs: optional(within(0, keepMsMax)),
     ...signalField,
   })
-  if (cron !== undefined && everyMs === undefined)
-    return { timing: { cron: cron.trim(), timeZone: timeZone ?? 'UTC' }, ...others }
+  if (overlap === 'skip' && missed === 'all') throw invalid('schedule: overlap "skip" excludes missed "all"')
+  // Only its status tells whether a job is over.
+  const { keepMs = keepsResults ? dayMs : overlap === 'skip' ? 0 : undefined } = given
+  const rules = {
+    timing: timingOf(given),
+    missed,
+    ...(overlap === 'skip' && { overlap }),
+    ...(given.priority !== 'normal' && { priority: given.priority }),
+    ...(keepMs !== undefined && { keepMs }),
+  }
+  return { rules, signal }
+}
+
+function timingOf({ cron, timeZone, everyMs }: ScheduleOptions): ScheduleRules['timing'] {
+  if (cron !== undefined && everyMs === undefined) return { cron: cron.trim(), timeZone: timeZone ?? 'UTC' }
   if (cron !== undefined || everyMs === undefined) throw invalid('schedule needs either cron or everyMs')
   if (timeZone !== undefined) throw invalid('schedule: timeZone applies only to cron')
-  return { timing: { everyMs }, ...others }
+  return { everyMs }
 }
 
 export function readRateLimit(given: unknown): RateLimit | undefined {

@@ -1,4 +1,4 @@
-/** The rule of a rate limit: a sliding window over the permits that all workers have taken. No I/O: the time is an argument. */
+/** The rules of the limits that workers share. No I/O: the time is an argument. */
 import type { RateLimit } from '../../kafka/jobs/index.ts'
 
 /** The permits of one slice count as taken at its last, so the list is short and the limit holds. */
@@ -14,6 +14,7 @@ export interface Grant {
   readonly waitMs: number
 }
 
+/** A rate limit is a sliding window over the permits that all workers have taken. */
 export function grantPermits(
   before: Taken,
   { count: limit, perMs }: RateLimit,
@@ -32,4 +33,20 @@ export function grantPermits(
     else taken.push([timeMs, count])
   }
   return { count, taken, waitMs: count < free ? 0 : (taken[0]?.[0] ?? nowMs) + perMs - nowMs }
+}
+
+export interface SeatedWorker {
+  readonly key: string
+  readonly concurrency: number
+}
+
+/**
+ * The slots of the worker with the seat `own`: what the earlier `seats` leave of the limit. A new seat is always the last, so a
+ * worker whose view is out of date has too few slots, and never too many.
+ */
+export function slotsOfSeat(limit: number, seats: readonly SeatedWorker[], own: string | undefined): number {
+  const seat = seats.find(({ key }) => key === own)
+  if (seat === undefined) return 0
+  const taken = seats.reduce((sum, { key, concurrency }) => sum + (key < seat.key ? concurrency : 0), 0)
+  return Math.max(0, Math.min(seat.concurrency, limit - taken))
 }

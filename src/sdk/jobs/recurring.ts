@@ -11,15 +11,16 @@ const neverMs = Number.POSITIVE_INFINITY
 /** Adds the jobs of all schedules when they are due. Every worker of the queue does this. */
 export async function addRecurringJobs(
   { schedules, link: { time } }: JobStore,
-  control: Pick<Control, 'schedules'>,
+  control: Pick<Control, 'schedules' | 'changed'>,
   failures: Failures,
   stopping: AbortSignal,
 ): Promise<void> {
   // A transaction tells the next occurrence before the watch does.
   const advanced = new WeakMap<StoredSchedule, number>()
   while (!stopping.aborted) {
-    const { all, changed } = control.schedules()
-    const byTime = all
+    const { changed } = control
+    const byTime = control
+      .schedules()
       .map(([key, stored]) => ({ key, stored, nextMs: advanced.get(stored) ?? stored.nextMs ?? neverMs }))
       .sort((a, b) => a.nextMs - b.nextMs)
     const nowMs = time.wallMs()

@@ -45,6 +45,9 @@ export interface RunnerHost<Data> {
   guarded<T>(what: string, call: () => T): T | undefined
 }
 
+/** `none`: the job has arrived after its worker has lost slots. */
+export type Slot = 'shared' | 'alone' | 'none'
+
 type Outcome = { readonly result: unknown } | 'abandoned' | { readonly error: unknown }
 
 /** What becomes of a record. */
@@ -85,14 +88,11 @@ export class Runner<Data> {
   }
 
   /** A job that is not finished gets a new record first. The old one is accepted only after that is durable. */
-  async process(
-    record: HeldRecord,
-    isAlone: boolean,
-  ): Promise<{ type: 'accept' | 'release'; hasRun: boolean }> {
+  async process(record: HeldRecord, slot: Slot): Promise<{ type: 'accept' | 'release'; hasRun: boolean }> {
     const { store, settings, report } = this.#host
     const state = { ...stateOf(record), error: '', stack: '' }
     const run = new Run(store, state, settings.keepsResults)
-    const { next, failure, finished, hasRun = false } = await this.#step(record, state, run, isAlone)
+    const { next, failure, finished, hasRun = false } = await this.#step(record, state, run, slot)
     const done = (type: 'accept' | 'release') => ({ type, hasRun })
     const { status } = run
     const ending = run.end()
@@ -108,7 +108,7 @@ export class Runner<Data> {
     }
     if (record.lost.aborted) return done('release')
     try {
-      await store.queue.write(moveOf(record, { ...next, status: '' }, store.link.time.wallMs()))
+      await store.queue.forward(moveOf(record, { ...next, status: '' }, store.link.time.wallMs()))
     } catch (error) {
       await this.#failures.failed(error, record.lost)
       return done('release')
@@ -118,14 +118,14 @@ export class Runner<Data> {
     return done('accept')
   }
 
-  async #step(record: HeldRecord, state: JobState, run: Run, isAlone: boolean): Promise<Step> {
+  async #step(record: HeldRecord, state: JobState, run: Run, slot: Slot): Promise<Step> {
     const { store, settings, control, stopping } = this.#host
     const { time } = store.link
     // So a record runs at most once, and the count of interruptions stays with the job through its retries.
     if (record.deliveryCount > 1) return { next: afterInterruption(state, settings) }
     const mustReturn = (): boolean => control.isPaused || stopping.aborted || record.lost.aborted
-    if (state.dueMs > time.wallMs() || (runsOnItsOwn(state, settings) && !isAlone) || mustReturn())
-      return { next: state }
+    const hasSlot = slot === 'alone' || (slot === 'shared' && !runsOnItsOwn(state, settings))
+    if (state.dueMs > time.wallMs() || !hasSlot || mustReturn()) return { next: state }
     let data: Data
     try {
       data = settings.codec.decode(record.value ?? emptyBytes)

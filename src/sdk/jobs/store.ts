@@ -1,28 +1,28 @@
-import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { hexFromBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   configureGroup,
-  configureTopic,
-  createTopic,
   deleteRecords,
   describeShareGroup,
   groupSettings,
   type KafkaClient,
-  topicConfiguration,
 } from '../../kafka/client/index.ts'
-import { type JobKeys, levelCount, Queue } from '../../kafka/jobs/index.ts'
+import {
+  type JobKeys,
+  type JobPriority,
+  levelCount,
+  prioritiesIn,
+  Queue,
+  type UsedPriorities,
+} from '../../kafka/jobs/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
 import { Schedules } from './schedules.ts'
+import { checkTakeover, createOrTakeOver } from './takeover.ts'
 
 /** The time in which a worker renews its locks at a new leader. It waits ten seconds for a silent one. */
 export const redeliveryMs = 15_000
+/** For each partition. */
+const runningMax = 10_000
 
-/** Nothing expires: workers delete what is done, which frees whole segments. */
-const topicSettings: ReadonlyMap<string, string> = new Map([
-  ['cleanup.policy', 'delete'],
-  ['retention.ms', '-1'],
-  ['retention.bytes', '-1'],
-  ['segment.bytes', `${16 * 1024 * 1024}`],
-])
 const fromStart = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' }
 
 /** A queue as a program uses it: it creates the topics and the share groups of the same names, and trims them. */
@@ -31,11 +31,19 @@ export class JobStore {
   readonly queue: Queue
   readonly schedules: Schedules
   #prepared: Promise<KafkaClient> | undefined
+  readonly #preparedPriorities = new Map<JobPriority, Promise<void>>()
 
   constructor(link: KafkaLink, name: string, keys: JobKeys | undefined) {
     this.link = link
     this.queue = new Queue(link, name, keys)
-    this.schedules = new Schedules(this.queue.keys, link.time)
+    this.schedules = new Schedules(this.queue, () => this.newToken())
+  }
+
+  /** 32 random hexadecimal digits. */
+  newToken(): string {
+    const random = new Uint8Array(16)
+    this.link.entropy.fill(random)
+    return hexFromBytes(random)
   }
 
   /** Returns the shared client when the topics exist. */
@@ -45,6 +53,18 @@ export class JobStore {
       throw error
     })
     return this.#prepared
+  }
+
+  /** Resolves when a priority has its topic, and workers can learn of it. */
+  preparePriority(priority: JobPriority): Promise<void> {
+    const prepared =
+      this.#preparedPriorities.get(priority) ??
+      this.#preparePriority(priority).catch((error: unknown) => {
+        this.#preparedPriorities.delete(priority)
+        throw error
+      })
+    this.#preparedPriorities.set(priority, prepared)
+    return prepared
   }
 
   /** Runs a call of the user. If somebody has deleted a topic, the call fails, and the next one creates it again. */
@@ -68,52 +88,64 @@ export class JobStore {
       () => undefined,
     )
     this.#prepared = undefined
+    this.#preparedPriorities.clear()
   }
 
   /** The topic of the levels comes last, so a program that finds it knows that the rest is done. */
   async #prepare(): Promise<KafkaClient> {
     const client = await this.link.client()
-    const { ready, delayed, dead } = this.queue.topics
-    try {
-      await client.byLeader([ready, delayed, dead].map((topic) => ({ topic, partition: 0 })))
-    } catch (error) {
-      if (!isQuorateError(error, 'topic-not-found')) throw error
-      for (const name of [ready, dead, delayed]) await refuseTable(client, name)
-      await this.configureGroups(client)
-      for (const name of [ready, dead, delayed]) await create(client, name, name === delayed ? levelCount : 1)
-    }
+    const { normal, delayed, dead } = this.queue.topics
+    if (await exist(client, [normal, delayed, dead])) return client
+    for (const name of [normal, dead, delayed]) await checkTakeover(client, name, this.link.warn)
+    await this.configureGroups(client, [normal, delayed])
+    for (const name of [normal, dead, delayed])
+      await createOrTakeOver(client, name, name === delayed ? levelCount : 1)
     return client
   }
 
+  /** The key comes last, so a worker that reads it finds the topic. */
+  async #preparePriority(priority: JobPriority): Promise<void> {
+    const client = await this.prepare()
+    const { keys, topics } = this.queue
+    const topic = topics[priority]
+    const isKnown = prioritiesIn(await keys.get<UsedPriorities>(keys.priorities)).includes(priority)
+    if (isKnown && (await exist(client, [topic]))) return
+    await checkTakeover(client, topic, this.link.warn)
+    await this.configureGroups(client, [topic])
+    await createOrTakeOver(client, topic, 1)
+    await keys.change<UsedPriorities, void>(keys.priorities, (old, { put }) => {
+      put({ used: [...new Set([...prioritiesIn(old), priority])].filter((each) => each !== 'normal') })
+    })
+  }
+
   /** Sets what the guarantees need. Operators may change the rest. */
-  async configureGroups(client: KafkaClient): Promise<void> {
-    const { ready, delayed, dead } = this.queue.topics
-    const wanted = [
-      {
-        ...fromStart,
-        'errors.deadletterqueue.topic.name': dead,
-        'errors.deadletterqueue.copy.record.enable': 'true',
-        'share.partition.max.record.locks': '10000',
-        'share.redelivery.delay.ms': `${redeliveryMs}`,
-        // Only for a record that no worker manages to write back.
-        'share.delivery.count.limit': '20',
-      },
-      {
-        ...fromStart,
-        'share.partition.max.record.locks': '1',
-        'share.redelivery.delay.ms': '1000',
-        'share.delivery.count.limit': '1000',
-        'share.record.lock.duration.ms': '10000',
-      },
-    ]
-    const found = await groupSettings(client, [ready, delayed]).catch((error: unknown) => {
+  async configureGroups(client: KafkaClient, groups: readonly string[]): Promise<void> {
+    const { delayed, dead } = this.queue.topics
+    const forJobs = {
+      ...fromStart,
+      'errors.deadletterqueue.topic.name': dead,
+      'errors.deadletterqueue.copy.record.enable': 'true',
+      'share.partition.max.record.locks': `${runningMax}`,
+      'share.redelivery.delay.ms': `${redeliveryMs}`,
+      // Only for a record that no worker manages to write back.
+      'share.delivery.count.limit': '20',
+    }
+    const forLevels = {
+      ...fromStart,
+      'share.partition.max.record.locks': '1',
+      'share.redelivery.delay.ms': '1000',
+      'share.delivery.count.limit': '1000',
+      'share.record.lock.duration.ms': '10000',
+    }
+    const found = await groupSettings(client, groups).catch((error: unknown) => {
       // Before Kafka 4, groups have no settings.
       if (isQuorateError(error, 'invalid-argument')) return []
       throw error
     })
-    for (const [i, group] of [ready, delayed].entries()) {
+    for (const [i, group] of groups.entries()) {
       const values = new Map(found[i]?.map(({ name, value }) => [name, value]))
-      const changes = Object.entries(wanted[i] ?? {}).filter(([name, value]) => values.get(name) !== value)
+      const wanted = Object.entries(group === delayed ? forLevels : forJobs)
+      const changes = wanted.filter(([name, value]) => values.get(name) !== value)
       const lacking = changes.map(([name]) => name).filter((name) => !values.has(name))
       if (lacking.length > 0) {
         const text = `jobs need a Quorate server; the share groups of this one lack ${lacking.join(', ')}`
@@ -123,9 +155,8 @@ export class JobStore {
     }
   }
 
-  /** Deletes the jobs before the first one that is not done. */
-  async trim(client: KafkaClient): Promise<void> {
-    const { ready: topic } = this.queue.topics
+  /** Deletes the jobs of a priority's topic before the first one that is not done. */
+  async trim(client: KafkaClient, topic: string): Promise<void> {
     const partitions = (await describeShareGroup(client, topic))?.partitions ?? []
     const done = partitions.filter((each) => each.topic === topic && each.start > 0)
     await deleteRecords(
@@ -135,31 +166,12 @@ export class JobStore {
   }
 }
 
-/**
- * A queue takes over topics that have its names, and its workers delete their records. A compacted one is somebody's table, which
- * no producer of jobs has created on the way. Error `invalid-argument`.
- */
-async function refuseTable(client: KafkaClient, name: string): Promise<void> {
+async function exist(client: KafkaClient, topics: readonly string[]): Promise<boolean> {
   try {
-    await client.topics([name])
-    const policy = (await topicConfiguration(client, name)).find((each) => each.name === 'cleanup.policy')
-    if (policy?.isOwn !== true || !policy.value?.includes('compact')) return
+    await client.byLeader(topics.map((topic) => ({ topic, partition: 0 })))
+    return true
   } catch (error) {
-    if (isQuorateError(error, 'topic-not-found')) return
+    if (isQuorateError(error, 'topic-not-found')) return false
     throw error
   }
-  const text = `the topic ${name} is compacted, and a queue would delete its records; give the queue another name`
-  throw new QuorateError('invalid-argument', text)
-}
-
-/** A topic that a producer has created on the way would lose jobs to its retention. */
-async function create(client: KafkaClient, name: string, partitions: number): Promise<void> {
-  await client.retry(async () => {
-    try {
-      await createTopic(client, { name, partitions, replicas: undefined, configuration: topicSettings })
-    } catch (error) {
-      if (!isQuorateError(error, 'topic-exists')) throw error
-      await configureTopic(client, name, topicSettings)
-    }
-  })
 }

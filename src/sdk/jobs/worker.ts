@@ -1,15 +1,17 @@
 import { sleep } from '../../base/io/index.ts'
 import { assert, isQuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
-import { runsOnItsOwn, stateOf } from '../../kafka/jobs/index.ts'
+import { runsOnItsOwn, stateOf, workerRacks } from '../../kafka/jobs/index.ts'
 import type { Job } from './contract.ts'
 import { Control } from './control.ts'
 import { textOf } from './errors.ts'
+import { Intake } from './intake.ts'
 import { Failures, Member } from './member.ts'
 import { moveDelayedJobs } from './mover.ts'
 import { addRecurringJobs } from './recurring.ts'
-import { Runner, type WorkerSettings } from './runner.ts'
-import { type JobStore, redeliveryMs } from './store.ts'
+import { Runner, type Slot, type WorkerSettings } from './runner.ts'
+import { Seat } from './seat.ts'
+import type { JobStore } from './store.ts'
 
 const trimEveryMs = 30_000
 /** After the handlers, `stop` gives this time to the last writes and acknowledgements. Then the locks are left to expire. */
@@ -19,9 +21,10 @@ const leaveMsMax = 5_000
 export class Worker<Data> {
   readonly #store: JobStore
   readonly #settings: WorkerSettings<Data>
-  readonly #ready: Member
+  readonly #intake: Intake
   readonly #delayed: Member
   readonly #control: Control
+  readonly #seat: Seat
   readonly #runner: Runner<Data>
   readonly #stopping = new AbortController()
   readonly #over = new AbortController()
@@ -29,7 +32,7 @@ export class Worker<Data> {
   /** A job has a slot until its outcome is written, and a task until that is acknowledged. */
   readonly #tasks = new Set<Promise<unknown>>()
   #slotsTaken = 0
-  #wake: () => void = () => undefined
+  #onWake: () => void = () => undefined
   #needsTrim = true
 
   constructor(store: JobStore, client: KafkaClient, settings: WorkerSettings<Data>) {
@@ -37,9 +40,24 @@ export class Worker<Data> {
     const { signal: stopping } = this.#stopping
     this.#store = store
     this.#settings = settings
-    this.#ready = new Member(store.link, client, store.queue.topics.ready, report, redeliveryMs)
+    this.#intake = new Intake(store, client, report, stopping)
     this.#delayed = new Member(store.link, client, store.queue.topics.delayed, report)
-    this.#control = new Control(store, client, { report, stopping, onChange: () => this.#wake() })
+    this.#control = new Control(store, client, {
+      report,
+      stopping,
+      onChange: () => {
+        this.#intake.serve(this.#control.priorities)
+        this.#wake()
+      },
+      onAccess: (hasKeys) =>
+        this.#intake.member.consumer.setRack(workerRacks[hasKeys ? 'withKeys' : 'withoutKeys']),
+    })
+    this.#seat = new Seat(store, this.#control, {
+      concurrency: settings.concurrency,
+      stopping,
+      onChange: () => this.#wake(),
+      onLost: (reason) => this.#runner.abandon(reason),
+    })
     const guarded = this.#guarded.bind(this)
     this.#runner = new Runner({ store, client, settings, control: this.#control, stopping, report, guarded })
   }
@@ -51,16 +69,16 @@ export class Worker<Data> {
 
   /** Resolves when it is a member of both groups. */
   async start(): Promise<void> {
-    const { client, report } = this.#ready
-    const { ready, delayed } = this.#store.queue.topics
+    const { client, report, consumer } = this.#intake.member
+    const { normal, delayed } = this.#store.queue.topics
     try {
-      await this.#store.configureGroups(client)
+      await this.#store.configureGroups(client, [normal, delayed])
       // This deletes nothing. A worker that may not delete would repeat delayed jobs.
       await deleteRecords(
         client,
-        [ready, delayed].map((topic) => ({ topic, partition: 0, offset: 0 })),
+        [normal, delayed].map((topic) => ({ topic, partition: 0, offset: 0 })),
       )
-      await Promise.all([this.#ready.consumer.join(), this.#delayed.consumer.join()])
+      await Promise.all([consumer.join(), this.#delayed.consumer.join()])
     } catch (error) {
       this.#end()
       throw error
@@ -69,7 +87,12 @@ export class Worker<Data> {
     this.#control.start()
     void addRecurringJobs(this.#store, this.#control, new Failures(client, report), this.#stopping.signal)
     void this.#trim()
-    const left = [this.#work().then(() => this.#ready.leave()), moving.then(() => this.#delayed.leave())]
+    const working = this.#work()
+    const left = [
+      working.then(() => this.#intake.leave()),
+      moving.then(() => this.#delayed.leave()),
+      this.#seat.keep(new Failures(client, report), working),
+    ]
     void Promise.all(left).then(() => this.#end())
   }
 
@@ -84,7 +107,7 @@ export class Worker<Data> {
   }
 
   #end(): void {
-    this.#ready.end()
+    this.#intake.end()
     this.#delayed.end()
     this.#over.abort()
     this.#ended.resolve()
@@ -95,27 +118,32 @@ export class Worker<Data> {
   async #work(): Promise<void> {
     const { signal } = this.#stopping
     while (!signal.aborted) {
-      const room = this.#settings.concurrency - this.#slotsTaken
-      if (this.#control.isPaused && this.#ready.consumer.isFetching) {
+      const room = this.#control.isPaused ? 0 : this.#seat.slotCount - this.#slotsTaken
+      if (room <= 0 && this.#intake.isFetching) {
         await this.#finishFetches()
         continue
       }
-      if (room <= 0 || this.#control.isPaused) {
+      if (room <= 0) {
         await new Promise<void>((resolve) => {
-          this.#wake = resolve
+          this.#onWake = resolve
         })
         continue
       }
-      const records = await this.#ready.poll(room, signal)
+      const records = await this.#intake.poll(room)
       const suspect = records.find((record) => this.#isSuspect(record))
-      for (const record of records) if (record !== suspect) this.#begin(record, false)
+      for (const record of records) if (record !== suspect) this.#begin(record, 'shared')
       if (suspect === undefined) continue
       this.#reportSuspect(suspect)
       await this.#finishAll()
-      this.#begin(suspect, true)
+      this.#begin(suspect, 'alone')
       await this.#finishAll()
     }
     await this.#finishAll()
+  }
+
+  #wake(): void {
+    this.#onWake()
+    this.#intake.wake()
   }
 
   /** Afterwards the worker holds no job that it has begun, and no more are on their way. */
@@ -125,18 +153,19 @@ export class Worker<Data> {
   }
 
   async #finishFetches(): Promise<void> {
-    while (this.#ready.consumer.isFetching)
-      for (const record of await this.#ready.poll(0, this.#stopping.signal)) this.#begin(record, false)
+    while (this.#intake.isFetching)
+      for (const record of await this.#intake.poll(0)) this.#begin(record, 'shared')
   }
 
   #isSuspect(record: HeldRecord): boolean {
     return record.deliveryCount === 1 && runsOnItsOwn(stateOf(record), this.#settings)
   }
 
-  #begin(record: HeldRecord, isAlone: boolean): void {
-    assert(!isAlone || this.#slotsTaken === 0, 'a job that has killed workers runs alone')
+  #begin(record: HeldRecord, wanted: Slot): void {
+    assert(wanted !== 'alone' || this.#slotsTaken === 0, 'a job that has killed workers runs alone')
+    const slot = this.#slotsTaken < this.#seat.slotCount ? wanted : 'none'
     this.#slotsTaken++
-    const task = this.#runner.process(record, isAlone).then(async ({ type, hasRun }) => {
+    const task = this.#runner.process(record, slot).then(async ({ type, hasRun }) => {
       const acknowledged = record.acknowledge(type)
       this.#slotsTaken--
       this.#needsTrim = true
@@ -164,7 +193,7 @@ export class Worker<Data> {
 
   /** A worker trims at its start, too, for programs that do not live long. */
   async #trim(): Promise<void> {
-    const { client } = this.#ready
+    const { client } = this.#intake.member
     const { signal } = this.#stopping
     const failures = new Failures(client, (error) => this.#report(error, undefined))
     while (!signal.aborted) {
@@ -172,7 +201,7 @@ export class Worker<Data> {
         // An acknowledgement may still be on its way.
         const isNeeded = this.#needsTrim
         this.#needsTrim = this.#tasks.size > 0
-        if (isNeeded) await this.#store.trim(client)
+        for (const topic of isNeeded ? this.#intake.topics : []) await this.#store.trim(client, topic)
         failures.succeeded()
       } catch (error) {
         this.#needsTrim = true

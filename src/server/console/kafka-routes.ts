@@ -7,7 +7,7 @@ import {
   offsetAt,
   type ReadOptions,
 } from '../../kafka/client/index.ts'
-import { queueNames, type Removal } from '../../kafka/jobs/index.ts'
+import { listedStates, queueNames, type Removal } from '../../kafka/jobs/index.ts'
 import { type RegistryCall, RegistryRequests } from '../../schemas/client/index.ts'
 import { moveGroup } from './group-changes.ts'
 import { groupNames, type ListQuestion, pageOf, readGroup, readGroups } from './group-reader.ts'
@@ -53,7 +53,7 @@ type Route = (
 const recordsDefault = 50
 const recordsMax = 1_000
 const namesMax = 200
-/** Each takes a dozen requests. */
+/** Each takes dozens of requests. */
 const queuesMax = 50
 /** Each holds records in memory. */
 const scansMax = 8
@@ -117,6 +117,11 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
         name: query.get('queue') ?? '',
         schedule: query.get('schedule') ?? '',
         letter: { partition: numberOf(query, 'partition') ?? 0, offset: numberOf(query, 'offset') ?? 0 },
+        list: {
+          state: listedStates.find((state) => state === query.get('list')) ?? 'waiting',
+          after: query.get('after') ?? undefined,
+        },
+        job: query.get('job') || undefined,
       }),
     ),
   ],
@@ -126,7 +131,7 @@ export const kafkaRoutes: ReadonlyMap<string, Route> = new Map<string, Route>([
   ['/page/queue/delete', removalRoute('delete')],
 ])
 
-/** If these ended halfway, a dead letter would be there twice. */
+/** If these ended halfway in a console without keys, a dead letter would be there twice. */
 const unstoppableRoutes = new Set([
   kafkaRoutes.get('/page/queue/retry'),
   kafkaRoutes.get('/page/queue/delete'),

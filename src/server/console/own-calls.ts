@@ -5,12 +5,15 @@ import {
   decodeAuthRoleGetResponse,
   decodeAuthRolesResponse,
   decodeRangeResponse,
+  decodeTransactResponse,
   decodeTxnResponse,
   encodeAuthNameRequest,
   encodeAuthRoleRequest,
   encodeRangeRequest,
+  encodeTransactRequest,
   encodeTxnRequest,
   type RangeResponse,
+  type TransactRequest,
   type TxnRequest,
 } from '../../etcd/codec/index.ts'
 import { type CallContext, type Calls, GrpcError, grpcStatus, startLocalCall } from '../../net/grpc/index.ts'
@@ -74,9 +77,15 @@ export class VisitorCalls {
   }
 
   /** Returns whether its conditions held. Errors: those of the guard, and those of `Txn` as a GrpcError. */
-  async transact(request: TxnRequest): Promise<boolean> {
+  async transact(txn: TxnRequest, records: TransactRequest['records'] = []): Promise<boolean> {
     await this.#guard?.admit()
-    return decodeTxnResponse(await this.#call('/etcdserverpb.KV/Txn', encodeTxnRequest(request))).succeeded
+    if (records.length === 0)
+      return decodeTxnResponse(await this.#call('/etcdserverpb.KV/Txn', encodeTxnRequest(txn))).succeeded
+    const response = await this.#call(
+      '/quorate.Records/TransactTimed',
+      encodeTransactRequest({ txn, records }),
+    )
+    return decodeTransactResponse(response).txn?.succeeded === true
   }
 
   /** The keys that the roles of a user may read. Users may ask that about themselves. It needs a leader. */

@@ -1,5 +1,12 @@
 /** What the browser gets about job queues. */
-import type { DeadRange, JobCounts, QueueSettings } from '../../kafka/jobs/index.ts'
+import type {
+  DeadRange,
+  JobCounts,
+  JobPriority,
+  ListedState,
+  QueueSettings,
+  QueueStats,
+} from '../../kafka/jobs/index.ts'
 
 /** A part of a report, or why it is missing. Each part needs other nodes and other permissions. */
 export type Part<Value> = { readonly value: Value } | { readonly problem: string }
@@ -7,6 +14,9 @@ export type Part<Value> = { readonly value: Value } | { readonly problem: string
 export interface QueueSummary {
   readonly name: string
   readonly counts: Part<JobCounts>
+  readonly stats: Part<QueueStats>
+  /** Jobs are due, and no worker is there for them. */
+  readonly isStalled: boolean
   /** How long the oldest pending job has been due, by the clock of the server. Null: there is none. */
   readonly oldestSeconds: Part<number | null>
   readonly settings: Part<QueueSettings>
@@ -55,7 +65,40 @@ export interface LetterPage {
   readonly next: LetterPlace | undefined
 }
 
+export interface ReportedJob {
+  readonly id: string
+  readonly priority: JobPriority
+  readonly dueMs: number
+  readonly attempts: number
+  /** The beginning of its JSON. */
+  readonly progress: string | undefined
+  /** The beginning of the data, in Base64. */
+  readonly value: string
+  readonly valueBytes: number
+}
+
+export interface JobListPage {
+  readonly state: ListedState
+  readonly jobs: readonly ReportedJob[]
+  readonly next: string | undefined
+}
+
+/** The progress and the result are the beginnings of their JSON. */
+export interface ReportedStatus {
+  readonly state: string
+  readonly timeMs: number
+  readonly attempts: number
+  readonly dueMs: number | undefined
+  readonly priority: string
+  readonly error: string | undefined
+  readonly progress: string | undefined
+  readonly result: string | undefined
+}
+
 export interface QueueDetails extends QueueSummary {
+  readonly jobs: Part<JobListPage>
+  /** Of the job that was asked for. Null: it has none. */
+  readonly status?: Part<ReportedStatus | null> | undefined
   readonly schedules: Part<SchedulePage>
   readonly letters: Part<LetterPage>
 }

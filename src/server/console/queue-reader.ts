@@ -8,8 +8,16 @@ import {
 } from '../../base/util/index.ts'
 import type { KafkaClient } from '../../kafka/client/index.ts'
 import {
+  countJobs,
+  countsIn,
   type DeadJob,
+  DeadLetters,
   type DeadRange,
+  type FoundJob,
+  isStalled,
+  type ListedState,
+  listJobs,
+  oldestPendingMs,
   parseValue,
   type Queue,
   type QueueSettings,
@@ -17,18 +25,23 @@ import {
   type StoredSchedule,
   shortened,
   stackLengthMax,
+  statsOf,
+  statusOf,
   timingText,
 } from '../../kafka/jobs/index.ts'
 import { type ListQuestion, pageOf } from './group-reader.ts'
 import { attempt } from './partial-reads.ts'
 import type {
+  JobListPage,
   LetterPage,
   LetterPlace,
   Part,
   QueueReport,
   QueueSummary,
   QueuesReport,
+  ReportedJob,
   ReportedLetter,
+  ReportedStatus,
   ScheduleFacts,
   SchedulePage,
 } from './queue-data.ts'
@@ -36,13 +49,24 @@ import type { QueueVisit } from './queue-visit.ts'
 
 const schedulesMax = 25
 const lettersMax = 25
+const jobsMax = 25
 const valueBytesMax = 4 * 1024
+/** Of the data and the progress in a row of a list. */
+const previewLengthMax = 200
 
 const scheduleShape: JsonShape = {
   timing: { 'cron?': 'string', 'timeZone?': 'string', 'everyMs?': 'number' },
   missed: 'string',
   'lastMs?': 'number',
   'nextMs?': 'number',
+}
+const statusShape: JsonShape = {
+  state: 'string',
+  timeMs: 'number',
+  attempts: 'number',
+  'dueMs?': 'number',
+  'priority?': 'string',
+  'error?': 'string',
 }
 const limitShape: JsonShape = { count: 'number', perMs: 'number' }
 
@@ -51,6 +75,9 @@ export interface QueueQuestion {
   /** Where the pages of the schedules and of the letters begin. */
   readonly schedule: string
   readonly letter: LetterPlace
+  readonly list: { readonly state: ListedState; readonly after: string | undefined }
+  /** The id of a job whose status is wanted. */
+  readonly job: string | undefined
 }
 
 export async function readQueues(visit: QueueVisit, question: ListQuestion): Promise<QueuesReport> {
@@ -64,31 +91,97 @@ export async function readQueue(visit: QueueVisit, question: QueueQuestion): Pro
   const { client } = visit
   const queue = await visit.find(question.name)
   if (queue === undefined) return {}
-  const [summary, schedules, letters] = await Promise.all([
+  const [summary, jobs, status, schedules, letters] = await Promise.all([
     readSummary(client, queue),
+    partOf(client, readJobs(client, queue, question.list)),
+    question.job === undefined ? undefined : partOf(client, readStatus(queue, question.job)),
     partOf(client, readSchedules(visit, queue, question.schedule)),
-    partOf(client, readLetters(client, queue, question.letter)),
+    partOf(client, readLetters(new DeadLetters(queue, client), queue, question.letter)),
   ])
-  return { queue: { ...summary, schedules, letters } }
+  return { queue: { ...summary, jobs, status, schedules, letters } }
 }
 
 async function readSummary(client: KafkaClient, queue: Queue): Promise<QueueSummary> {
   const secondsSince = (timeMs: number | undefined): number | null =>
     timeMs === undefined ? null : Math.max(client.time.wallMs() - timeMs, 0) / 1_000
-  const [counts, oldestSeconds, settings] = await Promise.all([
-    partOf(client, queue.counts(client)),
-    partOf(client, queue.oldestPendingMs(client).then(secondsSince)),
+  const [stats, oldestSeconds, settings] = await Promise.all([
+    partOf(client, statsOf(queue, client)),
+    partOf(client, oldestPendingMs(queue, client).then(secondsSince)),
     partOf(client, queue.settings().then(checkedSettings)),
   ])
-  return { name: queue.name, counts, oldestSeconds, settings }
+  // The counts need fewer permissions, and work with every release.
+  const counts =
+    'value' in stats ? { value: countsIn(stats.value) } : await partOf(client, countJobs(queue, client))
+  return {
+    name: queue.name,
+    counts,
+    stats,
+    isStalled: 'value' in stats && isStalled(stats.value),
+    oldestSeconds,
+    settings,
+  }
 }
 
-function checkedSettings({ isPaused, rateLimit }: QueueSettings): QueueSettings {
+function checkedSettings({ isPaused, rateLimit, concurrency }: QueueSettings): QueueSettings {
   if (rateLimit !== undefined) parseShaped(JSON.stringify(rateLimit), limitShape, 'rate limit')
   return {
     isPaused: Boolean(isPaused),
     rateLimit: rateLimit && { count: rateLimit.count, perMs: rateLimit.perMs },
+    ...(typeof concurrency === 'number' && { concurrency }),
   }
+}
+
+async function readJobs(
+  client: KafkaClient,
+  queue: Queue,
+  list: QueueQuestion['list'],
+): Promise<JobListPage> {
+  const { jobs, next } = await listJobs(queue, client, { ...list, limit: jobsMax })
+  return { state: list.state, jobs: jobs.map(jobOf), next }
+}
+
+function jobOf({ record: { value = emptyBytes }, state, status, dueMs }: FoundJob): ReportedJob {
+  return {
+    id: shortened(state.id),
+    priority: state.priority,
+    dueMs,
+    attempts: state.failures,
+    progress: jsonText(status?.progress, previewLengthMax),
+    value: Buffer.from(value.subarray(0, previewLengthMax)).toString('base64'),
+    valueBytes: value.length,
+  }
+}
+
+async function readStatus(queue: Queue, id: string): Promise<ReportedStatus | null> {
+  const stored = await queue.statuses.get(id)
+  if (stored === undefined) return null
+  parseShaped(JSON.stringify(stored), statusShape, 'status')
+  const {
+    state,
+    timeMs,
+    attempts,
+    dueMs,
+    priority = 'normal',
+    error,
+    progress,
+    result,
+  } = statusOf(id, stored)
+  return {
+    state: shortened(state),
+    timeMs,
+    attempts,
+    dueMs,
+    priority: shortened(priority),
+    error: error && shortened(error),
+    progress: jsonText(progress, valueBytesMax),
+    result: jsonText(result, valueBytesMax),
+  }
+}
+
+function jsonText(value: unknown, lengthMax: number): string | undefined {
+  if (value === undefined) return undefined
+  const text = JSON.stringify(value)
+  return text.length > lengthMax ? `${shortened(text, lengthMax)}…` : text
 }
 
 async function readSchedules({ keys }: QueueVisit, queue: Queue, from: string): Promise<SchedulePage> {
@@ -109,13 +202,13 @@ function factsOf(text: string): Part<ScheduleFacts> {
 }
 
 /** The letters of one partition, from the first one at or after a place on. */
-async function readLetters(client: KafkaClient, queue: Queue, from: LetterPlace): Promise<LetterPage> {
-  const ranges = await queue.deadRanges(client)
+async function readLetters(letters: DeadLetters, queue: Queue, from: LetterPlace): Promise<LetterPage> {
+  const ranges = await letters.ranges()
   const all = { topic: queue.topics.dead, ranges }
   const range = rangeFrom(ranges, from)
   if (range === undefined) return { ...all, letters: [], next: undefined }
   try {
-    const { jobs, partition, end } = await queue.deadPage(client, range, lettersMax)
+    const { jobs, partition, end } = await letters.page(range, lettersMax)
     const rest = rangeFrom(ranges, { partition, offset: end })
     return {
       ...all,
@@ -124,7 +217,7 @@ async function readLetters(client: KafkaClient, queue: Queue, from: LetterPlace)
     }
   } catch (error) {
     // Somebody has just removed them. The end of the request ends these attempts.
-    if (isQuorateError(error, 'offset-out-of-range')) return await readLetters(client, queue, from)
+    if (isQuorateError(error, 'offset-out-of-range')) return await readLetters(letters, queue, from)
     throw error
   }
 }

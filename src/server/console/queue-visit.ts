@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/util/index.ts'
 import { type KafkaClient, Publisher, type ReadOptions } from '../../kafka/client/index.ts'
-import { type DeadRange, Queue, queueNames, type Removal } from '../../kafka/jobs/index.ts'
+import { DeadLetters, type DeadRange, Queue, queueNames, type Removal } from '../../kafka/jobs/index.ts'
 import type { RemovalStep } from './queue-data.ts'
 import type { VisitorKeys } from './visitor-keys.ts'
 
@@ -48,15 +48,14 @@ export class QueueVisit {
    */
   removeLetters(name: string, wanted: DeadRange, removal: Removal): Promise<RemovalStep> {
     return this.#change(name, async (queue) => {
-      const stored = (await queue.deadRanges(this.client)).find(
-        ({ partition }) => partition === wanted.partition,
-      )
+      const letters = new DeadLetters(queue, this.client)
+      const stored = (await letters.ranges()).find(({ partition }) => partition === wanted.partition)
       const end = Math.min(wanted.end, stored?.end ?? 0)
       if (stored === undefined || Math.max(stored.start, wanted.start) >= end)
         return { removedCount: 0, isDone: true }
-      const page = await queue.deadPage(this.client, { ...stored, end }, stepLettersMax)
+      const page = await letters.page({ ...stored, end }, stepLettersMax)
       const selected = new Set(page.jobs.filter(({ record }) => record.offset >= wanted.start))
-      await queue.removeDeadLetters(this.client, page, selected, removal)
+      await letters.remove(page, selected, removal)
       return { removedCount: selected.size, isDone: page.end === end }
     })
   }

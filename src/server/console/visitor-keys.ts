@@ -1,6 +1,6 @@
-import { assert, emptyBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
-import type { Compare, RequestOp } from '../../etcd/codec/index.ts'
-import type { KeyAccess } from '../../kafka/jobs/index.ts'
+import { assert, type ErrorCode, emptyBytes, QuorateError, utf8Encode } from '../../base/util/index.ts'
+import type { Compare, RequestOp, TransactRequest } from '../../etcd/codec/index.ts'
+import type { KeyAccess, Transaction } from '../../kafka/jobs/index.ts'
 import { GrpcError, grpcStatus } from '../../net/grpc/index.ts'
 import { prefixEnd } from './key-level.ts'
 import { localRange, type VisitorCalls } from './own-calls.ts'
@@ -11,10 +11,17 @@ const attemptsMax = 5
 /** etcd's numbers for "the revision of the last change is equal". */
 const sameRevision = { target: 2, result: 0, version: 0, createRevision: 0, value: emptyBytes, lease: 0n }
 const plainPut = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }
+/** After most of these, a removal of dead letters goes on in another way. */
+const refusals: ReadonlyMap<number, ErrorCode> = new Map([
+  [grpcStatus.unauthenticated, 'auth-failed'],
+  [grpcStatus.unimplemented, 'unimplemented'],
+  [grpcStatus.invalidArgument, 'request-too-large'],
+  [grpcStatus.resourceExhausted, 'disk-full'],
+])
 const linearizable = { serializable: false, keysOnly: false }
 
 type KeyCalls = Pick<VisitorCalls, 'range' | 'transact'>
-type Transaction = Parameters<Parameters<KeyAccess['runTransaction']>[0]>[0]
+type TopicRecord = TransactRequest['records'][number]
 
 /** The keys of job queues, with the permissions of a visitor. Errors are a QuorateError, like those of the Kafka client. */
 export class VisitorKeys implements KeyAccess {
@@ -40,14 +47,16 @@ export class VisitorKeys implements KeyAccess {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const compare: Compare[] = []
       const success: RequestOp[] = []
-      const result = await work(this.#recorder(compare, success))
+      const records: TopicRecord[] = []
+      const result = await work(this.#recorder(compare, success, records))
       if (success.length === 0) return result
-      if (await this.#call((calls) => calls.transact({ compare, success, failure: [] }))) return result
+      if (await this.#call((calls) => calls.transact({ compare, success, failure: [] }, records)))
+        return result
     }
     throw new QuorateError('overloaded', 'Others keep changing the keys of this queue. Try again.')
   }
 
-  #recorder(conditions: Compare[], writes: RequestOp[]): Transaction {
+  #recorder(conditions: Compare[], writes: RequestOp[], records: TopicRecord[]): Transaction {
     return {
       getText: async (name) => {
         const key = utf8Encode(name)
@@ -64,7 +73,13 @@ export class VisitorKeys implements KeyAccess {
         const requestDeleteRange = { key: utf8Encode(name), rangeEnd: emptyBytes, prevKv: false }
         writes.push({ kind: 'requestDeleteRange', requestDeleteRange })
       },
-      append: () => assert(false, 'the console adds no new job'),
+      append({ headers: named, timeMs: timestamp, ...record }) {
+        const headers = Object.entries(named).map(([name, value]) => ({
+          name,
+          value: typeof value === 'string' ? utf8Encode(value) : value,
+        }))
+        records.push({ ...record, headers, timestamp })
+      },
     }
   }
 
@@ -76,10 +91,7 @@ export class VisitorKeys implements KeyAccess {
       if (!(error instanceof GrpcError)) throw error
       if (error.status === grpcStatus.permissionDenied)
         throw new QuorateError('permission-denied', 'no permission for the keys of the queue')
-      throw new QuorateError(
-        error.status === grpcStatus.unauthenticated ? 'auth-failed' : 'no-leader',
-        error.message,
-      )
+      throw new QuorateError(refusals.get(error.status) ?? 'no-leader', error.message)
     }
   }
 }

@@ -1,6 +1,7 @@
 // The keys of whole nodes for a simulated program. Its calls go to any running node, as those of an embedded program would.
 import { randomU32, sleep } from '../../../src/base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../../src/base/util/index.ts'
+import { askAboutLeases } from '../../../src/etcd/server/index.ts'
 import type {
   KeyStore,
   RecordInput,
@@ -9,6 +10,7 @@ import type {
 } from '../../../src/sdk/api/index.ts'
 import type { Calls } from '../../../src/sdk/embedded/calls.ts'
 import { copyEvent, copyPair, copyTransactionResult } from '../../../src/sdk/embedded/copies.ts'
+import { HeldLease } from '../../../src/sdk/embedded/leases.ts'
 import { isReadOnly, transactionOperation } from '../../../src/sdk/embedded/operations.ts'
 import { Requests } from '../../../src/sdk/embedded/requests.ts'
 import type { Settings } from '../../../src/sdk/embedded/settings.ts'
@@ -95,7 +97,10 @@ export function keysOf(
       })
     })
 
-  const store: Pick<KeyStore, 'get' | 'list' | 'count' | 'transaction' | 'grantLease' | 'watch'> = {
+  const store: Pick<
+    KeyStore,
+    'get' | 'list' | 'count' | 'transaction' | 'grantLease' | 'holdLease' | 'watch'
+  > = {
     get: async (key, options) => (await range(readGet(key, options)))[0],
     list: (prefix, options) => range(readList(prefix, options)),
     count: async (prefix, options) => (await range(readCount(prefix, options))).count,
@@ -121,6 +126,21 @@ export function keysOf(
         await requests.write(wait, { kind: 'leaseGrant', id, ttlSeconds }, 'leaseGrant')
         return id
       }),
+    async holdLease(ttlSeconds) {
+      const requestedMs = time.monotonicMs()
+      const id = await store.grantLease(ttlSeconds)
+      const renew = async (timeoutMs: number): Promise<void> => {
+        // The deadline of a lease is on the clock of its node.
+        const [seconds] = await call((_, { node, core, platform }) =>
+          askAboutLeases({ group: node.group, core, time: platform.time }, 'renew', [id], { timeoutMs }),
+        )
+        if (seconds === undefined) throw new QuorateError('lease-not-found', 'the lease has ended')
+      }
+      const revoke = async (): Promise<void> => {
+        await call((requests) => requests.write(wait, { kind: 'leaseRevoke', id, expired: false }, 'done'))
+      }
+      return new HeldLease({ id, ttlSeconds, time, requestedMs, renew, revoke, ended: () => undefined })
+    },
     async *watch(key, options) {
       const { interval, fromRevision: startRevision, signal } = readWatch(key, options)
       const wired = await call(async (_, chosen) => chosen)

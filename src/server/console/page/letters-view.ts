@@ -4,6 +4,7 @@ import type { Tools } from './actions.ts'
 import { addressText } from './address.ts'
 import { fromCutBase64 } from './bytes.ts'
 import { countOf, sizeText } from './format.ts'
+import { blockView } from './list-parts.ts'
 import { allLettersAction, letterAction } from './queue-actions.ts'
 import { localTimeText } from './record-choice.ts'
 import { valueText } from './value-text.ts'
@@ -58,11 +59,6 @@ function contentView(letter: ReportedLetter, topic: string): ComponentChild {
   const { id, partition, offset, attempts, error, stack, valueBytes } = letter
   const value = fromCutBase64(letter.value, valueBytes)
   const href = addressText('topic', topic, { partition, start: 'offset', at: offset })
-  const block = (label: string, text: string): ComponentChild =>
-    text !== '' && [
-      h('p', { class: 'quiet-text' }, label),
-      h('pre', { class: 'value', tabindex: 0, role: 'region', 'aria-label': label }, text),
-    ]
   return [
     h(
       'p',
@@ -72,8 +68,8 @@ function contentView(letter: ReportedLetter, topic: string): ComponentChild {
       `, ${countOf(attempts, 'failed attempt')}. `,
       h('a', { href }, 'Show its record'),
     ),
-    block('Error', stack.includes(error) ? stack : `${error}\n${stack}`.trimEnd()),
-    block('Data', valueText(value)),
+    blockView('Error', stack.includes(error) ? stack : `${error}\n${stack}`.trimEnd()),
+    blockView('Data', valueText(value)),
     value.length < valueBytes &&
       h('p', { class: 'quiet-text' }, `This is only the beginning of ${sizeText(valueBytes)}.`),
   ]

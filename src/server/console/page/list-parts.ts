@@ -148,6 +148,16 @@ export function factsView(facts: Readonly<Record<string, ComponentChild>>): Comp
   )
 }
 
+/** A long text under its label. Nothing if it is empty. */
+export function blockView(label: string, text = ''): ComponentChild {
+  return (
+    text !== '' && [
+      h('p', { class: 'quiet-text' }, label),
+      h('pre', { class: 'value', tabindex: 0, role: 'region', 'aria-label': label }, text),
+    ]
+  )
+}
+
 /** The first cell names its row. The table can take the focus, so that the keyboard scrolls it in a narrow window. */
 export function tableView(
   label: string,

@@ -3,8 +3,9 @@ import type { QueueSettings } from '../../../kafka/jobs/index.ts'
 import type { Part, QueueDetails, QueueSummary, QueuesReport, SchedulePage } from '../queue-data.ts'
 import type { Tools } from './actions.ts'
 import { countText, durationText } from './format.ts'
+import { jobsView, statusView } from './jobs-view.ts'
 import { lettersView } from './letters-view.ts'
-import { factsView, tableView } from './list-parts.ts'
+import { factsView, searchInput, tableView } from './list-parts.ts'
 import { type Choose, namedScreen } from './named-screen.ts'
 import { pauseAction } from './queue-actions.ts'
 import { localTimeText } from './record-choice.ts'
@@ -16,10 +17,13 @@ const problemsMax = 3
 
 /** The columns of the list, which are also the facts of one queue. */
 const columns: Readonly<Record<string, (queue: QueueSummary) => ComponentChild>> = {
-  State: ({ settings }) =>
-    cellView(settings, ({ isPaused }) =>
-      isPaused ? h('span', { class: 'tag warning' }, 'paused') : 'running',
-    ),
+  State: ({ settings, isStalled }) =>
+    cellView(settings, ({ isPaused }) => {
+      if (isPaused) return h('span', { class: 'tag warning' }, 'paused')
+      return isStalled
+        ? h('span', { class: 'tag bad', title: 'Jobs are due, but it has no worker.' }, 'stalled')
+        : 'running'
+    }),
   Pending: ({ counts }) => cellView(counts, ({ pending }) => countText(pending)),
   Delayed: ({ counts }) => cellView(counts, ({ delayed }) => countText(delayed)),
   Dead: ({ counts }) =>
@@ -27,9 +31,16 @@ const columns: Readonly<Record<string, (queue: QueueSummary) => ComponentChild>>
   'Oldest pending': ({ oldestSeconds }) =>
     cellView(oldestSeconds, (seconds) => durationText(seconds ?? undefined)),
   'Rate limit': ({ settings }) => cellView(settings, rateText),
+  Running: ({ stats, settings }) =>
+    cellView(stats, ({ running }) => {
+      const limit = 'value' in settings ? settings.value.concurrency : undefined
+      return limit === undefined ? countText(running) : `${countText(running)} of at most ${countText(limit)}`
+    }),
+  Overdue: ({ stats }) => cellView(stats, ({ overdue }) => countText(overdue)),
+  Workers: ({ stats }) => cellView(stats, ({ workers }) => countText(workers)),
 }
 
-/** The job queues of the cluster, or one of them with its schedules and dead letters. */
+/** The job queues of the cluster, or one of them with its jobs, schedules and dead letters. */
 export function queuesScreen(shell: Shell): Screen {
   return namedScreen(shell, {
     word: 'queue',
@@ -37,7 +48,7 @@ export function queuesScreen(shell: Shell): Screen {
     title: 'Jobs',
     heading: 'Job queues',
     pollMs: 5_000,
-    options: ['schedule', 'partition', 'offset'],
+    options: ['list', 'after', 'job', 'schedule', 'partition', 'offset'],
     readList: readQueues,
     readItem: async (queue, options, signal) => (await readQueue({ queue, ...options }, signal)).queue,
     listView,
@@ -56,7 +67,7 @@ function queueView(
   options: Query,
   tools: Tools | undefined,
 ): ComponentChild {
-  const { name, settings, schedules, letters } = queue
+  const { name, settings, jobs, status, schedules, letters } = queue
   const step = (text: string, changes: Parameters<Choose>[0]): ComponentChild =>
     h('button', { type: 'button', class: 'quiet', onClick: () => choose(changes) }, text)
   return [
@@ -72,6 +83,26 @@ function queueView(
           { class: 'actions' },
           tools.confirmations.view(pauseAction(name, settings.value.isPaused, tools.refresh)),
         ),
+    ),
+    sectionView('Jobs of the queue', jobs, (page) => [
+      jobsView(page, choose),
+      h(
+        'div',
+        { class: 'steps pager' },
+        options.after !== undefined && step('First jobs', { after: undefined }),
+        page.next !== undefined && step('Next jobs', { after: page.next }),
+      ),
+    ]),
+    h(
+      'section',
+      { 'aria-label': 'Status of a job' },
+      h('h2', {}, 'Status of a job'),
+      h(
+        'div',
+        { class: 'search' },
+        searchInput('Id of a job', options.job ?? '', (job) => choose({ job: job || undefined })),
+      ),
+      status !== undefined && ('value' in status ? statusView(status.value) : problemView(status.problem)),
     ),
     sectionView('Schedules', schedules, (page) => [
       schedulesView(page, options.schedule === undefined),
@@ -124,7 +155,12 @@ function cellView<Value>(part: Part<Value>, view: (value: Value) => ComponentChi
 }
 
 function problemsView(queues: readonly QueueSummary[]): ComponentChild {
-  const parts = queues.flatMap(({ counts, oldestSeconds, settings }) => [counts, oldestSeconds, settings])
+  const parts = queues.flatMap(({ counts, stats, oldestSeconds, settings }) => [
+    counts,
+    stats,
+    oldestSeconds,
+    settings,
+  ])
   const problems = new Set(parts.flatMap((part) => ('problem' in part ? [part.problem] : [])))
   return [...problems].slice(0, problemsMax).map(problemView)
 }

@@ -1,0 +1,60 @@
+import { type JobPriority, moveOf, newState, plainId, type Transaction } from '../../kafka/jobs/index.ts'
+import type { AddedJob } from './contract.ts'
+import type { JobStore } from './store.ts'
+
+/** Of one call of `addAll`, at the same time. */
+const writesMax = { records: 2_000, transactions: 64 } as const
+
+/** A job whose arguments are checked. */
+export interface CheckedJob {
+  readonly value: Uint8Array
+  readonly id: string | undefined
+  readonly hasStatus: boolean
+  readonly delayMs: number
+  readonly keepMs: number
+  readonly replace: boolean
+  readonly priority: JobPriority
+}
+
+/** The topics of the queue must exist. */
+export async function addJob(store: JobStore, job: CheckedJob, transaction?: Transaction): Promise<AddedJob> {
+  const { value, id, hasStatus, delayMs, keepMs, replace, priority } = job
+  const { queue } = store
+  if (priority !== 'normal') await store.preparePriority(priority)
+  const token = store.newToken()
+  const dueMs = delayMs > 0 ? Math.ceil(queue.time.wallMs() + delayMs) : 0
+  if (hasStatus) {
+    const state = { ...newState(id ?? token, dueMs), token, priority }
+    const statuses = transaction === undefined ? queue.statuses : queue.statuses.within(transaction)
+    return { id: state.id, isNew: await statuses.add(state, { value }, { keepMs, replaces: replace }) }
+  }
+  const state = { ...newState(plainId(queue.name, token), dueMs), priority }
+  const move = moveOf({ value }, state, queue.time.wallMs())
+  if (transaction === undefined) await queue.write(move)
+  else queue.keys.append(transaction, move)
+  return { id: state.id, isNew: true }
+}
+
+/** The results are in the order of the jobs. It ends early when the signal is aborted. */
+export async function addJobs(
+  store: JobStore,
+  jobs: readonly CheckedJob[],
+  signal: AbortSignal | undefined,
+): Promise<AddedJob[]> {
+  const { publisher } = store.link
+  const laneCount = jobs.some(({ hasStatus }) => hasStatus) ? writesMax.transactions : writesMax.records
+  const added: AddedJob[] = []
+  // All lanes share it, and the first that fails or is cancelled ends it for the others.
+  const left = (function* () {
+    yield* jobs.entries()
+  })()
+  const lane = async (): Promise<void> => {
+    for (const [i, job] of left) {
+      while (publisher.isFull) await publisher.hasRoom()
+      if (signal?.aborted === true) return
+      added[i] = await addJob(store, job)
+    }
+  }
+  await Promise.all(Array.from({ length: Math.min(laneCount, jobs.length) }, lane))
+  return added
+}

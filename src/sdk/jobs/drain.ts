@@ -1,0 +1,101 @@
+/**
+ * Removes the jobs that wait. Deleting their records would also delete those of running jobs, which are before them, and lose
+ * these if their worker dies. So it takes the jobs like a worker, and finishes them at once.
+ */
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
+import { extentsOf, type StoredJob, stateOf } from '../../kafka/jobs/index.ts'
+import { Member } from './member.ts'
+import { type JobStore, redeliveryMs } from './store.ts'
+
+const recordsPerStep = 500
+
+/** Resolves with the number of jobs. It ends early when the signal is aborted. */
+export async function drainQueue(
+  store: JobStore,
+  client: KafkaClient,
+  { delayed, signal }: { readonly delayed: boolean; readonly signal: AbortSignal | undefined },
+): Promise<number> {
+  let count = delayed ? await drainLevels(store, client, signal) : 0
+  for (const priority of await store.queue.priorities(client))
+    count += await drainTopic(store, client, store.queue.topics[priority], signal)
+  return count
+}
+
+/** From the highest level down, which is the way that workers move jobs meanwhile. */
+async function drainLevels(
+  store: JobStore,
+  client: KafkaClient,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const { queue } = store
+  let count = 0
+  for (let below = Number.POSITIVE_INFINITY; ; ) {
+    const level = (await extentsOf(client, queue.topics.delayed)).findLast(
+      ({ partition }) => partition < below,
+    )
+    if (level === undefined) return count
+    const { topic, partition, end } = level
+    try {
+      for (let offset = level.start; offset < end; ) {
+        if (signal?.aborted === true) return count
+        const page = await queue.read(client, { topic, partition, offset })
+        count += await forget(store, page.records)
+        offset = page.end
+        await deleteRecords(client, [{ topic, partition, offset }])
+      }
+      below = partition
+    } catch (error) {
+      // A worker has moved the page, so the level begins later now.
+      if (!isQuorateError(error, 'offset-out-of-range')) throw error
+    }
+  }
+}
+
+async function drainTopic(
+  store: JobStore,
+  client: KafkaClient,
+  topic: string,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const ends = new Map((await extentsOf(client, topic)).map(({ partition, end }) => [partition, end]))
+  if (ends.size === 0) return 0
+  const member = new Member(store.link, client, topic, () => undefined, redeliveryMs)
+  let count = 0
+  try {
+    await member.consumer.join()
+    for (let hasOld = true; hasOld && signal?.aborted !== true; ) {
+      const records = await client.retry(() => take(member))
+      count += await forget(store, records)
+      if ((await Promise.all(records.map((record) => record.acknowledge('accept')))).includes(false))
+        throw new QuorateError('outcome-unknown', `drain: some jobs of ${topic} may come back; call it again`)
+      hasOld = records.some(({ partition, offset }) => offset < (ends.get(partition) ?? 0))
+    }
+  } finally {
+    await member.leave()
+    member.end()
+  }
+  await store.trim(client, topic)
+  return count
+}
+
+/** Asks each leader once. */
+async function take({ consumer }: Member): Promise<HeldRecord[]> {
+  const { responseCount } = consumer
+  const records = [...(await consumer.poll(recordsPerStep, 0))]
+  try {
+    while (consumer.isFetching) records.push(...(await consumer.poll(0)))
+  } catch (error) {
+    // The next step asks that leader again.
+    if (records.length === 0) throw error
+  }
+  if (consumer.responseCount > responseCount || records.length > 0) return records
+  throw new QuorateError('timeout', 'drain: the queue has not responded')
+}
+
+/** Deletes the statuses. Returns how many of the records were jobs that could still run. */
+async function forget({ queue }: JobStore, records: readonly StoredJob[]): Promise<number> {
+  const states = records.map((record) => stateOf(record))
+  const live = await Promise.all(states.map((state) => state.token === '' || queue.statuses.forget(state)))
+  return live.filter(Boolean).length
+}

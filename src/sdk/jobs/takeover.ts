@@ -1,0 +1,81 @@
+/** A topic of a queue may exist already: a producer of jobs can have created it on the way. But workers delete its records. */
+import { isQuorateError, QuorateError } from '../../base/util/index.ts'
+import {
+  committedOffsets,
+  configureTopic,
+  createTopic,
+  type KafkaClient,
+  listGroups,
+  topicConfiguration,
+} from '../../kafka/client/index.ts'
+import { extentsOf } from '../../kafka/jobs/index.ts'
+
+/** Nothing expires: workers delete what is done, which frees whole segments. */
+const topicSettings: ReadonlyMap<string, string> = new Map([
+  ['cleanup.policy', 'delete'],
+  ['retention.ms', '-1'],
+  ['retention.bytes', '-1'],
+  ['segment.bytes', `${16 * 1024 * 1024}`],
+])
+/** Groups whose offsets are read at the same time. */
+const groupsPerStep = 32
+
+/** Refuses a topic that is somebody's table or that consumers read, and warns of other records. Error `invalid-argument`. */
+export async function checkTakeover(
+  client: KafkaClient,
+  topic: string,
+  warn: (text: string) => void,
+): Promise<void> {
+  const refuse = (reason: string): never => {
+    const text = `${reason}, and a queue would delete its records; give the queue another name`
+    throw new QuorateError('invalid-argument', text)
+  }
+  try {
+    await client.topics([topic])
+    const own = (await topicConfiguration(client, topic)).filter(({ isOwn }) => isOwn)
+    const settings = new Map(own.map(({ name, value }) => [name, value]))
+    if ([...topicSettings].every(([name, value]) => settings.get(name) === value)) return
+    if (settings.get('cleanup.policy')?.includes('compact')) refuse(`the topic ${topic} is compacted`)
+    if ((await extentsOf(client, topic)).length === 0) return
+  } catch (error) {
+    if (isQuorateError(error, 'topic-not-found')) return
+    throw error
+  }
+  const reader = await readerOf(client, topic)
+  if (reader !== undefined) refuse(`the consumer group ${reader} reads the topic ${topic}`)
+  warn(
+    `a job queue takes over the topic ${topic}: its records count as jobs, and are deleted when they are done`,
+  )
+}
+
+/** A topic that a producer has created would lose jobs to its retention. */
+export async function createOrTakeOver(client: KafkaClient, name: string, partitions: number): Promise<void> {
+  await client.retry(async () => {
+    try {
+      await createTopic(client, { name, partitions, replicas: undefined, configuration: topicSettings })
+    } catch (error) {
+      if (!isQuorateError(error, 'topic-exists')) throw error
+      await configureTopic(client, name, topicSettings)
+    }
+  })
+}
+
+/** A consumer group with offsets in the topic, of those that the user may see. */
+async function readerOf(client: KafkaClient, topic: string): Promise<string | undefined> {
+  const groups = (await listGroups(client)).map(({ name }) => name)
+  const reads = async (group: string): Promise<boolean> => {
+    try {
+      return (await committedOffsets(client, group)).some((offset) => offset.topic === topic)
+    } catch (error) {
+      // It is a share group, or was deleted meanwhile.
+      if (isQuorateError(error) && !error.retriable) return false
+      throw error
+    }
+  }
+  while (groups.length > 0) {
+    const some = groups.splice(0, groupsPerStep)
+    const reader = some[(await Promise.all(some.map(reads))).indexOf(true)]
+    if (reader !== undefined) return reader
+  }
+  return undefined
+}
