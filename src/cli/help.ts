@@ -17,7 +17,7 @@ Usage:
   quorate lock, elect        run a command on one machine at a time; see quorate lock --help
   quorate topic, group       show and change topics and consumer groups of a cluster; see quorate topic --help
   quorate webhook            deliver the records of a topic to an HTTP endpoint; see quorate webhook --help
-  quorate jobs               show job queues, and retry their dead letters; see quorate jobs --help
+  quorate jobs               show and steer job queues and their jobs; see quorate jobs --help
   quorate schemas            show the subjects of the schema registry, and compare versions; see quorate schemas --help
   quorate redis              run commands of Redis; see quorate redis --help
   quorate user, role, auth   manage users, permissions and access control; see quorate user --help

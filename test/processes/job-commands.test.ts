@@ -5,7 +5,7 @@ import { startTestCluster } from '../../src/testing.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { eventually, runToEnd } from './harness.ts'
 
-test('the commands show a queue, and repair its dead letters', async (t) => {
+test('the commands show and steer a queue, and repair its dead letters', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await startTestCluster({ nodes: 3 })
   t.after(() => cluster.close())
@@ -39,8 +39,8 @@ test('the commands show a queue, and repair its dead letters', async (t) => {
   assert.equal(await output('pause', 'mails'), 'queue mails: paused\n')
   assert.equal(
     await output('describe', 'mails'),
-    `QUEUE STATE PENDING DELAYED DEAD OLDEST (S)
-mails paused 0 0 3 -
+    `QUEUE STATE PENDING DELAYED DEAD OLDEST (S) RUNNING OVERDUE WORKERS
+mails paused 0 0 3 - 0 0 0
 rate limit: 5 in 1000 ms
 SCHEDULE WHEN MISSED LAST NEXT
 nightly 30 2 * * * in Europe/Berlin last - TIME
@@ -62,4 +62,31 @@ nightly 30 2 * * * in Europe/Berlin last - TIME
   assert.equal(await output('cancel', 'mails', 'a'), 'cancelled job a\n')
   assert.match(await output('get', 'mails', 'a'), /^cancelled TIME 0 - no /m)
   assert.equal(await refusal('describe', 'mail'), '1 quorate: there is no queue mail')
+
+  const exports = follower.client.jobs<string, string, string>('exports', { results: true })
+  const markup = '\u001b[2J'
+  await exports.addAll([
+    { id: 'later', data: 'later', delayMs: 3_600_000 },
+    { id: 'plain', data: 'plain' },
+    { id: `urgent${markup}`, data: 'urgent', priority: 'high' },
+  ])
+  assert.match(await output('list'), /^exports stalled 2 1 0 \d+ 0 0 0$/m)
+  assert.equal(await output('waiting', 'exports', '--limit=1'), 'TIME urgent\\u{1b}[2J high "urgent"\n')
+  assert.equal(await output('concurrency', 'exports', '1'), 'queue exports: concurrency 1\n')
+  assert.equal(await output('postpone', 'exports', 'later', '--for=2h'), 'postponed job later\n')
+  assert.ok(JSON.parse(await output('delayed', 'exports', '--json')).dueMs > Date.now() + 7_000_000)
+  const released = Promise.withResolvers<string>()
+  await exports.work(({ progress }) => {
+    progress('half')
+    return released.promise
+  })
+  for await (const { progress } of exports.watch(`urgent${markup}`)) if (progress !== undefined) break
+  assert.match(await output('running', 'exports'), /^TIME urgent\S+ high "urgent" progress: "half"\n$/)
+  assert.equal(await output('drain', 'exports', '--delayed'), 'jobs removed: 2\n')
+  released.resolve(markup)
+  assert.match(
+    await output('wait', 'exports', `urgent${markup}`),
+    /priority: high\nprogress: "half"\nresult: "\\u001b\[2J"\n$/,
+  )
+  assert.equal(await refusal('wait', 'mails', 'a'), '1 quorate: job a is cancelled')
 })

@@ -1,6 +1,13 @@
 import { print, shownLines, shownValue } from '../../base/terminal/index.ts'
-import { QuorateError, utf8Decode } from '../../base/util/index.ts'
-import { queueNames, timingText } from '../../kafka/jobs/index.ts'
+import { isQuorateError, QuorateError, utf8Decode } from '../../base/util/index.ts'
+import {
+  countsIn,
+  isStalled,
+  type JobStatus,
+  type ListedState,
+  queueNames,
+  timingText,
+} from '../../kafka/jobs/index.ts'
 import type { DeadLetterOptions, Jobs } from '../../sdk/jobs/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import type { KeyArguments } from '../shared/key-arguments.ts'
@@ -9,8 +16,13 @@ import { openKafkaClient } from '../topics/kafka-client.ts'
 
 type Queue = Jobs<Uint8Array>
 
+const pageLength = 500
+/** Of the data in a line. */
+const previewLength = 200
+
+/** A delay can end behind the last date. */
 const timeOf = (timeMs: number | undefined): string | undefined =>
-  timeMs === undefined ? undefined : new Date(timeMs).toISOString()
+  timeMs === undefined ? undefined : (new Date(timeMs).toJSON() ?? 'never')
 
 async function namesOfQueues(args: KeyArguments): Promise<string[]> {
   const client = await openKafkaClient(args)
@@ -24,21 +36,36 @@ async function existing(client: Client, args: KeyArguments, name: string): Promi
 }
 
 async function summaryOf(queue: Queue) {
-  const [counts, oldestMs, settings] = await Promise.all([
-    queue.counts(),
+  // A member with an older release has only the counts.
+  const readStats = queue.stats().catch((error: unknown) => {
+    if (isQuorateError(error, 'unimplemented')) return undefined
+    throw error
+  })
+  const [stats, oldestMs, settings] = await Promise.all([
+    readStats,
     queue.oldestPendingMs(),
     queue.settings(),
   ])
-  return { name: queue.name, ...counts, oldestMs, ...settings }
+  const counts = stats === undefined ? await queue.counts() : countsIn(stats)
+  return {
+    name: queue.name,
+    ...counts,
+    oldestMs,
+    ...settings,
+    ...stats,
+    isStalled: stats && isStalled(stats),
+  }
 }
 
 function printSummaries(summaries: readonly Awaited<ReturnType<typeof summaryOf>>[]): void {
   printTable(
-    ['QUEUE', 'STATE', 'PENDING', 'DELAYED', 'DEAD', 'OLDEST (S)'],
-    summaries.map(({ name, isPaused, pending, delayed, dead, oldestMs }) => [
-      ...[name, isPaused ? 'paused' : 'running', pending, delayed, dead],
-      oldestMs && Math.max(0, Math.round((Date.now() - oldestMs) / 1_000)),
-    ]),
+    ['QUEUE', 'STATE', 'PENDING', 'DELAYED', 'DEAD', 'OLDEST (S)', 'RUNNING', 'OVERDUE', 'WORKERS'],
+    summaries.map((summary) => {
+      const { name, isPaused, pending, delayed, dead, oldestMs, running, overdue, workers } = summary
+      const state = isPaused ? 'paused' : summary.isStalled ? 'stalled' : 'running'
+      const oldestSeconds = oldestMs && Math.max(0, Math.round((Date.now() - oldestMs) / 1_000))
+      return [name, state, pending, delayed, dead, oldestSeconds, running, overdue, workers]
+    }),
   )
 }
 
@@ -64,6 +91,7 @@ export async function runDescribe(client: Client, args: KeyArguments): Promise<v
   printSummaries([summary])
   if (summary.rateLimit !== undefined)
     print(`rate limit: ${summary.rateLimit.count} in ${summary.rateLimit.perMs} ms\n`)
+  if (summary.concurrency !== undefined) printLine(`concurrency: at most ${summary.concurrency}`)
   if (schedules.length === 0) return
   printTable(
     ['SCHEDULE', 'WHEN', 'MISSED', 'LAST', 'NEXT'],
@@ -75,6 +103,43 @@ export async function runDescribe(client: Client, args: KeyArguments): Promise<v
       timeOf(each.nextMs),
     ]),
   )
+}
+
+/** Each page is printed when it is read, since there may be millions of jobs. */
+export async function runJobs(client: Client, args: KeyArguments, state: ListedState): Promise<void> {
+  const queue = await existing(client, args, args.name('the queue'))
+  let leftCount = args.count('limit', 1) ?? Number.POSITIVE_INFINITY
+  let after: string | undefined
+  do {
+    const page = await queue.list(state, { after, limit: Math.min(leftCount, pageLength) })
+    for (const { id, priority, attempts, dueMs, status, bytes } of page.jobs) {
+      const progress = status?.progress
+      const reported = progress === undefined ? '' : `  progress: ${JSON.stringify(progress)}`
+      if (args.isJson) printJson({ id, priority, attempts, dueMs, progress, data: textOf(bytes) })
+      else
+        printLine(`${timeOf(dueMs)}  ${id}  ${priority}  ${textOf(bytes).slice(0, previewLength)}${reported}`)
+    }
+    leftCount -= page.jobs.length
+    after = page.next
+  } while (after !== undefined && leftCount > 0)
+}
+
+export async function runDrain(client: Client, args: KeyArguments): Promise<void> {
+  const queue = await existing(client, args, args.name('the queue'))
+  const removed = await queue.drain({ delayed: args.has('delayed') })
+  printResult(args, `jobs removed: ${removed}`, { removed })
+}
+
+export async function runConcurrency(client: Client, args: KeyArguments): Promise<void> {
+  const [name = '', limit = ''] = args.exactly('QUEUE', 'LIMIT')
+  if (!/^([1-9]\d{0,8}|none)$/i.test(limit))
+    throw new QuorateError(
+      'flag-invalid',
+      `the limit must be a whole number from 1 on, or "none", not "${limit}"`,
+    )
+  const concurrency = Number(limit) || undefined
+  await (await existing(client, args, name)).setConcurrency(concurrency)
+  printResult(args, `queue ${name}: concurrency ${concurrency ?? 'without a limit'}`, { name, concurrency })
 }
 
 /** Each letter is printed when it is read, since there may be millions. */
@@ -130,13 +195,36 @@ export async function runGet(client: Client, args: KeyArguments): Promise<void> 
   const status = await (await existing(client, args, name)).get(id)
   if (status === undefined)
     throw new QuorateError('key-not-found', `no job that was added with the id ${id} is known`)
-  const { state, timeMs, attempts, dueMs, error } = status
-  if (args.isJson) printJson(status)
-  else
-    printTable(
-      ['STATE', 'SINCE', 'FAILED', 'DUE', 'ERROR'],
-      [[state, timeOf(timeMs), attempts, timeOf(dueMs), error]],
-    )
+  printStatus(args, status)
+}
+
+export async function runWait(client: Client, args: KeyArguments): Promise<void> {
+  const [name = '', id = ''] = args.exactly('QUEUE', 'ID')
+  let last: JobStatus | undefined
+  for await (last of (await existing(client, args, name)).watch(id)) printStatus(args, last)
+  if (last?.state !== 'finished') throw new QuorateError('job-failed', `job ${id} is ${last?.state}`)
+}
+
+function printStatus(args: KeyArguments, status: JobStatus): void {
+  if (args.isJson) return printJson(status)
+  const { state, timeMs, attempts, dueMs, error, priority, progress, result } = status
+  printTable(
+    ['STATE', 'SINCE', 'FAILED', 'DUE', 'ERROR'],
+    [[state, timeOf(timeMs), attempts, timeOf(dueMs), error]],
+  )
+  if (priority !== undefined) printLine(`priority: ${priority}`)
+  if (progress !== undefined) printLine(`progress: ${JSON.stringify(progress)}`)
+  if (result !== undefined) printLine(`result: ${JSON.stringify(result)}`)
+}
+
+export async function runPostpone(client: Client, args: KeyArguments): Promise<void> {
+  const [name = '', id = ''] = args.exactly('QUEUE', 'ID')
+  const delayMs = args.durationMs('for', 0)
+  if (delayMs === undefined)
+    throw new QuorateError('flag-invalid', 'say how long with --for, such as --for 10m')
+  if (!(await (await existing(client, args, name)).postpone(id, delayMs)))
+    throw new QuorateError('key-not-found', `no job that was added with the id ${id} waits`)
+  printResult(args, `postponed job ${id}`, { id, isPostponed: true })
 }
 
 export async function runCancel(client: Client, args: KeyArguments): Promise<void> {

@@ -1,3 +1,4 @@
+import { listedStates } from '../../kafka/jobs/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import { accessCommand } from '../access/auth-calls.ts'
 import * as roles from '../access/role-commands.ts'
@@ -50,12 +51,20 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['elect', withClient(ownerFlags, runElect)],
   ['jobs list', withClient({}, jobs.runList)],
   ['jobs describe', withClient({}, jobs.runDescribe)],
+  ...listedStates.map((state): [string, KeyCommand] => [
+    `jobs ${state}`,
+    withClient({ limit: { type: 'string' } }, (client, args) => jobs.runJobs(client, args, state)),
+  ]),
+  ['jobs drain', withClient({ delayed: isSet }, jobs.runDrain)],
+  ['jobs concurrency', withClient({}, jobs.runConcurrency)],
   ['jobs dead', withClient({ stacks: isSet }, jobs.runDead)],
   ['jobs retry', withClient({ all: isSet }, jobs.runRetry)],
   ['jobs delete', withClient({ all: isSet }, jobs.runDelete)],
   ['jobs pause', withClient({}, (client, args) => jobs.runPause(client, args, true))],
   ['jobs resume', withClient({}, (client, args) => jobs.runPause(client, args, false))],
   ['jobs get', withClient({}, jobs.runGet)],
+  ['jobs wait', withClient({}, jobs.runWait)],
+  ['jobs postpone', withClient({ for: { type: 'string' } }, jobs.runPostpone)],
   ['jobs cancel', withClient({}, jobs.runCancel)],
   ['schemas list', { flags: registryFlags, run: schemas.runList }],
   ['schemas describe', { flags: registryFlags, run: schemas.runDescribe }],
