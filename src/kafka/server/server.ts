@@ -66,6 +66,8 @@ export interface KafkaServer {
   readonly counts: Readonly<KafkaCounts>
   /** The share groups in the partitions that this node leads. */
   measureShares(): Promise<MeasuredShares>
+  /** Undefined if another node coordinates the group. */
+  shareMemberCount(group: string): number | undefined
   /**
    * Can be called for several addresses. `isLoginRequired`: clients there must authenticate, even while there is no access
    * control. `network` replaces that of the options. Errors: `address-in-use`, `address-invalid`.
@@ -123,6 +125,8 @@ export function createKafkaServer(options: KafkaServerOptions): KafkaServer {
   return {
     counts,
     measureShares: () => shares.measures.read(),
+    shareMemberCount: (group) =>
+      groups.useIfHosted(group, (all) => all.shares.describe(group)?.members.length ?? 0),
     listen: (address, isLoginRequired, other) => connections.listen(address, isLoginRequired, other),
     async stop() {
       groups.stop()

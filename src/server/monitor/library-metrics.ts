@@ -1,4 +1,5 @@
 // The metrics of job queues and stream programs. Both are libraries, so a node knows only their topics and offsets.
+import type { MeasuredQueue } from './job-measures.ts'
 import type { Family } from './metric-text.ts'
 import type { ConsumerLag, MeasuredTopics } from './topic-measures.ts'
 import { bounded, counter, gauge } from './topic-metrics.ts'
@@ -35,6 +36,23 @@ export function libraryFamilies({
       programs.map(([program, { deadLetters }]) => ({ labels: { program }, value: deadLetters })),
     ),
   ]
+}
+
+export function queueFamilies(queues: readonly MeasuredQueue[]): readonly Family[] {
+  const helps = {
+    waiting: 'Jobs that are due and not with a worker, in the partitions that this member leads.',
+    running: 'Jobs that workers hold, in the partitions that this member leads.',
+    delayed: 'Jobs that wait for their time, in the partitions that this member leads.',
+    overdue:
+      'Delayed jobs that are due and that no worker has moved on, in the partitions that this member leads.',
+    workers: 'Workers of a job queue, on their coordinator.',
+  }
+  return (Object.keys(helps) as (keyof typeof helps)[]).map((name) => {
+    const samples = queues.flatMap(({ queue, [name]: value }) =>
+      value === undefined ? [] : { labels: { queue }, value },
+    )
+    return gauge(`quorate_jobs_${name}`, helps[name], bounded(samples))
+  })
 }
 
 function countsOfPrograms(lags: readonly ConsumerLag[]): Map<string, { late: number; deadLetters: number }> {

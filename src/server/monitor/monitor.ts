@@ -15,7 +15,8 @@ import { clockFamily, peerFamilies, readinessFamily, readinessOf, restartFamily 
 import { History } from './history.ts'
 import { readingOf } from './history-reading.ts'
 import { addressText, type Instruments } from './instruments.ts'
-import { libraryFamilies } from './library-metrics.ts'
+import { measureQueues } from './job-measures.ts'
+import { libraryFamilies, queueFamilies } from './library-metrics.ts'
 import { LoopLagWindow } from './loop-lag.ts'
 import { type Family, metricText, withoutNames } from './metric-text.ts'
 import { nodeFamilies } from './metrics.ts'
@@ -191,9 +192,15 @@ export class ServerMonitor implements StatusSource {
     const { instruments, wired } = this.#parts
     const { redis, webhooks } = wired.served ?? {}
     const measured = await this.#topics.read()
+    const memberCount = (group: string): number | undefined => wired.served?.kafka.shareMemberCount(group)
+    const queues = await measureQueues(
+      { broker: wired.broker, nowMs: wired.platform.time.wallMs(), memberCount },
+      measured,
+    )
     const ofTopics = [
       ...topicFamilies(measured),
       ...libraryFamilies(measured),
+      ...queueFamilies(queues),
       transactionFamily(openTransactionsOf(wired)),
       ...webhookFamilies(webhooks?.counts ?? new Map()),
       webhookProblemFamily(webhooks?.problems() ?? new Map()),

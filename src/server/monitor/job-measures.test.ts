@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { eventually } from '../../../test/processes/harness.ts'
+import { isLeftOut } from '../../../test/support/slow.ts'
+import { startTestCluster } from '../../testing.ts'
+
+test('the nodes together count each job of a queue once, and its workers', async (t) => {
+  if (isLeftOut(t)) return
+  await using cluster = await startTestCluster({ nodes: 3 })
+  const mails = cluster.client.jobs<string>('mails')
+  const shows = (expected: Record<string, number>) =>
+    eventually('the metrics of the queue', async () => {
+      const texts = await Promise.all(
+        cluster.endpoints.map(async (at) => (await fetch(`http://${at}/metrics`)).text()),
+      )
+      const sums: Record<string, number> = {}
+      for (const [, name = '', value] of texts
+        .join('')
+        .matchAll(/^quorate_jobs_([a-z]+)\{queue="mails"\} (\d+)$/gm))
+        sums[name] = (sums[name] ?? 0) + Number(value)
+      assert.deepEqual(sums, expected)
+      return true
+    })
+  await mails.addAll([
+    { data: 'now' },
+    { data: 'urgent', priority: 'high' },
+    { data: 'overdue', delayMs: 50 },
+    { data: 'later', delayMs: 3_600_000 },
+  ])
+  await shows({ waiting: 2, running: 0, delayed: 2, overdue: 1, workers: 0 })
+  const released = Promise.withResolvers<void>()
+  await mails.work(() => released.promise)
+  await shows({ waiting: 2, running: 1, delayed: 1, overdue: 0, workers: 1 })
+  released.resolve()
+})
