@@ -7,6 +7,7 @@
 
 export type {
   Address,
+  ClockFollower,
   Connection,
   ConnectionHandlers,
   Disk,
@@ -20,6 +21,7 @@ export type {
   MaybePlace,
   Network,
   OpenOptions,
+  TestClock,
   Time,
   Timer,
 } from './base/io/index.ts'
@@ -29,6 +31,7 @@ export type { Versions } from './sdk/embedded/index.ts'
 export type { Client } from './sdk/recipes/index.ts'
 export type { FlagName, ServerStatus } from './server/main/index.ts'
 export {
+  type AdvanceOptions,
   type NodeChoice,
   type SavedState,
   startTestCluster,

@@ -36,9 +36,9 @@ describe('the examples', { concurrency: true }, () => {
   const forVitest = withHooksOfJest("import { afterAll, beforeAll, beforeEach, test } from 'vitest'\n")
   const forJest = withHooksOfJest('').replace(/^import (.*) from (.*)$/gm, 'const $1 = require($2)')
   for (const [command, name, example, passed] of [
-    ['node --test', 'orders.test.mjs', testFile, /^(?:ℹ|#) pass 3$/m],
-    ['vitest run', 'orders.test.mjs', forVitest, /Tests +3 passed/],
-    ['jest', 'orders.test.js', forJest, /^Tests: +3 passed/m],
+    ['node --test', 'orders.test.mjs', testFile, /^(?:ℹ|#) pass 4$/m],
+    ['vitest run', 'orders.test.mjs', forVitest, /Tests +4 passed/],
+    ['jest', 'orders.test.js', forJest, /^Tests: +4 passed/m],
   ] as const) {
     test(`pass with ${command}, and their run ends by itself`, async () => {
       const directory = join(project, `with-${command.split(' ')[0]}`)

@@ -34,4 +34,4 @@ export {
 } from './object-store.ts'
 export { type Protocol, schedulerOf } from './scheduler.ts'
 export { type Share, type Task, wholeSliceMs } from './share.ts'
-export { sleep, type Time, type Timer } from './time.ts'
+export { type ClockFollower, sleep, sleepUntil, type TestClock, type Time, type Timer } from './time.ts'

@@ -15,6 +15,26 @@ export interface Time {
   yieldBulkTurn(): Promise<void>
   /** For a clock that stands still during work: what the scheduler counts for each piece of it. */
   readonly workMsMin?: number
+  /** Only in a test cluster and its clients. */
+  readonly testClock?: TestClock
+}
+
+/** Moves the wall clock of a test cluster and its clients forward in steps. The monotonic clock stays as it is. */
+export interface TestClock {
+  /** How far the wall clock is ahead of the real one. */
+  readonly offsetMs: number
+  /** Aborted after the next step. */
+  readonly moved: AbortSignal
+  /** No step begins before the follower has caught up. Returns the function that ends this. */
+  follow(follower: ClockFollower): () => void
+}
+
+/** A part of a program that has work at certain times of the wall clock. */
+export interface ClockFollower {
+  /** Grows with each piece of work that it begins, which may make work for another follower. */
+  readonly begunCount: number
+  /** Resolves with what it has still to do by now, in words, or else with the time of its next work. That may be infinite. */
+  look(): Promise<{ readonly busy: string } | { readonly nextMs: number }>
 }
 
 export interface Timer {
@@ -33,4 +53,13 @@ export function sleep(time: Time, delayMs: number, ...signals: readonly AbortSig
     const timer = time.startTimer(delayMs, signals.length === 0 ? resolve : end)
     for (const signal of signals) signal.addEventListener('abort', end)
   })
+}
+
+/** The wall clock may jump, so a long wait for it looks again. */
+const wallWaitMsMax = 60_000
+
+/** Like `sleep`, until a time of the wall clock. It can also resolve earlier, so the caller has to look at the clock again. */
+export function sleepUntil(time: Time, wallMs: number, ...signals: readonly AbortSignal[]): Promise<void> {
+  const delayMs = Math.min(Math.max(0, Math.ceil(wallMs - time.wallMs())), wallWaitMsMax)
+  return sleep(time, delayMs, ...signals, ...(time.testClock === undefined ? [] : [time.testClock.moved]))
 }

@@ -114,6 +114,8 @@ export interface ConsistentCore extends ConsistentCoreReads {
   beginRestore(): { write(chunk: Uint8Array): void; finish(): void }
   /** A lease that changes gets a new record. Error: that of a read while a snapshot is installed. */
   leaseRecords(): readonly LeaseRecord[]
+  /** A test has advanced the wall clock, which the leader otherwise reads only once. */
+  followWallClock(nowMs: number, wallMs: number): void
   maintain(): boolean
   /** This replica's store has removed everything that a compaction at this revision allows. 0: never compacted. */
   readonly compactionFinishedRevision: number
@@ -625,6 +627,10 @@ class Core implements ConsistentCore {
     const seconds = this.#deadlines.renew(BigInt.asUintN(64, id), nowMs)
     if (seconds !== undefined) return seconds
     throw new QuorateError('leader-changed', 'the lease has expired and its revoke is in progress')
+  }
+
+  followWallClock(nowMs: number, wallMs: number): void {
+    this.#deadlines.followWallClock(nowMs, wallMs)
   }
 
   isCheckpointed(id: LeaseId): boolean {

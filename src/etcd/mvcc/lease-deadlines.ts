@@ -111,6 +111,17 @@ export class LeaseDeadlines {
     }
   }
 
+  /** For a test clock: the leases with a deadline follow the wall clock once more, as under a new leader. */
+  followWallClock(nowMs: number, wallMs: number): void {
+    this.#setNow(nowMs)
+    for (const { id, deadlineMs } of this.#options.table.values()) {
+      const clock = this.#clocks?.get(id)
+      if (clock === undefined || deadlineMs === undefined) continue
+      clock.endMs = Math.min(clock.endMs, nowMs + deadlineMs - wallMs)
+      this.#wakeAt(id, clock, wakeOf(clock))
+    }
+  }
+
   granted(lease: LeaseRecord): void {
     if (this.#clocks !== undefined) this.#granted.push(lease)
   }

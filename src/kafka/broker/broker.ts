@@ -19,7 +19,7 @@ import type {
 import { AppendListeners } from './append-listeners.ts'
 import { ReplicaHolds, TopicBackups } from './backups/index.ts'
 import { changesOfTopics, LoggedSettings, TopicChanges } from './changes/index.ts'
-import { CleanupSchedule } from './cleanup/index.ts'
+import { CleanupSchedule, countSkippedTime } from './cleanup/index.ts'
 import {
   type AcceptedRecords,
   type Append,
@@ -280,6 +280,15 @@ export class TopicBroker implements Broker {
     this.restores.stop()
     this.#waiters.rejectAll(new QuorateError('stopped', 'this node is shutting down'))
     await this.#cleanup.stop()
+  }
+
+  /** A test has advanced the wall clock. Resolves when the records that this node leads have aged and expired accordingly. */
+  async followWallClock(skippedMs: number): Promise<void> {
+    await countSkippedTime(this.partitionGroups, (id) => this.topicById(id), {
+      skippedMs,
+      nowMs: this.#options.time.wallMs(),
+    })
+    await this.#cleanup.keepHouseNow()
   }
 
   // ---- brokers ----------------------------------------------------------------------------------------------------

@@ -21,6 +21,12 @@ export function advanceClock({ clockMs, lastTimeMs }: ClockState, timeMs: number
   return { clockMs: clockMs + stepMs, lastTimeMs: timeMs }
 }
 
+/** The times of commands that make the clock count all from `startMs` to `endMs`, whatever the command before them had. */
+export function clockSteps(startMs: number, endMs: number): number[] {
+  const count = Math.ceil((endMs - startMs) / stepMsMax)
+  return Array.from({ length: count + 1 }, (_, i) => Math.min(startMs + i * stepMsMax, endMs))
+}
+
 /** Leader tasks, as `replication` calls them: a command that changes nothing, when the group is quiet. */
 export class ClockTasks {
   readonly #appliedCommands: () => number

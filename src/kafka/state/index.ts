@@ -41,6 +41,7 @@
  * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-batches` and `restored-log` (from a
  * backup), `holds`, `command-codec`.
  */
+export { clockSteps } from './group-clock.ts'
 export { startOfLast, unreadBytes } from './backlog.ts'
 export {
   decodeEventCommand,

@@ -22,6 +22,8 @@ interface Reading {
   readonly receivedMs: number
   /** The number of nodes whose clocks agree with that of the peer. */
   readonly agreeing: number
+  /** A test moves the clocks of all nodes together, which outdates the reading. */
+  readonly testOffsetMs: number | undefined
 }
 
 const periodMs = 500
@@ -103,8 +105,9 @@ export class ClockFence {
   }
 
   /** Whether the offset is too large for certain. The peer has read its clock at some moment of the round trip. */
-  #differs({ wallMs, sentMs, receivedMs }: Reading): boolean {
+  #differs({ wallMs, sentMs, receivedMs, testOffsetMs }: Reading): boolean {
     const { time, errorMs } = this.#options
+    if (testOffsetMs !== time.testClock?.offsetMs) return false
     const nowMs = time.monotonicMs()
     const aheadMs = wallMs + nowMs - time.wallMs()
     const allowedMs = errorMs + 1 + drift * (nowMs - sentMs)
@@ -126,11 +129,11 @@ export class ClockFence {
 
   async #read(id: NodeId): Promise<void> {
     const { members, time } = this.#options
-    const sentMs = time.monotonicMs()
+    const [sentMs, testOffsetMs] = [time.monotonicMs(), time.testClock?.offsetMs]
     try {
       const reader = new ByteReader(await members.ask(id, request, { timeoutMs: periodMs, isSentOnce: true }))
       const [wallMs, agreeing] = [reader.u53(), reader.varint()]
-      this.#readings.set(id, { wallMs, agreeing, sentMs, receivedMs: time.monotonicMs() })
+      this.#readings.set(id, { wallMs, agreeing, sentMs, receivedMs: time.monotonicMs(), testOffsetMs })
     } catch (error) {
       if (!isQuorateError(error)) throw error
     }

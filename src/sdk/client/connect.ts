@@ -17,6 +17,7 @@ import { loadChannels, loadMessaging } from './lazy.cjs'
 import { Members } from './members.ts'
 import { RemoteRedis } from './redis.ts'
 import { RemoteStore } from './remote-store.ts'
+import { timeAt } from './test-clocks.ts'
 import { type TokenOption, TokenSource } from './token-source.ts'
 
 export interface ClientOptions {
@@ -66,13 +67,14 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
   const settings = readOptions(options)
   const { tls, login } = settings
   const endpoints = readEndpoints(members, tls !== undefined)
+  const clock = timeAt(endpoints.flatMap(({ at }) => ('host' in at ? at : [])))
   const closing = new AbortController()
   const store = new RemoteStore(new Members(endpoints, tls ?? {}), login, closing, () => redis.close())
   const recipes = createCoordination({
     store,
     grantWithDeadline: RemoteStore.deadlineGrantOf(store),
-    time: createNodeTime(),
-    backgroundTime: createQuietTime(),
+    time: createNodeTime(clock),
+    backgroundTime: createQuietTime(clock),
     entropy: createNodeEntropy(),
     closing: closing.signal,
   })
@@ -85,7 +87,7 @@ export function connect(members: Addresses | ClientOptions, options?: ClientOpti
     login,
     tls: () => tlsOptionsOf(tls ?? {}),
   }
-  const time = createQuietTime()
+  const time = createQuietTime(clock)
   const redis: RemoteRedis = new RemoteRedis({ view, endpoints, login, tls: tls ?? {} })
   const redisCalls: Pick<Client, 'versions' | 'findRedisUrl'> = {
     versions: createVersions({ run: (words, signal) => redis.run(words, signal), calls, time }),
@@ -108,7 +110,7 @@ function connectToBrokers(settings: Settings): BrokerClient {
   const route = async () => routeOf(settings, brokers)
   const close = (): Promise<void> => holdings.close('this client is closed', () => undefined)
   return {
-    ...lazyMessaging({ route, registry, calls, time: createQuietTime() }, holdings),
+    ...lazyMessaging({ route, registry, calls, time: createQuietTime(timeAt(brokers)) }, holdings),
     close,
     [Symbol.asyncDispose]: close,
   }

@@ -19,6 +19,7 @@
  * `unary-call`, `refusals` (the retry policy), `watch`; `credentials`, `token-source`, `members` (failover), `endpoints`,
  * `brokers`, `dial`; `connection` (HTTP/2 and gRPC), `call-end`, `liveness`. `member-client` gives the command line raw calls on
  * the same connection. `discovery` finds the Kafka and Redis addresses, and `redis` sends the requests of `versions`.
+ * `test-clocks` lets a client follow the clock of a test cluster.
  *
  * Sources: grpc/doc/PROTOCOL-HTTP2.md, RFC 9113, and the documentation of the etcd v3 API.
  */
@@ -34,3 +35,4 @@ export {
 } from './discovery.ts'
 export { type Endpoint, readEndpoints } from './endpoints.ts'
 export { MemberClient } from './member-client.ts'
+export { announceTestClock } from './test-clocks.ts'

@@ -59,8 +59,8 @@ function memoryStorage(): Storage {
 }
 
 /** Timers that do not keep the program alive. Only pending calls do (`calls.ts`). */
-export function createQuietTime(): Time {
-  return createNodeTime({ startTimer: (delayMs, callback) => new QuietTimer(delayMs, callback) })
+export function createQuietTime(replaced: Partial<Time> = {}): Time {
+  return createNodeTime({ ...replaced, startTimer: (delayMs, callback) => new QuietTimer(delayMs, callback) })
 }
 
 /** The longest delay of `setTimeout`. With a longer one it fires immediately. */

@@ -1,4 +1,4 @@
-import { sleep } from '../../base/io/index.ts'
+import { sleep, sleepUntil } from '../../base/io/index.ts'
 import type { KafkaClient } from '../../kafka/client/index.ts'
 import {
   defaultSettings,
@@ -10,12 +10,14 @@ import {
   type StoredSchedule,
   type UsedPriorities,
 } from '../../kafka/jobs/index.ts'
+import type { Activity } from './activity.ts'
 import { Failures, sleepMsMax } from './member.ts'
 import { grantPermits, type SeatedWorker, type Taken } from './permits.ts'
 import type { JobStore } from './store.ts'
 
 export interface ControlledWorker {
   readonly stopping: AbortSignal
+  readonly activity: Activity
   report(error: unknown): void
   /** Any of the keys has changed. */
   onChange(): void
@@ -102,17 +104,19 @@ export class Control {
       const limit = this.#settings?.rateLimit
       if (limit === undefined || this.isPaused || this.#stopping.aborted) break
       try {
-        const { count, waitMs } = await keys.change<{ taken: Taken }, { count: number; waitMs: number }>(
+        const granting = keys.change<{ taken: Taken }, { count: number; moreMs: number }>(
           keys.permits,
           (stored, change) => {
-            const grant = grantPermits(stored?.taken ?? [], limit, this.#waiting.size, link.time.wallMs())
+            const nowMs = link.time.wallMs()
+            const grant = grantPermits(stored?.taken ?? [], limit, this.#waiting.size, nowMs)
             if (grant.count > 0) change.put({ taken: grant.taken })
-            return grant
+            return { count: grant.count, moreMs: nowMs + grant.waitMs }
           },
         )
+        const { count, moreMs } = await this.#worker.activity.during(granting)
         failures.succeeded()
         for (const end of [...this.#waiting].slice(0, count)) end()
-        if (waitMs > 0) await sleep(link.time, Math.min(waitMs, sleepMsMax), changed, this.#stopping)
+        if (moreMs > link.time.wallMs()) await sleepUntil(link.time, moreMs, changed, this.#stopping)
       } catch (error) {
         await failures.failed(error, changed, this.#stopping)
       }

@@ -5,7 +5,7 @@ import type { KafkaLink } from '../topics/index.ts'
 
 /** The server reads this much for each fetch, however few jobs it has to deliver. */
 const responseBytesMax = 128 * 1024
-/** The wall clock may jump, and a permission may be granted, so a long wait looks again. */
+/** A permission may be granted, so a long wait looks again. */
 export const sleepMsMax = 60_000
 const retryMs = { passing: 100, lasting: 1_000 } as const
 

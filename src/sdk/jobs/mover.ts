@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
-import { sleep } from '../../base/io/index.ts'
+import { sleepUntil } from '../../base/io/index.ts'
 import { assert } from '../../base/util/index.ts'
 import { deleteRecords, findOffsets, type HeldRecord, offsetAt } from '../../kafka/client/index.ts'
 import { levelCount, type Move, moveOf, movesAlong, releaseMs, stateOf } from '../../kafka/jobs/index.ts'
-import { Failures, type Member, sleepMsMax } from './member.ts'
+import { Failures, type Member } from './member.ts'
 import type { JobStore } from './store.ts'
 
 /** Each restart of a worker delivers the first records again. Long before the server would give one up, it is written anew. */
@@ -38,9 +38,9 @@ async function moveLevel(
 ): Promise<void> {
   const { time } = client
   const isOver = (): boolean => stopping.aborted || first.lost.aborted
-  const leftMs = (): number => releaseMs(first, time.wallMs()) - time.wallMs()
-  while (first.deliveryCount < deliveriesMax && leftMs() > 0 && !isOver())
-    await sleep(time, Math.min(leftMs(), sleepMsMax), stopping, first.lost)
+  const dueMs = (): number => releaseMs(first, time.wallMs())
+  while (first.deliveryCount < deliveriesMax && dueMs() > time.wallMs() && !isOver())
+    await sleepUntil(time, dueMs(), stopping, first.lost)
 
   const place = { topic: first.topic, partition: first.partition }
   const failures = new Failures(client, report)

@@ -1,19 +1,25 @@
-import { sleep } from '../../base/io/index.ts'
+import { sleepUntil } from '../../base/io/index.ts'
 import type { StoredSchedule } from '../../kafka/jobs/index.ts'
+import type { Activity } from './activity.ts'
 import type { Control } from './control.ts'
-import { type Failures, sleepMsMax } from './member.ts'
+import type { Failures } from './member.ts'
 import type { JobStore } from './store.ts'
 
 /** Schedules whose jobs a worker adds at the same time. */
 const schedulesMax = 32
 const neverMs = Number.POSITIVE_INFINITY
 
+interface SchedulingWorker {
+  readonly control: Pick<Control, 'schedules' | 'changed'>
+  readonly activity: Activity
+  readonly failures: Failures
+  readonly stopping: AbortSignal
+}
+
 /** Adds the jobs of all schedules when they are due. Every worker of the queue does this. */
 export async function addRecurringJobs(
   { schedules, link: { time } }: JobStore,
-  control: Pick<Control, 'schedules' | 'changed'>,
-  failures: Failures,
-  stopping: AbortSignal,
+  { control, activity, failures, stopping }: SchedulingWorker,
 ): Promise<void> {
   // A transaction tells the next occurrence before the watch does.
   const advanced = new WeakMap<StoredSchedule, number>()
@@ -26,15 +32,14 @@ export async function addRecurringJobs(
     const nowMs = time.wallMs()
     const due = byTime.filter(({ nextMs }) => nextMs <= nowMs).slice(0, schedulesMax)
     if (due.length === 0) {
-      const waitMs = Math.min((byTime[0]?.nextMs ?? neverMs) - nowMs, sleepMsMax)
-      await sleep(time, Math.ceil(waitMs), changed, stopping)
+      await sleepUntil(time, byTime[0]?.nextMs ?? neverMs, changed, stopping)
       continue
     }
     const results = await Promise.allSettled(
       due.map(async ({ key, stored }) => {
         // One that fails goes behind the others.
         advanced.set(stored, nowMs)
-        advanced.set(stored, (await schedules.addDueJobs(key)) ?? neverMs)
+        advanced.set(stored, (await activity.during(schedules.addDueJobs(key))) ?? neverMs)
       }),
     )
     const failure = results.find((result) => result.status === 'rejected')

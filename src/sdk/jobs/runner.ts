@@ -14,6 +14,7 @@ import {
   type Verdict,
 } from '../../kafka/jobs/index.ts'
 import type { Codec } from '../topics/index.ts'
+import type { Activity } from './activity.ts'
 import type { Job, RunningJob, WorkOptions } from './contract.ts'
 import type { Control } from './control.ts'
 import { stackOf, textOf } from './errors.ts'
@@ -39,6 +40,7 @@ export interface RunnerHost<Data> {
   readonly client: KafkaClient
   readonly settings: WorkerSettings<Data>
   readonly control: Control
+  readonly activity: Activity
   readonly stopping: AbortSignal
   report(error: unknown, job?: Job<Data>): void
   /** Calls a function of the user, whose error must not end the worker. */
@@ -142,7 +144,7 @@ export class Runner<Data> {
       // A job that will not start must not take a permit.
       const refusal = status && (await ask(() => status.check()))
       if (refusal !== undefined) return refusal
-      await control.permit(record.lost, run.signal)
+      await this.#host.activity.except(control.permit(record.lost, run.signal))
       if (run.signal.aborted) return { next: undefined }
       if (mustReturn()) return { next: state }
     }

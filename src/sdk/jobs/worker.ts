@@ -2,6 +2,8 @@ import { sleep } from '../../base/io/index.ts'
 import { assert, isQuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
 import { runsOnItsOwn, stateOf, workerRacks } from '../../kafka/jobs/index.ts'
+import { Activity } from './activity.ts'
+import { QueueFollower } from './clock-follower.ts'
 import type { Job } from './contract.ts'
 import { Control } from './control.ts'
 import { textOf } from './errors.ts'
@@ -26,6 +28,7 @@ export class Worker<Data> {
   readonly #control: Control
   readonly #seat: Seat
   readonly #runner: Runner<Data>
+  readonly #activity = new Activity()
   readonly #stopping = new AbortController()
   readonly #over = new AbortController()
   readonly #ended = Promise.withResolvers<void>()
@@ -38,6 +41,7 @@ export class Worker<Data> {
   constructor(store: JobStore, client: KafkaClient, settings: WorkerSettings<Data>) {
     const report = (error: unknown, job?: Job<Data>): void => this.#report(error, job)
     const { signal: stopping } = this.#stopping
+    const activity = this.#activity
     this.#store = store
     this.#settings = settings
     this.#intake = new Intake(store, client, report, stopping)
@@ -45,6 +49,7 @@ export class Worker<Data> {
     this.#control = new Control(store, client, {
       report,
       stopping,
+      activity,
       onChange: () => {
         this.#intake.serve(this.#control.priorities)
         this.#wake()
@@ -59,7 +64,16 @@ export class Worker<Data> {
       onLost: (reason) => this.#runner.abandon(reason),
     })
     const guarded = this.#guarded.bind(this)
-    this.#runner = new Runner({ store, client, settings, control: this.#control, stopping, report, guarded })
+    this.#runner = new Runner({
+      store,
+      client,
+      settings,
+      control: this.#control,
+      activity,
+      stopping,
+      report,
+      guarded,
+    })
   }
 
   /** Resolves when the worker has stopped. */
@@ -85,7 +99,18 @@ export class Worker<Data> {
     }
     const moving = moveDelayedJobs(this.#store, this.#delayed, this.#stopping.signal)
     this.#control.start()
-    void addRecurringJobs(this.#store, this.#control, new Failures(client, report), this.#stopping.signal)
+    const { signal: stopping } = this.#stopping
+    const failures = new Failures(client, report)
+    void addRecurringJobs(this.#store, {
+      control: this.#control,
+      activity: this.#activity,
+      failures,
+      stopping,
+    })
+    const unfollow = client.time.testClock?.follow(
+      new QueueFollower(this.#store.queue, client, this.#activity),
+    )
+    if (unfollow !== undefined) stopping.addEventListener('abort', unfollow)
     void this.#trim()
     const working = this.#work()
     const left = [
@@ -165,6 +190,7 @@ export class Worker<Data> {
     assert(wanted !== 'alone' || this.#slotsTaken === 0, 'a job that has killed workers runs alone')
     const slot = this.#slotsTaken < this.#seat.slotCount ? wanted : 'none'
     this.#slotsTaken++
+    this.#activity.begin()
     const task = this.#runner.process(record, slot).then(async ({ type, hasRun }) => {
       const acknowledged = record.acknowledge(type)
       this.#slotsTaken--
@@ -173,6 +199,7 @@ export class Worker<Data> {
       const isLost = !(await acknowledged) || (type === 'release' && record.lost.aborted)
       if (hasRun && isLost && !this.#over.signal.aborted) this.#reportLostLock(record)
       this.#tasks.delete(task)
+      this.#activity.end()
     })
     this.#tasks.add(task)
   }

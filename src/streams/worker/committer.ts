@@ -95,7 +95,12 @@ export class Committer {
   /** Ends these runners, and tries to commit their work. It waits this long for their handlers, while the others commit. */
   async release(runners: readonly Runner[], handlersMs: number): Promise<void> {
     await this.#drain(runners, handlersMs, true)
-    await new Promise<void>((resolve) => {
+    await this.flush()
+  }
+
+  /** Begins the next commit at once, and resolves when that was tried. */
+  flush(): Promise<void> {
+    return new Promise((resolve) => {
       this.#flushes.push(resolve)
       this.#hurry?.()
     })

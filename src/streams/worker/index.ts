@@ -21,7 +21,7 @@
  *
  * Files in reading order: `contract`, `checkpoint`, `topics`, `scan`, `ownership`, `growth`, `history`, `layout`, `outline-log`,
  * `outlines`, `changes`, `assignment`, `membership`, `local-state` (restoring), `uncommitted`, `runner` (one task), `committer`,
- * `processing` (all tasks), `worker`, `queries`, `status`, `reset`.
+ * `processing` (all tasks), `worker`, `queries`, `status`, `reset`, `clock-follower`.
  *
  * Sources: KIP-98 (transactions), KIP-447 (fencing by the group's generation).
  */

@@ -71,6 +71,7 @@ export class Processing {
   readonly #paused = new Set<Runner>()
   readonly #timers = new Set<Timer>()
   #failure: { readonly error: unknown } | undefined
+  readonly #closed = Promise.withResolvers<void>()
   #isFinishing = false
   #isOver = false
 
@@ -112,6 +113,18 @@ export class Processing {
 
   isRunning(place: TopicPartition): boolean {
     return !this.#isOver && this.#runners.has(keyOf(place))
+  }
+
+  /** For a test clock. Commits if each task has fed all its input, and resolves with the ends of the sources. Else undefined. */
+  async catchUp(): Promise<readonly number[] | undefined> {
+    const hasTasks = this.#restoreClient !== undefined && this.places.every((place) => this.isRunning(place))
+    if (!hasTasks) return undefined
+    await this.#findEnds()
+    const runners = [...this.#runners.values()]
+    if (!runners.every(({ isIdle }) => isIdle)) return undefined
+    await Promise.race([this.#committer.flush(), this.#closed.promise])
+    if (this.#isOver || runners.some(({ call }) => call !== undefined)) return undefined
+    return runners.filter(({ place }) => place.stage.kind === 'source').map(({ offset }) => offset)
   }
 
   /** Calls `read` with the store of a running task, once that has every commit that this worker has begun. */
@@ -294,6 +307,7 @@ export class Processing {
 
   #close(): void {
     this.#isOver = true
+    this.#closed.resolve()
     this.#reader.stop()
     for (const runner of this.#runners.values()) runner.drop()
     for (const timer of this.#timers) timer.cancel()

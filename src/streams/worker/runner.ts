@@ -135,6 +135,16 @@ export class Runner {
     return this.#phase === 'dropped'
   }
 
+  /** It has fed all records up to the last end that it has seen. */
+  get isIdle(): boolean {
+    return (
+      this.#queue.length === 0 &&
+      this.#readOffset >= this.#end.offset &&
+      this.call === undefined &&
+      !this.#task.hasRest
+    )
+  }
+
   /** No more records are needed. */
   get hasAllInput(): boolean {
     return this.#readOffset >= this.#bound

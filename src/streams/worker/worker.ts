@@ -17,6 +17,7 @@ import {
   type Position,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
+import { ProgramFollower } from './clock-follower.ts'
 import { type ProgramStatus, sessionMsDefault, type WorkerSettings } from './contract.ts'
 import { SourceGrowth } from './growth.ts'
 import { checkTopics, isTable, type Layout, prepareTopics, type TaskPlace } from './layout.ts'
@@ -114,7 +115,9 @@ export class ProgramWorker {
     this.#queries = new Queries(this.#parts, () => this.#processing)
     this.#member = this.#newMember()
     const forget = link.beforeClose(() => this.stop())
-    this.done = link.calls.track(this.#run()).finally(forget)
+    const clock = settings.bounds === undefined ? link.time.testClock : undefined
+    const unfollow = clock?.follow(new ProgramFollower(plan, clock, () => this.#processing))
+    this.done = link.calls.track(this.#run()).finally(forget).finally(unfollow)
   }
 
   /** Commits what is done, and hands the tasks to the other workers. It never rejects: `done` has the error. */

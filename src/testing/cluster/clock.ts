@@ -1,4 +1,4 @@
-import type { Time, Timer } from '../../base/io/index.ts'
+import type { TestClock, Time, Timer } from '../../base/io/index.ts'
 import { createNodeTime } from '../../base/platform/index.ts'
 import type { Life } from './life.ts'
 
@@ -117,12 +117,18 @@ class ClusterTimer {
 /** For a node that has crashed, so much time passes at once. So whatever is left of it gives up its waits. */
 const afterlifeMs = 3_600_000
 
-/** The time of one node. `skewMs` returns how far its wall clock is ahead. */
-export function createMemberTime(clock: ClusterClock, life: Life, skewMs: () => number): Time {
+/** The time of one node. `skewMs` returns how far its wall clock is ahead of the cluster's. */
+export function createMemberTime(
+  clock: ClusterClock,
+  life: Life,
+  skewMs: () => number,
+  testClock?: TestClock,
+): Time {
   const { wallMs } = createNodeTime()
   return createNodeTime({
     monotonicMs: () => clock.nowMs() + (life.isOver ? afterlifeMs : 0),
-    wallMs: () => wallMs() + skewMs(),
+    wallMs: () => wallMs() + (testClock?.offsetMs ?? 0) + skewMs(),
+    ...(testClock !== undefined && { testClock }),
     startTimer(delayMs, callback) {
       // Something that runs between the end of the timer and its callback can still cancel it.
       let isCancelled = false

@@ -1,16 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { warnOfIgnored } from '../../sdk/api/index.ts'
+import { announceTestClock } from '../../sdk/client/index.ts'
 import { Calls, describe, invalid } from '../../sdk/embedded/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
 import type { Server } from '../../server/main/index.ts'
 import { ClientView } from './client-view.ts'
 import { ClusterClock } from './clock.ts'
-import type { NodeChoice, SavedState, TestCluster, TestClusterOptions, TestNode } from './contract.ts'
+import type {
+  AdvanceOptions,
+  NodeChoice,
+  SavedState,
+  TestCluster,
+  TestClusterOptions,
+  TestNode,
+} from './contract.ts'
 import { Member } from './member.ts'
 import { PeerNetwork } from './peer-network.ts'
-import { readSettings, type Settings } from './settings.ts'
+import { readAdvance, readSettings, type Settings } from './settings.ts'
 import { ClusterState } from './state.ts'
+import { WallClock } from './wall-clock.ts'
 
 /** Limit of the time that a start may skip. */
 const hurryMsMax = 30_000
@@ -38,16 +47,25 @@ class RunningCluster implements TestCluster {
   readonly #isInMemory: boolean
   readonly #members: readonly Member[]
   readonly #clock = new ClusterClock()
+  readonly #wallClock = new WallClock((skippedMs, late) => this.#expire(skippedMs, late))
   readonly #peers: PeerNetwork
   /** Keeps the program alive while the cluster starts, is restored or closes. */
   readonly #calls = new Calls()
   readonly #client = new ClientView(() => this.endpoints)
+  #withdrawClock: (() => void) | undefined
   #closing: Promise<void> | undefined
 
   constructor({ members, isInMemory, logger }: Settings) {
     this.#isInMemory = isInMemory
     this.#peers = new PeerNetwork(members.map(({ name }) => name))
-    const shared = { isInMemory, logger, clock: this.#clock, peers: this.#peers, calls: this.#calls }
+    const shared = {
+      isInMemory,
+      logger,
+      clock: this.#clock,
+      wallClock: this.#wallClock,
+      peers: this.#peers,
+      calls: this.#calls,
+    }
     this.#members = members.map((member) => new Member({ ...member, ...shared }))
   }
 
@@ -78,9 +96,12 @@ class RunningCluster implements TestCluster {
   /** Starts all nodes, with the data of `state` or with an empty one. */
   async start(state: ClusterState | undefined): Promise<void> {
     requireRealTimers()
+    this.#wallClock.offsetMs = state?.offsetMs ?? 0
     const starts = this.#members.map((member, i) => member.start(state?.image(i)))
     const ready = Promise.all(starts).then((servers) => topicsReady(servers, this.brokers))
     await this.#calls.track(this.#isInMemory ? this.#clock.hurry(ready, hurryMsMax) : ready)
+    const ports = [...this.endpoints, ...this.brokers].map((address) => Number(address.split(':')[1]))
+    this.#withdrawClock = announceTestClock(ports, this.#wallClock)
   }
 
   async leader(ignored?: unknown): Promise<TestNode> {
@@ -89,7 +110,7 @@ class RunningCluster implements TestCluster {
     return this.#calls.track(this.#leader())
   }
 
-  async #leader(): Promise<TestNode> {
+  async #leader(): Promise<Member> {
     const untilMs = performance.now() + leaderTimeoutMs
     while (performance.now() < untilMs) {
       this.#calls.assertOpen()
@@ -98,6 +119,23 @@ class RunningCluster implements TestCluster {
     }
     const text = `no node leads after ${leaderTimeoutMs / 1000} seconds; a majority must run and be connected`
     throw new QuorateError('no-leader', text)
+  }
+
+  // ---- time ------------------------------------------------------------------------------------------------------
+
+  now(): number {
+    return this.#wallClock.nowMs()
+  }
+
+  async advance(ms: number, options?: AdvanceOptions): Promise<void> {
+    this.#calls.assertOpen()
+    await this.#calls.track(this.#wallClock.advance(readAdvance(ms, options)))
+  }
+
+  /** Only a leader deletes keys. A new one reads the wall clock by itself. */
+  async #expire(skippedMs: number, late: AbortSignal): Promise<void> {
+    await Promise.all(this.#members.map((member) => member.followWallClock(skippedMs)))
+    while ((await this.#leader()).hasOverdueKeys) await sleep(1, undefined, { signal: late })
   }
 
   // ---- faults ----------------------------------------------------------------------------------------------------
@@ -183,6 +221,7 @@ class RunningCluster implements TestCluster {
           'save: only a cluster in memory can be saved; start it without a directory',
         )
       }),
+      this.#wallClock.offsetMs,
     )
   }
 
@@ -232,6 +271,7 @@ class RunningCluster implements TestCluster {
 
   async #close(): Promise<void> {
     this.#calls.end('this test cluster is closed')
+    this.#withdrawClock?.()
     this.#peers.heal()
     for (const member of this.#members) member.resume()
     await Promise.all([this.#client.end(), ...this.#members.map((member) => member.endClient())])

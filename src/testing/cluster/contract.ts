@@ -20,6 +20,13 @@ export interface TestClusterOptions {
   readonly logger?: Logger | undefined
 }
 
+export interface AdvanceOptions {
+  /** The shortest jump of the clock. With `Infinity` it jumps once, as if all workers had been down meanwhile. Default: 1. */
+  readonly stepMs?: number | undefined
+  /** The real time that the work of one moment may take. Default: 30,000. */
+  readonly timeoutMs?: number | undefined
+}
+
 /** The data of all nodes at one moment. It can be restored any number of times. */
 export interface SavedState {
   /** Number of nodes. */
@@ -68,6 +75,15 @@ export interface TestCluster {
   /** The node that leads. Waits for an election. Error `no-leader`: after 10 seconds there is none. */
   leader(): Promise<TestNode>
 
+  /** The wall clock of the cluster, in milliseconds since 1970: `Date.now()` plus all that was advanced. */
+  now(): number
+  /**
+   * Moves the wall clock of the nodes and of their clients in this process, and resolves when all that has become due has
+   * happened, in its order: delays, retries, schedules, TTLs, retention, and windows that close by the clock. Locks stay held,
+   * and leaders stay. Error `timeout`: some work does not end, such as a handler that waits for the test.
+   */
+  advance(ms: number, options?: AdvanceOptions): Promise<void>
+
   /**
    * Cuts the node off from the other nodes. Clients still reach it. `direction`: only what it sends, or only what the others send
    * to it, is held back.
@@ -85,14 +101,14 @@ export interface TestCluster {
    * still lacks a majority, at once.
    */
   restart(node: NodeChoice): Promise<void>
-  /** Sets the wall clock of the node `ms` milliseconds ahead of the real one, or behind it. */
+  /** Sets the wall clock of the node `ms` milliseconds ahead of the cluster's, or behind it. */
   skew(node: NodeChoice, ms: number): void
 
   /** Copies the state of the cluster, which goes on. Only for clusters in memory. */
   save(): Promise<SavedState>
   /**
-   * Returns to a saved state: keys, revisions, leases, users, topics with their records and offsets, data of Redis clients. All
-   * nodes run again, without faults. All connections are closed.
+   * Returns to a saved state: keys, revisions, leases, users, topics with their records and offsets, data of Redis clients, and
+   * how far the clock was advanced. All nodes run again, without faults. All connections are closed.
    */
   restore(saved: SavedState): Promise<void>
 

@@ -1,4 +1,4 @@
-import type { Logger, Network } from '../../base/io/index.ts'
+import type { Logger, Network, TestClock } from '../../base/io/index.ts'
 import { createNodeEntropy, createNodeNetwork } from '../../base/platform/index.ts'
 import type { QuorateError } from '../../base/util/index.ts'
 import {
@@ -31,6 +31,7 @@ export interface MemberOptions {
   readonly isInMemory: boolean
   readonly logger: Logger
   readonly clock: ClusterClock
+  readonly wallClock: TestClock
   readonly peers: PeerNetwork
   readonly calls: Calls
 }
@@ -156,6 +157,21 @@ export class Member implements TestNode {
     return run.server
   }
 
+  /** The wall clock has jumped. Resolves when the records that this node leads have expired; keys follow with its next tick. */
+  async followWallClock(skippedMs: number): Promise<void> {
+    this.server?.core.followWallClock(this.#options.clock.nowMs(), this.#wallMs())
+    if (!this.isPaused) await this.server?.broker.followWallClock(skippedMs)
+  }
+
+  get hasOverdueKeys(): boolean {
+    const wallMs = this.#wallMs()
+    return this.server?.core.leaseRecords().some(({ deadlineMs = Infinity }) => deadlineMs <= wallMs) ?? true
+  }
+
+  #wallMs(): number {
+    return Date.now() + this.#options.wallClock.offsetMs + this.skewMs
+  }
+
   /** The data that would survive a power cut now. */
   image(): StorageImage | undefined {
     return this.#run === undefined ? this.#left : this.#run.storage.image()
@@ -210,7 +226,7 @@ export class Member implements TestNode {
   }
 
   #environment(life: Life, storage: Storage): ServerEnvironment {
-    const { name, clock, peers, logger: outer } = this.#options
+    const { name, clock, wallClock, peers, logger: outer } = this.#options
     const logger: Logger = {
       log: (level, event, fields) => {
         if (!life.isOver) outer.log(level, event, { node: name, ...fields })
@@ -227,7 +243,7 @@ export class Member implements TestNode {
       ...storage.parts,
       network,
       redisNetwork: createNodeNetwork({ logger, listenAt: this.#redisPort.listenFor(life) }),
-      time: createMemberTime(clock, life, () => this.skewMs),
+      time: createMemberTime(clock, life, () => this.skewMs, wallClock),
       entropy: createNodeEntropy(),
       logger,
       listenAt: this.#etcdPort.listenFor(life),

@@ -4,8 +4,13 @@ import { type Logger, silentLogger } from '../../base/io/index.ts'
 import { describe, invalid, optional, readFields, settingsOf } from '../../sdk/embedded/index.ts'
 import type { ServerConfig } from '../../server/main/index.ts'
 import { ClusterState } from './state.ts'
+import type { Advance } from './wall-clock.ts'
 
 const nodesMax = 9
+/** A century. */
+const advanceMsMax = 36_525 * 86_400_000
+/** An interrupted job waits 15 seconds of real time. */
+const stepTimeoutMs = 30_000
 /** Election timeouts are 100 to 200 ms. That is safe, because nodes in one process stand still together (clock.ts). */
 const timing = { 'heartbeat-interval': '10', 'election-timeout': '100' } as const
 /** Settings that the cluster chooses itself. */
@@ -61,6 +66,23 @@ export function readSettings(options: unknown): Settings {
     logger: members[0]?.logger ?? silentLogger,
     from,
   }
+}
+
+/** The checked arguments of `advance`. Error `invalid-argument`. */
+export function readAdvance(ms: unknown, options: unknown): Advance {
+  const milliseconds =
+    (min: number, max: number) =>
+    (given: unknown, name: string): number => {
+      if (typeof given === 'number' && given >= min && given <= max) return Math.ceil(given)
+      throw invalid(`${name} must be a number of milliseconds from ${min} to ${max}, not ${describe(given)}`)
+    }
+  if (typeof ms === 'number' && ms < 0)
+    throw invalid(`advance: the clock cannot go back, so ms cannot be ${ms}`)
+  const { stepMs = 1, timeoutMs = stepTimeoutMs } = readFields('advance', options, {
+    stepMs: optional(milliseconds(1, Number.POSITIVE_INFINITY)),
+    timeoutMs: optional(milliseconds(1, 2 ** 31 - 1)),
+  })
+  return { ms: milliseconds(0, advanceMsMax)(ms, 'advance: ms'), stepMs, timeoutMs }
 }
 
 function refuseOwnFlags(caller: string, flags: unknown): void {

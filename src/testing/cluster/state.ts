@@ -6,9 +6,12 @@ import type { StorageImage } from './storage.ts'
  * with every acknowledged write, so a cluster that starts from here has them all.
  */
 export class ClusterState implements SavedState {
+  /** How far the wall clock was advanced. The data has times by that clock. */
+  readonly offsetMs: number
   readonly #images: readonly StorageImage[]
 
-  constructor(images: readonly StorageImage[]) {
+  constructor(images: readonly StorageImage[], offsetMs: number) {
+    this.offsetMs = offsetMs
     this.#images = images
   }
 

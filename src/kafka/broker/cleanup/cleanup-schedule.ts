@@ -29,6 +29,13 @@ export class CleanupSchedule {
     this.#isHousekeepingDue = true
   }
 
+  /** Resolves when a housekeeping that has begun after the call has ended. */
+  async keepHouseNow(): Promise<void> {
+    await this.#housekeeping
+    if (this.#housekeeping === undefined) this.#keepHouse()
+    await this.#housekeeping
+  }
+
   tick(): void {
     this.#ticks++
     const isRound = this.#ticks % ticksPerRound === 0

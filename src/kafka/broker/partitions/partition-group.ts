@@ -271,6 +271,15 @@ export class PartitionGroup {
     return result as Extract<EventResult, { kind: Kind }>
   }
 
+  /** Proposes a command that only moves the group clock, as if the wall clock showed `timeMs`. */
+  async tickAt(timeMs: number, timeoutMs: number): Promise<void> {
+    await this.#group.propose(encodeEventCommand({ kind: 'trim', trims: [] }), {
+      timeoutMs,
+      leaderTerm: this.term,
+      timeMs,
+    })
+  }
+
   /** Resolves when `isReached` returns true. It is called after entries were applied. Error: `revision-wait-timeout`. */
   async waitApplied(isReached: () => boolean, timeoutMs: number): Promise<void> {
     await this.#group.waitApplied(isReached, { timeoutMs })

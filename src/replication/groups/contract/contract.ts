@@ -44,6 +44,8 @@ export interface ProposeOptions extends WriteOptions {
    * later leader, which may already have acted without it.
    */
   readonly leaderTerm?: number | undefined
+  /** With `leaderTerm`: the time of its entry, in place of the wall clock. */
+  readonly timeMs?: number | undefined
 }
 
 /** The result of a command, as this replica computed it when it applied the command. */

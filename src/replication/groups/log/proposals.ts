@@ -53,6 +53,7 @@ interface Proposal<Result> {
   /** See `ProposeOptions`. False once an entry was made there, because entries never change. */
   hasHeadSpace: boolean
   readonly leaderTerm: number | undefined
+  readonly timeMs: number | undefined
   readonly guard: WriteGuard | undefined
   readonly deadlineMs: number
   resolve(response: Proposed<Result>): void
@@ -123,6 +124,7 @@ export class Proposals<Result> {
         isTraced: false,
         hasHeadSpace: options.hasHeadSpace === true,
         leaderTerm: options.leaderTerm,
+        timeMs: options.timeMs,
         guard: options.guard,
       }
       this.#enqueue({ ...state, command, deadlineMs, resolve, reject })
@@ -317,12 +319,12 @@ export class Proposals<Result> {
   }
 
   #append(
-    batch: readonly (ForwardedCommand & { hasHeadSpace?: boolean })[],
+    batch: readonly (ForwardedCommand & { hasHeadSpace?: boolean; timeMs?: number | undefined })[],
     incarnation: Incarnation,
   ): ErrorCode | undefined {
-    const timeMs = Math.max(0, Math.floor(this.#options.time.wallMs()))
+    const wallMs = Math.max(0, Math.floor(this.#options.time.wallMs()))
     const payloads = batch.map((proposal) => {
-      const { sequence, command, hasHeadSpace = false } = proposal
+      const { sequence, command, hasHeadSpace = false, timeMs = wallMs } = proposal
       if (hasHeadSpace) proposal.hasHeadSpace = false
       return encodeEnvelope({ timeMs, incarnation, sequence, command }, hasHeadSpace)
     })
