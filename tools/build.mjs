@@ -58,8 +58,8 @@ const forNode = {
 const forSources = {
   ...forNode,
   alias: lazyFiles,
-  // Only a server with a configuration file loads yaml.
-  external: ['yaml', ...Object.values(lazyFiles)],
+  // Only a server with a configuration file loads yaml. The API of OpenTelemetry is the program's own.
+  external: ['yaml', '@opentelemetry/api', ...Object.values(lazyFiles)],
   define: {
     'import.meta.filename': '__filename',
     QUORATE_BUILD: JSON.stringify(JSON.stringify(await readOwnBuild())),

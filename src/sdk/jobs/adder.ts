@@ -1,4 +1,5 @@
 import { type JobPriority, moveOf, newState, plainId, type Transaction } from '../../kafka/jobs/index.ts'
+import type { Sending } from '../tracing/index.ts'
 import type { AddedJob } from './contract.ts'
 import type { JobStore } from './store.ts'
 
@@ -16,20 +17,31 @@ export interface CheckedJob {
   readonly priority: JobPriority
 }
 
+/** What a job is a part of. */
+interface Circumstances {
+  readonly sending: Sending | undefined
+  readonly transaction?: Transaction
+}
+
 /** The topics of the queue must exist. */
-export async function addJob(store: JobStore, job: CheckedJob, transaction?: Transaction): Promise<AddedJob> {
+export async function addJob(
+  store: JobStore,
+  job: CheckedJob,
+  { sending, transaction }: Circumstances,
+): Promise<AddedJob> {
   const { value, id, hasStatus, delayMs, keepMs, replace, priority } = job
   const { queue } = store
   if (priority !== 'normal') await store.preparePriority(priority)
+  const record = sending === undefined ? { value } : { value, headers: sending.headersWith() }
   const token = store.newToken()
   const dueMs = delayMs > 0 ? Math.ceil(queue.time.wallMs() + delayMs) : 0
   if (hasStatus) {
     const state = { ...newState(id ?? token, dueMs), token, priority }
     const statuses = transaction === undefined ? queue.statuses : queue.statuses.within(transaction)
-    return { id: state.id, isNew: await statuses.add(state, { value }, { keepMs, replaces: replace }) }
+    return { id: state.id, isNew: await statuses.add(state, record, { keepMs, replaces: replace }) }
   }
   const state = { ...newState(plainId(queue.name, token), dueMs), priority }
-  const move = moveOf({ value }, state, queue.time.wallMs())
+  const move = moveOf(record, state, queue.time.wallMs())
   if (transaction === undefined) await queue.write(move)
   else queue.keys.append(transaction, move)
   return { id: state.id, isNew: true }
@@ -39,7 +51,7 @@ export async function addJob(store: JobStore, job: CheckedJob, transaction?: Tra
 export async function addJobs(
   store: JobStore,
   jobs: readonly CheckedJob[],
-  signal: AbortSignal | undefined,
+  { signal, sending }: { readonly signal: AbortSignal | undefined; readonly sending: Sending | undefined },
 ): Promise<AddedJob[]> {
   const { publisher } = store.link
   const laneCount = jobs.some(({ hasStatus }) => hasStatus) ? writesMax.transactions : writesMax.records
@@ -52,7 +64,7 @@ export async function addJobs(
     for (const [i, job] of left) {
       while (publisher.isFull) await publisher.hasRoom()
       if (signal?.aborted === true) return
-      added[i] = await addJob(store, job)
+      added[i] = await addJob(store, job, { sending })
     }
   }
   await Promise.all(Array.from({ length: Math.min(laneCount, jobs.length) }, lane))

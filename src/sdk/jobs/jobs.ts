@@ -26,6 +26,7 @@ import {
 import type { OpenTransaction, Participant } from '../api/index.ts'
 import { booleanValue, bytes, describe, invalid, oneOf, optional, readFields } from '../arguments/index.ts'
 import { type Codec, type KafkaLink, readFormat } from '../topics/index.ts'
+import { beginSend, type Sending, traceSend } from '../tracing/index.ts'
 import { addJob, addJobs, type CheckedJob } from './adder.ts'
 import type {
   AddedJob,
@@ -118,7 +119,8 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
   async add(data: Data, options?: AddJobOptions): Promise<AddedJob> {
     const { signal, ...fields } = readFields('add', options, { ...jobFields, ...signalField })
     const job = this.#checked('add', data, fields)
-    return await this.#store.run(signal, () => addJob(this.#store, job))
+    const send = (sending?: Sending) => this.#store.run(signal, () => addJob(this.#store, job, { sending }))
+    return await traceSend(this.#store.destination, send, ({ id }) => ({ 'message.id': id }))
   }
 
   async addAll(given: readonly NewJob<Data>[], options?: SignalOption): Promise<AddedJob[]> {
@@ -131,7 +133,9 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
       })
       return this.#checked(`addAll: job ${i}`, data, fields)
     })
-    return await this.#store.run(signal, () => addJobs(this.#store, jobs, signal))
+    const send = (sending?: Sending) =>
+      this.#store.run(signal, () => addJobs(this.#store, jobs, { signal, sending }))
+    return await traceSend(this.#store.destination, send, ({ length }) => ({ 'batch.message_count': length }))
   }
 
   #checked(call: string, data: Data, fields: Omit<CheckedJob, 'value' | 'hasStatus'>): CheckedJob {
@@ -204,10 +208,16 @@ export class OpenJobs<Data, Result = unknown, Progress = unknown>
     return {
       addJob: (_, data, options) => {
         const job = this.#checked('addJob', data as unknown as Data, readFields('addJob', options, jobFields))
-        transaction.onEnd((error) => this.#store.noteFailure(error))
-        return defer(job.id ?? '', () =>
-          this.#store.run(undefined, () => addJob(this.#store, job, transaction)),
-        )
+        const sending = beginSend(this.#store.destination)
+        let added: AddedJob | undefined
+        transaction.onEnd((error) => {
+          this.#store.noteFailure(error)
+          sending?.end(error, { 'message.id': added?.id })
+        })
+        return defer(job.id ?? '', async () => {
+          added = await this.#store.run(undefined, () => addJob(this.#store, job, { sending, transaction }))
+          return added
+        })
       },
       cancelJob: (_, id) => defer(shortText(id, 'cancelJob: the id'), () => statuses.cancel(id)),
       postponeJob: (_, id, delayMs) => {

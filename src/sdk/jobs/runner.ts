@@ -14,6 +14,7 @@ import {
   type Verdict,
 } from '../../kafka/jobs/index.ts'
 import type { Codec } from '../topics/index.ts'
+import { isTraced, traceProcess } from '../tracing/index.ts'
 import type { Activity } from './activity.ts'
 import type { Job, RunningJob, WorkOptions } from './contract.ts'
 import type { Control } from './control.ts'
@@ -161,7 +162,7 @@ export class Runner<Data> {
     assert(record.deliveryCount <= 1, 'a record runs at most once')
     const { settings, report, guarded } = this.#host
     const job = run.jobOf(data)
-    const outcome = await this.#runHandler(job, run, record.lost)
+    const outcome = await this.#runHandler(job, run, record)
     if (outcome !== 'abandoned' && 'error' in outcome) report(outcome.error, job)
     if (run.isCommitted) return { next: undefined }
     if (outcome === 'abandoned') return { next: state }
@@ -188,8 +189,8 @@ export class Runner<Data> {
   }
 
   /** A handler keeps its slot until it returns or its time is over, so that no more run than the user allows. */
-  async #runHandler(job: RunningJob<Data>, run: Run, lost: AbortSignal): Promise<Outcome> {
-    const { settings, client } = this.#host
+  async #runHandler(job: RunningJob<Data>, run: Run, { lost, headers }: HeldRecord): Promise<Outcome> {
+    const { settings, client, store } = this.#host
     const { timeoutMs = Number.POSITIVE_INFINITY } = settings
     const { promise, resolve } = Promise.withResolvers<Outcome>()
     const timers: Timer[] = []
@@ -214,7 +215,16 @@ export class Runner<Data> {
       if (run.committing !== undefined) await run.committing
       return result
     }
-    handle().then(
+    const traced = (): Promise<unknown> => {
+      const facts = { 'message.id': job.id, 'quorate.attempt': job.attempt }
+      return traceProcess(
+        store.destination,
+        { headers: headers.map(({ key, value }) => [key, value]), facts },
+        handle,
+      )
+    }
+    const handling = isTraced() ? traced() : handle()
+    handling.then(
       (result) => settle({ result }),
       (error: unknown) => settle({ error }),
     )

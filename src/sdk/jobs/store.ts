@@ -15,6 +15,7 @@ import {
   type UsedPriorities,
 } from '../../kafka/jobs/index.ts'
 import type { KafkaLink } from '../topics/index.ts'
+import type { Destination } from '../tracing/index.ts'
 import { Schedules } from './schedules.ts'
 import { checkTakeover, createOrTakeOver } from './takeover.ts'
 
@@ -30,11 +31,13 @@ export class JobStore {
   readonly link: KafkaLink
   readonly queue: Queue
   readonly schedules: Schedules
+  readonly destination: Destination
   #prepared: Promise<KafkaClient> | undefined
   readonly #preparedPriorities = new Map<JobPriority, Promise<void>>()
 
   constructor(link: KafkaLink, name: string, keys: JobKeys | undefined) {
     this.link = link
+    this.destination = { system: 'quorate', name }
     this.queue = new Queue(link, name, keys)
     this.schedules = new Schedules(this.queue, () => this.newToken())
   }

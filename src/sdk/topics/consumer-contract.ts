@@ -74,6 +74,8 @@ export interface TopicConsumer<Value> extends AsyncIterable<ConsumedRecord<Value
   ready(): Promise<void>
   /** Commits now, the record or batch in hand included. Error `session-expired`: the group has given its partition to another. */
   commit(): Promise<void>
+  /** Runs `work` in a span of OpenTelemetry that continues the trace of the record. Without OpenTelemetry, it only runs it. */
+  traced<Result>(record: ConsumedRecord<Value>, work: () => Result | PromiseLike<Result>): Promise<Result>
   /** Ends the loop after its body has finished. When the loop is over, its records are committed and the group is left. */
   stop(): void
 }

@@ -10,6 +10,7 @@ import {
 import type { Decoder, SchemaCodec } from '../../schemas/client/index.ts'
 import { idHeaderOf } from '../../schemas/values/index.ts'
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
+import { traceProcess } from '../tracing/index.ts'
 import { type ConsumeSettings, positive, readConsumeOptions } from './consume-options.ts'
 import { consumedRecord } from './consumed-records.ts'
 import type {
@@ -111,6 +112,24 @@ export class OpenConsumer<Value> implements TopicConsumer<Value> {
 
   async commit(): Promise<void> {
     await this.#link.calls.run(undefined, () => this.commitWith(undefined))
+  }
+
+  async traced<Result>(
+    record: ConsumedRecord<Value>,
+    work: () => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    if (typeof record?.headers !== 'object' || typeof work !== 'function')
+      throw invalid('traced needs a record of the consumer, and a function')
+    const facts = {
+      'consumer.group.name': this.#settings.group,
+      'destination.partition.id': String(record.partition),
+      'kafka.offset': record.offset,
+    }
+    return await traceProcess(
+      { system: 'kafka', name: this.#topic },
+      { headers: Object.entries(record.headers), facts },
+      work,
+    )
   }
 
   isOf(link: KafkaLink): boolean {

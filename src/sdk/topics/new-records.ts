@@ -3,6 +3,7 @@ import { utf8Encode } from '../../base/util/index.ts'
 import type { OutgoingRecord } from '../../kafka/client/index.ts'
 import type { RecordHeader } from '../../kafka/codec/index.ts'
 import { describe, invalid, optional, type Reader, wholeNumber } from '../arguments/index.ts'
+import type { Sending } from '../tracing/index.ts'
 
 /** Up to this length, V8 keeps bytes on its heap, and a loop is several times faster than the native encoder. */
 const shortTextMax = 64
@@ -28,6 +29,14 @@ export type RecordFields = { [Name in keyof typeof recordFields]: ReturnType<(ty
 export function recordOf(fields: RecordFields, value: OutgoingRecord['value']): OutgoingRecord {
   const { key, headers, partition, timeMs } = fields
   return { key, value, headers, partition, timestamp: timeMs }
+}
+
+/** With the context of a span in its headers. */
+export function withContext<Record extends Pick<OutgoingRecord, 'headers'>>(
+  record: Record,
+  sending: Sending | undefined,
+): Record {
+  return sending === undefined ? record : { ...record, headers: sending.headersWith(record.headers) }
 }
 
 export function bytesOf(given: unknown, name: string): Uint8Array {

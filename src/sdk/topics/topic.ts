@@ -11,6 +11,7 @@ import type { SchemaCodec } from '../../schemas/client/index.ts'
 import { idHeaderOf, withoutIdHeader } from '../../schemas/values/index.ts'
 import type { OpenTransaction, Participant, RecordInput } from '../api/index.ts'
 import { abortSignal, describe, invalid, oneOf, optional, readFields, timeout } from '../arguments/index.ts'
+import { beginSend, type Destination, isTraced, type Sending, traceSend } from '../tracing/index.ts'
 import { OpenConsumer } from './consumer.ts'
 import type { ConsumedRecord, ConsumeOptions, TopicConsumer } from './consumer-contract.ts'
 import type {
@@ -25,7 +26,14 @@ import type {
 } from './contract.ts'
 import { readFormat } from './formats.ts'
 import type { KafkaLink } from './link.ts'
-import { bytesOf, keylessFields, type RecordFields, recordFields, recordOf } from './new-records.ts'
+import {
+  bytesOf,
+  keylessFields,
+  type RecordFields,
+  recordFields,
+  recordOf,
+  withContext,
+} from './new-records.ts'
 import { readKeySchema, readSchema, snapshot } from './schema-options.ts'
 
 const deliveryTimeoutMsDefault = 60_000
@@ -38,12 +46,21 @@ const recordsPerTurn = 4_096
 
 type Encode = (value: unknown) => Uint8Array | string
 
+/** One call of `publishAll`. */
+interface Batch {
+  readonly encode: Encode
+  readonly receipt: SharedReceipt
+  readonly sending: Sending | undefined
+  isOver(): boolean
+}
+
 /** Checks the arguments of each call, and hands it to the shared client. */
 export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransaction> {
   readonly name: string
   readonly codec: Codec<Value>
   readonly delivery: Delivery
   readonly link: KafkaLink
+  readonly destination: Destination
   readonly #schema: SchemaCodec | undefined
   readonly #keySchema: SchemaCodec | undefined
 
@@ -67,6 +84,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
     this.#schema = schema && link.schemas.codec(schema)
     const keySchema = readKeySchema(name, options)
     this.#keySchema = keySchema && link.schemas.codec(keySchema)
+    this.destination = { system: 'kafka', name }
     this.delivery = { topic: name, codec: compressionCodec[compression], timeoutMs: deliveryTimeoutMs }
   }
 
@@ -141,15 +159,24 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
   publish(value: Value, options?: PublishOptions): Promise<Published> {
     try {
       const fields = readFields('publish', options, publishFields)
-      const encode = this.encoder()
-      if (typeof encode === 'function')
-        return this.#publish(this.recordOf(fields, encode(value)), fields.signal)
-      const copy = snapshot(value)
-      const encoded = encode.then((fetched) => () => fetched(copy))
-      return this.#hold(this.recordOf(fields, undefined), encoded, fields.signal)
+      if (!isTraced()) return this.#publishValue(value, fields)
+      const send = (sending?: Sending) => this.#publishValue(value, withContext(fields, sending))
+      return traceSend(this.destination, send, factsOfPublished)
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  #publishValue(
+    value: Value,
+    fields: RecordFields & { signal: AbortSignal | undefined },
+  ): Promise<Published> {
+    const encode = this.encoder()
+    if (typeof encode === 'function')
+      return this.#publish(this.recordOf(fields, encode(value)), fields.signal)
+    const copy = snapshot(value)
+    const encoded = encode.then((fetched) => () => fetched(copy))
+    return this.#hold(this.recordOf(fields, undefined), encoded, fields.signal)
   }
 
   async publishTombstone(
@@ -158,15 +185,21 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
   ): Promise<Published> {
     const fields = readFields('publishTombstone', options, tombstoneFields)
     const record = recordOf({ ...fields, key: bytesOf(key, 'publishTombstone: the key') }, undefined)
-    return await this.#publish(record, fields.signal)
+    const send = (sending?: Sending) => this.#publish(withContext(record, sending), fields.signal)
+    return await traceSend(this.destination, send, factsOfPublished)
   }
 
   joinTransaction(transaction: OpenTransaction, owner: object): TopicTransaction | undefined {
     if (owner !== this.link.keys) return undefined
+    const inputOf = (record: OutgoingRecord): RecordInput => {
+      const sending = beginSend(this.destination)
+      if (sending !== undefined) transaction.onEnd((error) => sending.end(error))
+      return this.#inputOf(withContext(record, sending))
+    }
     return {
       publish: (_, value, options) => {
         const record = this.recordOf(readFields('publish', options, recordFields), undefined)
-        const [input, encode] = [this.#inputOf(record), this.encoder()]
+        const [input, encode] = [inputOf(record), this.encoder()]
         if (typeof encode === 'function') return transaction.append({ ...input, value: encode(value) })
         const copy = snapshot(value)
         transaction.appendLater(encode.then((fetched) => ({ ...input, value: fetched(copy) })))
@@ -174,7 +207,7 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
       publishTombstone: (_, key, options) => {
         const fields = readFields('publishTombstone', options, keylessFields)
         const record = recordOf({ ...fields, key: bytesOf(key, 'publishTombstone: the key') }, undefined)
-        transaction.append(this.#inputOf(record))
+        transaction.append(inputOf(record))
       },
     }
   }
@@ -228,32 +261,37 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
     const isObject = typeof records === 'object' && records !== null
     if (!isObject || !(Symbol.iterator in records || Symbol.asyncIterator in records))
       throw invalid(`publishAll needs an array or another iterable of records, not ${describe(records)}`)
-    await this.link.calls.run(signal, async () => {
-      const receipt = new SharedReceipt()
-      const isOver = (): boolean => receipt.failure !== undefined || signal?.aborted === true
-      const addAll = (encode: Encode): Promise<void> => this.#addAll(records, encode, receipt, isOver)
-      const { held } = this.link
-      const encoder = this.encoder()
-      try {
-        if (typeof encoder === 'function' && held.tailOf(this.name) === undefined) await addAll(encoder)
-        else await this.link.beforeEnd(held.hold(this.name, encoder, addAll).then(() => receipt.settled()))
-      } finally {
-        await receipt.settled()
-      }
-      if (receipt.failure !== undefined) throw receipt.failure
-    })
+    const receipt = new SharedReceipt()
+    const send = (sending?: Sending) =>
+      this.link.calls.run(signal, async () => {
+        const isOver = (): boolean => receipt.failure !== undefined || signal?.aborted === true
+        const addAll = (encode: Encode): Promise<void> =>
+          this.#addAll(records, { encode, receipt, isOver, sending })
+        const { held } = this.link
+        const encoder = this.encoder()
+        try {
+          if (typeof encoder === 'function' && held.tailOf(this.name) === undefined) await addAll(encoder)
+          else await this.link.beforeEnd(held.hold(this.name, encoder, addAll).then(() => receipt.settled()))
+        } finally {
+          await receipt.settled()
+        }
+        if (receipt.failure !== undefined) throw receipt.failure
+      })
+    await traceSend(this.destination, send, () => ({ 'batch.message_count': receipt.addedCount }))
   }
 
   async #addAll(
     records: Iterable<NewRecord<Value>> | AsyncIterable<NewRecord<Value>>,
-    encode: Encode,
-    receipt: SharedReceipt,
-    isOver: () => boolean,
+    { encode, receipt, isOver, sending }: Batch,
   ): Promise<void> {
     const { publisher, time } = this.link
     const add = (record: NewRecord<Value>): void => {
       const fields = readFields('publishAll: a record', record, newRecordFields)
-      this.link.publish(this.delivery, this.recordOf(fields, encode(fields.value)), receipt)
+      this.link.publish(
+        this.delivery,
+        this.recordOf(withContext(fields, sending), encode(fields.value)),
+        receipt,
+      )
       receipt.addedCount++
     }
     const mustWait = (): boolean =>
@@ -274,6 +312,10 @@ export class OpenTopic<Value> implements Topic<Value>, Participant<TopicTransact
       add(record)
     }
   }
+}
+
+function factsOfPublished({ partition, offset }: Published): Record<string, string | number> {
+  return { 'destination.partition.id': String(partition), 'kafka.offset': offset }
 }
 
 /** Kafka's rule for names. */

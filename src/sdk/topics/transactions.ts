@@ -8,10 +8,11 @@ import {
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
 import { describe, invalid, optional, readFields } from '../arguments/index.ts'
+import { beginSend, type Sending } from '../tracing/index.ts'
 import { commitConsumed, OpenConsumer } from './consumer.ts'
 import type { TopicTransaction, TopicTransactionOptions } from './contract.ts'
 import type { KafkaLink } from './link.ts'
-import { bytesOf, keylessFields, recordFields, recordOf } from './new-records.ts'
+import { bytesOf, keylessFields, recordFields, recordOf, withContext } from './new-records.ts'
 import { snapshot } from './schema-options.ts'
 import { OpenTopic } from './topic.ts'
 
@@ -22,6 +23,9 @@ const ownIdsMax = 8
 /** Transactions that wait for their turn, and ids that a client remembers. */
 const waitingMax = 1_000
 const namedIdsMax = 1_000
+
+/** A transaction has one span for each topic, by its name. */
+type Sendings = Map<string, Sending | undefined>
 
 /** The transactions of one id. */
 interface Line {
@@ -53,15 +57,23 @@ export class TopicTransactions {
     })
     if (typeof work !== 'function') throw invalid(`topicTransaction needs a function, not ${describe(work)}`)
     return await this.#link.calls.run(undefined, async () => {
-      const records = await collect(this.#link, work)
-      const commit = (offsets?: Transaction['offsets']): Promise<void> =>
-        this.#link.beforeEnd(this.#commit(id, { records, offsets }))
+      const sendings: Sendings = new Map()
+      const endSpans = (error: unknown): void => {
+        for (const sending of sendings.values()) sending?.end(error)
+      }
+      let isCollected = false
       try {
+        const records = await collect(this.#link, work, sendings)
+        isCollected = true
+        const commit = (offsets?: Transaction['offsets']): Promise<void> =>
+          this.#link.beforeEnd(this.#commit(id, { records, offsets }))
         await (consumer === undefined ? commit() : commitConsumed(consumer, commit))
+        endSpans(undefined)
         return true
       } catch (error) {
+        endSpans(error ?? 'thrown')
         const isFenced = id !== undefined && this.#named.get(id)?.producer?.isFenced === true
-        if (isQuorateError(error, 'session-expired') && !isFenced) return false
+        if (isCollected && isQuorateError(error, 'session-expired') && !isFenced) return false
         throw error
       }
     })
@@ -123,6 +135,7 @@ function newLine(id: string, isShared: boolean): Line {
 async function collect(
   link: KafkaLink,
   work: (transaction: TopicTransaction) => unknown,
+  sendings: Sendings,
 ): Promise<Transaction['records']> {
   const records: Transaction['records'][number][] = []
   let bytes = 0
@@ -137,8 +150,10 @@ async function collect(
       )
     bytes += cost
   }
-  const add = ({ delivery }: OpenTopic<unknown>, record: OutgoingRecord): void => {
+  const add = ({ delivery, destination, name }: OpenTopic<unknown>, given: OutgoingRecord): void => {
     if (!isOpen) throw invalid('the function of this transaction has ended; it has to await all its work')
+    if (!sendings.has(name)) sendings.set(name, beginSend(destination))
+    const record = withContext(given, sendings.get(name))
     count(costOf(record))
     records.push({ delivery, record: copyOf(record, link.time.wallMs()) })
   }
