@@ -206,7 +206,11 @@ export async function runWait(client: Client, args: KeyArguments): Promise<void>
 }
 
 function printStatus(args: KeyArguments, status: JobStatus): void {
-  if (args.isJson) return printJson(status)
+  if (args.isJson) printJson(status)
+  else printStatusLines(status)
+}
+
+function printStatusLines(status: JobStatus): void {
   const { state, timeMs, attempts, dueMs, error, priority, progress, result } = status
   printTable(
     ['STATE', 'SINCE', 'FAILED', 'DUE', 'ERROR'],

@@ -52,8 +52,8 @@ export {
   type RetryPolicy,
   releaseMs,
   runsOnItsOwn,
-  shortened,
   type StoredJob,
+  shortened,
   stackLengthMax,
   stateOf,
 } from './rules.ts'

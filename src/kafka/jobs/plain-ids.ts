@@ -1,4 +1,4 @@
-/** The ids of jobs without a status. They can be recognised, so that a question about one gets an error, and not "no such job". */
+/** The ids of jobs without a status. They can be recognised, so a question about one gets an error instead of "no such job". */
 import { crc32c, utf8Encode } from '../../base/util/index.ts'
 
 const randomLength = 24

@@ -1,4 +1,4 @@
-/** The status of a job, and what each event makes of it. No I/O: the time is an argument. Undefined: the event changes nothing. */
+/** The status of a job, and what each event makes of it. No I/O: the time is an argument. Undefined: it stays as it is. */
 import type { JobStatus } from './contract.ts'
 import { type JobState, shortened } from './rules.ts'
 

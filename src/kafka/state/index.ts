@@ -41,7 +41,7 @@
  * `group-clock`, `retention`, `backlog`, `snapshot` with `snapshot-rows`, `restored-batches` and `restored-log` (from a
  * backup), `holds`, `command-codec`.
  */
-export { clockSteps } from './group-clock.ts'
+
 export { startOfLast, unreadBytes } from './backlog.ts'
 export {
   decodeEventCommand,
@@ -78,6 +78,7 @@ export type {
   Trim,
 } from './contract.ts'
 export { EventLog } from './event-log.ts'
+export { clockSteps } from './group-clock.ts'
 export type { HoldRequest } from './holds.ts'
 export { type ProducerLoad, producersMaxAt } from './producers.ts'
 export { SpareSlabs } from './recent-batches.ts'

@@ -183,7 +183,7 @@ function expected(error: unknown): undefined {
 }
 
 for (const seed of process.env.SIMULATION_SEED?.split(',').map(Number) ?? [2]) {
-  test(`each added job is finished or a dead letter, and none runs early, is added twice or commits twice: seed ${seed}`, async (t) => {
+  test(`each added job is finished or dead, and none runs early, is added twice or commits twice: seed ${seed}`, async (t) => {
     if (isLeftOut(t)) return
     await run(seed)
   })

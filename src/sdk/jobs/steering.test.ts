@@ -130,7 +130,10 @@ story(
     const { jobs } = s.adder
     await s.add(['running'])
     let hasBegun = false
-    const { program } = await s.worker('first', () => (hasBegun = true) && forever)
+    const { program } = await s.worker('first', () => {
+      hasBegun = true
+      return forever
+    })
     await s.cluster.until(() => hasBegun, 'the job runs')
     await add(s, 'normal', 1_200)
     await add(s, 'low', 5)

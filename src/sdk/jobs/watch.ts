@@ -1,6 +1,6 @@
 import type { Time } from '../../base/io/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
-import { isOver, type StoredStatus, type Statuses } from '../../kafka/jobs/index.ts'
+import { isOver, type Statuses, type StoredStatus } from '../../kafka/jobs/index.ts'
 
 const isLast = (stored: StoredStatus): boolean => isOver(stored) || stored.state === 'dead'
 

@@ -1,4 +1,4 @@
-/** A group clock ignores a jump of the wall clock, so that a wrong clock deletes nothing. A test that skips time wants it to count. */
+/** A group clock ignores a jump of the wall clock, so that a wrong clock deletes nothing. The jump of a test must count. */
 import { isQuorateError } from '../../../base/util/index.ts'
 import { clockSteps } from '../../state/index.ts'
 import { type Topic, topicIdOf } from '../contract/index.ts'
