@@ -9,10 +9,6 @@ const shared = globalThis as { [registry]?: { readonly trace?: unknown } }
 /** Null: the package is missing. */
 let loaded: Api | null | undefined
 
-export function isTraced(): boolean {
-  return findApi() !== undefined
-}
-
 /** Undefined unless the program has registered a tracer provider, which it may do at any time. */
 export function findApi(): Api | undefined {
   if (shared[registry]?.trace === undefined) return undefined

@@ -5,11 +5,11 @@
  * Invariants
  * 1. Without a registered tracer provider, nothing is loaded, and no record changes.
  * 2. A context that the caller has put into the headers stays.
+ * 3. No export mentions a type of the optional package, so programs compile without it.
  *
  * Files in reading order: `api` (finds the optional package), `spans`.
  *
  * Sources: OpenTelemetry's "Semantic conventions for messaging spans", and the attribute names of its package
  * `semantic-conventions`.
  */
-export { isTraced } from './api.ts'
-export { beginSend, type Destination, type Sending, traceProcess, traceSend } from './spans.ts'
+export { beginSend, type Destination, isTraced, type Sending, traceProcess, traceSend } from './spans.ts'

@@ -20,6 +20,10 @@ export interface Sending {
   end(error: unknown, facts?: Facts): void
 }
 
+export function isTraced(): boolean {
+  return findApi() !== undefined
+}
+
 /** Undefined if the program is not traced. */
 export function beginSend(destination: Destination, facts: Facts = {}): Sending | undefined {
   const api = findApi()
