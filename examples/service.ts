@@ -11,15 +11,28 @@ const signups = quorate.topic<{ user: string }>('signups')
 const mails = quorate.jobs<{ to: string; text: string }>('mails')
 await signups.create({ partitions: 3 })
 
-async function answer(method?: string, name = ''): Promise<string | undefined> {
-  if (method !== 'POST') return quorate.getText(`/service/sessions/${name}`) // GET /SESSION: who is it?
-  const session = randomUUID() // POST /USER: sign up
-  await quorate.put(`/service/sessions/${session}`, name, { ttlSeconds: 3_600 })
-  await signups.publish({ user: name }, { key: name })
+/** POST /USER: the session, the event and the reminder come about together, or not at all. */
+async function signUp(user: string): Promise<string> {
+  const session = randomUUID()
+  await quorate.runTransaction(async (keys) => {
+    keys.put(`/service/sessions/${session}`, user, { ttlSeconds: 3_600 })
+    keys.publish(signups, { user }, { key: user })
+    await keys.addJob(
+      mails,
+      { to: user, text: 'Have a look!' },
+      { id: `remind/${user}`, delayMs: 86_400_000 },
+    )
+  })
   return session
 }
-createServer(async ({ method, url }, response) => {
-  const text = await answer(method, url?.slice(1)).catch((error: Error) => error)
+/** GET /SESSION: who is it? A user who comes needs no reminder. */
+async function visit(session: string): Promise<string | undefined> {
+  const user = await quorate.getText(`/service/sessions/${session}`)
+  if (user !== undefined) await mails.cancel(`remind/${user}`)
+  return user
+}
+createServer(async ({ method, url = '/' }, response) => {
+  const text = await (method === 'POST' ? signUp : visit)(url.slice(1)).catch((error: Error) => error)
   response.writeHead(text instanceof Error ? 503 : text === undefined ? 404 : 200).end(`${text ?? ''}`)
 }).listen(Number(process.env.PORT ?? 8000), '127.0.0.1')
 
