@@ -348,7 +348,7 @@ test('every method of the services has a path', () => {
   const backup = ['/quorate.Backup/Open', '/quorate.Backup/Read', '/quorate.Backup/Redis']
   const others = ['/etcdserverpb.KV/RangeStream', '/v3electionpb.Election/Observe', ...backup]
   assert.deepEqual(streams.sort(), [keepAlivePath, snapshotPath, watchPath, ...others].sort())
-  assert.equal(unary.length + streams.length, 62)
+  assert.equal(unary.length + streams.length, 63)
 })
 
 test('MoveLeader on a follower fails with the outcome none', async () => {
