@@ -1,6 +1,7 @@
-// How long a cluster inside a test takes to start and to return to a saved state: `npm run bench -- test-cluster`. Uses the built
-// package in one process, as a test file does. Prints milliseconds and stores them in bench/results, unless `--out none` is
-// given.
+// How long a cluster inside a test takes to start, to return to a saved state, and to skip 30 days of a daily schedule:
+// `npm run bench -- test-cluster`. Uses the built package in one process, as a test file does. Prints milliseconds and stores
+// them in bench/results, unless `--out none` is given.
+import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import type { startTestCluster } from '../src/testing.ts'
 import { describeCommit, describeMachine } from './machine.ts'
@@ -10,6 +11,7 @@ import { storeResult } from './result-file.ts'
 const rounds = 30
 /** Keys in the saved state. */
 const keys = 20
+const skippedDays = 30
 
 const { out } = parseArgs({ options: { out: { type: 'string', default: 'bench/results' } } }).values
 const loadingMs = performance.now()
@@ -51,6 +53,19 @@ for (const nodes of [1, 3]) {
   await measure(`restore ${nodes}`, async () => {
     await cluster.restore(saved)
     return () => Promise.resolve()
+  })
+  await cluster.close()
+}
+for (const nodes of [1, 3]) {
+  const cluster = await testing.startTestCluster({ nodes })
+  const reports = cluster.client.jobs<string>('reports')
+  let runCount = 0
+  await reports.schedule('daily', 'sales', { cron: '@daily' })
+  await reports.work(() => runCount++)
+  await measure(`skip ${nodes}`, async () => {
+    runCount = 0
+    await cluster.advance(skippedDays * 86_400_000)
+    return async () => assert.equal(runCount, skippedDays)
   })
   await cluster.close()
 }

@@ -101,9 +101,15 @@ const benchmarks: Program[] = [
     needsBuild: true,
   },
   {
+    name: 'job-lists',
+    file: 'bench/job-lists.ts',
+    summary: 'a page of jobs among a thousand and among a million',
+    needsBuild: true,
+  },
+  {
     name: 'test-cluster',
     file: 'bench/test-cluster.ts',
-    summary: 'the time to start and to reset a test cluster',
+    summary: 'the time to start and to reset a test cluster, and to skip 30 days',
     needsBuild: true,
   },
 ]
