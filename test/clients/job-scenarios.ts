@@ -218,7 +218,10 @@ async function startQuorate(): Promise<System> {
   return {
     open(name) {
       const client = connect(cluster.node(openCount++ % cluster.nodes.length).endpoint)
-      return { queue: client.jobs(name, { results: true }), close: () => client.close() }
+      return {
+        queue: client.jobs<string, string, number>(name, { results: true }),
+        close: () => client.close(),
+      }
     },
     stop: () => cluster.stop(),
   }
