@@ -39,8 +39,8 @@ test('the commands show and steer a queue, and repair its dead letters', async (
   assert.equal(await output('pause', 'mails'), 'queue mails: paused\n')
   assert.equal(
     await output('describe', 'mails'),
-    `QUEUE STATE PENDING DELAYED DEAD OLDEST (S) RUNNING OVERDUE WORKERS
-mails paused 0 0 3 - 0 0 0
+    `QUEUE STATE PENDING DELAYED DEAD OLDEST (S)
+mails paused 0 0 3 -
 rate limit: 5 in 1000 ms
 SCHEDULE WHEN MISSED LAST NEXT
 nightly 30 2 * * * in Europe/Berlin last - TIME
@@ -70,7 +70,7 @@ nightly 30 2 * * * in Europe/Berlin last - TIME
     { id: 'plain', data: 'plain' },
     { id: `urgent${markup}`, data: 'urgent', priority: 'high' },
   ])
-  assert.match(await output('list'), /^exports stalled 2 1 0 \d+ 0 0 0$/m)
+  assert.match(await output('list'), /^exports stalled 2 1 0 \d+$/m)
   assert.equal(await output('waiting', 'exports', '--limit=1'), 'TIME urgent\\u{1b}[2J high "urgent"\n')
   assert.equal(await output('concurrency', 'exports', '1'), 'queue exports: concurrency 1\n')
   assert.equal(await output('postpone', 'exports', 'later', '--for=2h'), 'postponed job later\n')
@@ -82,6 +82,7 @@ nightly 30 2 * * * in Europe/Berlin last - TIME
   })
   for await (const { progress } of exports.watch(`urgent${markup}`)) if (progress !== undefined) break
   assert.match(await output('running', 'exports'), /^TIME urgent\S+ high "urgent" progress: "half"\n$/)
+  assert.match(await output('stats'), /^exports running 1 1 1 0 0 1$/m)
   assert.equal(await output('drain', 'exports', '--delayed'), 'jobs removed: 2\n')
   released.resolve(markup)
   assert.match(

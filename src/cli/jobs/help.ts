@@ -3,8 +3,9 @@ import { connectionHelp, jsonHelp } from '../shared/connection-help.ts'
 export const jobsHelp: string = `Shows, steers and repairs the job queues of quorate.jobs.
 
 Usage:
-  quorate jobs list                       each queue with its counts, the age of its oldest pending job, and its workers
+  quorate jobs list                       each queue with its counts, and the age of its oldest pending job
   quorate jobs describe QUEUE             the same for one queue, with its limits and its schedules
+  quorate jobs stats                      each queue with its waiting, running and overdue jobs, and its workers
   quorate jobs waiting QUEUE              its jobs that are due, in the order in which workers take them
   quorate jobs running QUEUE              those that workers have, with their progress
   quorate jobs delayed QUEUE              those that wait for their time or their next attempt

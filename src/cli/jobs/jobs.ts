@@ -57,25 +57,48 @@ async function summaryOf(queue: Queue) {
   }
 }
 
-function printSummaries(summaries: readonly Awaited<ReturnType<typeof summaryOf>>[]): void {
+type Summary = Awaited<ReturnType<typeof summaryOf>>
+
+const stateOf = (summary: Summary): string =>
+  summary.isPaused ? 'paused' : summary.isStalled ? 'stalled' : 'running'
+
+/** Scripts of earlier releases read this table, so further counts belong into that of `runStats`. */
+function printSummaries(summaries: readonly Summary[]): void {
   printTable(
-    ['QUEUE', 'STATE', 'PENDING', 'DELAYED', 'DEAD', 'OLDEST (S)', 'RUNNING', 'OVERDUE', 'WORKERS'],
+    ['QUEUE', 'STATE', 'PENDING', 'DELAYED', 'DEAD', 'OLDEST (S)'],
     summaries.map((summary) => {
-      const { name, isPaused, pending, delayed, dead, oldestMs, running, overdue, workers } = summary
-      const state = isPaused ? 'paused' : summary.isStalled ? 'stalled' : 'running'
+      const { name, pending, delayed, dead, oldestMs } = summary
       const oldestSeconds = oldestMs && Math.max(0, Math.round((Date.now() - oldestMs) / 1_000))
-      return [name, state, pending, delayed, dead, oldestSeconds, running, overdue, workers]
+      return [name, stateOf(summary), pending, delayed, dead, oldestSeconds]
     }),
   )
 }
 
-export async function runList(client: Client, args: KeyArguments): Promise<void> {
+function printStats(summaries: readonly Summary[]): void {
+  printTable(
+    ['QUEUE', 'STATE', 'WAITING', 'RUNNING', 'DELAYED', 'OVERDUE', 'DEAD', 'WORKERS'],
+    summaries.map((summary) => {
+      const { name, waiting, running, delayed, overdue, dead, workers } = summary
+      return [name, stateOf(summary), waiting, running, delayed, overdue, dead, workers]
+    }),
+  )
+}
+
+async function printQueues(client: Client, args: KeyArguments, printText: typeof printStats): Promise<void> {
   args.exactly()
   const summaries = []
   for (const name of await namesOfQueues(args))
     summaries.push(await summaryOf(client.jobs(name, { format: 'bytes' })))
   if (args.isJson) for (const summary of summaries) printJson(summary)
-  else printSummaries(summaries)
+  else printText(summaries)
+}
+
+export function runList(client: Client, args: KeyArguments): Promise<void> {
+  return printQueues(client, args, printSummaries)
+}
+
+export function runStats(client: Client, args: KeyArguments): Promise<void> {
+  return printQueues(client, args, printStats)
 }
 
 export async function runDescribe(client: Client, args: KeyArguments): Promise<void> {

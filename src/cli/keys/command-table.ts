@@ -50,6 +50,7 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
   ['lock', withClient(ownerFlags, runLock)],
   ['elect', withClient(ownerFlags, runElect)],
   ['jobs list', withClient({}, jobs.runList)],
+  ['jobs stats', withClient({}, jobs.runStats)],
   ['jobs describe', withClient({}, jobs.runDescribe)],
   ...listedStates.map((state): [string, KeyCommand] => [
     `jobs ${state}`,
