@@ -83,6 +83,19 @@ export class Statuses {
     })
   }
 
+  forgetIfDue(job: JobState): Promise<Verdict> {
+    return this.#changer.change<StoredStatus, Verdict>(this.#keys.ofJob(job.id), (old, change) => {
+      const verdict = verdictOf(old, job, this.#nowMs())
+      if (verdict === 'due') change.delete()
+      return verdict
+    })
+  }
+
+  /** Fails unless the program can change statuses. It deletes that of the empty id, which no job has. */
+  checkAccess(): Promise<void> {
+    return this.#changer.change(this.#keys.ofJob(''), (_, change) => change.delete())
+  }
+
   async follow(id: string): Promise<FollowedStatus> {
     const key = this.#keys.ofJob(id)
     const followed = await this.#keys.follow<StoredStatus>(key)

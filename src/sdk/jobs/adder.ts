@@ -23,8 +23,15 @@ interface Circumstances {
   readonly transaction?: Transaction
 }
 
-/** The topics of the queue must exist. */
-export async function addJob(
+/** The topics of the queue must exist. A transaction orders the jobs of one id by itself. */
+export function addJob(store: JobStore, job: CheckedJob, circumstances: Circumstances): Promise<AddedJob> {
+  const write = (): Promise<AddedJob> => writeJob(store, job, circumstances)
+  return job.id === undefined || circumstances.transaction !== undefined
+    ? write()
+    : store.inTurn(job.id, write)
+}
+
+async function writeJob(
   store: JobStore,
   job: CheckedJob,
   { sending, transaction }: Circumstances,

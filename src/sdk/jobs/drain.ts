@@ -4,21 +4,28 @@
  */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
-import { extentsOf, type StoredJob, stateOf } from '../../kafka/jobs/index.ts'
+import { extentsOf, moveOf, type StoredJob, stateOf } from '../../kafka/jobs/index.ts'
 import { Member } from './member.ts'
 import { type JobStore, redeliveryMs } from './store.ts'
 
 const recordsPerStep = 500
 
+interface DrainRules {
+  readonly delayed: boolean
+  readonly signal: AbortSignal | undefined
+}
+
 /** Resolves with the number of jobs. It ends early when the signal is aborted. */
 export async function drainQueue(
   store: JobStore,
   client: KafkaClient,
-  { delayed, signal }: { readonly delayed: boolean; readonly signal: AbortSignal | undefined },
+  { delayed, signal }: DrainRules,
 ): Promise<number> {
+  // A refusal after it has taken jobs would count as their interruption.
+  await store.queue.statuses.checkAccess()
   let count = delayed ? await drainLevels(store, client, signal) : 0
   for (const priority of await store.queue.priorities(client))
-    count += await drainTopic(store, client, store.queue.topics[priority], signal)
+    count += await drainTopic(store, client, store.queue.topics[priority], { delayed, signal })
   return count
 }
 
@@ -56,7 +63,7 @@ async function drainTopic(
   store: JobStore,
   client: KafkaClient,
   topic: string,
-  signal: AbortSignal | undefined,
+  { delayed, signal }: DrainRules,
 ): Promise<number> {
   const ends = new Map((await extentsOf(client, topic)).map(({ partition, end }) => [partition, end]))
   if (ends.size === 0) return 0
@@ -66,7 +73,7 @@ async function drainTopic(
     await member.consumer.join()
     for (let hasOld = true; hasOld && signal?.aborted !== true; ) {
       const records = await client.retry(() => take(member))
-      count += await forget(store, records)
+      count += await (delayed ? forget : forgetDue)(store, records)
       if ((await Promise.all(records.map((record) => record.acknowledge('accept')))).includes(false))
         throw new QuorateError('outcome-unknown', `drain: some jobs of ${topic} may come back; call it again`)
       hasOld = records.some(({ partition, offset }) => offset < (ends.get(partition) ?? 0))
@@ -98,4 +105,18 @@ async function forget({ queue }: JobStore, records: readonly StoredJob[]): Promi
   const states = records.map((record) => stateOf(record))
   const live = await Promise.all(states.map((state) => state.token === '' || queue.statuses.forget(state)))
   return live.filter(Boolean).length
+}
+
+/** Like `forget`, but a job that was postponed after it became due moves to the delayed ones, as with a worker. */
+async function forgetDue({ queue }: JobStore, records: readonly StoredJob[]): Promise<number> {
+  const wereDue = records.map(async (record) => {
+    const state = stateOf(record)
+    const verdict = state.token === '' ? 'due' : await queue.statuses.forgetIfDue(state)
+    if (typeof verdict === 'object') {
+      const next = { ...state, ...verdict, dueMs: verdict.postponedMs, status: '' }
+      await queue.forward(moveOf(record, next, queue.time.wallMs()))
+    }
+    return verdict === 'due'
+  })
+  return (await Promise.all(wereDue)).filter(Boolean).length
 }

@@ -156,6 +156,43 @@ story(
   },
 )
 
+story(
+  'a drain keeps a job that was postponed after it became due, unless it takes the delayed ones',
+  async (s) => {
+    const { jobs } = s.adder
+    for (const delayed of [true, false]) {
+      await s.complete(jobs.add('postponed', { id: 'postponed' }))
+      await s.complete(jobs.postpone('postponed', 60_000))
+      assert.equal(await s.complete(jobs.drain({ delayed })), delayed ? 1 : 0)
+    }
+    assert.deepEqual(await s.complete(jobs.counts()), { ...none, delayed: 1 })
+    const starts: number[] = []
+    await s.worker('w', () => starts.push(s.nowMs))
+    await s.cluster.pass(50_000)
+    assert.deepEqual(starts, [])
+    await s.cluster.until(() => starts.length === 1, 'the job runs')
+  },
+)
+
+story(
+  'of the adds of one id that are under way together, the first counts, or the last replacement',
+  async (s) => {
+    const { jobs } = s.adder
+    const ids = Array.from({ length: 20 }, (_, i) => `${i}`)
+    const versions = (prefix: string, replace: boolean) =>
+      ids.flatMap((id) => ['first', 'second', 'last'].map((data) => ({ data, id: prefix + id, replace })))
+    await s.complete(jobs.addAll(versions('unique', false)))
+    await s.complete(
+      Promise.all(versions('replaced', true).map(({ data, ...options }) => jobs.add(data, options))),
+    )
+    const { jobs: listed } = await s.complete(jobs.list('waiting'))
+    assert.deepEqual(
+      listed.map(({ data }) => data),
+      [...ids.map(() => 'first'), ...ids.map(() => 'last')],
+    )
+  },
+)
+
 story('a schedule that skips has one job at a time, through a pause and a slow handler', async (s) => {
   const { jobs } = s.adder
   const starts: number[] = []
