@@ -20,6 +20,11 @@ export interface HeldLease {
   release(): Promise<void>
 }
 
+interface StoredSeat {
+  readonly concurrency: number
+  readonly running: number
+}
+
 /** Settings and dead letters need only transactions. */
 export type KeyAccess = Pick<JobKeys, 'runTransaction'> & Partial<JobKeys>
 
@@ -98,7 +103,7 @@ export class QueueKeys implements KeyChanger {
   }
 
   /** Returns the key of the seat, which ends with the lease. It sorts behind those of all earlier seats. */
-  takeSeat(lease: LeaseId, concurrency: number): Promise<string> {
+  takeSeat(lease: LeaseId, seat: StoredSeat): Promise<string> {
     return this.runTransaction(async (keys) => {
       const number = await this.within(keys).change<{ last: number }, number>(
         `${this.prefix}seats`,
@@ -109,9 +114,13 @@ export class QueueKeys implements KeyChanger {
         },
       )
       const key = this.seats + String(number).padStart(seatDigits, '0')
-      keys.put(key, printValue({ concurrency }), { lease })
+      keys.put(key, printValue(seat), { lease })
       return key
     })
+  }
+
+  changeSeat(key: string, lease: LeaseId, seat: StoredSeat): Promise<void> {
+    return this.runTransaction(async (keys) => keys.put(key, printValue(seat), { lease }))
   }
 
   get<Value extends object>(key: string): Promise<Value | undefined> {

@@ -169,6 +169,7 @@ export class Control {
     this.seats = this.#valuesUnder<SeatedWorker>(seats).map(([key, seat]) => ({
       key,
       concurrency: Number(seat.concurrency) || 0,
+      running: Number(seat.running) || 0,
     }))
     this.#changed.abort()
     this.#changed = new AbortController()

@@ -157,6 +157,13 @@ story('a program without the keys can still remove plain dead letters', async (s
   )
 })
 
+story('a drain without the keys is refused before it takes a job', async (s) => {
+  await s.complete(s.adder.jobs.add('a', { id: 'a' }))
+  s.adder.keys.refusal = new QuorateError('permission-denied', 'no role allows it')
+  await assert.rejects(s.complete(s.adder.jobs.drain()), { code: 'permission-denied' })
+  assert.equal((await s.complete(s.adder.jobs.stats())).running, 0)
+})
+
 story(
   'a queue refuses a topic that consumers read, and warns when it takes over other records',
   async (s) => {

@@ -38,15 +38,25 @@ export function grantPermits(
 export interface SeatedWorker {
   readonly key: string
   readonly concurrency: number
+  /** Its running jobs if they may be more than its share, as after a new limit, or else 0. */
+  readonly running: number
 }
 
 /**
- * The slots of the worker with the seat `own`: what the earlier `seats` leave of the limit. A new seat is always the last, so a
- * worker whose view is out of date has too few slots, and never too many.
+ * The share of the worker with the seat `own`: what the earlier `seats` leave of the limit. A new seat is always the last, so a
+ * worker whose view is out of date has too small a share, and never too large a one.
  */
-export function slotsOfSeat(limit: number, seats: readonly SeatedWorker[], own: string | undefined): number {
+export function shareOfSeat(limit: number, seats: readonly SeatedWorker[], own: string | undefined): number {
   const seat = seats.find(({ key }) => key === own)
   if (seat === undefined) return 0
   const taken = seats.reduce((sum, { key, concurrency }) => sum + (key < seat.key ? concurrency : 0), 0)
   return Math.max(0, Math.min(seat.concurrency, limit - taken))
+}
+
+/** Its share, less the jobs that others still run beyond theirs. */
+export function slotsOfSeat(limit: number, seats: readonly SeatedWorker[], own: string | undefined): number {
+  const excess = seats
+    .filter(({ key, running }) => key !== own && running > 0)
+    .reduce((sum, { key, running }) => sum + Math.max(0, running - shareOfSeat(limit, seats, key)), 0)
+  return Math.max(0, shareOfSeat(limit, seats, own) - excess)
 }

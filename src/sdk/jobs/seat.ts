@@ -2,7 +2,7 @@ import { sleep } from '../../base/io/index.ts'
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import type { Control } from './control.ts'
 import { type Failures, sleepMsMax } from './member.ts'
-import { slotsOfSeat } from './permits.ts'
+import { shareOfSeat, slotsOfSeat } from './permits.ts'
 import type { JobStore } from './store.ts'
 
 /** As long as the lock of a job. */
@@ -11,6 +11,7 @@ const ttlSeconds = 30
 export interface SeatHolder {
   readonly concurrency: number
   readonly stopping: AbortSignal
+  runningCount(): number
   /** `slotCount` may have changed. */
   onChange(): void
   /** Other workers may use its slots now. */
@@ -23,6 +24,8 @@ export class Seat {
   readonly #control: Control
   readonly #holder: SeatHolder
   #key: string | undefined
+  /** While the seat tells the others of running jobs. */
+  #jobEnded: AbortController | undefined
 
   constructor(store: JobStore, control: Control, holder: SeatHolder) {
     this.#store = store
@@ -35,6 +38,10 @@ export class Seat {
     const { concurrencyLimit, seats } = this.#control
     const { concurrency } = this.#holder
     return concurrencyLimit === undefined ? concurrency : slotsOfSeat(concurrencyLimit, seats, this.#key)
+  }
+
+  noteJobEnd(): void {
+    this.#jobEnded?.abort()
   }
 
   /** Resolves when the worker has stopped, its `jobsEnded`, and others can have its slots. */
@@ -53,7 +60,7 @@ export class Seat {
   /** After an unknown outcome the end of the lease removes the key, so that the worker does not wait behind itself. */
   async #sit(failures: Failures, jobsEnded: Promise<void>): Promise<void> {
     const { keys } = this.#store.queue
-    const { concurrency, stopping, onChange, onLost } = this.#holder
+    const { concurrency, stopping, runningCount, onChange, onLost } = this.#holder
     const lease = await keys.holdLease(ttlSeconds)
     const lose = (): void => {
       if (this.#key === undefined) return
@@ -62,16 +69,26 @@ export class Seat {
     }
     lease.signal.addEventListener('abort', lose)
     try {
-      const key = await keys.takeSeat(lease.id, concurrency)
+      let running = runningCount()
+      const key = await keys.takeSeat(lease.id, { concurrency, running })
       failures.succeeded()
-      for (let wasSeen = false; !lease.signal.aborted; await this.#untilChange(lease.signal)) {
-        const isSeen = this.#control.seats.some((seat) => seat.key === key)
-        if (this.#control.concurrencyLimit === undefined) return
+      for (let wasSeen = false; !lease.signal.aborted; ) {
+        const { concurrencyLimit, seats } = this.#control
+        const isSeen = seats.some((seat) => seat.key === key)
+        if (concurrencyLimit === undefined) return
         if (wasSeen && !isSeen) return lose()
-        if (stopping.aborted) return await jobsEnded
         wasSeen = isSeen
+        const told = runningCount() > shareOfSeat(concurrencyLimit, seats, key) ? runningCount() : 0
+        if (isSeen && told !== running) {
+          await keys.changeSeat(key, lease.id, { concurrency, running: told })
+          running = told
+          continue
+        }
+        if (stopping.aborted) return await jobsEnded
         this.#key = key
         onChange()
+        this.#jobEnded = running > 0 ? new AbortController() : undefined
+        await this.#untilChange(lease.signal, this.#jobEnded?.signal ?? lease.signal)
       }
     } finally {
       this.#key = undefined

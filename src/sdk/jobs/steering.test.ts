@@ -124,6 +124,29 @@ story(
   },
 )
 
+story('after a new or lower limit on concurrency, no job starts until fewer run', async (s) => {
+  const { jobs } = s.adder
+  let [running, peakAtStart] = [0, 0]
+  const lasting = (ms: number) => async (): Promise<void> => {
+    peakAtStart = Math.max(peakAtStart, ++running)
+    await s.cluster.scheduler.wait(ms)
+    running--
+  }
+  await s.complete(jobs.create())
+  await s.worker('quick', lasting(500), { concurrency: 2 })
+  await s.worker('slow', lasting(10_000), { concurrency: 2 })
+  await add(s, 'normal', 300)
+  for (const before of [undefined, 4]) {
+    await s.complete(jobs.setConcurrency(before))
+    await s.cluster.until(() => running === 4, 'both workers are busy')
+    await s.complete(jobs.setConcurrency(2))
+    await s.cluster.pass(100)
+    peakAtStart = 0
+    await s.cluster.pass(12_000)
+    assert.equal(peakAtStart, 2)
+  }
+})
+
 story(
   'a drain removes the waiting jobs of all priorities, and a running one survives it and its worker',
   async (s) => {

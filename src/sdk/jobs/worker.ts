@@ -60,6 +60,7 @@ export class Worker<Data> {
     this.#seat = new Seat(store, this.#control, {
       concurrency: settings.concurrency,
       stopping,
+      runningCount: () => this.#slotsTaken,
       onChange: () => this.#wake(),
       onLost: (reason) => this.#runner.abandon(reason),
     })
@@ -195,6 +196,7 @@ export class Worker<Data> {
       const acknowledged = record.acknowledge(type)
       this.#slotsTaken--
       this.#needsTrim = true
+      this.#seat.noteJobEnd()
       this.#wake()
       const isLost = !(await acknowledged) || (type === 'release' && record.lost.aborted)
       if (hasRun && isLost && !this.#over.signal.aborted) this.#reportLostLock(record)
