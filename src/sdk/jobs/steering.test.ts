@@ -132,11 +132,12 @@ story('after a new or lower limit on concurrency, no job starts until fewer run'
     await s.cluster.scheduler.wait(ms)
     running--
   }
-  await s.complete(jobs.create())
+  await s.complete(jobs.setConcurrency(4))
   await s.worker('quick', lasting(500), { concurrency: 2 })
+  await s.cluster.pass(1_000)
   await s.worker('slow', lasting(10_000), { concurrency: 2 })
   await add(s, 'normal', 300)
-  for (const before of [undefined, 4]) {
+  for (const before of [4, undefined]) {
     await s.complete(jobs.setConcurrency(before))
     await s.cluster.until(() => running === 4, 'both workers are busy')
     await s.complete(jobs.setConcurrency(2))

@@ -80,7 +80,7 @@ describe('a transaction through a follower', () => {
       ],
       [
         (keys) => Array.from({ length: 200 }, (_, i) => keys.addJob(jobs, '', { id: `${i}` })),
-        /too many operations/,
+        /202 operations, the limit is 128/,
       ],
     ]
     for (const [mistake, message] of mistakes) {
@@ -100,7 +100,7 @@ describe('a transaction through a follower', () => {
   test('a handler commits its keys with the end of its job, once, and not for a job that is cancelled', async () => {
     const charges = client.jobs<number, number>('charges', { results: true })
     const told: string[] = []
-    const allTold = Promise.withResolvers<void>()
+    const lastHasBegun = Promise.withResolvers<void>()
     const worker = await charges.work(
       async (job) => {
         const charge = async (keys: TransactionKeys): Promise<number> => {
@@ -109,16 +109,17 @@ describe('a transaction through a follower', () => {
           if (job.id === 'cancelled') await charges.cancel(job.id)
           return total
         }
+        if (job.data === 9) lastHasBegun.resolve()
         await job.commit(charge)
         return await job.commit(charge)
       },
-      { onError: (error) => told.push(String(error)) === 3 && allTold.resolve(), attempts: 1 },
+      { onError: (error) => told.push(String(error)), attempts: 1 },
     )
     const { id } = await charges.add(5)
     assert.equal(await charges.result(id), 5)
     await charges.add(7, { id: 'cancelled' })
     await client.jobs<number>('charges').add(9)
-    await allTold.promise
+    await lastHasBegun.promise
     await worker.stop()
     assert.equal(await client.getJson('total'), 5)
     assert.match(
