@@ -106,7 +106,8 @@ export function oneOf<const Choice extends string>(choices: readonly [Choice, ..
     const found = given === undefined ? choices[0] : choices.find((choice) => choice === given)
     if (found !== undefined) return found
     const list = choices.map((choice) => `"${choice}"`).join(', ')
-    throw invalid(`${name} must be one of ${list}, not ${describe(given)}`)
+    const other = typeof given === 'string' && /^\w{1,40}$/.test(given) ? `"${given}"` : describe(given)
+    throw invalid(`${name} must be one of ${list}, not ${other}`)
   }
 }
 

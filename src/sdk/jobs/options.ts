@@ -111,7 +111,10 @@ export function readRateLimit(given: unknown): RateLimit | undefined {
 export function shortText(given: unknown, name: string): string {
   if (typeof given === 'string' && given !== '' && given.length <= textLengthMax && given.isWellFormed())
     return given
-  throw invalid(`${name} must be a string of 1 to ${textLengthMax} characters, not ${describe(given)}`)
+  if (typeof given === 'string' && !given.isWellFormed())
+    throw invalid(`${name} has half of a surrogate pair`)
+  const found = typeof given === 'string' && given !== '' ? `one of ${given.length}` : describe(given)
+  throw invalid(`${name} must be a string of 1 to ${textLengthMax} characters, not ${found}`)
 }
 
 export function callable<Callable>(given: unknown, name: string): Callable {
@@ -138,5 +141,7 @@ export function timeout(given: unknown, name: string): number {
 
 export function duration(given: unknown, name: string): number {
   if (typeof given === 'number' && given >= 0 && given <= Number.MAX_SAFE_INTEGER) return given
-  throw invalid(`${name} must be a number of milliseconds, 0 or above, not ${describe(given)}`)
+  throw invalid(
+    `${name} must be a number of milliseconds, 0 or above and below 2 ** 53, not ${describe(given)}`,
+  )
 }

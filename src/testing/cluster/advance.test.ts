@@ -4,7 +4,7 @@ import { withRedis } from '../../../test/support/redis-client.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { connect } from '../../index.ts'
 import { program, startWorker } from '../../streams.ts'
-import { startTestCluster } from './cluster.ts'
+import { startTestCluster } from '../../testing.ts'
 
 const [hourMs, dayMs] = [3_600_000, 86_400_000]
 const quiet = { onError: () => undefined }
