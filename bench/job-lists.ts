@@ -1,9 +1,8 @@
 // The time for one page of a list of jobs, among a thousand and among a million: `npm run bench -- job-lists [COUNT]`.
 import assert from 'node:assert/strict'
 import { connect, type Jobs } from '../src/index.ts'
-import { planServers } from '../test/processes/harness.ts'
-import { serveAllProtocols } from '../test/processes/released.ts'
 import { command } from '../test/support/program.ts'
+import { startJobNodes } from './compare/servers.ts'
 import { median } from './median.ts'
 
 type State = 'waiting' | 'delayed'
@@ -15,11 +14,9 @@ const jobsPerCall = 5_000
 const hourMs = 3_600_000
 const mail = { to: 'ada@example.com', template: 'welcome', language: 'en' }
 
-const cluster = await planServers(command, { label: 'bench-job-lists', size: 3 })
+const cluster = await startJobNodes(command)
 const client = connect(cluster.endpoints)
 try {
-  for (const node of cluster.nodes) await serveAllProtocols(node)
-  await cluster.start()
   const rows = []
   for (const state of ['waiting', 'delayed'] as const) {
     const lists = []

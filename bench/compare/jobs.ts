@@ -7,11 +7,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type NewJob } from '../../src/index.ts'
 import { installClients } from '../../test/clients/redis/install.ts'
-import { eventually, planServers } from '../../test/processes/harness.ts'
-import { freePorts } from '../../test/support/ports.ts'
+import { eventually } from '../../test/processes/harness.ts'
 import { LatencyHistogram } from '../load/latency.ts'
 import type { Sample } from '../rounds.ts'
-import { orStop, redisPlaceOf, serversOf, startRedis } from './servers.ts'
+import { redisPlaceOf, serversOf, startJobNodes, startRedis } from './servers.ts'
 import { type Plan, rateOf, type Servers, type Suite, type Work } from './suite.ts'
 
 const mail = { to: 'ada@example.com', template: 'welcome', language: 'en' }
@@ -139,15 +138,7 @@ async function startBullmq(): Promise<Running> {
 }
 
 async function startQuorate(command: string): Promise<Running> {
-  const cluster = await planServers(command, {
-    label: 'bench-jobs',
-    size: 3,
-    extraFlags: ['--listen-redis-urls='],
-  })
-  const ports = await freePorts(cluster.nodes.length)
-  for (const [i, node] of cluster.nodes.entries())
-    node.flags = [...node.flags, `--listen-kafka-urls=kafka://127.0.0.1:${ports[i]}`]
-  await orStop(cluster, () => cluster.start())
+  const cluster = await startJobNodes(command)
   const client = connect(cluster.endpoints)
   const stop = (): Promise<void> => client.close().finally(() => cluster.stop())
   return { queue: client.jobs<Mail>('mails'), ...serversOf(cluster.nodes, stop) }

@@ -71,6 +71,20 @@ export async function startWholeNode(
   return { cluster, bootstrap, redis }
 }
 
+/** Three nodes of Quorate with keys and topics. */
+export async function startJobNodes(command: string): Promise<ProcessCluster> {
+  const cluster = await planServers(command, {
+    label: 'bench-jobs',
+    size: 3,
+    extraFlags: ['--listen-redis-urls='],
+  })
+  const ports = await freePorts(cluster.nodes.length)
+  for (const [i, node] of cluster.nodes.entries())
+    node.flags = [...node.flags, `--listen-kafka-urls=kafka://${host}:${ports[i]}`]
+  await orStop(cluster, () => cluster.start())
+  return cluster
+}
+
 /** All processes of a node with `--processes`: the supervisor and its children. */
 export function supervisedPids(node: ProcessNode): number[] {
   return processTree(parentOf(node.servingPid()) ?? node.pid)

@@ -6,10 +6,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { redisPlaceOf, startRedis } from '../../bench/compare/servers.ts'
+import { redisPlaceOf, startJobNodes, startRedis } from '../../bench/compare/servers.ts'
 import { connect, type Jobs, type RunningJob } from '../../src/index.ts'
-import { eventually, planServers } from '../processes/harness.ts'
-import { serveAllProtocols } from '../processes/released.ts'
+import { eventually } from '../processes/harness.ts'
 import { command } from '../support/program.ts'
 import { installClients } from './redis/install.ts'
 
@@ -211,9 +210,7 @@ async function play(system: System, name: string, scenario: (scene: Scene) => Pr
 }
 
 async function startQuorate(): Promise<System> {
-  const cluster = await planServers(command, { label: 'job-scenarios', size: 3 })
-  for (const node of cluster.nodes) await serveAllProtocols(node)
-  await cluster.start()
+  const cluster = await startJobNodes(command)
   let openCount = 0
   return {
     open(name) {
