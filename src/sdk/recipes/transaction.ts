@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import { Backoff, type BackoffPolicy, randomUnit } from '../../base/io/index.ts'
 import {
   copyBytes,
@@ -44,8 +43,6 @@ export async function runTransaction<T>(
   // Each call has a deadline of its own, and the function has the time that it needs.
   wait.endAfter(Number.POSITIVE_INFINITY, '')
   const { signal } = wait
-  // Each read that is under way listens.
-  setMaxListeners(0, signal)
   const backoff = new Backoff(retries, { time, random: () => randomUnit(entropy), signal })
   try {
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
