@@ -90,7 +90,7 @@ function callTargets(): FuzzTarget[] {
         messages.writeMessage({ ...head, type: 'tail', tail: { after: 8, open: new Set([4]) } }),
         messages.writeMessage({ ...head, type: 'report', uses }),
       ],
-      read: messages.readMessage,
+      read: (bytes) => finish(messages.readMessage(bytes).call),
       refusals,
     },
     {

@@ -1,9 +1,9 @@
 import type { Time } from '../../base/io/index.ts'
-import type { NodeId } from '../../base/util/index.ts'
+import { isSteps, type NodeId, type Steps } from '../../base/util/index.ts'
 import { type RedisServer, StandIn } from '../../redis/server/index.ts'
 import type { Call, Outcome } from './call.ts'
 import type { Leadership } from './leadership.ts'
-import { type Message, type NumberedCall, writeResponses, writeStatus } from './messages.ts'
+import { type NumberedCall, type ReceivedMessage, writeResponses, writeStatus } from './messages.ts'
 import { StandIns } from './stand-ins.ts'
 
 export interface ForwardedCallsOptions {
@@ -30,7 +30,9 @@ type Respond = (response: Uint8Array) => boolean
 type Reject = (error: unknown) => void
 
 interface Attempt {
-  readonly standIn: StandIn
+  /** Undefined until its call is decoded. */
+  standIn: StandIn | undefined
+  hasLeft: boolean
   /** That of the RPC that waits for this attempt. */
   respond: Respond | undefined
   /** Kept until an RPC takes it. */
@@ -56,13 +58,11 @@ export class ForwardedCalls {
     this.#options = options
   }
 
-  handle({ type, node, run, number, call, calls }: Message): Uint8Array | Promise<Uint8Array> {
+  handle({ type, node, run, number, call, calls }: ReceivedMessage): Uint8Array | Promise<Uint8Array> {
     const origin = this.#origins.get(run) ?? this.#addOrigin(node, run)
     if (calls !== undefined) return this.#receiveAll(origin, calls)
     if (call !== undefined)
-      return new Promise((resolve, reject) =>
-        this.#receive(origin, { sequence: number, call }, whole(resolve), reject),
-      )
+      return new Promise((resolve, reject) => this.#receive(origin, number, call, whole(resolve), reject))
     if (type === 'unwatch') {
       origin.standIns.unwatch(number)
       return writeStatus('retry')
@@ -71,7 +71,7 @@ export class ForwardedCalls {
     if (attempt === undefined) return this.#fence(run, number)
     if (type !== 'cancel')
       return new Promise((resolve) => this.#wait(origin, number, attempt, whole(resolve)))
-    attempt.standIn.client.leave()
+    leave(attempt)
     return writeStatus('pending')
   }
 
@@ -84,7 +84,7 @@ export class ForwardedCalls {
         if (attempt.respond !== undefined) {
           if (ageMs >= pollMs) this.#dismiss(attempt)
         } else if (ageMs >= leaseMs) {
-          if (attempt.response === undefined) attempt.standIn.client.leave()
+          if (attempt.response === undefined) leave(attempt)
           else origin.attempts.delete(sequence)
         }
       }
@@ -101,7 +101,7 @@ export class ForwardedCalls {
     for (const earlier of this.#origins.values()) {
       if (earlier.node !== node) continue
       earlier.standIns.clear()
-      for (const { standIn } of earlier.attempts.values()) standIn.client.leave()
+      for (const attempt of earlier.attempts.values()) leave(attempt)
     }
     const standIns = new StandIns((call) => this.#standIn(node, call))
     const origin = { node, run, attempts: new Map(), standIns }
@@ -121,7 +121,7 @@ export class ForwardedCalls {
     const responses = new Array<Uint8Array>(calls.length)
     let [missingCount, freeBytes] = [calls.length, bundledBytesMax]
     if (missingCount === 0) resolve(writeResponses(responses))
-    for (const [at, call] of calls.entries()) {
+    for (const [at, { sequence, call }] of calls.entries()) {
       const respond: Respond = (response) => {
         const fits = response.length <= freeBytes
         if (fits) freeBytes -= response.length
@@ -129,16 +129,43 @@ export class ForwardedCalls {
         if (--missingCount === 0) resolve(writeResponses(responses))
         return fits
       }
-      this.#receive(origin, call, respond, reject)
+      this.#receive(origin, sequence, call, respond, reject)
     }
     return promise
   }
 
-  #receive(origin: Origin, numbered: NumberedCall, respond: Respond, reject: Reject): void {
-    const known = origin.attempts.get(numbered.sequence)
-    if (known !== undefined) this.#wait(origin, numbered.sequence, known, respond)
-    else if (this.#mayBegin(origin, numbered)) this.#begin(origin, numbered, respond, reject)
-    else respond(writeStatus('retry'))
+  #receive(
+    origin: Origin,
+    sequence: number,
+    call: Call | Steps<Call>,
+    respond: Respond,
+    reject: Reject,
+  ): void {
+    const known = origin.attempts.get(sequence)
+    if (known !== undefined) {
+      this.#wait(origin, sequence, known, respond)
+      return
+    }
+    const sinceMs = this.#options.time.monotonicMs()
+    const attempt: Attempt = { standIn: undefined, hasLeft: false, respond, response: undefined, sinceMs }
+    origin.attempts.set(sequence, attempt)
+    const begin = (decoded: Call): void => this.#begin(origin, { sequence, call: decoded }, attempt, reject)
+    if (!isSteps(call)) begin(call)
+    else
+      this.#decodeAndBegin(call, begin).catch((error: unknown) => {
+        origin.attempts.delete(sequence)
+        reject(error)
+      })
+  }
+
+  /** Both tasks take their places now. So a later write, which may be newer, cannot overtake this one. */
+  async #decodeAndBegin(steps: Steps<Call>, begin: (call: Call) => void): Promise<void> {
+    const { turns } = this.#options.leadership.server
+    let call: Call | undefined
+    function* decode(): Steps<void> {
+      call = yield* steps
+    }
+    await Promise.all([turns.run(decode), turns.run(() => call !== undefined && begin(call))])
   }
 
   #mayBegin({ run }: Origin, { sequence, call }: NumberedCall): boolean {
@@ -149,18 +176,24 @@ export class ForwardedCalls {
     return !isEarly && !isAhead && sequence > (this.#options.fences.get(run) ?? 0)
   }
 
-  #begin(origin: Origin, { sequence, call }: NumberedCall, respond: Respond, reject: Reject): void {
-    const { leadership, time } = this.#options
-    const standIn = origin.standIns.take(call)
-    const attempt: Attempt = { standIn, respond, response: undefined, sinceMs: time.monotonicMs() }
-    origin.attempts.set(sequence, attempt)
-    const ended = (outcome: Outcome<Uint8Array>): void => {
-      origin.standIns.release(call, standIn)
+  #begin(origin: Origin, numbered: NumberedCall, attempt: Attempt, reject: Reject): void {
+    const { sequence, call } = numbered
+    const respond = (outcome: Outcome<Uint8Array>): void => {
       attempt.response =
         typeof outcome === 'string' ? writeStatus(outcome === 'retry' ? 'retry' : 'elsewhere') : outcome
       this.#deliver(origin, sequence, attempt)
     }
-    leadership.executeForwarded(call, standIn, { run: origin.run, sequence }, (outcome) => {
+    if (attempt.hasLeft || !this.#mayBegin(origin, numbered)) {
+      respond('retry')
+      return
+    }
+    const standIn = origin.standIns.take(call)
+    attempt.standIn = standIn
+    const ended = (outcome: Outcome<Uint8Array>): void => {
+      origin.standIns.release(call, standIn)
+      respond(outcome)
+    }
+    this.#options.leadership.executeForwarded(call, standIn, { run: origin.run, sequence }, (outcome) => {
       if (outcome instanceof Promise) outcome.then(ended, reject)
       else ended(outcome)
     })
@@ -193,6 +226,11 @@ export class ForwardedCalls {
     attempt.respond = undefined
     attempt.sinceMs = this.#options.time.monotonicMs()
   }
+}
+
+function leave(attempt: Attempt): void {
+  attempt.hasLeft = true
+  attempt.standIn?.client.leave()
 }
 
 /** For an RPC about a single call. */

@@ -18,7 +18,16 @@
  * A response is `u8 status`, and for status 0 a list of packed replies. Tails and images have their own. That to a roll call
  * is a `list of varint sequence`: the blocked attempts whose clients are still connected.
  */
-import { ByteReader, ByteWriter, type NodeId, QuorateError, Slab, type Steps } from '../../base/util/index.ts'
+import {
+  afterFirstStep,
+  ByteReader,
+  ByteWriter,
+  finish,
+  type NodeId,
+  QuorateError,
+  Slab,
+  type Steps,
+} from '../../base/util/index.ts'
 import { requestOf, rpcHeaderBytes, rpcKinds } from '../../cluster/rpc/index.ts'
 import {
   isShortReply,
@@ -31,7 +40,7 @@ import {
   writeList,
   writeReply,
 } from '../../redis/codec/index.ts'
-import { isError, Request, replyBytesMax } from '../../redis/server/index.ts'
+import { type Batch, isError, Request, replyBytesMax } from '../../redis/server/index.ts'
 import type { Call } from './call.ts'
 import type { Since } from './read-changes.ts'
 import type { TailRequest } from './recent-events.ts'
@@ -57,7 +66,7 @@ export interface NumberedCall {
   readonly call: Call
 }
 
-export interface Message {
+export interface Message<OneCall = Call> {
   readonly type: (typeof types)[number]
   readonly group: number
   readonly node: NodeId
@@ -65,13 +74,16 @@ export interface Message {
   readonly run: number
   readonly term: number
   readonly number: number
-  readonly call?: Call
+  readonly call?: OneCall
   readonly calls?: readonly NumberedCall[]
   readonly tail?: Pick<TailRequest, 'after' | 'open'>
   readonly since?: Since
   /** See `writeUse`. */
   readonly uses?: Uint8Array
 }
+
+/** A call with many arguments is decoded in steps. Errors of these: `frame-malformed`. */
+export type ReceivedMessage = Message<Call | Steps<Call>>
 
 /** A read of a key at a follower. */
 interface Use {
@@ -99,6 +111,8 @@ const namedMoments = ['start', 'now'] as const
 const replyTooLarge: Reply = { error: 'ERR The request has run, but its reply is too large to be sent.' }
 /** The leader needs the name of a client only for its slow log. */
 const nameSizeMax = 1_024
+/** To decode so many takes less than a millisecond. */
+const argumentsPerStep = 1_024
 /** For short responses. None is kept longer than its call. */
 const slab = new Slab()
 const header = requestOf(rpcKinds.redisCall, new Uint8Array(0))
@@ -167,7 +181,7 @@ function readSince(reader: ByteReader): Since {
 }
 
 /** Errors: `frame-malformed`, `format-unsupported`. */
-export function readMessage(bytes: Uint8Array): Message {
+export function readMessage(bytes: Uint8Array): ReceivedMessage {
   const reader = new ByteReader(bytes, rpcHeaderBytes)
   const type = types[reader.u8()]
   if (type === undefined) throw new QuorateError('format-unsupported', 'a later build knows this Redis call')
@@ -178,9 +192,9 @@ export function readMessage(bytes: Uint8Array): Message {
     reader.u53(),
     reader.u53(),
   ]
-  if (type === 'call') return { type, group, node, run, term, number, call: readCall(reader) }
+  if (type === 'call') return { type, group, node, run, term, number, call: afterFirstStep(readCall(reader)) }
   if (type === 'calls') {
-    const calls = readList(reader, () => ({ sequence: reader.varint(), call: readCall(reader) }))
+    const calls = readList(reader, () => ({ sequence: reader.varint(), call: finish(readCall(reader)) }))
     return { type, group, node, run, term, number, calls }
   }
   if (type === 'changes') return { type, group, node, run, term, number, since: readSince(reader) }
@@ -228,8 +242,27 @@ function writeCall(writer: ByteWriter, call: Call): void {
   })
 }
 
-function readCall(reader: ByteReader): Call {
-  const readString = (): string => reader.sizedLatin1()
+function* readCall(reader: ByteReader): Steps<Call> {
+  const batches: Batch[] = []
+  const call = readCallHead(reader, batches)
+  let argumentCount = 0
+  for (let batchesLeft = reader.varint(); batchesLeft > 0; batchesLeft--) {
+    const isTransaction = reader.u8() === 1
+    const requests: Request[] = []
+    for (let requestsLeft = reader.varint(); requestsLeft > 0; requestsLeft--) {
+      const args: string[] = []
+      for (let argsLeft = reader.varint(); argsLeft > 0; argsLeft--) {
+        args.push(reader.sizedLatin1())
+        if (++argumentCount % argumentsPerStep === 0) yield
+      }
+      requests.push(new Request(args))
+    }
+    batches.push({ isTransaction, requests })
+  }
+  return call
+}
+
+function readCallHead(reader: ByteReader, batches: readonly Batch[]): Call {
   const flags = reader.u8()
   return {
     version: (flags & 1) === 0 ? 2 : 3,
@@ -245,13 +278,10 @@ function readCall(reader: ByteReader): Call {
     watchCount: reader.varint(),
     accessCount: reader.u53(),
     clientId: reader.u53(),
-    remote: readString(),
-    name: readString(),
+    remote: reader.sizedLatin1(),
+    name: reader.sizedLatin1(),
     user: readList(reader, () => String.fromCharCode(reader.varint())).join('') || undefined,
-    batches: readList(reader, () => ({
-      isTransaction: reader.u8() === 1,
-      requests: readList(reader, () => new Request(readList(reader, readString))),
-    })),
+    batches,
   }
 }
 
@@ -319,7 +349,7 @@ export function readResponses(bytes: Uint8Array): readonly CallResponse[] {
 }
 
 /** The response of a node that does not lead in the term of the message. */
-export function turnAway({ call, calls }: Message): Uint8Array {
+export function turnAway({ call, calls }: ReceivedMessage): Uint8Array {
   if (calls !== undefined) return writeResponses(calls.map(() => writeStatus('retry')))
   return writeStatus(call === undefined ? 'elsewhere' : 'retry')
 }

@@ -23,7 +23,14 @@ import { LinearizableReads } from './linearizable-reads.ts'
 import { LogEvents } from './log-events.ts'
 import { LogTail } from './log-tail.ts'
 import { LoggedSettings } from './logged-settings.ts'
-import { type Message, readRoll, type Target, turnAway, writeMessage } from './messages.ts'
+import {
+  type Message,
+  type ReceivedMessage,
+  readRoll,
+  type Target,
+  turnAway,
+  writeMessage,
+} from './messages.ts'
 import { readChanges, type Since } from './read-changes.ts'
 import { readImage } from './read-image.ts'
 import { ReadReports, receiveReport } from './read-reports.ts'
@@ -288,7 +295,7 @@ export class RedisGroup implements Routes {
   }
 
   /** An RPC for this group. */
-  handle(message: Message): Uint8Array | Promise<Uint8Array> {
+  handle(message: ReceivedMessage): Uint8Array | Promise<Uint8Array> {
     const { type, run, term, number, since } = message
     if (type === 'tail' || type === 'catchUp') return this.#respondToTail(message)
     if (type === 'report') return this.#receiveReport(message)
@@ -413,7 +420,7 @@ export class RedisGroup implements Routes {
     this.#events.keep(isPlaced || nodes.list().ids.length > voters.length + learners.length, machine)
   }
 
-  async #respondToTail({ type, run, term, tail }: Message): Promise<Uint8Array> {
+  async #respondToTail({ type, run, term, tail }: ReceivedMessage): Promise<Uint8Array> {
     const running = this.#running
     if (running === undefined || tail === undefined || this.leadership() === undefined) throw noReplicaError()
     if (type === 'catchUp') await running.group.confirmLeadership({ timeoutMs: catchUpMsMax })
@@ -429,7 +436,7 @@ export class RedisGroup implements Routes {
     return rpc.call(leader, request, { timeoutMs: catchUpMsMax, isSentOnce: true })
   }
 
-  #receiveReport({ term, uses }: Message): Promise<Uint8Array> {
+  #receiveReport({ term, uses }: ReceivedMessage): Promise<Uint8Array> {
     const leadership = this.leadership()
     if (leadership?.term !== term || uses === undefined) throw noReplicaError()
     return receiveReport(leadership, uses)
