@@ -12,13 +12,16 @@ export interface JobCounts {
 export interface QueueStats {
   /** Due, and not with a worker. */
   readonly waiting: number
-  /** With a worker, or interrupted and not yet delivered again. */
+  /** With a worker; or interrupted and not yet delivered again, unless no worker is left. */
   readonly running: number
   readonly delayed: number
   /** The delayed jobs that are due, but that no worker has moved on. Of very many, it counts only a part. */
   readonly overdue: number
   readonly dead: number
-  /** One that has died counts until its session ends, by default after 45 seconds. */
+  /**
+   * One that has died counts until its session ends, by default after 45 seconds. One that does not take the priority of a
+   * pending job does not count.
+   */
   readonly workers: number
 }
 

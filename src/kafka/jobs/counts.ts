@@ -1,6 +1,7 @@
 /** How many jobs and workers a queue has. The cost does not grow with the number of jobs. */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
+  type DeliveredRange,
   describeShareGroup,
   findOffsets,
   type KafkaClient,
@@ -11,6 +12,13 @@ import type { JobCounts, QueueStats } from './contract.ts'
 import { type Overdue, overdueIn } from './overdue.ts'
 import { extentsOf, partitionsOf, type Queue } from './queue.ts'
 
+interface Survey {
+  readonly counts: JobCounts
+  readonly groups: readonly ShareGroup[]
+  /** Those of the priorities that have pending jobs. */
+  readonly pendingTopics: readonly string[]
+}
+
 /** What a worker says as its rack: whether it can read the keys of its queue, and so follows its settings. */
 export const workerRacks = { withKeys: 'with-keys', withoutKeys: 'without-keys' } as const
 
@@ -20,18 +28,25 @@ export async function countJobs(queue: Queue, client: KafkaClient): Promise<JobC
 
 /** Error `unimplemented` from a member with an older release. */
 export async function statsOf(queue: Queue, client: KafkaClient): Promise<QueueStats> {
-  const [{ counts, groups }, overdue] = await Promise.all([survey(queue, client), overdueJobs(queue, client)])
+  const [{ counts, groups, pendingTopics }, overdue] = await Promise.all([
+    survey(queue, client),
+    overdueJobs(queue, client),
+  ])
   const running = groups
-    .flatMap(({ name, partitions }) => partitions.filter(({ topic }) => topic === name))
-    .flatMap(deliveredIn)
+    .flatMap((group) =>
+      group.partitions.flatMap((partition) =>
+        partition.topic === group.name ? deliveredIn(group, partition) : [],
+      ),
+    )
     .reduce((sum, { firstOffset, endOffset, isDone }) => sum + (isDone ? 0 : endOffset - firstOffset), 0)
+  const workersOf = (topic: string): number => groups.find(({ name }) => name === topic)?.members.length ?? 0
   return {
     waiting: Math.max(0, counts.pending - running),
     running,
     delayed: counts.delayed,
     overdue: Math.min(overdue.count, counts.delayed),
     dead: counts.dead,
-    workers: groups.find(({ name }) => name === queue.topics.normal)?.members.length ?? 0,
+    workers: Math.min(...[queue.topics.normal, ...pendingTopics].map(workersOf)),
   }
 }
 
@@ -44,9 +59,12 @@ export function countsIn({ waiting, running, delayed, dead }: QueueStats): JobCo
   return { pending: waiting + running, delayed, dead }
 }
 
-/** Error `unimplemented`. */
-export function deliveredIn({ delivered }: ShareGroup['partitions'][number]): NonNullable<typeof delivered> {
-  if (delivered !== undefined) return delivered
+/** The holders of records are not stored, but a group without members has none. Error `unimplemented`. */
+export function deliveredIn(
+  { members }: ShareGroup,
+  { delivered }: ShareGroup['partitions'][number],
+): readonly DeliveredRange[] {
+  if (delivered !== undefined) return delivered.filter(({ isDone }) => isDone || members.length > 0)
   throw new QuorateError(
     'unimplemented',
     'a member has an older release, which does not tell which jobs are running',
@@ -98,10 +116,7 @@ async function overdueJobs(queue: Queue, client: KafkaClient): Promise<Overdue> 
 }
 
 /** A job is written to its next place before it leaves the last. So none is missed if the ends are read after all else. */
-async function survey(
-  queue: Queue,
-  client: KafkaClient,
-): Promise<{ counts: JobCounts; groups: ShareGroup[] }> {
+async function survey(queue: Queue, client: KafkaClient): Promise<Survey> {
   const { delayed, dead } = queue.topics
   const ready = (await queue.priorities(client)).map((priority) => queue.topics[priority])
   const places = await partitionsOf(client, ...ready, delayed, dead)
@@ -121,5 +136,9 @@ async function survey(
       const lag = shared?.find((each) => each.topic === topic && each.partition === partition)?.records
       return sum + (ends[i] ?? 0) - (lag === undefined ? (starts[i] ?? 0) : (endsBefore[i] ?? 0) - lag)
     }, 0)
-  return { counts: { pending: countIn(...ready), delayed: countIn(delayed), dead: countIn(dead) }, groups }
+  return {
+    counts: { pending: countIn(...ready), delayed: countIn(delayed), dead: countIn(dead) },
+    groups,
+    pendingTopics: ready.filter((topic) => countIn(topic) > 0),
+  }
 }

@@ -110,11 +110,13 @@ async function sourcesOf(queue: Queue, client: KafkaClient, state: ListedState):
   }
   const sources = (await queue.priorities(client)).map(async (priority) => {
     const topic = queue.topics[priority]
-    const shared = (await describeShareGroup(client, topic, { includeDelivered: true }))?.partitions ?? []
+    const group = await describeShareGroup(client, topic, { includeDelivered: true })
     return (await extentsOf(client, topic)).map((extent) => {
-      const progress = shared.find((each) => each.topic === topic && each.partition === extent.partition)
+      const progress = group?.partitions.find(
+        (each) => each.topic === topic && each.partition === extent.partition,
+      )
       const start = Math.max(extent.start, progress?.start ?? 0)
-      const spans = spansOf(start, extent.end, progress === undefined ? [] : deliveredIn(progress))
+      const spans = spansOf(start, extent.end, group && progress ? deliveredIn(group, progress) : [])
       const rank = priorities.indexOf(priority)
       return { ...extent, rank, spans: state === 'running' ? spans.filter(({ isHeld }) => isHeld) : spans }
     })

@@ -109,6 +109,34 @@ story('delayed jobs that are due count as overdue while the queue has no worker'
   assert.deepEqual(await look(), [0, 1, undefined])
 })
 
+story('the job of the last worker waits again after that has died', async (s) => {
+  await s.add(['long'])
+  const { program } = await s.worker('w', () => forever)
+  await s.cluster.pass(1_000)
+  const look = async (): Promise<unknown> => {
+    const { waiting, running } = await s.complete(s.adder.jobs.stats())
+    return [waiting, await dataIn(s, 'waiting'), running, await dataIn(s, 'running')]
+  }
+  assert.deepEqual(await look(), [0, [], 1, ['long']])
+  program.machine.kill()
+  await s.cluster.pass(60_000)
+  assert.deepEqual(await look(), [1, ['long'], 0, []])
+})
+
+story('a worker without the keys does not count while a job with a priority waits', async (s) => {
+  const { jobs } = s.adder
+  const workerCount = async (): Promise<number> => (await s.complete(jobs.stats())).workers
+  const keyless = s.program('keyless')
+  keyless.keys.refusal = new QuorateError('permission-denied', 'no role allows it')
+  await s.complete(keyless.jobs.work(() => undefined))
+  assert.equal(await workerCount(), 1)
+  await s.complete(jobs.add('urgent', { priority: 'high' }))
+  assert.equal(await workerCount(), 0)
+  await s.worker('able', () => undefined)
+  await s.untilCounts(none)
+  assert.equal(await workerCount(), 2)
+})
+
 story('a removal of dead letters that dies at any step, or meets another, duplicates none', async (s) => {
   const { jobs } = s.adder
   const { worker } = await s.worker('w', () => assert.fail('broken'), {
@@ -161,7 +189,9 @@ story('a drain without the keys is refused before it takes a job', async (s) => 
   await s.complete(s.adder.jobs.add('a', { id: 'a' }))
   s.adder.keys.refusal = new QuorateError('permission-denied', 'no role allows it')
   await assert.rejects(s.complete(s.adder.jobs.drain()), { code: 'permission-denied' })
-  assert.equal((await s.complete(s.adder.jobs.stats())).running, 0)
+  // An interrupted job would wait for its redelivery.
+  await s.worker('w', () => undefined)
+  await s.untilCounts(none, 5_000)
 })
 
 story(

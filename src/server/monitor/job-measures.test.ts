@@ -4,6 +4,10 @@ import { eventually } from '../../../test/processes/harness.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { startTestCluster } from '../../testing.ts'
 
+const sample = /^quorate_jobs_([a-z]+)\{queue="mails"(?:,priority="(\w+)")?\} (\d+)$/gm
+const of = (priority: string, counts: Record<string, number>): Record<string, number> =>
+  Object.fromEntries(Object.entries(counts).map(([metric, count]) => [`${priority} ${metric}`, count]))
+
 test('the nodes together count each job of a queue once, and its workers', async (t) => {
   if (isLeftOut(t)) return
   await using cluster = await startTestCluster({ nodes: 3 })
@@ -14,10 +18,10 @@ test('the nodes together count each job of a queue once, and its workers', async
         cluster.endpoints.map(async (at) => (await fetch(`http://${at}/metrics`)).text()),
       )
       const sums: Record<string, number> = {}
-      for (const [, name = '', value] of texts
-        .join('')
-        .matchAll(/^quorate_jobs_([a-z]+)\{queue="mails"\} (\d+)$/gm))
+      for (const [, metric, priority = '', value] of texts.join('').matchAll(sample)) {
+        const name = `${priority} ${metric}`.trim()
         sums[name] = (sums[name] ?? 0) + Number(value)
+      }
       assert.deepEqual(sums, expected)
       return true
     })
@@ -27,9 +31,19 @@ test('the nodes together count each job of a queue once, and its workers', async
     { data: 'overdue', delayMs: 50 },
     { data: 'later', delayMs: 3_600_000 },
   ])
-  await shows({ waiting: 2, running: 0, delayed: 2, overdue: 1, workers: 0 })
+  await shows({
+    ...of('high', { waiting: 1, running: 0, workers: 0 }),
+    ...of('normal', { waiting: 1, running: 0, workers: 0 }),
+    delayed: 2,
+    overdue: 1,
+  })
   const released = Promise.withResolvers<void>()
   await mails.work(() => released.promise)
-  await shows({ waiting: 2, running: 1, delayed: 1, overdue: 0, workers: 1 })
+  await shows({
+    ...of('high', { waiting: 0, running: 1, workers: 1 }),
+    ...of('normal', { waiting: 2, running: 0, workers: 1 }),
+    delayed: 1,
+    overdue: 0,
+  })
   released.resolve()
 })

@@ -1,7 +1,14 @@
 import { isQuorateError, present } from '../../base/util/index.ts'
 import type { Broker } from '../../kafka/broker/index.ts'
 import { compressionCodec, lastOffsetOf, readBatchHeader, readRecords } from '../../kafka/codec/index.ts'
-import { type Level, overdueIn, queueOfTopic, topicsOfQueue } from '../../kafka/jobs/index.ts'
+import {
+  type JobPriority,
+  type Level,
+  overdueIn,
+  priorities,
+  queueOfTopic,
+  topicsOfQueue,
+} from '../../kafka/jobs/index.ts'
 import type { MeasuredTopics, PartitionOffsets } from './topic-measures.ts'
 
 const pageBytes = 256 * 1024
@@ -9,10 +16,16 @@ const pageBytes = 256 * 1024
 /** A node has the counts of the partitions that it leads, and the workers if it coordinates them. */
 export interface MeasuredQueue {
   readonly queue: string
-  readonly waiting: number | undefined
-  readonly running: number | undefined
   readonly delayed: number | undefined
   readonly overdue: number | undefined
+  /** Those that have a topic. */
+  readonly priorities: readonly MeasuredPriority[]
+}
+
+interface MeasuredPriority {
+  readonly priority: JobPriority
+  readonly waiting: number | undefined
+  readonly running: number | undefined
   readonly workers: number | undefined
 }
 
@@ -31,26 +44,31 @@ export async function measureQueues(
   const led = Map.groupBy(offsets, ({ topic }) => topic)
   const ownLags = lags.filter(({ group, topic, held }) => group === topic && held !== undefined)
   const shared = new Map(ownLags.map((lag) => [`${lag.topic}/${lag.partition}`, lag]))
+  const measurePriority = (priority: JobPriority, topic: string): MeasuredPriority => {
+    // Before its first worker, the group has no state in a partition.
+    const ready = (led.get(topic) ?? []).map(
+      ({ partition, start, end }) => shared.get(`${topic}/${partition}`) ?? { records: end - start, held: 0 },
+    )
+    return {
+      priority,
+      waiting: sumOf(ready.map(({ records, held = 0 }) => records - held)),
+      running: sumOf(ready.map(({ held = 0 }) => held)),
+      workers: sources.memberCount(topic),
+    }
+  }
   const measured: MeasuredQueue[] = []
   for (const queue of queues) {
-    const { high, normal, low, delayed } = topicsOfQueue(queue)
-    const levels = led.get(delayed) ?? []
-    // Before its first worker, the group has no state in a partition.
-    const ready = [high, normal, low]
-      .flatMap((topic) => led.get(topic) ?? [])
-      .map(
-        ({ topic, partition, start, end }) =>
-          shared.get(`${topic}/${partition}`) ?? { records: end - start, held: 0 },
-      )
+    const topics = topicsOfQueue(queue)
+    const levels = led.get(topics.delayed) ?? []
     const overdue: number[] = []
     for (const level of levels) overdue.push(await overdueCount(sources, level))
     measured.push({
       queue,
-      waiting: sumOf(ready.map(({ records, held = 0 }) => records - held)),
-      running: sumOf(ready.map(({ held = 0 }) => held)),
       delayed: sumOf(levels.map(({ start, end }) => end - start)),
       overdue: sumOf(overdue),
-      workers: sources.memberCount(normal),
+      priorities: priorities
+        .filter((priority) => sources.broker.topic(topics[priority]) !== undefined)
+        .map((priority) => measurePriority(priority, topics[priority])),
     })
   }
   return measured

@@ -39,20 +39,28 @@ export function libraryFamilies({
 }
 
 export function queueFamilies(queues: readonly MeasuredQueue[]): readonly Family[] {
-  const helps = {
-    waiting: 'Jobs that are due and not with a worker, in the partitions that this member leads.',
-    running: 'Jobs that workers hold, in the partitions that this member leads.',
-    delayed: 'Jobs that wait for their time, in the partitions that this member leads.',
-    overdue:
-      'Delayed jobs that are due and that no worker has moved on, in the partitions that this member leads.',
-    workers: 'Workers of a job queue, on their coordinator.',
-  }
-  return (Object.keys(helps) as (keyof typeof helps)[]).map((name) => {
+  const ofQueues = (name: 'delayed' | 'overdue', help: string): Family => {
     const samples = queues.flatMap(({ queue, [name]: value }) =>
       value === undefined ? [] : { labels: { queue }, value },
     )
-    return gauge(`quorate_jobs_${name}`, helps[name], bounded(samples))
-  })
+    return gauge(`quorate_jobs_${name}`, help, bounded(samples))
+  }
+  const ofPriorities = (name: 'waiting' | 'running' | 'workers', help: string): Family => {
+    const samples = queues.flatMap(({ queue, priorities }) =>
+      priorities.flatMap(({ priority, [name]: value }) =>
+        value === undefined ? [] : { labels: { queue, priority }, value },
+      ),
+    )
+    return gauge(`quorate_jobs_${name}`, help, bounded(samples))
+  }
+  const here = 'in the partitions that this member leads'
+  return [
+    ofPriorities('waiting', `Jobs that are due and not with a worker, ${here}.`),
+    ofPriorities('running', `Jobs that workers hold, ${here}.`),
+    ofQueues('delayed', `Jobs that wait for their time, ${here}.`),
+    ofQueues('overdue', `Delayed jobs that are due and that no worker has moved on, ${here}.`),
+    ofPriorities('workers', 'Workers that take the jobs of a priority, on their coordinator.'),
+  ]
 }
 
 function countsOfPrograms(lags: readonly ConsumerLag[]): Map<string, { late: number; deadLetters: number }> {

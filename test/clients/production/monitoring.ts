@@ -68,7 +68,11 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   UnreadRecordsDropped: { 'quorate_topic_dropped_records_total topic="a"': '0+1' },
   DeadLetters: { kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total: '0+1' },
   DeadJobs: { quorate_jobs_dead_letters: '1+0' },
-  JobsWithoutWorkers: { quorate_jobs_overdue: '1+0', quorate_jobs_workers: '0+0' },
+  JobsWithoutWorkers: {
+    'quorate_jobs_waiting priority="high"': '1+0',
+    'quorate_jobs_workers priority="high"': '0+0',
+    'quorate_jobs_workers priority="normal"': '1+0',
+  },
   StreamRecordsLate: { quorate_stream_late_records_total: '0+1' },
   StreamDeadLetters: { quorate_stream_dead_letters_total: '0+1' },
   WebhookFails: { quorate_webhook_failing: '1+0' },
