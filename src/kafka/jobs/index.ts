@@ -48,6 +48,7 @@ export {
   moveOf,
   movesAlong,
   newState,
+  postponed,
   priorities,
   type RetryPolicy,
   releaseMs,

@@ -93,6 +93,11 @@ export function revived({ id, token, scheduledMs, priority }: JobState): JobStat
   return { ...newState(id, 0), token, scheduledMs, priority }
 }
 
+/** Of the record that follows a postponement. */
+export function postponed(job: JobState, postponedMs: number): JobState {
+  return { ...job, postponedMs, dueMs: postponedMs, status: '' }
+}
+
 /** `queue` is the topic of the ready jobs. It is needed for dead letters that the server has copied from there. */
 export function stateOf(record: StoredJob, queue: JobTopic = record): JobState {
   const text = (name: string): string | undefined => headerOf(record, name)

@@ -4,7 +4,7 @@
  */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
-import { extentsOf, moveOf, type StoredJob, stateOf } from '../../kafka/jobs/index.ts'
+import { extentsOf, moveOf, postponed, type StoredJob, stateOf } from '../../kafka/jobs/index.ts'
 import { Member } from './member.ts'
 import { type JobStore, redeliveryMs } from './store.ts'
 
@@ -112,10 +112,8 @@ async function forgetDue({ queue }: JobStore, records: readonly StoredJob[]): Pr
   const wereDue = records.map(async (record) => {
     const state = stateOf(record)
     const verdict = state.token === '' ? 'due' : await queue.statuses.forgetIfDue(state)
-    if (typeof verdict === 'object') {
-      const next = { ...state, ...verdict, dueMs: verdict.postponedMs, status: '' }
-      await queue.forward(moveOf(record, next, queue.time.wallMs()))
-    }
+    if (typeof verdict === 'object')
+      await queue.forward(moveOf(record, postponed(state, verdict.postponedMs), queue.time.wallMs()))
     return verdict === 'due'
   })
   return (await Promise.all(wereDue)).filter(Boolean).length

@@ -7,6 +7,7 @@ import {
   type JobState,
   lacksKeys,
   moveOf,
+  postponed,
   type Report,
   type RetryPolicy,
   runsOnItsOwn,
@@ -258,6 +259,6 @@ export class Runner<Data> {
 function stepAfter(verdict: Verdict | QuorateError | undefined, state: JobState): Step | undefined {
   if (verdict === 'due' || verdict === undefined) return undefined
   if (verdict === 'over') return { next: undefined }
-  if ('postponedMs' in verdict) return { next: { ...state, ...verdict, dueMs: verdict.postponedMs } }
+  if ('postponedMs' in verdict) return { next: postponed(state, verdict.postponedMs) }
   return { next: { ...state, error: `its worker cannot tell whether it is cancelled: ${verdict.message}` } }
 }

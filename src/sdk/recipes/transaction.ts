@@ -2,6 +2,7 @@ import { Backoff, type BackoffPolicy, randomUnit } from '../../base/io/index.ts'
 import {
   copyBytes,
   isQuorateError,
+  KeyedQueue,
   type LeaseId,
   latin1FromBytes,
   QuorateError,
@@ -90,8 +91,9 @@ class Attempt implements TransactionKeys, OpenTransaction {
   /** By key. */
   readonly #changes = new Map<string, Change>()
   readonly #records: (RecordInput | Promise<RecordInput>)[] = []
-  /** For each key, the last work that topics and queues have deferred. */
-  readonly #deferred = new Map<string, Promise<unknown>>()
+  /** The work that topics and queues have deferred. */
+  readonly #deferred: Promise<unknown>[] = []
+  readonly #order = new KeyedQueue()
   readonly #endListeners: ((error: unknown) => void)[] = []
   #hasAssumed = false
   #isOpen = true
@@ -235,9 +237,9 @@ class Attempt implements TransactionKeys, OpenTransaction {
   }
 
   defer<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
-    const result = (this.#deferred.get(key) ?? Promise.resolve()).then(work)
+    const result = this.#order.run(key, work)
     result.catch(() => undefined)
-    this.#deferred.set(key, result)
+    this.#deferred.push(result)
     return result
   }
 
@@ -257,7 +259,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
   async commit(leases: TtlLeases): Promise<boolean> {
     const call = { signal: this.#signal }
     this.#isOpen = false
-    await Promise.all(this.#deferred.values())
+    await Promise.all(this.#deferred)
     const records = await Promise.all(this.#records)
     call.signal.throwIfAborted()
     if (this.#changes.size === 0 && records.length === 0 && !this.#hasAssumed) return true
