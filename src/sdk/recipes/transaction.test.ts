@@ -41,6 +41,22 @@ test('transactions that conflict are retried until each has happened once', () =
     assert.ok(attempts > 20)
   }))
 
+test('the reads of a transaction share no signal, whose many listeners would cause a warning', (t) =>
+  run(async ({ runTransaction }, program) => {
+    const { mock } = t.mock.method(program, 'transaction')
+    const stop = new AbortController()
+    const readAll = (keys: TransactionKeys) => Promise.all(['a', 'b', 'c'].map((key) => keys.get(key)))
+    await assert.rejects(
+      runTransaction((keys) => readAll(keys).then(() => stop.abort()), { signal: stop.signal }),
+      { code: 'cancelled' },
+    )
+    const signals = new Set(mock.calls.map((call) => call.arguments[1]?.signal))
+    assert.deepEqual(
+      [...signals].map((signal) => signal?.aborted),
+      [true, true, true],
+    )
+  }))
+
 test('a transaction that always conflicts ends, and a function that throws changes nothing', () =>
   run(async ({ runTransaction }, program) => {
     const isContended = async (keys: TransactionKeys): Promise<void> => {
