@@ -1,3 +1,4 @@
+import type { LeaseId } from '../../base/util/index.ts'
 import type { Key } from '../api/index.ts'
 import { goneError } from './contender.ts'
 import type { CoordinationEnvironment } from './environment.ts'
@@ -30,7 +31,7 @@ export async function once<T>(
       if (existing !== undefined) return jsonOf<T>(existing)
       const result = await work(lock)
       const value = jsonBytes(result ?? null)
-      const lease = keepSeconds === undefined ? undefined : await store.grantLease(keepSeconds)
+      const lease = keepSeconds === undefined ? undefined : await grantLease(environment, keepSeconds)
       const { succeeded } = await store.transaction({
         compare: [lock.condition],
         success: [{ kind: 'put', key, value, lease }],
@@ -40,4 +41,13 @@ export async function once<T>(
     },
     wait,
   )
+}
+
+/** Only a lease with a deadline follows a test clock. Elsewhere an ordinary one is safer: no wrong clock shortens it. */
+function grantLease(
+  { store, time, grantWithDeadline }: CoordinationEnvironment,
+  seconds: number,
+): Promise<LeaseId> {
+  if (time.testClock !== undefined && grantWithDeadline !== undefined) return grantWithDeadline(seconds)
+  return store.grantLease(seconds)
 }

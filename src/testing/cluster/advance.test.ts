@@ -29,6 +29,8 @@ test('delays, retries and schedules happen at their times, and a job sees the ke
     if (data === 'second') await mails.add('mail')
   })
   await client.put('session', 'ada', { ttlSeconds: 5 * 3_600 })
+  const pay = (result: string) => client.once('payment', async () => result, { keepSeconds: 3_600 })
+  await pay('first')
   await reminders.addAll([
     { data: 'first', delayMs: 2 * hourMs },
     { data: 'second', delayMs: 10 * hourMs, id: 'a', keepMs: hourMs },
@@ -42,6 +44,7 @@ test('delays, retries and schedules happen at their times, and a job sees the ke
     '11 h: attempt 2',
     '12 h: attempt 3',
   ])
+  assert.equal(await pay('second'), 'second')
   assert.deepEqual([await reminders.get('a'), (await reminders.counts()).delayed], [undefined, 1])
 
   const days: number[] = []
