@@ -123,10 +123,15 @@ export function handleTimeoutNow(core: Core, message: TimeoutNow): void {
 }
 
 /**
- * Whether vote requests are ignored, because this node leads or hears from its leader. This keeps removed nodes, and
- * nodes that return from a network partition, from disrupting a working group.
+ * Whether a request is ignored, because this node leads or hears from its leader. This keeps removed nodes, and nodes that
+ * return from a network partition, from disrupting a working group. A request of the leader itself shows that it has stepped down.
  */
-export function isLeaderActive(core: Core): boolean {
+export function isDisruptive(core: Core, request: VoteRequest): boolean {
+  if (request.transfer || request.term <= core.term || request.from === core.leader) return false
+  return isLeaderActive(core)
+}
+
+function isLeaderActive(core: Core): boolean {
   if (core.role === 'leader') return true
   if (core.leader === noNode || core.isLeaderDisconnected) return false
   return core.electionElapsed < core.options.electionTicks

@@ -28,7 +28,7 @@ import {
   handleTimeoutNow,
   handleVoteRequest,
   handleVoteResponse,
-  isLeaderActive,
+  isDisruptive,
   tickElection,
 } from './election.ts'
 import {
@@ -171,8 +171,7 @@ function tick(core: Core, isPatient: boolean): void {
 /** Compares terms first, because the result is the same for every kind of message. */
 function step(core: Core, message: Message): void {
   if (message.to !== core.id || message.from === core.id || message.from === noNode) return
-  if (message.kind === 'voteRequest' && !message.transfer && message.term > core.term && isLeaderActive(core))
-    return
+  if (message.kind === 'voteRequest' && isDisruptive(core, message)) return
   if (message.term < core.term) {
     refuseOldTerm(core, message)
     return
