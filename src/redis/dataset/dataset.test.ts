@@ -251,6 +251,16 @@ test('long keys, fields and values span chunks of at most 256 KiB', () => {
   }
 })
 
+test('many small changes are sealed in short chunks, which do not each repeat a long key', () => {
+  const chunkSizes = (key: string, count: number): number[] => {
+    const leader = new Replica()
+    leader.reply('RPUSH', key, ...Array.from({ length: count }, (_, at) => `item ${at}`))
+    return Array.from(leader.dataset.seal().chunks(), ({ length }) => length)
+  }
+  assert.ok(Math.max(...chunkSizes('list', 10_000)) < 50_000)
+  assert.equal(chunkSizes('k'.repeat(40_000), 100).length, 1)
+})
+
 test('a transaction that writes too much changes nothing, but it may write one key any number of times', () => {
   const replica = play('SET a 1')
   replica.dataset.shareOf = () => 0

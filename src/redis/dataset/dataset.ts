@@ -43,6 +43,8 @@ export interface Detached {
   release(): void
 }
 
+/** A follower applies a chunk in one step. This is about 3,000 tiny effects. */
+const sealedChunkSize = 32 * 1024
 /** What a frozen dataset may copy before its reader has taken it. */
 const frozenBytesMax = 256 * 1024 * 1024
 
@@ -129,7 +131,7 @@ export class Dataset {
       return changes.length > 0
     }
     return {
-      chunks: (memory) => encodeEffects(effectsIn(changes), undefined, memory),
+      chunks: (memory) => encodeEffects(effectsIn(changes), sealedChunkSize, memory),
       undo: () => {
         if (!settle()) return
         assert(this.pendingBytes === 0, 'later changes are undone first')

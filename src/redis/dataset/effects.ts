@@ -113,7 +113,8 @@ export function* encodeEffects(
       writer.raw(effect)
       last = undefined
     }
-    if (writer.size < chunkSize) continue
+    // The next chunk has to repeat the key.
+    if (writer.size < (isLong(last?.key) ? fullChunkSize : chunkSize)) continue
     last = undefined
     yield takeChunk(memory)
   }
