@@ -31,6 +31,10 @@ const skipped: readonly (readonly [name: string, reason: string])[] = [
   ],
   ['every type that an export mentions', 'needs the test above'],
   ['a restored cluster of 3', 'takes long, and makes the same calls as the one for a cluster of 1'],
+  [
+    'a client that has closed its sending side keeps its watches',
+    'a stall drops the writes of such a client, as promised; redis-pipelines.test.ts has it in virtual time',
+  ],
 ]
 
 /** Lines of released tests that demand the refusal of a call which an earlier release accepted. calls.test.ts has these calls. */
