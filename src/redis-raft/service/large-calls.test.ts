@@ -48,7 +48,7 @@ test('a blocking pop takes nothing if its client leaves while it is decoded', as
   const decoded = slowDown(t, leader, 1_000)
   connection.call(`blpop ${words(5_000)} 0`.split(' '), 100_000).catch(() => undefined)
   await story.pass(1_000)
-  connection.close()
+  connection.close('the client ends')
   await story.pass(5_000)
   assert.equal(await story.run(leader, 'lrange w0 0 -1'), '*1 job')
   assert.equal(decoded.length, 1)
