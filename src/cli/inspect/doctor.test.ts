@@ -10,7 +10,7 @@ import { freePorts } from '../../../test/support/ports.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { silentLogger } from '../../base/io/index.ts'
 import { createCertificate, createMemoryDisk, createNodeTime } from '../../base/platform/index.ts'
-import { SeededRandom } from '../../base/util/index.ts'
+import { formatId, SeededRandom } from '../../base/util/index.ts'
 import { createMemoryBackend } from '../../replication/tables/index.ts'
 import type { Finding } from '../../server/checkup/index.ts'
 import {
@@ -159,7 +159,7 @@ test('the doctor names a cut in one direction and a closed Sentinel port, and ta
       ...flags,
     ])
   })
-  await Promise.all(starts)
+  const [n1 = assert.fail()] = await Promise.all(starts)
   const text = await eventually(
     'a check of all nodes',
     async () => {
@@ -169,7 +169,10 @@ test('the doctor names a cut in one direction and a closed Sentinel port, and ta
     60_000,
   )
   assert.match(text, /^error address-unreachable: \w+\n {2}Redis Sentinel clients are told .*ECONNREFUSED/m)
-  assert.match(text, /^error peer-unreachable: n1\n {2}The node cannot connect to \w+ at .*ECONNREFUSED/m)
+  const [, cutOff] =
+    /^error peer-unreachable: (\w+)\n {2}The node cannot connect to \w+ at .*ECONNREFUSED/m.exec(text) ?? []
+  // If n3 has won the election, n1 could not publish its name.
+  assert.ok(cutOff === 'n1' || cutOff === formatId(n1.node.group.nodeId), text)
 })
 
 test('the doctor reads the certificates of a node, and verifies those at its addresses', async (t) => {
