@@ -1,6 +1,6 @@
 /**
  * base/util: utilities that every module may import: assertions, error codes, byte formats, the checksum, seeded random
- * numbers, queues, maps for any strings and for pending requests, and work in steps, also as a transaction.
+ * numbers, a bounded queue, maps for any strings and for pending requests, and work in steps, also as a transaction.
  * Pure: no clock, no network, no disk.
  */
 export { AssertionError, assert, present, unreachable } from './assert.ts'
@@ -35,7 +35,6 @@ export { isQuorateError, QuorateError } from './errors.ts'
 export { freeMemory } from './free-memory.ts'
 export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode } from './ids.ts'
 export { type JsonShape, parseShaped, shapeProblem } from './json-shape.ts'
-export { KeyedQueue } from './keyed-queue.ts'
 export { nearest } from './nearest.ts'
 export { PendingMap } from './pending-map.ts'
 export { SeededRandom } from './random.ts'

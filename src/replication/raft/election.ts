@@ -124,7 +124,7 @@ export function handleTimeoutNow(core: Core, message: TimeoutNow): void {
 
 /**
  * Whether a request is ignored, because this node leads or hears from its leader. This keeps removed nodes, and nodes that
- * return from a network partition, from disrupting a working group. A request of the leader itself shows that it has stepped down.
+ * return from a network partition, from disrupting a working group. The leader's own request shows that it has stepped down.
  */
 export function isDisruptive(core: Core, request: VoteRequest): boolean {
   if (request.transfer || request.term <= core.term || request.from === core.leader) return false

@@ -1,4 +1,5 @@
-import { hexFromBytes, isQuorateError, KeyedQueue, QuorateError } from '../../base/util/index.ts'
+import { KeyedQueue } from '../../base/io/index.ts'
+import { hexFromBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   configureGroup,
   deleteRecords,

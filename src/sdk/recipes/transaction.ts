@@ -1,8 +1,7 @@
-import { Backoff, type BackoffPolicy, randomUnit } from '../../base/io/index.ts'
+import { Backoff, type BackoffPolicy, KeyedQueue, randomUnit } from '../../base/io/index.ts'
 import {
   copyBytes,
   isQuorateError,
-  KeyedQueue,
   type LeaseId,
   latin1FromBytes,
   QuorateError,
