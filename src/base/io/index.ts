@@ -17,7 +17,6 @@ export {
 export type { DatagramSocket, Datagrams } from './datagrams.ts'
 export type { Disk, DiskFile, OpenOptions } from './disk.ts'
 export { type Entropy, randomU32, randomU64, randomUnit } from './entropy.ts'
-export { KeyedQueue } from './keyed-queue.ts'
 export { type LogFields, type Logger, type LogLevel, silentLogger, withoutRepeats } from './logger.ts'
 export { type Maybe, type MaybePlace, maybePlaces } from './maybe.ts'
 export type { Address, Connection, ConnectionHandlers, Listener, Network } from './network.ts'

@@ -28,7 +28,7 @@ export function addJob(store: JobStore, job: CheckedJob, circumstances: Circumst
   const write = (): Promise<AddedJob> => writeJob(store, job, circumstances)
   return job.id === undefined || circumstances.transaction !== undefined
     ? write()
-    : store.adds.run(job.id, write)
+    : store.inTurn(job.id, write)
 }
 
 async function writeJob(

@@ -1,4 +1,3 @@
-import { KeyedQueue } from '../../base/io/index.ts'
 import { hexFromBytes, isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {
   configureGroup,
@@ -33,13 +32,10 @@ export class JobStore {
   readonly queue: Queue
   readonly schedules: Schedules
   readonly destination: Destination
-  /**
-   * By id, so that the first add counts, or the last replacement. They share a failure: after an unknown outcome there is no
-   * order, and each would wait for its own timeout.
-   */
-  readonly adds: KeyedQueue = new KeyedQueue()
   #prepared: Promise<KafkaClient> | undefined
   readonly #preparedPriorities = new Map<JobPriority, Promise<void>>()
+  /** By id, while it is under way. */
+  readonly #lastAdds = new Map<string, Promise<unknown>>()
 
   constructor(link: KafkaLink, name: string, keys: JobKeys | undefined) {
     this.link = link
@@ -87,6 +83,20 @@ export class JobStore {
         throw error
       }
     })
+  }
+
+  /**
+   * Runs the adds of one id in the order of their calls, so that the first one counts, or the last replacement. They share a
+   * failure: after an unknown outcome there is no order, and each would wait for its own timeout.
+   */
+  async inTurn<T>(id: string, add: () => Promise<T>): Promise<T> {
+    const adding = this.#lastAdds.get(id)?.then(add) ?? add()
+    this.#lastAdds.set(id, adding)
+    try {
+      return await adding
+    } finally {
+      if (this.#lastAdds.get(id) === adding) this.#lastAdds.delete(id)
+    }
   }
 
   /** A call that has used the topics has failed. */

@@ -1,4 +1,4 @@
-import { Backoff, type BackoffPolicy, KeyedQueue, randomUnit } from '../../base/io/index.ts'
+import { Backoff, type BackoffPolicy, randomUnit } from '../../base/io/index.ts'
 import {
   copyBytes,
   isQuorateError,
@@ -90,9 +90,8 @@ class Attempt implements TransactionKeys, OpenTransaction {
   /** By key. */
   readonly #changes = new Map<string, Change>()
   readonly #records: (RecordInput | Promise<RecordInput>)[] = []
-  /** The work that topics and queues have deferred. */
-  readonly #deferred: Promise<unknown>[] = []
-  readonly #order = new KeyedQueue()
+  /** For each key, the last work that topics and queues have deferred. */
+  readonly #deferred = new Map<string, Promise<unknown>>()
   readonly #endListeners: ((error: unknown) => void)[] = []
   #hasAssumed = false
   #isOpen = true
@@ -236,9 +235,9 @@ class Attempt implements TransactionKeys, OpenTransaction {
   }
 
   defer<Result>(key: string, work: () => Promise<Result>): Promise<Result> {
-    const result = this.#order.run(key, work)
+    const result = (this.#deferred.get(key) ?? Promise.resolve()).then(work)
     result.catch(() => undefined)
-    this.#deferred.push(result)
+    this.#deferred.set(key, result)
     return result
   }
 
@@ -258,7 +257,7 @@ class Attempt implements TransactionKeys, OpenTransaction {
   async commit(leases: TtlLeases): Promise<boolean> {
     const call = { signal: this.#signal }
     this.#isOpen = false
-    await Promise.all(this.#deferred)
+    await Promise.all(this.#deferred.values())
     const records = await Promise.all(this.#records)
     call.signal.throwIfAborted()
     if (this.#changes.size === 0 && records.length === 0 && !this.#hasAssumed) return true
