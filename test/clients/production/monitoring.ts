@@ -69,9 +69,11 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   DeadLetters: { kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total: '0+1' },
   DeadJobs: { quorate_jobs_dead_letters: '1+0' },
   JobsWithoutWorkers: {
-    'quorate_jobs_waiting priority="high"': '1+0',
-    'quorate_jobs_workers priority="high"': '0+0',
-    'quorate_jobs_workers priority="normal"': '1+0',
+    'quorate_jobs_overdue queue="a"': '1+0',
+    'quorate_jobs_workers queue="a",priority="normal"': '0+0',
+    'quorate_jobs_waiting queue="b",priority="high"': '1+0',
+    'quorate_jobs_workers queue="b",priority="high"': '0+0',
+    'quorate_jobs_workers queue="b",priority="normal"': '1+0',
   },
   StreamRecordsLate: { quorate_stream_late_records_total: '0+1' },
   StreamDeadLetters: { quorate_stream_dead_letters_total: '0+1' },
@@ -81,6 +83,8 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   BackupOld: { quorate_backup_age_seconds: '10+60' },
   CertificateExpiresNow: { quorate_certificate_expiry_timestamp_seconds: '86400+0' },
 }
+/** The causes that raise their alert more than once. */
+const alertCounts: Readonly<Record<string, number>> = { JobsWithoutWorkers: 2 }
 /** What the cluster raises, in the order of its troubles. Its backup store is absent from the start. */
 const raised = {
   atFirst: ['AccessControlOff', 'BackupFailing', 'CertificateExpires'],
@@ -116,7 +120,7 @@ test('promtool accepts the rules, and each fires for its cause', (t) => {
   const promql_expr_test = Object.keys(causes).map((name) => ({
     expr: `count(ALERTS{alertname="Quorate${name}",alertstate="firing",job="quorate-${name}"})`,
     eval_time: '7h',
-    exp_samples: [{ labels: '{}', value: 1 }],
+    exp_samples: [{ labels: '{}', value: alertCounts[name] ?? 1 }],
   }))
   const tests = [{ interval: '1m', input_series, promql_expr_test }]
   const file = join(temporaryDirectory(t), 'tests.yaml')
