@@ -12,7 +12,7 @@ export interface JobCounts {
 export interface QueueStats {
   /** Due, and not with a worker. */
   readonly waiting: number
-  /** With a worker; or interrupted and not yet delivered again, unless no worker is left. */
+  /** With a worker. An interrupted job counts until it is delivered again, or until no worker is left. */
   readonly running: number
   readonly delayed: number
   /** The delayed jobs that are due, but that no worker has moved on. Of very many, it counts only a part. */
