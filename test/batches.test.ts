@@ -34,3 +34,10 @@ test('each file is in one batch, and only those in virtual time share a virtual 
     assert.ok(virtual.every(({ paths }) => paths.every((path) => path.startsWith('src/kafka/state/'))))
   }
 })
+
+test('a file that imports an entry of the package has real clocks, in any folder', () => {
+  const isVirtual = (source: string): boolean | undefined =>
+    batchesOf([{ path: 'src/streams/start/batch.test.ts', source, cpuMs: 0 }], true, 2)[0]?.isVirtual
+  assert.equal(isVirtual("import { openQuorate } from '../../index.ts'"), false)
+  assert.equal(isVirtual("import { planOf } from '../index.ts'"), true)
+})

@@ -1,5 +1,6 @@
 // Decides which test files run, and which of them share a process. Loading the sources and optimizing them takes longer than most
 // tests, so files share a few processes. The same files and times always give the same batches.
+import { importsEntry } from './package-tests.ts'
 
 export interface TestFile {
   readonly path: string
@@ -63,7 +64,8 @@ function groupOf(file: TestFile, isThorough: boolean): string {
   if (path.startsWith('test/')) return 'tools'
   if (/^src\/(cli|sdk\/(client|embedded)|etcd\/gateway|server|testing\/cluster)\//.test(path))
     return 'servers'
-  return 'virtual'
+  // The entries of the package start nodes and clients with real clocks.
+  return importsEntry(path, source) ? 'servers' : 'virtual'
 }
 
 /** These count turns, replace parts of Node, or change the sources while they are loaded. */

@@ -14,7 +14,10 @@ export const entries: ReadonlyMap<string, string> = new Map([
  */
 export function isPackageTest(path: string, source: string): boolean {
   if (/^test\/.*\//.test(path)) return false
-  if (source.includes("/support/package.ts'")) return true
+  return source.includes("/support/package.ts'") || importsEntry(path, source)
+}
+
+export function importsEntry(path: string, source: string): boolean {
   const imports = source.matchAll(/^import (?!type )[^']* from '(\.[^']+)'$/gm)
   return [...imports].some(([, specifier = '']) => entries.has(join(dirname(path), specifier)))
 }
