@@ -23,9 +23,6 @@ Without arguments, runs the quick tests of the files that need at most ${quickCp
   --record  after a quick run, saves the CPU time of its files in tools/tests/cpu-times.json
 TEST_PROGRAM names a build to test, instead of a new one. The times of each test are saved in .cache/times.`
 
-const preloads = ['resolve-sources', 'meter'].map(
-  (name) => `--import=${import.meta.resolve(`./tests/${name}.ts`)}`,
-)
 const virtualNiceness = 5
 const lowestPriority = 19
 const quickTimeoutMs = 240_000
@@ -35,6 +32,9 @@ const thoroughTimeoutMs = { real: 900_000, virtual: 7_200_000 }
 const { values: given, positionals: parts } = readArguments()
 const tier = tierOf()
 const isThorough = tier === 'slow' || tier === 'all'
+const preloads = ['resolve-sources', 'meter', ...(tier === 'slow' ? ['early-errors'] : [])].map(
+  (name) => `--import=${import.meta.resolve(`./tests/${name}.ts`)}`,
+)
 const cores = availableParallelism()
 const jobs = Number(given.jobs ?? cores + 1)
 if (!(jobs >= 1)) fail('--jobs is at least 1')
