@@ -1,4 +1,4 @@
-// Prints the error of a test when it fails. The reporter does so only when the process ends, which can be an hour later, or never.
+// Prints the error of a test when it fails. The reporter does so only when the process ends, which can be an hour later.
 // Load it with `--import`.
 import { afterEach, type TestContext } from 'node:test'
 
