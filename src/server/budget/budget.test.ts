@@ -276,8 +276,8 @@ test('a shortage that comes and goes has one line in the log, and one when it is
   for (const memoryShare of [0.8, 0.7, 0.8, 0.7]) await member.after({ memoryShare })
   await member.time.advance(10_000)
   assert.deepEqual(member.log, [
-    'memory-short: redis writes are refused',
-    'shortage-over: redis writes are refused',
+    'memory-short: redis writes are refused, unless keys are evicted',
+    'shortage-over: redis writes are refused, unless keys are evicted',
   ])
 })
 

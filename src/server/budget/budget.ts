@@ -2,6 +2,7 @@ import type {
   EvictionRequest,
   Logger,
   NodeBudget,
+  Protocol,
   Shortage,
   Time,
   Timer,
@@ -308,7 +309,7 @@ export class MeasuredBudget implements NodeBudget {
     for (const writer of ['redis', 'kafka', 'etcd'] as const) {
       const shortage = this.#shortages[writer]
       if (shortage === undefined) continue
-      const effect = `${writer} writes are ${shortage.isRefused ? 'refused' : 'throttled'}`
+      const effect = effectOf(writer, shortage)
       if (!this.#logged.has(effect)) {
         const member = own[writer]?.isRefused === shortage.isRefused ? 'this' : 'another'
         const sizes =
@@ -337,6 +338,11 @@ export function fittingSegmentBytes(
   const reserveBytes = (disk?.reserveBytes ?? Number.POSITIVE_INFINITY) / logCount
   if (reserveBytes >= diskReserveBytesMax) return wantedBytes
   return Math.min(wantedBytes, Math.max(Math.floor(reserveBytes / 4 / mebibyte), 1) * mebibyte)
+}
+
+function effectOf(writer: Protocol, { resource, isRefused }: Shortage): string {
+  const effect = `${writer} writes are ${isRefused ? 'refused' : 'throttled'}`
+  return writer === 'redis' && resource === 'memory' ? `${effect}, unless keys are evicted` : effect
 }
 
 function delayMsFor(disk: DiskSpace | undefined): number {
