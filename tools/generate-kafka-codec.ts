@@ -213,7 +213,7 @@ function flexibleCondition(struct: Struct): string {
 function readerOf(table: Table, struct: Struct): string[] {
   const plain = struct.fields.filter((field) => field.tag === undefined)
   const tagged = struct.fields.filter((field) => field.tag !== undefined)
-  const lines = [`${head(table, struct, 'read')}: ${struct.name} {`]
+  const lines: string[] = []
   if (isMessage(struct)) lines.push(`  reader.begin('${struct.name}', ${flexibleCondition(struct)})`)
   for (const field of plain) lines.push(...readStepOf(table, struct, field))
   for (const field of tagged) {
@@ -226,7 +226,16 @@ function readerOf(table: Table, struct: Struct): string[] {
     for (const [i, field] of tagged.entries()) lines.push(...taggedReadOf(table, struct, field, i > 0))
     lines.push('    else reader.skipTo(end)', '    reader.closeTag(end)', '  }')
   }
-  return [...lines, `  return { ${struct.fields.map((field) => field.name).join(', ')} }`, '}', '']
+  // The versions of a tagged field may matter only to its writer.
+  const usesVersion = lines.some((line) => /\bversion\b/.test(line))
+  const start = `${head(table, struct, 'read')}: ${struct.name} {`
+  return [
+    usesVersion ? start : start.replace(' version:', ' _version:'),
+    ...lines,
+    `  return { ${struct.fields.map((field) => field.name).join(', ')} }`,
+    '}',
+    '',
+  ]
 }
 
 /** `export function readX(reader: KafkaReader, version: number)`; the closing parenthesis is the last character. */

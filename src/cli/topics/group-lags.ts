@@ -51,8 +51,14 @@ export async function totalLags(
 /** A share group begins in a partition when a member first asks for it. Until then its settings give the lag. */
 export async function shareLags(
   client: KafkaClient,
-  { name, partitions }: ShareGroup,
+  { name, partitions: shared }: ShareGroup,
 ): Promise<readonly ShareLag[]> {
+  const partitions = shared.map(({ topic, partition, start, records }) => ({
+    topic,
+    partition,
+    start,
+    records,
+  }))
   if (partitions.length === 0) return []
   const begun = Map.groupBy(partitions, ({ topic }) => topic)
   const topics = (await client.topics([...begun.keys()]).catch(unknown)) ?? []

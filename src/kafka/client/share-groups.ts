@@ -29,6 +29,7 @@ export interface DeliveredRange {
 }
 
 export interface SharedPartition extends TopicPartition {
+  readonly topicId: string
   /** All records before it are done. */
   readonly start: number
   /** Records that are not done. Undefined if the server does not know it. */
@@ -62,6 +63,7 @@ export async function describeShareGroup(
       const partitions = (offsets?.topics ?? []).flatMap((topic) =>
         topic.partitions.map(({ partitionIndex: partition, startOffset: start, lag, delivered }) => ({
           topic: topic.topicName,
+          topicId: topic.topicId,
           partition,
           start,
           records: lag < 0 ? undefined : lag,

@@ -1,5 +1,6 @@
 // Generated from messages.txt by tools/generate-kafka-codec.ts. Do not edit.
 import type { KafkaReader } from './reader.ts'
+import { zeroUuid } from './uuid.ts'
 import type { KafkaWriter } from './writer.ts'
 
 export interface CreatePartitionsRequest {
@@ -272,7 +273,7 @@ export interface DeleteRecordsRequest {
 
 export function readDeleteRecordsRequest(reader: KafkaReader, version: number): DeleteRecordsRequest {
   reader.begin('DeleteRecordsRequest', version >= 2)
-  const topics = reader.array('topics', readDeleteRecordsRequestTopic)
+  const topics = reader.array('topics', readDeleteRecordsRequestTopic, version)
   const timeoutMs = reader.int32('timeoutMs')
   reader.skipTags()
   return { topics, timeoutMs }
@@ -284,7 +285,7 @@ export function writeDeleteRecordsRequest(
   version: number,
 ): void {
   writer.isFlexible = version >= 2
-  writer.array(message.topics, writeDeleteRecordsRequestTopic)
+  writer.array(message.topics, writeDeleteRecordsRequestTopic, version)
   writer.int32(message.timeoutMs)
   writer.noTags()
 }
@@ -292,19 +293,36 @@ export function writeDeleteRecordsRequest(
 export interface DeleteRecordsRequestTopic {
   readonly name: string
   readonly partitions: readonly DeleteRecordsRequestPartition[]
+  readonly topicId: string // from version 2
 }
 
-function readDeleteRecordsRequestTopic(reader: KafkaReader): DeleteRecordsRequestTopic {
+function readDeleteRecordsRequestTopic(reader: KafkaReader, _version: number): DeleteRecordsRequestTopic {
   const name = reader.string('name')
   const partitions = reader.array('partitions', readDeleteRecordsRequestPartition)
-  reader.skipTags()
-  return { name, partitions }
+  let topicId: string = zeroUuid
+  for (let left = reader.tagCount(); left > 0; left--) {
+    const end = reader.openTag()
+    if (reader.tag === 10000) topicId = reader.uuid('topicId')
+    else reader.skipTo(end)
+    reader.closeTag(end)
+  }
+  return { name, partitions, topicId }
 }
 
-function writeDeleteRecordsRequestTopic(writer: KafkaWriter, message: DeleteRecordsRequestTopic): void {
+function writeDeleteRecordsRequestTopic(
+  writer: KafkaWriter,
+  message: DeleteRecordsRequestTopic,
+  version: number,
+): void {
   writer.string(message.name)
   writer.array(message.partitions, writeDeleteRecordsRequestPartition)
-  writer.noTags()
+  const hasTopicId = version >= 2 && message.topicId !== zeroUuid
+  writer.tagCount(Number(hasTopicId))
+  if (hasTopicId) {
+    const start = writer.openTag(10000)
+    writer.uuid(message.topicId)
+    writer.closeTag(start)
+  }
 }
 
 export interface DeleteRecordsRequestPartition {

@@ -22,7 +22,11 @@ export interface DeadRange {
   readonly end: number
 }
 
-export interface DeadPage extends DeadRange {
+export interface FoundRange extends DeadRange {
+  readonly topicId: string
+}
+
+export interface DeadPage extends FoundRange {
   readonly jobs: readonly DeadJob[]
 }
 
@@ -53,7 +57,7 @@ export class DeadLetters {
   }
 
   /** The offsets of the letters, in each partition that has some. */
-  async ranges(): Promise<DeadRange[]> {
+  async ranges(): Promise<FoundRange[]> {
     const extents = await extentsOf(this.#client, this.#topic)
     if (extents.length === 0) return []
     const { keys } = this.#queue
@@ -62,7 +66,8 @@ export class DeadLetters {
     })
     const unfinished = this.#unfinished(last ?? undefined)
     return extents
-      .map(({ partition, start, end }) => ({
+      .map(({ topicId, partition, start, end }) => ({
+        topicId,
         partition,
         start: unfinished?.partition === partition ? Math.max(start, unfinished.offset) : start,
         end,
@@ -71,7 +76,8 @@ export class DeadLetters {
   }
 
   /** The first letters of a range that is not empty. Error: `offset-out-of-range` if they were removed. */
-  async page({ partition, start, end }: DeadRange, countMax?: number): Promise<DeadPage> {
+  async page(range: FoundRange, countMax?: number): Promise<DeadPage> {
+    const { partition, start, end } = range
     const [ready] = await this.#client.topics([this.#queue.topics.normal])
     const { name: topic, id: topicId } = present(ready, 'a topic was found')
     const page = await this.#queue.read(
@@ -82,7 +88,7 @@ export class DeadLetters {
     const jobs = page.records
       .filter((record) => record.offset < end)
       .map((record) => ({ record, state: stateOf(record, { topic, topicId }) }))
-    return { partition, start, end: Math.min(page.end, end), jobs }
+    return { ...range, end: Math.min(page.end, end), jobs }
   }
 
   /**
@@ -90,14 +96,15 @@ export class DeadLetters {
    * `offset-out-of-range` if another call may have moved unread ones to the end.
    */
   async *pages(): AsyncGenerator<DeadPage, void, undefined> {
-    for (const { partition, start: first, end } of await this.ranges()) {
+    for (const range of await this.ranges()) {
+      const { partition, start: first, end } = range
       const place = { topic: this.#topic, partition }
       for (let start = first; start < end; ) {
-        const page = await this.page({ partition, start, end }).catch(async (error: unknown) => {
+        const page = await this.page({ ...range, start }).catch(async (error: unknown) => {
           if (!isQuorateError(error, 'offset-out-of-range')) throw error
           const [startNow = 0] = await findOffsets(this.#client, [place], offsetAt.start)
           const [endNow] = await findOffsets(this.#client, [place], offsetAt.end)
-          if (startNow > start && endNow === end) return { partition, start, end: startNow, jobs: [] }
+          if (startNow > start && endNow === end) return { ...range, start, end: startNow, jobs: [] }
           throw removedMeanwhile()
         })
         start = page.end
@@ -109,9 +116,9 @@ export class DeadLetters {
   /** Retries or deletes the `selected` letters of the first page of a partition. Error: `offset-out-of-range`. */
   async remove(page: DeadPage, selected: ReadonlySet<DeadJob>, removal: Removal): Promise<void> {
     // This deletes no letter. A user who may not delete is refused here, before any exists twice.
-    await this.#deleteBefore(page.partition, page.start)
+    await this.#deleteBefore(page, page.start)
     if (page.jobs.length > 0) await this.#remove(page, { selected, removal })
-    else await this.#deleteBefore(page.partition, page.end)
+    else await this.#deleteBefore(page, page.end)
   }
 
   async #remove(page: DeadPage, repair: Repair): Promise<void> {
@@ -129,9 +136,9 @@ export class DeadLetters {
       if (!isTooLarge && !lacksKeys(error) && !isQuorateError(error, 'disk-full')) throw error
       const moves = await this.#movesOf(page, repair, statuses)
       await Promise.all(moves.map((move) => this.#queue.forward(move)))
-      return await this.#deleteBefore(partition, end)
+      return await this.#deleteBefore(page, end)
     }
-    await this.#deleteBefore(partition, end)
+    await this.#deleteBefore(page, end)
     await keys.change<StoredRemoval, void>(keys.removal, (last, { put }) => {
       if (last?.partition === partition && last.offset === end) put({})
     })
@@ -150,7 +157,7 @@ export class DeadLetters {
           return old
         })
       const unfinished = this.#unfinished(last)
-      if (unfinished !== undefined) await this.#deleteBefore(unfinished.partition, unfinished.offset)
+      if (unfinished !== undefined) await this.#deleteBefore(unfinished, unfinished.offset)
       const [first] = await findOffsets(this.#client, [{ topic: this.#topic, partition }], offsetAt.start)
       if (first !== start) throw removedMeanwhile()
       for (const move of await this.#movesOf(page, repair, statuses.within(transaction))) {
@@ -177,25 +184,26 @@ export class DeadLetters {
     return (await Promise.all(moves)).flat()
   }
 
-  #unfinished(last: StoredRemoval | undefined): { partition: number; offset: number } | undefined {
+  #unfinished(last: StoredRemoval | undefined): Required<StoredRemoval> | undefined {
     const { topicId, partition, offset } = last ?? {}
     const isOfTopic = topicId !== undefined && topicId === this.#client.topicId(this.#topic)
     return isOfTopic && typeof partition === 'number' && typeof offset === 'number'
-      ? { partition, offset }
+      ? { topicId, partition, offset }
       : undefined
   }
 
-  #deleteBefore(partition: number, offset: number): Promise<void> {
-    return deleteRecords(this.#client, [{ topic: this.#topic, partition, offset }])
+  #deleteBefore({ topicId, partition }: Omit<FoundRange, 'start' | 'end'>, offset: number): Promise<void> {
+    return deleteRecords(this.#client, [{ topic: this.#topic, topicId, partition, offset }])
   }
 }
 
-function halvesOf({ partition, start, end, jobs }: DeadPage): DeadPage[] {
+function halvesOf(page: DeadPage): DeadPage[] {
+  const { jobs } = page
   const half = jobs.length >> 1
   const { offset } = present(jobs[half], 'a page has two halves').record
   return [
-    { partition, start, end: offset, jobs: jobs.slice(0, half) },
-    { partition, start: offset, end, jobs: jobs.slice(half) },
+    { ...page, end: offset, jobs: jobs.slice(0, half) },
+    { ...page, start: offset, jobs: jobs.slice(half) },
   ]
 }
 

@@ -23,7 +23,7 @@ export {
   statsOf,
   workerRacks,
 } from './counts.ts'
-export { type DeadJob, DeadLetters, type DeadRange, type Removal } from './dead-letters.ts'
+export { type DeadJob, DeadLetters, type DeadRange, type FoundRange, type Removal } from './dead-letters.ts'
 export type { Transaction } from './group-commit.ts'
 export { type Followed, type JobKeys, type KeyAccess, lacksKeys, parseValue } from './keys.ts'
 export { type FoundJob, type ListedState, listedStates, listJobs } from './lists.ts'

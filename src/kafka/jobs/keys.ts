@@ -64,6 +64,8 @@ export class QueueKeys implements KeyChanger {
   /** The workers that share a limit on concurrency. */
   readonly seats: string
   readonly permits: string
+  /** The statuses of jobs. */
+  readonly ids: string
   /** The last removal of dead letters. */
   readonly removal: string
   readonly #keys: KeyAccess | undefined
@@ -81,12 +83,13 @@ export class QueueKeys implements KeyChanger {
     this.priorities = `${this.control}priorities`
     this.seats = `${this.control}seats/`
     this.permits = `${this.prefix}permits`
+    this.ids = `${this.prefix}ids/`
     this.removal = `${this.prefix}removal`
   }
 
   /** With its quotes, the key of one job is no prefix of another's. */
   ofJob(id: string): string {
-    return `${this.prefix}ids/${JSON.stringify(id)}`
+    return this.ids + JSON.stringify(id)
   }
 
   async count(prefix: string): Promise<number> {

@@ -46,8 +46,12 @@ export interface Page {
   readonly end: number
 }
 
+interface Place extends TopicPartition {
+  readonly topicId: string
+}
+
 /** The offsets of a partition. */
-export interface Extent extends TopicPartition {
+export interface Extent extends Place {
   readonly start: number
   readonly end: number
 }
@@ -194,13 +198,10 @@ function copied(record: ReceivedRecord): ReceivedRecord {
   return { ...record, key: copy(record.key), value: copy(record.value), headers }
 }
 
-export async function partitionsOf(
-  client: KafkaClient,
-  ...names: readonly string[]
-): Promise<TopicPartition[]> {
+export async function partitionsOf(client: KafkaClient, ...names: readonly string[]): Promise<Place[]> {
   const topics = await client.topics(names)
-  return topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map((_, partition) => ({ topic, partition })),
+  return topics.flatMap(({ name: topic, id: topicId, partitions }) =>
+    partitions.map((_, partition) => ({ topic, topicId, partition })),
   )
 }
 

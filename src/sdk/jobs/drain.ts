@@ -42,14 +42,14 @@ async function drainLevels(
       ({ partition }) => partition < below,
     )
     if (level === undefined) return count
-    const { topic, partition, end } = level
+    const { topic, topicId, partition, end } = level
     try {
       for (let offset = level.start; offset < end; ) {
         if (signal?.aborted === true) return count
         const page = await queue.read(client, { topic, partition, offset })
         count += await forget(store, page.records)
         offset = page.end
-        await deleteRecords(client, [{ topic, partition, offset }])
+        await deleteRecords(client, [{ topic, topicId, partition, offset }])
       }
       below = partition
     } catch (error) {

@@ -1,4 +1,4 @@
-import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
+import { checkDeletion, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
 import { type JobPriority, priorities } from '../../kafka/jobs/index.ts'
 import { Failures, Member } from './member.ts'
 import { type JobStore, redeliveryMs } from './store.ts'
@@ -119,8 +119,7 @@ export class Intake {
     const failures = new Failures(member.client, this.#report)
     const join = async (): Promise<void> => {
       await this.#store.configureGroups(member.client, [topic])
-      // This deletes nothing, and finds a worker that could not delete what is done.
-      await deleteRecords(member.client, [{ topic, partition: 0, offset: 0 }])
+      await checkDeletion(member.client, [topic])
       await member.consumer.join()
       this.#lanes.set(priority, lane)
     }

@@ -63,7 +63,7 @@ async function moveLevel(
       }
       await writeAll(store, page.unwritten)
       assert(page.unwritten.size === 0, 'a job is durable in its next place before it leaves the last')
-      await deleteRecords(client, [{ ...place, offset: page.end }])
+      await deleteRecords(client, [{ ...place, topicId: first.topicId, offset: page.end }])
       if (page.end > first.offset) break
       page = undefined
     } catch (error) {

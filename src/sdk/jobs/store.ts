@@ -9,6 +9,7 @@ import {
 import {
   type JobKeys,
   type JobPriority,
+  lacksKeys,
   levelCount,
   prioritiesIn,
   Queue,
@@ -115,11 +116,27 @@ export class JobStore {
     const client = await this.link.client()
     const { normal, delayed, dead } = this.queue.topics
     if (await exist(client, [normal, delayed, dead])) return client
+    await this.#warnOfOldStatuses(client)
     for (const name of [normal, dead, delayed]) await checkTakeover(client, name, this.link.warn)
     await this.configureGroups(client, [normal, delayed])
     for (const name of [normal, dead, delayed])
       await createOrTakeOver(client, name, name === delayed ? levelCount : 1)
     return client
+  }
+
+  /** They are not deleted here: a restore may be about to bring back their jobs. */
+  async #warnOfOldStatuses(client: KafkaClient): Promise<void> {
+    const { name, keys, topics } = this.queue
+    const count = await keys.count(keys.ids).catch((error: unknown) => {
+      if (!lacksKeys(error)) throw error
+      return 0
+    })
+    // Another program may have created the queue meanwhile, and added these jobs.
+    if (count === 0 || (await exist(client, [topics.normal, topics.delayed, topics.dead]))) return
+    this.link.warn(
+      `jobs ${name}: its topics are missing, but ${count} statuses are left. Their ids stay in use, and a job ` +
+        `whose topic was deleted never runs; delete the keys with the prefix ${keys.ids}`,
+    )
   }
 
   /** The key comes last, so a worker that reads it finds the topic. */
@@ -180,7 +197,7 @@ export class JobStore {
     const done = partitions.filter((each) => each.topic === topic && each.start > 0)
     await deleteRecords(
       client,
-      done.map(({ partition, start }) => ({ topic, partition, offset: start })),
+      done.map(({ topicId, partition, start }) => ({ topic, topicId, partition, offset: start })),
     )
   }
 }

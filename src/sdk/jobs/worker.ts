@@ -1,6 +1,6 @@
 import { sleep } from '../../base/io/index.ts'
 import { assert, isQuorateError } from '../../base/util/index.ts'
-import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
+import { checkDeletion, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
 import { runsOnItsOwn, stateOf, workerRacks } from '../../kafka/jobs/index.ts'
 import { Activity } from './activity.ts'
 import { QueueFollower } from './clock-follower.ts'
@@ -88,11 +88,8 @@ export class Worker<Data> {
     const { normal, delayed } = this.#store.queue.topics
     try {
       await this.#store.configureGroups(client, [normal, delayed])
-      // This deletes nothing. A worker that may not delete would repeat delayed jobs.
-      await deleteRecords(
-        client,
-        [normal, delayed].map((topic) => ({ topic, partition: 0, offset: 0 })),
-      )
+      // A worker that may not delete would repeat delayed jobs.
+      await checkDeletion(client, [normal, delayed])
       await Promise.all([consumer.join(), this.#delayed.consumer.join()])
     } catch (error) {
       this.#end()

@@ -12,7 +12,12 @@ import {
   offsetAt,
   setPartitionCount,
 } from '../../kafka/client/index.ts'
-import { apiKeys, readDeleteRecordsResponse, writeDeleteRecordsRequest } from '../../kafka/codec/index.ts'
+import {
+  apiKeys,
+  readDeleteRecordsResponse,
+  writeDeleteRecordsRequest,
+  zeroUuid,
+} from '../../kafka/codec/index.ts'
 import { readConsumeOptions } from './consume-options.ts'
 import { commitConsumed } from './consumer.ts'
 import type { ConsumeOptions, SkippedRecords, Topic, TopicConsumer } from './index.ts'
@@ -248,7 +253,7 @@ story('a consumer that retention has overtaken says so, and goes on', 1, 10, asy
     write,
     read,
   }
-  const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 7 }] }]
+  const topics = [{ name: 'orders', topicId: zeroUuid, partitions: [{ partitionIndex: 0, offset: 7 }] }]
   await (await program.link.client()).callAny(call, { topics, timeoutMs: 10_000 })
   assert.deepEqual(await take(orders.consume({ group: 'g' }), 3), [7, 8, 9])
   assert.deepEqual(program.warnings, [

@@ -12,8 +12,8 @@ import {
   countsIn,
   type DeadJob,
   DeadLetters,
-  type DeadRange,
   type FoundJob,
+  type FoundRange,
   isStalled,
   type ListedState,
   listJobs,
@@ -222,7 +222,10 @@ async function readLetters(letters: DeadLetters, queue: Queue, from: LetterPlace
   }
 }
 
-function rangeFrom(ranges: readonly DeadRange[], { partition, offset }: LetterPlace): DeadRange | undefined {
+function rangeFrom(
+  ranges: readonly FoundRange[],
+  { partition, offset }: LetterPlace,
+): FoundRange | undefined {
   return ranges
     .map((range) =>
       range.partition === partition ? { ...range, start: Math.max(range.start, offset) } : range,

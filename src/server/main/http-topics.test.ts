@@ -15,6 +15,7 @@ import {
   setPartitionCount,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
+import { zeroUuid } from '../../kafka/codec/index.ts'
 import { topicsOverHttp } from './http-topics.ts'
 import { configFromFlags, createEnvironment, parseFlags, startServer } from './index.ts'
 
@@ -127,7 +128,9 @@ test('a reader gets each committed record once, at any node and while a leader i
     'a new partition is read from its start',
   )
 
-  await cluster.complete(deleteRecords(client, [{ topic: 'orders', partition: 0, offset: 3 }]))
+  await cluster.complete(
+    deleteRecords(client, [{ topic: 'orders', topicId: zeroUuid, partition: 0, offset: 3 }]),
+  )
   await assert.rejects(
     data.read({ next: first.next, limit: 1_000 }).then(({ next }) => data.read({ next })),
     /has no offset 2/,

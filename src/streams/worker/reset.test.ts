@@ -14,6 +14,7 @@ import {
   describeGroup,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
+import { zeroUuid } from '../../kafka/codec/index.ts'
 import { type Program, program } from '../program/index.ts'
 import { checkpointKey } from './checkpoint.ts'
 import { settingsOf } from './ownership.ts'
@@ -82,7 +83,9 @@ test('a reset deletes the topics that workers have used, although an operator ha
     const offsets = await committedOffsets(client, 'count')
     await deleteRecords(
       client,
-      offsets.filter(({ topic }) => topic === 'count.counts.shuffle'),
+      offsets
+        .filter(({ topic }) => topic === 'count.counts.shuffle')
+        .map((each) => ({ ...each, topicId: zeroUuid })),
     )
   })
   await s.reset()

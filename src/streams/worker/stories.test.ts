@@ -18,6 +18,7 @@ import {
   setPartitionCount,
   TransactionalProducer,
 } from '../../kafka/client/index.ts'
+import { zeroUuid } from '../../kafka/codec/index.ts'
 import { planOf, program } from '../program/index.ts'
 
 function story(name: string, partitions: number, tell: (story: Story) => Promise<void>): void {
@@ -267,7 +268,7 @@ story(
     await s.publish('a')
     await s.runOnce()
     await s.publish('lost a')
-    await s.admin((client) => deleteRecords(client, [{ ...input, offset: 4 }]))
+    await s.admin((client) => deleteRecords(client, [{ ...input, topicId: zeroUuid, offset: 4 }]))
     await s.fails(
       s.start(),
       'offset-out-of-range',
@@ -288,7 +289,7 @@ story('a changelog that has lost records is an error, and a reset begins again',
     s.admin((client) => configureTopic(client, changelog.topic, new Map([['cleanup.policy', policy]])))
   await setPolicy('delete')
   await s.fails(s.start(), 'invalid-argument', /needs cleanup.policy=compact, not delete/)
-  await s.admin((client) => deleteRecords(client, [{ ...changelog, offset: 1 }]))
+  await s.admin((client) => deleteRecords(client, [{ ...changelog, topicId: zeroUuid, offset: 1 }]))
   await setPolicy('compact')
   await s.fails(s.start(), 'data-damaged', /partition 0 of count.counts.changelog has lost records/)
   await s.admin((client) => deleteTopic(client, changelog.topic))

@@ -9,6 +9,7 @@ import {
 import { isQuorateError, messageOf, QuorateError, shareClass } from '../../base/util/index.ts'
 import {
   committedOffsets,
+  type Deletion,
   deleteRecords,
   describeGroup,
   findOffsets,
@@ -20,7 +21,7 @@ import {
 import { ProgramFollower } from './clock-follower.ts'
 import { type ProgramStatus, sessionMsDefault, type WorkerSettings } from './contract.ts'
 import { SourceGrowth } from './growth.ts'
-import { checkTopics, isTable, type Layout, prepareTopics, type TaskPlace } from './layout.ts'
+import { checkTopics, isTable, type Layout, prepareTopics, type TaskPlace, topicIn } from './layout.ts'
 import { isSame, LocalState } from './local-state.ts'
 import { Membership } from './membership.ts'
 import { prepareProgram } from './outlines.ts'
@@ -287,10 +288,13 @@ export class ProgramWorker {
     const { plan, purgeIntervalMs = purgeIntervalMsDefault } = settings
     const isShuffle = ({ topic }: Position): boolean =>
       plan.stages.some((stage) => stage.kind === 'shuffle' && stage.topic === topic)
-    for (let processed: readonly Position[] = []; !this.#isEnding; ) {
+    for (let processed: readonly Deletion[] = []; !this.#isEnding; ) {
       try {
         await deleteRecords(client, processed)
-        processed = (await committedOffsets(client, plan.name)).filter(isShuffle)
+        const { layout } = this.#parts
+        processed = (await committedOffsets(client, plan.name))
+          .filter(isShuffle)
+          .map((position) => ({ ...position, topicId: topicIn(layout, position.topic).id }))
       } catch (error) {
         if (!isPassing(error)) warn(`its shuffle topics keep growing: ${messageOf(error)}`)
       }

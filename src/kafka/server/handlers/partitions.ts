@@ -15,6 +15,7 @@ import {
   type OffsetForLeaderEpochRequestPartition,
   type OffsetForLeaderEpochResponse,
   type OffsetForLeaderEpochResponsePartition,
+  zeroUuid,
 } from '../../codec/index.ts'
 import type { PartitionState } from '../../state/index.ts'
 import { type Failure, failureOf, mapPartitionsInParallel, refusal } from '../requests/index.ts'
@@ -250,8 +251,8 @@ function epochEnd(
 
 export const deleteRecords: Handler<DeleteRecordsRequest, DeleteRecordsResponse> = {
   async handle(call, request) {
-    const results = await mapPartitionsInParallel(call.time, request.topics, ({ name }, partition) =>
-      deleteBefore(call, name, partition, timeoutOf(request.timeoutMs)),
+    const results = await mapPartitionsInParallel(call.time, request.topics, (topic, partition) =>
+      deleteBefore(call, topic, partition, timeoutOf(request.timeoutMs)),
     )
     return {
       throttleTimeMs: 0,
@@ -269,7 +270,7 @@ export const deleteRecords: Handler<DeleteRecordsRequest, DeleteRecordsResponse>
 
 async function deleteBefore(
   call: Call,
-  name: string,
+  { name, topicId }: DeleteRecordsRequest['topics'][number],
   { partitionIndex, offset }: DeleteRecordsRequestPartition,
   timeoutMs: number,
 ): Promise<DeleteRecordsResponsePartition> {
@@ -280,6 +281,7 @@ async function deleteBefore(
   })
   const topic = call.broker.topic(name)
   if (topic === undefined) return refuse(errorCodes.unknownTopicOrPartition)
+  if (topicId !== zeroUuid && topicId !== topic.id) return refuse(errorCodes.unknownTopicId)
   const problem = partitionProblem(call, topic, partitionIndex, -1)
   if (problem !== undefined) return refuse(problem.errorCode)
   // An old record may be the only value of its key.

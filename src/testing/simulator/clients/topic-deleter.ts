@@ -6,6 +6,7 @@ import {
   errorCodes,
   readDeleteRecordsResponse,
   writeDeleteRecordsRequest,
+  zeroUuid,
 } from '../../../kafka/codec/index.ts'
 import type { Deletion, SentBatch } from '../checkers/index.ts'
 import type { ClientTime } from '../environment/index.ts'
@@ -62,7 +63,7 @@ export class TopicDeleter {
     deletions.push(deletion)
     try {
       const { topics } = await client.callLeader(partition, deleteRecords, () => ({
-        topics: [{ name: topicName, partitions: [{ partitionIndex: partition, offset }] }],
+        topics: [{ name: topicName, topicId: zeroUuid, partitions: [{ partitionIndex: partition, offset }] }],
         timeoutMs: serverTimeoutMs,
       }))
       deletion.isAnswered = topics[0]?.partitions[0]?.errorCode === errorCodes.none

@@ -1,0 +1,45 @@
+// An operator deletes the topics of a queue, and programs go on using its name.
+import assert from 'node:assert/strict'
+import { none, type Story, story } from '../../../test/support/kafka/job-story.ts'
+import { deleteTopic } from '../../kafka/client/index.ts'
+import { JobStore } from './store.ts'
+
+async function deleteTopics(story: Story<string>): Promise<void> {
+  const client = await story.complete(story.program('operator').link.client())
+  for (const topic of ['mail.jobs', 'mail.jobs.delayed', 'mail.jobs.dead'])
+    await story.complete(deleteTopic(client, topic))
+}
+
+story('a late deletion of finished jobs leaves those of a new queue with the same name', async (story) => {
+  await story.add(['a', 'b'])
+  const { program, worker } = await story.worker('w', () => undefined)
+  await story.untilCounts(none)
+  await story.complete(worker.stop())
+
+  const client = await story.complete(program.link.client())
+  const [isReady, maySend] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const atLeaders = client.atLeaders.bind(client)
+  client.atLeaders = async (items, ask) => {
+    isReady.resolve()
+    await maySend.promise
+    return await atLeaders(items, ask)
+  }
+  const trimmed = new JobStore(program.link, 'mail', program.keys).trim(client, 'mail.jobs')
+  await story.complete(isReady.promise)
+
+  await deleteTopics(story)
+  const { jobs } = story.program('next')
+  await story.complete(jobs.addAll(['c', 'd', 'e'].map((data) => ({ data }))))
+  maySend.resolve()
+  await assert.rejects(story.complete(trimmed), /mail.jobs was deleted and created again/)
+  assert.deepEqual(await story.complete(jobs.counts()), { ...none, pending: 3 })
+})
+
+story('a program that creates the topics again warns of the statuses that are left', async (story) => {
+  await story.complete(story.adder.jobs.add('a', { id: 'remind', delayMs: 60_000 }))
+  assert.deepEqual(story.adder.warnings, [])
+  await deleteTopics(story)
+  const next = story.program('next')
+  await story.complete(next.jobs.create())
+  assert.match(next.warnings.join(), /jobs mail: its topics are missing, but .* mail.jobs\/ids\//)
+})
