@@ -54,7 +54,7 @@ package          last    1800  the package installed from a tarball, a git URL a
 browser          last    1800  the console and the cluster in slow motion, in Chromium
 grow             alone   1800  three nodes grow to six under Kafka and Redis load
 kafka-overload   alone    600  more records than are read, with each policy
-ageing           alone   1200  seven minutes of the production recipe: memory, disk, files and restarts do not grow
+ageing           alone   1200  ten minutes of the production recipe: memory, disk, files and restarts do not grow
 redis-queue      alone   1200  BullMQ empties a queue of 150,000 jobs without an election, on one node and through a follower
 groups           alone    600  sixty-four groups on three nodes
 system-calls     alone    600  the system calls per request on the main paths of all protocols, beside recorded counts

@@ -15,7 +15,7 @@ const usage = `npm run suite -- ageing [--short] [--minutes N] [--volume N] [--t
   Three nodes of the production recipe serve a constant amount of live data, with shortened retentions. Their memory, disk, open
   files and restart time, and the size of their backup, may be at most 1.1 times as large in the last quarter as in the second.
   No acknowledged write may be missing, also after a restore. Needs root, iproute2 and npm. WEED names the program of SeaweedFS.
-  --short      seven minutes, in which the clients write 3 times a volume of 320 MiB. It allows 1.3 times as much
+  --short      ten minutes, in which the clients write 3 times a volume of 320 MiB. It allows 1.3 times as much
   --minutes    default 120
   --volume     MiB of memory for the data of each node; default 512. The store takes up to 40 times as much in TMPDIR
   --turnovers  how often the clients write the size of a volume; default 20
@@ -26,7 +26,7 @@ const usage = `npm run suite -- ageing [--short] [--minutes N] [--volume N] [--t
 const forms = {
   long: { minutes: 120, volume: 512, turnovers: 20, growthMax: 1.1 },
   // Its second quarter begins after 75 s, while heaps and caches still fill, and has only three restarts.
-  short: { minutes: 7, volume: 320, turnovers: 3, growthMax: 1.3 },
+  short: { minutes: 10, volume: 320, turnovers: 3, growthMax: 1.3 },
 }
 
 async function main(): Promise<number> {

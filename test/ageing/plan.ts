@@ -22,7 +22,7 @@ const retainedShare = 0.18
 const roundsMax = 960
 const roundMsMin = 1_250
 const restartsMax = 32
-const restartEveryMsMin = 25_000
+const restartEveryMsMin = 36_000
 
 export function bytesPerSecondOf({ durationMs, volumeBytes, turnovers }: Plan): number {
   return (paceMargin * turnovers * volumeBytes * 1_000) / durationMs
