@@ -1,4 +1,5 @@
 // Measures processes, volumes and the store of the backup from outside.
+import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, statfsSync, statSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join, relative } from 'node:path'
@@ -49,6 +50,16 @@ export async function readProcesses(
     return []
   }
   return readings.filter(({ value }) => value > 0)
+}
+
+/** For a node that has just become ready. Its supervisor reads no data, so it shows how fast the cores were during this start. */
+export function readStartWork(node: AgeingNode): Reading {
+  const times = Object.entries(processesOf(node).own).map(([name, pid]) => [name, processorMs(pid)] as const)
+  const parts = Object.fromEntries(times)
+  const { supervisor = 0, ...withData } = parts
+  assert.ok(supervisor > 0, `${node.name} has no supervisor`)
+  const value = Object.values(withData).reduce((a, b) => a + b, 0) / supervisor
+  return { subject: node.name, measure: 'restart work', value, parts }
 }
 
 /** The file system also counts deleted files that are still open. */

@@ -48,6 +48,7 @@ export class Load {
   /** How often each kind of error has occurred. Restarts cause some. */
   readonly errors: Map<string, number> = new Map()
   #steps = new Map<string, number>()
+  #pause: Promise<unknown> | undefined
 
   /** Resolves when the time is over, and the last steps have ended. */
   async run(activities: readonly Activity[], bytesPerSecond: number, durationMs: number): Promise<void> {
@@ -58,6 +59,7 @@ export class Load {
         const [dueMs, nowMs] = [(1_000 * number) / stepsPerSecond, performance.now() - startMs]
         if (Math.max(dueMs, nowMs) >= durationMs) return
         if (dueMs > nowMs) await sleep(dueMs - nowMs)
+        await this.#pause
         try {
           const value = `${number} ${padding.slice(0, valueBytes)}`
           await step(number, value)
@@ -70,6 +72,12 @@ export class Load {
     }
     const lanes = Array.from({ length: laneCount }, (_, lane) => lane)
     await Promise.all(activities.flatMap((activity) => lanes.map((lane) => runLane(activity, lane))))
+  }
+
+  /** No step begins until `work` has ended. Then the activities catch up. */
+  pauseFor(work: Promise<void>): Promise<void> {
+    this.#pause = Promise.allSettled([work])
+    return work
   }
 
   noteError(source: string, error: unknown): void {

@@ -15,7 +15,8 @@ const usage = `npm run suite -- ageing [--short] [--minutes N] [--volume N] [--t
   Three nodes of the production recipe serve a constant amount of live data, with shortened retentions. Their memory, disk, open
   files and restart time, and the size of their backup, may be at most 1.1 times as large in the last quarter as in the second.
   No acknowledged write may be missing, also after a restore. Needs root, iproute2 and npm. WEED names the program of SeaweedFS.
-  --short      ten minutes, in which the clients write 3 times a volume of 320 MiB. It allows 1.3 times as much
+  --short      ten minutes, in which the clients write 3 times a volume of 320 MiB. It allows 1.3 times as much,
+               and judges restarts by their CPU time
   --minutes    default 120
   --volume     MiB of memory for the data of each node; default 512. The store takes up to 40 times as much in TMPDIR
   --turnovers  how often the clients write the size of a volume; default 20
@@ -24,10 +25,11 @@ const usage = `npm run suite -- ageing [--short] [--minutes N] [--volume N] [--t
   --results    the directory for the samples and the logs; default: a new one in .cache/ageing`
 
 const forms = {
-  long: { minutes: 120, volume: 512, turnovers: 20, growthMax: 1.1 },
-  // Its second quarter begins after 75 s, while heaps and caches still fill, and has only three restarts.
-  short: { minutes: 10, volume: 320, turnovers: 3, growthMax: 1.3 },
-}
+  long: { minutes: 120, volume: 512, turnovers: 20, growthMax: 1.1, restartMeasure: 'restart time' },
+  // Its second quarter begins while heaps and caches still fill. A quarter has only four restarts, and the speed of shared cores
+  // changes by a factor of two between them, so their times would say more about the machine than about the node.
+  short: { minutes: 10, volume: 320, turnovers: 3, growthMax: 1.3, restartMeasure: 'restart work' },
+} as const
 
 async function main(): Promise<number> {
   const options = new Arguments(usage)
@@ -63,6 +65,7 @@ function readPlan(options: Arguments): Plan {
     turnovers: options.number('turnovers', form.turnovers),
     growthMax: form.growthMax,
     restarted,
+    restartMeasure: form.restartMeasure,
     variables: Object.fromEntries(options.list('set', '').map((pair) => pair.split(/=(.*)/))),
   }
 }

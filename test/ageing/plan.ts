@@ -9,6 +9,7 @@ export interface Plan {
   readonly growthMax: number
   /** The nodes that are restarted in turn. */
   readonly restarted: readonly string[]
+  readonly restartMeasure: 'restart time' | 'restart work'
   /** Replace those of the recipe and of the plan. */
   readonly variables: Readonly<Record<string, string>>
 }

@@ -8,7 +8,15 @@ import { messageOf } from '../../src/base/util/index.ts'
 import { runSeaweed } from '../clients/backup/seaweed.ts'
 import { eventually } from '../processes/harness.ts'
 import { s3Environment } from '../support/s3-environment.ts'
-import { processesOf, type Reading, readBackupAge, readProcesses, readStore, readVolume } from './gauges.ts'
+import {
+  processesOf,
+  type Reading,
+  readBackupAge,
+  readProcesses,
+  readStartWork,
+  readStore,
+  readVolume,
+} from './gauges.ts'
 import { keyWorkload } from './keys.ts'
 import { type Access, Load } from './load.ts'
 import { AgeingNode, Installation } from './nodes.ts'
@@ -121,9 +129,10 @@ async function restartInTurn(): Promise<void> {
     await installation.asRoot(`members can-stop ${node.name} --wait 5m`)
     await node.stop()
     const stoppedMs = elapsedMs()
-    await node.start()
+    // The work for clients would count as that of the start.
+    await load.pauseFor(node.start())
     record({ subject: node.name, measure: 'restart time', value: Math.round(elapsedMs() - stoppedMs) })
-    record(...(await readProcesses(node.name, processesOf(node).own, false)))
+    record(readStartWork(node))
   }
 }
 

@@ -11,12 +11,14 @@ const plan: Plan = {
   turnovers: 20,
   growthMax: 1.1,
   restarted: ['n3'],
+  restartMeasure: 'restart time',
   variables: {},
 }
 const units: Partial<Record<Measure, number>> = {
   'open files': 1,
   steps: 1,
   'restart time': 1_000,
+  'restart work': 1,
   age: 1_000,
 }
 const ofProcesses = ['resident memory', 'live memory', 'open files']
@@ -27,7 +29,11 @@ const steady = [
 ].map((name) => [name, '10 | 10 | 10 | 10'])
 
 /** Each series has its values by quarters. Those that are not named are steady. */
-function violationsOf(series: Record<string, string>, writtenBytes = 2_000): readonly string[] {
+function violationsOf(
+  series: Record<string, string>,
+  writtenBytes = 2_000,
+  judged = plan,
+): readonly string[] {
   const all: Record<string, string> = { ...Object.fromEntries(steady), ...series }
   const samples = Object.entries(all).flatMap(([name, text]): Sample[] => {
     const [subject, measure] = name.split(': ') as [string, Measure]
@@ -40,7 +46,7 @@ function violationsOf(series: Record<string, string>, writtenBytes = 2_000): rea
       })),
     )
   })
-  return judge(plan, { samples, writtenBytes, activities: [{ name: 'locks', stepsPerSecond: 10 }] })
+  return judge(judged, { samples, writtenBytes, activities: [{ name: 'locks', stepsPerSecond: 10 }] })
     .violations
 }
 
@@ -92,6 +98,14 @@ for (const [name, [series, ...violations]] of Object.entries(cases))
 
 test('a run that has written too little fails', () => {
   assert.deepEqual(violationsOf({}, 1_900), ['the clients wrote 19.0 times a volume, not 20 times'])
+})
+
+test('a short run judges the work of its restarts', () => {
+  const short: Plan = { ...plan, restartMeasure: 'restart work' }
+  assert.deepEqual(violationsOf({ 'n3: restart work': '6 | 5 7 | 6 | 7 5' }, 2_000, short), [])
+  assert.deepEqual(violationsOf({ 'n3: restart work': '6 | 5 7 | 7 | 5 11' }, 2_000, short), [
+    'n3: restart work went from 6.0 to 8.0, 1.33 times',
+  ])
 })
 
 test('a register may have a later write than the acknowledged one, but no earlier one', () => {

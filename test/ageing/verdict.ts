@@ -33,6 +33,8 @@ export type Measure =
   | 'open files'
   /** From the start of the command until the node is ready. */
   | 'restart time'
+  /** The CPU time of a start in the processes with data, over that in their supervisor. */
+  | 'restart work'
   /** The objects of the backup. */
   | 'store'
   /** The span of the writes that the backup may lack. */
@@ -64,6 +66,7 @@ const rules: Readonly<Record<Growing, Rule>> = {
   disk: bytes,
   'open files': { unit: '', perUnit: 1, summarize: mean },
   'restart time': { unit: 's', perUnit: 1_000, summarize: least },
+  'restart work': { unit: '', perUnit: 1, summarize: mean },
   store: bytes,
 }
 
@@ -122,9 +125,9 @@ function staleBackup(plan: Plan, observations: Observations): string[] {
 }
 
 /** A restart hides a leak, so the processes of restarted nodes are not judged. The process of the backup can move. */
-function judgedSeries({ restarted }: Plan): (readonly [string, Growing])[] {
+function judgedSeries({ restarted, restartMeasure }: Plan): (readonly [string, Growing])[] {
   const ofNode = (name: string): Growing[] => [
-    ...(restarted.includes(name) ? (['restart time'] as const) : ofProcesses),
+    ...(restarted.includes(name) ? [restartMeasure] : ofProcesses),
     'disk',
   ]
   return [
