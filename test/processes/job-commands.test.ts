@@ -91,3 +91,51 @@ nightly 30 2 * * * in Europe/Berlin last - TIME
   )
   assert.equal(await refusal('wait', 'mails', 'a'), '1 quorate: job a is cancelled')
 })
+
+test('a queue is deleted with all that it has, and nothing of another one', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await startTestCluster({ nodes: 3 })
+  t.after(() => cluster.close())
+  const leader = await cluster.leader()
+  const [{ client, endpoint } = assert.fail(), other = assert.fail()] = cluster.nodes.filter(
+    (node) => node !== leader,
+  )
+  const run = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await runToEnd([...args, `--endpoints=${endpoint}`])
+    return `${code} ${stdout}${stderr}`.trim()
+  }
+  const [mails, kept] = [client.jobs<string>('mails', { results: true }), client.jobs<string>('mails2')]
+  await kept.add('stays', { id: 'a' })
+  // The queue has never used this priority.
+  await client.topic('mails.jobs.low').create()
+  await mails.add('urgent', { id: 'a', priority: 'high' })
+  await mails.addAll(
+    Array.from({ length: 5_100 }, (_, i) => ({ data: 'later', id: `${i}`, delayMs: 3_600_000 })),
+  )
+  await mails.schedule('nightly', 'report', { cron: '30 2 * * *' })
+  const worker = await mails.work(() => undefined)
+  await mails.result('a')
+  await cluster.crash(other)
+
+  assert.equal(
+    await run('jobs', 'obliterate', 'mails'),
+    '1 quorate: queue mails has workers; stop them first',
+  )
+  assert.equal((await mails.get('0'))?.state, 'waiting')
+  await worker.stop()
+  assert.equal(await run('jobs', 'obliterate', 'mails'), '0 deleted queue mails')
+  assert.equal(await client.count('mails.jobs/'), 0)
+  assert.deepEqual((await run('topic', 'list')).match(/mails\.\S+/g), ['mails.jobs.low'])
+  assert.doesNotMatch(await run('group', 'list'), /mails\./)
+  assert.equal(await run('jobs', 'obliterate', 'mails'), '1 quorate: there is no queue mails')
+  assert.equal((await kept.get('a'))?.state, 'waiting')
+
+  await assert.rejects(mails.add('anew', { id: 'a' }), { code: 'topic-not-found' })
+  assert.equal((await mails.add('anew', { id: 'a' })).isNew, true)
+  assert.deepEqual(await mails.counts(), { pending: 1, delayed: 0, dead: 0 })
+
+  // Only its keys are left of this queue.
+  for (const topic of ['mails2.jobs', 'mails2.jobs.delayed']) await run('topic', 'delete', topic)
+  assert.equal(await run('jobs', 'obliterate', 'mails2'), '0 deleted queue mails2')
+  assert.equal(await client.count('mails2.jobs/'), 0)
+})

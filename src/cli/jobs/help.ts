@@ -13,6 +13,7 @@ Usage:
   quorate jobs retry QUEUE [ID...]        add these dead letters to the queue again
   quorate jobs delete QUEUE [ID...]       delete these dead letters
   quorate jobs drain QUEUE [--delayed]    remove the jobs that wait
+  quorate jobs obliterate QUEUE           delete the queue with all its jobs, statuses and schedules
   quorate jobs pause QUEUE
   quorate jobs resume QUEUE
   quorate jobs concurrency QUEUE LIMIT    the most jobs that all workers run at a time, or "none"

@@ -8,6 +8,7 @@ import { runLog } from '../inspect/log-commands.ts'
 import { withUpgradeAdvice } from '../inspect/mixed-releases.ts'
 import { runStatus } from '../inspect/status.ts'
 import * as jobs from '../jobs/jobs.ts'
+import { runObliterate } from '../jobs/obliterate.ts'
 import { membersFlags, runMembers } from '../members/member-commands.ts'
 import { runCancel, runPause, runSettings, settingFlags } from '../members/placement-commands.ts'
 import * as schemas from '../schemas/schemas.ts'
@@ -57,6 +58,7 @@ export const keyCommands: ReadonlyMap<string, KeyCommand> = new Map<string, KeyC
     withClient({ limit: { type: 'string' } }, (client, args) => jobs.runJobs(client, args, state)),
   ]),
   ['jobs drain', withClient({ delayed: isSet }, jobs.runDrain)],
+  ['jobs obliterate', withClient({}, runObliterate)],
   ['jobs concurrency', withClient({}, jobs.runConcurrency)],
   ['jobs dead', withClient({ stacks: isSet }, jobs.runDead)],
   ['jobs retry', withClient({ all: isSet }, jobs.runRetry)],

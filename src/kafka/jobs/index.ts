@@ -25,7 +25,7 @@ export {
 } from './counts.ts'
 export { type DeadJob, DeadLetters, type DeadRange, type FoundRange, type Removal } from './dead-letters.ts'
 export type { Transaction } from './group-commit.ts'
-export { type Followed, type JobKeys, type KeyAccess, lacksKeys, parseValue } from './keys.ts'
+export { type Followed, type JobKeys, type KeyAccess, lacksKeys, parseValue, QueueKeys } from './keys.ts'
 export { type FoundJob, type ListedState, listedStates, listJobs } from './lists.ts'
 export { type Level, overdueIn } from './overdue.ts'
 export { isOccurrenceId, isPlainId, occurrenceId, plainId, topicIdIn } from './plain-ids.ts'
