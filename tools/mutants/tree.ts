@@ -9,6 +9,7 @@ import type { Place } from './children.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const copied = [
+  'packaging',
   'src',
   'test',
   'tools',
