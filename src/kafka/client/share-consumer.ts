@@ -27,6 +27,12 @@ const assignmentMsMax = 30_000
 const backoffMs = 100
 const joining = 0
 const leaving = -1
+/** After these, the member joins again. A group can be deleted while its last member hangs. */
+const forgottenCodes: readonly number[] = [
+  errorCodes.unknownMemberId,
+  errorCodes.fencedMemberEpoch,
+  errorCodes.groupIdNotFound,
+]
 
 /**
  * A member of a share group that takes records of one topic. No other member gets them until this one has acknowledged them, has
@@ -174,8 +180,9 @@ export class ShareConsumer {
         subscribedTopicNames: this.#memberEpoch === joining ? [topic] : undefined,
       })
       const isForgotten =
-        response.errorCode === errorCodes.unknownMemberId ||
-        response.errorCode === errorCodes.fencedMemberEpoch
+        forgottenCodes.includes(response.errorCode) &&
+        // For a member that joins, it means that another kind of group has the name.
+        (response.errorCode !== errorCodes.groupIdNotFound || this.#memberEpoch !== joining)
       if (this.#memberEpoch === leaving) return
       if (!isForgotten) check(response.errorCode, `share group ${group}`, response.errorMessage)
       this.#memberEpoch = isForgotten ? joining : response.memberEpoch
@@ -205,7 +212,11 @@ export class ShareConsumer {
     const topic = this.#topic ?? (await this.#client.topics([name]))[0]
     this.#topic = topic
     const assigned = this.#assignment?.topicPartitions.find(({ topicId }) => topicId === topic?.id)
-    if (topic === undefined || assigned === undefined) return
+    if (topic === undefined || assigned === undefined) {
+      // The partitions may be those of a new topic with its name.
+      if (this.#assignment?.topicPartitions.length) this.#topic = undefined
+      return
+    }
     const places = assigned.partitions.map((partition) => ({ topic: name, partition }))
     const byLeader = await this.#client.byLeader(places).catch((error: unknown) => {
       // The topic may have new partitions.

@@ -1,7 +1,7 @@
 // An operator deletes the topics of a queue, and programs go on using its name.
 import assert from 'node:assert/strict'
-import { none, type Story, story } from '../../../test/support/kafka/job-story.ts'
-import { deleteTopic } from '../../kafka/client/index.ts'
+import { none, quiet, type Story, story } from '../../../test/support/kafka/job-story.ts'
+import { deleteGroup, deleteTopic } from '../../kafka/client/index.ts'
 import { JobStore } from './store.ts'
 
 async function deleteTopics(story: Story<string>): Promise<void> {
@@ -42,4 +42,32 @@ story('a program that creates the topics again warns of the statuses that are le
   const next = story.program('next')
   await story.complete(next.jobs.create())
   assert.match(next.warnings.join(), /jobs mail: its topics are missing, but .* mail.jobs\/ids\//)
+})
+
+story(
+  'a worker that hangs while its queue and its groups are deleted takes the jobs of a new one',
+  async (story) => {
+    const { program } = await story.worker('w', () => undefined, quiet)
+    program.machine.pause()
+    await story.cluster.pass(60_000)
+    const client = await story.complete(story.adder.link.client())
+    for (const group of ['mail.jobs', 'mail.jobs.delayed']) await story.complete(deleteGroup(client, group))
+    await deleteTopics(story)
+    await story.complete(story.program('next').jobs.addAll([{ data: 'a' }, { data: 'b', delayMs: 1_000 }]))
+    program.machine.resume()
+    await story.untilCounts(none)
+  },
+)
+
+story('a worker that asks for no jobs while its topics are replaced takes the new ones', async (story) => {
+  await story.worker('w', () => undefined, quiet)
+  await story.cluster.pass(2_000)
+  const { jobs } = story.program('pauser')
+  await story.complete(jobs.pause())
+  await story.cluster.pass(2_000)
+  await deleteTopics(story)
+  await story.complete(story.program('next').jobs.add('a'))
+  await story.cluster.pass(10_000)
+  await story.complete(jobs.resume())
+  await story.untilCounts(none)
 })
