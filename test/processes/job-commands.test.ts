@@ -1,9 +1,11 @@
 // `quorate jobs` through a follower of three nodes, of which one is down.
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'node:test'
 import { startTestCluster } from '../../src/testing.ts'
 import { isLeftOut } from '../support/slow.ts'
-import { eventually, runToEnd } from './harness.ts'
+import { eventually, runToEnd, temporaryDirectory } from './harness.ts'
 
 test('the commands show and steer a queue, and repair its dead letters', async (t) => {
   if (isLeftOut(t)) return
@@ -119,7 +121,7 @@ test('a queue is deleted with all that it has, and nothing of another one', asyn
 
   assert.equal(
     await run('jobs', 'obliterate', 'mails'),
-    '1 quorate: queue mails has workers; stop them first',
+    '1 quorate: queue mails has workers; stop them first. One that was killed counts for 45 seconds',
   )
   assert.equal((await mails.get('0'))?.state, 'waiting')
   await worker.stop()
@@ -138,4 +140,43 @@ test('a queue is deleted with all that it has, and nothing of another one', asyn
   for (const topic of ['mails2.jobs', 'mails2.jobs.delayed']) await run('topic', 'delete', topic)
   assert.equal(await run('jobs', 'obliterate', 'mails2'), '0 deleted queue mails2')
   assert.equal(await client.count('mails2.jobs/'), 0)
+})
+
+test('a drain or a deletion that a permission refuses has removed no job', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await startTestCluster()
+  t.after(() => cluster.close())
+  const [{ client, endpoint } = assert.fail()] = cluster.nodes
+  const file = join(temporaryDirectory(t), 'password')
+  writeFileSync(file, 'secret')
+  const run = (line: string, ...flags: string[]) =>
+    runToEnd([...line.split(' '), `--endpoints=${endpoint}`, ...flags])
+  const runAs = (user: string, line: string) => run(line, `--user=${user}`, `--password-file=${file}`)
+
+  const mails = client.jobs<string>('mails')
+  await (await mails.work(() => undefined)).stop()
+  await mails.addAll([
+    { id: 'a', data: 'now' },
+    { id: 'b', data: 'later', delayMs: 3_600_000 },
+  ])
+  for (const line of [
+    'role add keys',
+    'role grant keys readwrite mails.jobs/ --prefix',
+    `user add root --role root --new-password-file ${file}`,
+    `user add groups --role keys --new-password-file ${file}`,
+    'acl allow groups read topic mails.jobs --prefix',
+    'acl allow groups all group mails.jobs --prefix',
+    `user add topics --role keys --new-password-file ${file}`,
+    'acl allow topics all topic mails.jobs --prefix',
+    'acl allow topics describe group mails.jobs --prefix',
+    'auth enable',
+  ]) {
+    const { code, stderr } = await run(line)
+    assert.equal(code, 0, `${line}: ${stderr}`)
+  }
+
+  for (const user of ['groups', 'topics'])
+    for (const line of ['jobs drain mails --delayed', 'jobs obliterate mails'])
+      assert.match((await runAs(user, line)).stderr, /permission|authorization/, `${user}: ${line}`)
+  assert.equal((await runAs('root', 'jobs drain mails --delayed')).stdout, 'jobs removed: 2\n')
 })

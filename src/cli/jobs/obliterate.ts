@@ -1,9 +1,15 @@
 /**
- * Deletes a queue. Its statuses go first, which cancels their jobs, and the keys that name its topics go last. So after an
- * interruption no status tells of a job that is gone, and another run finds the rest.
+ * Deletes a queue. Its statuses go before its topics, which cancels their jobs, and the keys that name its topics go last. So after
+ * an interruption no status tells of a job that is gone, and another run finds the rest.
  */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { deleteGroup, deleteTopic, describeShareGroup, type KafkaClient } from '../../kafka/client/index.ts'
+import {
+  checkDeletion,
+  deleteGroup,
+  deleteTopic,
+  describeShareGroup,
+  type KafkaClient,
+} from '../../kafka/client/index.ts'
 import {
   prioritiesIn,
   QueueKeys,
@@ -34,17 +40,23 @@ async function obliterate(client: Client, kafka: KafkaClient, name: string): Pro
 
   const ready = prioritiesIn(await keys.get<UsedPriorities>(keys.priorities)).map((each) => topics[each])
   const described = await Promise.all(
-    [...ready, topics.delayed].map((each) => describeShareGroup(kafka, each)),
+    [topics.delayed, ...ready].map((each) => describeShareGroup(kafka, each)),
   )
   const groups = described.flatMap((group) => group ?? [])
   if (groups.some(({ members }) => members.length > 0))
-    throw new QuorateError('invalid-argument', `queue ${name} has workers; stop them first`)
+    throw new QuorateError(
+      'invalid-argument',
+      `queue ${name} has workers; stop them first. One that was killed counts for 45 seconds`,
+    )
+
+  // Each permission is used before a job is lost. Without its group, a job at most runs again.
+  const names = [...ready, topics.dead, topics.delayed]
+  for (const topic of names) await unlessMissing(checkDeletion(kafka, [topic]))
+  await client.delete(keys.prefix)
+  for (const group of groups) await deleteGroup(kafka, group.name)
 
   await deleteKeys(client, keys.ids)
-  for (const topic of [...ready, topics.dead]) await deleteIfThere(kafka, topic)
-  // A group without its position would deliver the finished jobs of a topic again.
-  for (const group of groups) await deleteGroup(kafka, group.name)
-  await deleteIfThere(kafka, topics.delayed)
+  for (const topic of names) await unlessMissing(deleteTopic(kafka, topic))
   await deleteKeys(client, keys.prefix)
 }
 
@@ -58,9 +70,9 @@ async function deleteKeys(client: Client, prefix: string): Promise<void> {
   }
 }
 
-async function deleteIfThere(kafka: KafkaClient, topic: string): Promise<void> {
+async function unlessMissing(callOnTopic: Promise<void>): Promise<void> {
   try {
-    await deleteTopic(kafka, topic)
+    await callOnTopic
   } catch (error) {
     if (!isQuorateError(error, 'topic-not-found')) throw error
   }

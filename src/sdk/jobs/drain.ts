@@ -3,7 +3,7 @@
  * these if their worker dies. So it takes the jobs like a worker, and finishes them at once.
  */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
-import { deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
+import { checkDeletion, deleteRecords, type HeldRecord, type KafkaClient } from '../../kafka/client/index.ts'
 import { extentsOf, moveOf, postponed, type StoredJob, stateOf } from '../../kafka/jobs/index.ts'
 import { Member } from './member.ts'
 import { type JobStore, redeliveryMs } from './store.ts'
@@ -21,11 +21,28 @@ export async function drainQueue(
   client: KafkaClient,
   { delayed, signal }: DrainRules,
 ): Promise<number> {
-  // A refusal after it has taken jobs would count as their interruption.
-  await store.queue.statuses.checkAccess()
-  let count = delayed ? await drainLevels(store, client, signal) : 0
-  for (const priority of await store.queue.priorities(client))
-    count += await drainTopic(store, client, store.queue.topics[priority], { delayed, signal })
+  const { queue } = store
+  const topics = (await queue.priorities(client)).map((priority) => queue.topics[priority])
+  // A later refusal would leave some jobs removed, and count as an interruption of those that it has taken.
+  await queue.statuses.checkAccess()
+  await checkDeletion(client, delayed ? [...topics, queue.topics.delayed] : topics)
+  const members = topics.map((topic) => ({
+    topic,
+    member: new Member(store.link, client, topic, () => undefined, redeliveryMs),
+  }))
+  let count = 0
+  try {
+    for (const { member } of members) await member.consumer.join()
+    if (delayed) count += await drainLevels(store, client, signal)
+    for (const { topic, member } of members)
+      count += await drainTopic(store, client, { topic, member }, { delayed, signal })
+  } finally {
+    for (const { member } of members) {
+      await member.leave()
+      member.end()
+    }
+  }
+  for (const topic of topics) await store.trim(client, topic)
   return count
 }
 
@@ -62,27 +79,18 @@ async function drainLevels(
 async function drainTopic(
   store: JobStore,
   client: KafkaClient,
-  topic: string,
+  { topic, member }: { readonly topic: string; readonly member: Member },
   { delayed, signal }: DrainRules,
 ): Promise<number> {
   const ends = new Map((await extentsOf(client, topic)).map(({ partition, end }) => [partition, end]))
-  if (ends.size === 0) return 0
-  const member = new Member(store.link, client, topic, () => undefined, redeliveryMs)
   let count = 0
-  try {
-    await member.consumer.join()
-    for (let hasOld = true; hasOld && signal?.aborted !== true; ) {
-      const records = await client.retry(() => take(member))
-      count += await (delayed ? forget : forgetDue)(store, records)
-      if ((await Promise.all(records.map((record) => record.acknowledge('accept')))).includes(false))
-        throw new QuorateError('outcome-unknown', `drain: some jobs of ${topic} may come back; call it again`)
-      hasOld = records.some(({ partition, offset }) => offset < (ends.get(partition) ?? 0))
-    }
-  } finally {
-    await member.leave()
-    member.end()
+  for (let hasOld = ends.size > 0; hasOld && signal?.aborted !== true; ) {
+    const records = await client.retry(() => take(member))
+    count += await (delayed ? forget : forgetDue)(store, records)
+    if ((await Promise.all(records.map((record) => record.acknowledge('accept')))).includes(false))
+      throw new QuorateError('outcome-unknown', `drain: some jobs of ${topic} may come back; call it again`)
+    hasOld = records.some(({ partition, offset }) => offset < (ends.get(partition) ?? 0))
   }
-  await store.trim(client, topic)
   return count
 }
 
