@@ -20,11 +20,12 @@ const headlines = [
   'redis-one-get-alone',
   'redis-one-set-alone',
   'redis-three-leader-jobs',
-  'redis-three-follower-set-alone',
+  'redis-cache',
 ]
 
-function rowOf(id: string): Row {
-  return run.rows.find((row) => row.id === id) ?? assert.fail(`the run has no row ${id}`)
+function rowsOf(id: string): Row[] {
+  const rows = run.rows.filter((row) => row.id === id)
+  return rows.length > 0 ? rows : assert.fail(`the run has no row ${id}`)
 }
 
 function describeRun({ commit, date, machine, versions, settings }: Result): string {
@@ -54,18 +55,18 @@ test('the chart shows the same rows', () => {
 })
 
 test('the README repeats the headline figures', () => {
-  const cells = headlines.map((id) => {
-    const row = rowOf(id)
-    return [row.heading, row.work, showRatio(row, 'quorate')]
-  })
-  assertGenerated('README.md', markdownOf(['beside', 'work', 'times as fast'], cells))
+  const cells = headlines.flatMap(rowsOf).map((row) => [row.heading, row.work, showRatio(row, 'quorate')])
+  assertGenerated('README.md', markdownOf(['beside', 'work', 'ratio'], cells))
 })
 
 test('the headline figures have the worst row of each protocol, and a row that Quorate wins if there is one', () => {
   const ratioOf = (row: Row): number => Number(showRatio(row, 'quorate'))
   for (const protocol of ['etcd', 'kafka', 'redis']) {
     const ratios = run.rows.filter(({ id }) => id.startsWith(`${protocol}-`)).map(ratioOf)
-    const shown = headlines.filter((id) => id.startsWith(`${protocol}-`)).map((id) => ratioOf(rowOf(id)))
+    const shown = headlines
+      .filter((id) => id.startsWith(`${protocol}-`))
+      .flatMap(rowsOf)
+      .map(ratioOf)
     assert.equal(Math.min(...shown), Math.min(...ratios), protocol)
     assert.equal(Math.max(...shown) > 1, Math.max(...ratios) > 1, protocol)
   }
