@@ -1,6 +1,6 @@
 /**
- * Deletes a queue. Its statuses go before its topics, which cancels their jobs, and the keys that name its topics go last. So after
- * an interruption no status tells of a job that is gone, and another run finds the rest.
+ * Deletes a queue. Its statuses go before its topics, which cancels their jobs, and the keys that name its topics go last. So
+ * after an interruption no status tells of a job that is gone, and another run finds the rest.
  */
 import { isQuorateError, QuorateError } from '../../base/util/index.ts'
 import {

@@ -135,7 +135,8 @@ export class JobStore {
     if (count === 0 || (await exist(client, [topics.normal, topics.delayed, topics.dead]))) return
     this.link.warn(
       `jobs ${name}: its topics are missing, but ${count} statuses are left. Their ids stay in use, and a job ` +
-        `whose topic was deleted never runs; delete the keys with the prefix ${keys.ids}, or the queue with "quorate jobs obliterate"`,
+        `whose topic was deleted never runs; delete the keys with the prefix ${keys.ids}, ` +
+        'or the queue with "quorate jobs obliterate"',
     )
   }
 
