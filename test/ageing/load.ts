@@ -74,7 +74,7 @@ export class Load {
     await Promise.all(activities.flatMap((activity) => lanes.map((lane) => runLane(activity, lane))))
   }
 
-  /** No step begins until `work` has ended. Then the activities catch up. */
+  /** Pauses the load until `work` has ended. The steps that became due meanwhile run afterwards. */
   pauseFor(work: Promise<void>): Promise<void> {
     this.#pause = Promise.allSettled([work])
     return work

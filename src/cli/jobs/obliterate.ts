@@ -49,7 +49,8 @@ async function obliterate(client: Client, kafka: KafkaClient, name: string): Pro
       `queue ${name} has workers; stop them first. One that was killed counts for 45 seconds`,
     )
 
-  // Each permission is used before a job is lost. Without its group, a job at most runs again.
+  // These steps try each permission, and remove no job: no key has the prefix itself as its name, and without its group a job
+  // at most runs again.
   const names = [...ready, topics.dead, topics.delayed]
   for (const topic of names) await unlessMissing(checkDeletion(kafka, [topic]))
   await client.delete(keys.prefix)
