@@ -125,11 +125,12 @@ test('the coordinator of a share group reads, moves and deletes its places in gr
   const move = (offset: number) =>
     cluster.complete(moveShareGroup(client, 'work', [{ topic: 'orders', partition, offset }]))
   const places = async () => (await cluster.complete(describeShareGroup(client, 'work')))?.partitions
+  const place = { topic: 'orders', topicId: cluster.topic.id, partition }
   await move(1)
-  assert.deepEqual(await places(), [{ topic: 'orders', partition, start: 1, records: 2 }])
+  assert.deepEqual(await places(), [{ ...place, start: 1, records: 2 }])
   cluster.crash(cluster.named('d4'))
   await move(2)
-  assert.deepEqual(await places(), [{ topic: 'orders', partition, start: 2, records: 1 }])
+  assert.deepEqual(await places(), [{ ...place, start: 2, records: 1 }])
   await cluster.startAll()
   await cluster.complete(deleteGroup(client, 'work'))
   const left = cluster
