@@ -54,7 +54,7 @@ const templates: Readonly<Record<Type | 'k', string>> = {
     LTRIM l index index|LTRIM l 0 size|LTRIM l size -1|LTRIM l 1 -2|LINDEX l index|LSET l index v|LINSERT l BEFORE m v
     LINSERT l AFTER m m|LREM l n m|LREM l 0 v|LPOS l m RANK -1|LPOS l m COUNT 0|SORT l ALPHA LIMIT 0 size`,
   x: `XADD x * m v|XADD x * a v b v|XADD x MAXLEN size * m v|XADD x NOMKSTREAM * m v|?XADD x MAXLEN ~ size * m v|XLEN x
-    ?XADD x IDMP g m * m v|XRANGE x - +|XRANGE x id id|XREVRANGE x id - COUNT size|XREAD COUNT size STREAMS x id|XDEL x id id
+    ?XADD x IDMP g token * m v|XRANGE x - +|XRANGE x id id|XREVRANGE x id - COUNT size|XREAD COUNT size STREAMS x id|XDEL x id id
     XTRIM x MAXLEN size|XTRIM x MINID id|?XTRIM x MAXLEN ~ size|XTRIM x MAXLEN size ACKED|XTRIM x MAXLEN size DELREF
     XDELEX x DELREF IDS 2 id id|XSETID x id|XGROUP CREATE x g 0 MKSTREAM|XGROUP CREATE x g 0|XGROUP DESTROY x g
     XGROUP SETID x g id|~XGROUP CREATECONSUMER x g g|XGROUP DELCONSUMER x g g|~XREADGROUP GROUP g g COUNT size STREAMS x >
@@ -189,6 +189,9 @@ export class Requests {
         return `many:${this.#place()}`
       case 'm':
         return random.chance(0.1) ? this.#value() : this.#member(this.#place())
+      case 'token':
+        // An empty one is a syntax error.
+        return this.#word('m') || '0'
       case 'v':
         return this.#value()
       case 'bound':
