@@ -27,6 +27,9 @@ export type Feature =
   | 'growing sources'
   | 'role processes'
   | 'continuous backup'
+  | 'deadlines'
+  | 'job results'
+  | 'changing operators'
 
 export interface Release {
   readonly commit: string
@@ -51,6 +54,14 @@ const testsOf8022855a: readonly string[] = [
   'test/{embedding,examples}.test.ts',
   'test/processes/{command-line,http,topic-commands}.test.ts',
 ]
+const featuresOf245cfcbf: readonly Feature[] = [
+  ...featuresOf8022855a,
+  ...(['job ids', 'redis rules', 'growing sources', 'role processes', 'continuous backup'] as const),
+]
+const testsOf245cfcbf: readonly string[] = [
+  ...testsOf8022855a,
+  'test/processes/{job,schema}-commands.test.ts',
+]
 
 /** Oldest first. A new release needs a row here, and a sample in test/released for each new kind of data. */
 export const releases: readonly [Release, ...Release[]] = [
@@ -68,14 +79,7 @@ export const releases: readonly [Release, ...Release[]] = [
   },
   { commit: '8022855a', features: featuresOf8022855a, tests: testsOf8022855a },
   { commit: 'cbf059ea', features: featuresOf8022855a, tests: testsOf8022855a },
-  {
-    commit: '245cfcbf',
-    features: [
-      ...featuresOf8022855a,
-      ...(['job ids', 'redis rules', 'growing sources', 'role processes', 'continuous backup'] as const),
-    ],
-    tests: [...testsOf8022855a, 'test/processes/{job,schema}-commands.test.ts'],
-  },
+  { commit: '245cfcbf', features: featuresOf245cfcbf, tests: testsOf245cfcbf },
 ]
 
 const choices: Partial<Record<string, Release[]>> = {

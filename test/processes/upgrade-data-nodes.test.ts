@@ -30,7 +30,15 @@ import { Writers } from './writers.ts'
 type Growth = 'data nodes' | 'role processes'
 
 /** The other samples read all keys or all topics, which the load changes. */
-const sampleNames = ['consistent redis', 'sharded redis', 'schemas', 'jobs', 'job ids', 'streams']
+const sampleNames = [
+  'consistent redis',
+  'sharded redis',
+  'schemas',
+  'jobs',
+  'job ids',
+  'job results',
+  'streams',
+]
 const commonFlags = ['--join-token=for-a-rolling-upgrade', '--redis-mode=consistent']
 const alice = { user: 'alice', password: 'password of alice' }
 

@@ -1,6 +1,6 @@
 // Queues with jobs in every state: done, waiting, delayed, waiting for a retry, cancelled and dead.
 import assert from 'node:assert/strict'
-import type { Job, JobCounts, Jobs } from '../../src/index.ts'
+import type { Client, Job, JobCounts, Jobs } from '../../src/index.ts'
 import { eventually } from '../processes/harness.ts'
 import { withClient } from './library.ts'
 import type { Sample } from './sample.ts'
@@ -101,7 +101,59 @@ export const jobsWithIds: Sample = {
     }),
 }
 
-function untilCounts(queue: Jobs<string>, wanted: JobCounts): Promise<boolean> {
+const exportsOf = (client: Client) => client.jobs<string, string, number>('exports', { results: true })
+
+/** The queue also has priorities, a postponed and a replaced job, and a limit on concurrency. */
+export const jobsWithResults: Sample = {
+  write: (server, library) =>
+    withClient(server, library, async (client) => {
+      const exports = exportsOf(client)
+      await exports.setConcurrency(1)
+      await exports.add('done', { id: 'done' })
+      const worker = await exports.work(({ data, progress }) => {
+        progress(50)
+        return `${data}.csv`
+      })
+      await exports.result('done')
+      await untilCounts(exports, { pending: 0, delayed: 0, dead: 0 })
+      await worker.stop()
+      for (const priority of ['low', 'normal', 'high'] as const)
+        await exports.add(priority, { id: priority, priority })
+      await exports.add('replacement', { id: 'normal', replace: true })
+      await exports.add('postponed', { id: 'postponed' })
+      await exports.postpone('postponed', hourMs)
+    }),
+
+  read: (server, library) =>
+    withClient(server, library, async (client) => {
+      const exports = exportsOf(client)
+      const statuses = await Promise.all(
+        ['done', 'low', 'normal', 'high', 'postponed'].map((id) => exports.get(id)),
+      )
+      const settings = await exports.settings()
+      assert.deepEqual(
+        [await exports.result('done'), statuses[0]?.progress, settings.concurrency],
+        ['done.csv', 50, 1],
+      )
+      return { statuses, settings }
+    }),
+
+  resume: (server, library) =>
+    withClient(server, library, async (client) => {
+      const exports = exportsOf(client)
+      const runs: string[] = []
+      const worker = await exports.work(({ data }) => {
+        runs.push(data)
+        return `${data}.pdf`
+      })
+      await untilCounts(exports, { pending: 0, delayed: 1, dead: 0 })
+      await worker.stop()
+      assert.deepEqual(runs, ['high', 'replacement', 'low'])
+      assert.equal(await exports.result('normal'), 'replacement.pdf')
+    }),
+}
+
+function untilCounts(queue: Pick<Jobs<string>, 'counts'>, wanted: JobCounts): Promise<boolean> {
   return eventually('settled jobs', async () => {
     assert.deepEqual(await queue.counts(), wanted)
     return true

@@ -1,6 +1,7 @@
 // Keys with their history and leases, and users.
 import assert from 'node:assert/strict'
 import { allKeys, bytes, messagesOf, numberOf, revisionOf } from '../support/keys.ts'
+import { withClient } from './library.ts'
 import type { Sample, Server } from './sample.ts'
 
 const lease = { ID: 7n, TTL: 3_600 }
@@ -36,7 +37,9 @@ export const keys: Sample = {
     const { grantedTTL, keys } = await node.must('leaseTimeToLive', { ID: lease.ID, keys: true })
     assert.equal(numberOf(grantedTTL), lease.TTL)
     const { leases } = await node.must('leaseLeases', {})
-    return { revision, history, compacted: compacted.text, keys, leases }
+    // The list has no promised order.
+    const leaseIds = new Set(messagesOf(leases).map(({ ID }) => ID))
+    return { revision, history, compacted: compacted.text, keys, leaseIds }
   },
 
   async resume({ node }) {
@@ -44,6 +47,32 @@ export const keys: Sample = {
     assert.equal(revisionOf(await node.must('leaseRevoke', { ID: lease.ID })), before + 1)
     assert.deepEqual(messagesOf((await node.must('range', { key: bytes('leased') })).kvs), [])
   },
+}
+
+/** A key with a TTL, and another one with a time just after the grant of its lease. */
+export const deadlines: Sample = {
+  write: (server, library) =>
+    withClient(server, library, async (client) => {
+      await client.put('expiring', '', { ttlSeconds: 3_600 })
+      await client.put('expiring-since', `${Date.now()}`)
+    }),
+
+  read: async (server) => (await leaseOfExpiringKey(server)).grantedSeconds,
+
+  /** An ordinary lease would have begun again with the start of the node. */
+  resume: (server, library) =>
+    withClient(server, library, async (client) => {
+      const passedSeconds = (Date.now() - Number(await client.getText('expiring-since'))) / 1_000
+      const { grantedSeconds, leftSeconds } = await leaseOfExpiringKey(server)
+      const errorSeconds = grantedSeconds - passedSeconds - leftSeconds
+      assert.ok(errorSeconds > -1 && errorSeconds < 60, `${leftSeconds} s are left after ${passedSeconds} s`)
+    }),
+}
+
+async function leaseOfExpiringKey({ node }: Server) {
+  const [stored] = messagesOf((await node.must('range', { key: bytes('expiring') })).kvs)
+  const { grantedTTL, TTL } = await node.must('leaseTimeToLive', { ID: stored?.lease })
+  return { grantedSeconds: numberOf(grantedTTL), leftSeconds: numberOf(TTL) }
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')

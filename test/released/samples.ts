@@ -1,7 +1,7 @@
 // The sample data that each release can write.
 import type { Feature, Release } from '../processes/released.ts'
-import { jobs, jobsWithIds } from './job-sample.ts'
-import { keys, users } from './key-samples.ts'
+import { jobs, jobsWithIds, jobsWithResults } from './job-sample.ts'
+import { deadlines, keys, users } from './key-samples.ts'
 import { consistentRedis, redis, shardedRedis } from './redis-sample.ts'
 import { redisRules } from './rule-sample.ts'
 import type { Sample } from './sample.ts'
@@ -14,6 +14,7 @@ export type NamedSample = readonly [name: Feature | 'keys', sample: Sample]
 /** The `resume` of `users` turns on access control. Only `redis rules`, which needs that, comes later. */
 const samples: readonly NamedSample[] = [
   ['keys', keys],
+  ['deadlines', deadlines],
   ['topics', topics],
   ['redis', redis],
   ['consistent redis', consistentRedis],
@@ -21,6 +22,7 @@ const samples: readonly NamedSample[] = [
   ['schemas', schemas],
   ['jobs', jobs],
   ['job ids', jobsWithIds],
+  ['job results', jobsWithResults],
   ['streams', streams],
   ['users', users],
   ['redis rules', redisRules],

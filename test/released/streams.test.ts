@@ -109,7 +109,7 @@ for (const release of chosenReleases.filter(({ features }) => features.includes(
     await again.stop()
   })
 
-  test(`a stream program of ${release.commit} gains an operator, and workers of that release then stop`, async (t) => {
+  test(`a stream program of ${release.commit} gains an operator, and workers of that release remove it or stop`, async (t) => {
     if (isLeftOut(t)) return
     const { released, oldClient, client } = await connectBoth(t, release)
     const words = client.topic<string>('words')
@@ -127,7 +127,14 @@ for (const release of chosenReleases.filter(({ features }) => features.includes(
     const countIn = (table: string) => present.get(table, 'a', { timeoutMs: deadlineMs })
     assert.deepEqual([await countIn('counts'), await countIn('added')], [2, 1])
     await present.stop()
-    await assert.rejects(startOld(), /its operators have changed/)
+    if (!release.features.includes('changing operators'))
+      return await assert.rejects(startOld(), /its operators have changed/)
+
+    await words.publish('a')
+    const rolledBack = await startOld()
+    await caughtUp(rolledBack)
+    assert.equal(await rolledBack.get('counts', 'a', { timeoutMs: deadlineMs }), 3)
+    await rolledBack.stop()
   })
 
   test(`workers of ${release.commit} share a group under either leader, and follow a growing source or stop`, async (t) => {
