@@ -7,7 +7,7 @@ import { findCluster } from '../../src/cli/backup/member-source.ts'
 import { ClientArguments } from '../../src/cli/shared/client-arguments.ts'
 import { withOpenTopics } from '../../src/kafka/backup/index.ts'
 import { splitBatches } from '../../src/kafka/codec/index.ts'
-import { connectKafkajs } from '../clients/kafka/kafkajs.ts'
+import { connectKafkajs, deleteRecords } from '../clients/kafka/kafkajs.ts'
 import { runCommand, type Server } from '../released/sample.ts'
 import { freePorts } from '../support/ports.ts'
 import { isLeftOut } from '../support/slow.ts'
@@ -38,13 +38,14 @@ test('a backup gets deleted records while 245cfcbf is upgraded, and afterwards a
     await node.startReady()
   }
   const [n1, d1, d2] = servers as [Server, Server, Server]
-  const kafka = connectKafkajs(servers.map(({ broker }) => broker))
+  const brokers = servers.map(({ broker }) => broker)
+  const kafka = connectKafkajs(brokers)
   const [admin, producer] = [kafka.admin(), kafka.producer()]
   t.after(() => Promise.all([admin.disconnect(), producer.disconnect()]))
   await Promise.all([admin.connect(), producer.connect()])
   const ids = await eventually('all brokers', async () => {
-    const { brokers } = await admin.describeCluster()
-    return brokers.length === servers.length ? brokers.map(({ nodeId }) => nodeId) : undefined
+    const { brokers: known } = await admin.describeCluster()
+    return known.length === servers.length ? known.map(({ nodeId }) => nodeId) : undefined
   })
   const create = (topic: string, name: string, value: string) => ({
     topic,
@@ -78,10 +79,7 @@ test('a backup gets deleted records while 245cfcbf is upgraded, and afterwards a
     })
     const { source } = await findCluster(new ClientArguments([`--endpoints=http://${n1.node.endpoint}`], {}))
     await withOpenTopics(source, async (rows) => {
-      await admin.deleteTopicRecords({
-        topic: 'queue',
-        partitions: partitions.map((partition) => ({ partition, offset: '-1' })),
-      })
+      await deleteRecords(brokers, 'queue', -1, partitions)
       await meanwhile?.()
       let count = 0
       for (const row of rows)

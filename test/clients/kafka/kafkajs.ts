@@ -67,12 +67,20 @@ function isRetriable(error: unknown): boolean {
   )
 }
 
-/** Deletes the first records of partition 0. */
-export function deleteRecords(brokers: readonly string[], topic: string, count: number): Promise<void> {
+/** Deletes the records before `offset`. With -1, it deletes all. */
+export function deleteRecords(
+  brokers: readonly string[],
+  topic: string,
+  offset: number,
+  partitions: readonly number[] = [0],
+): Promise<void> {
   return atLeader(brokers, async (admin) => {
     // kafkajs looks for the leader only in this call.
     await admin.fetchTopicOffsets(topic)
-    await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: String(count) }] })
+    await admin.deleteTopicRecords({
+      topic,
+      partitions: partitions.map((partition) => ({ partition, offset: String(offset) })),
+    })
   })
 }
 
