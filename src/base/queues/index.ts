@@ -1,5 +1,6 @@
 /**
- * base/queues: tasks that wait for their turn, within a bound.
+ * base/queues: tasks that wait for their turn, within a bound, and a wait with a time limit.
  */
 export { Semaphore } from './semaphore.ts'
+export { within } from './within.ts'
 export { WorkQueue } from './work-queue.ts'

@@ -1,4 +1,5 @@
 import { randomUnit, sleep } from '../../base/io/index.ts'
+import { within } from '../../base/queues/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
 import {
   committedOffsets,
@@ -26,7 +27,6 @@ import { Lane } from './lane.ts'
 import type { RequestSlots } from './request-slots.ts'
 import { checkedAddresses, sendEvent } from './sender.ts'
 import { Session } from './session.ts'
-import { within } from './wait.ts'
 
 const clientTimeoutMs = 10_000
 const retryMs = 1_000

@@ -1,4 +1,5 @@
 import { sleep, type Time } from '../../../base/io/index.ts'
+import { within } from '../../../base/queues/index.ts'
 import { isQuorateError } from '../../../base/util/index.ts'
 import type { Catalog } from '../../../cluster/catalog/index.ts'
 import type { TopicBroker } from '../../../kafka/broker/index.ts'
@@ -113,18 +114,4 @@ async function responds(probe: Probe, time: Time, waitMs: number): Promise<boole
     await sleep(time, retryMs)
   }
   return false
-}
-
-/** Undefined if `work` takes longer. */
-async function within<Result>(
-  time: Time,
-  waitMs: number,
-  work: Promise<Result>,
-): Promise<Result | undefined> {
-  const aborter = new AbortController()
-  try {
-    return await Promise.race([work, sleep(time, waitMs, aborter.signal).then(() => undefined)])
-  } finally {
-    aborter.abort()
-  }
 }
