@@ -2,13 +2,17 @@ import type { X509Certificate } from 'node:crypto'
 import { isIP, type Socket, type TcpNetConnectOpts } from 'node:net'
 import type { SecureContext, SecureContextOptions, Server, TLSSocket } from 'node:tls'
 import type { Logger } from '../io/index.ts'
+import { within } from '../queues/index.ts'
 import { isValidFor } from './certificate.ts'
 import { distrustOf, trustIntermediates } from './certificate-trust.ts'
+import { createNodeTime } from './time.ts'
 
 /** Failed handshakes are logged at most this often. Those in between have the level `debug`. */
 const logEveryMs = 1_000
 /** New connections use renewed files after this time. */
 const renewEveryMs = 1_000
+/** A disk that hangs can occupy the thread pool, so that no file is read. After this time, the settings in use are used again. */
+const renewMsMax = 2_000
 const handshakeMs = 10_000
 /**
  * The first protocol that the client also knows is chosen. gRPC clients offer only h2. Browsers, curl and Prometheus offer both,
@@ -63,6 +67,7 @@ export interface TlsServerOptions {
 export class TlsServer {
   readonly #server: Server
   readonly #options: TlsServerOptions
+  readonly #time = createNodeTime()
   #settings: TlsSettings
   /** For `connect`, from the same settings. */
   #clientContext: SecureContext | undefined
@@ -73,6 +78,7 @@ export class TlsServer {
    */
   #renewal: Promise<void> = Promise.resolve()
   #renewalMs: number
+  #isRenewing = false
   #lastLogMs = Number.NEGATIVE_INFINITY
 
   constructor(options: TlsServerOptions) {
@@ -172,11 +178,17 @@ export class TlsServer {
 
   #renewWhenDue(): void {
     const nowMs = performance.now()
-    if (nowMs - this.#renewalMs < renewEveryMs) return
+    if (this.#isRenewing || nowMs - this.#renewalMs < renewEveryMs) return
     this.#renewalMs = nowMs
-    this.#renewal = this.#renew().catch((error: unknown) => {
-      this.#options.logger.log('error', 'tls-files-not-renewed', { error: String(error) })
-    })
+    this.#isRenewing = true
+    const renewed = this.#renew()
+      .catch((error: unknown) => {
+        this.#options.logger.log('error', 'tls-files-not-renewed', { error: String(error) })
+      })
+      .finally(() => {
+        this.#isRenewing = false
+      })
+    this.#renewal = within(this.#time, renewMsMax, renewed)
   }
 
   async #renew(): Promise<void> {

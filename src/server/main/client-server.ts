@@ -63,7 +63,6 @@ export function createClientServer(
   status: HttpHandler,
 ): ClientServer {
   const { time, logger } = environment
-  const { dataDirectory } = config
   const {
     isDataMember,
     node,
@@ -74,7 +73,7 @@ export function createClientServer(
     rpc,
     monitor,
     time,
-    dataDirectory,
+    volume: monitor.volume,
     backup: () => wired.backupSchedule?.status(),
   })
   const histories = new HistoryReports({

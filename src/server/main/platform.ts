@@ -79,10 +79,10 @@ export async function createPlatform(
         hashesForEtcd: true,
         provider: oidc && new ProviderVerifier({ ...oidc, users: cluster.users, time }),
       }),
-    certificateEnds: async () => [
-      ...(await certificateEndsOf(tls, config.tls)),
-      ...(await certificateEndsOf(peerTls, config.peerTls)),
-    ],
+    certificateEnds: async () =>
+      (
+        await Promise.all([certificateEndsOf(tls, config.tls), certificateEndsOf(peerTls, config.peerTls)])
+      ).flat(),
     tlsProblem: async () => (await renewalProblemOf(tls)) ?? (await renewalProblemOf(peerTls)),
     uncertifiedHosts: async () => [
       ...new Set([...(await missingHostsOf(tls)), ...(await missingHostsOf(peerTls))]),

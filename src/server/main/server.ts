@@ -170,8 +170,10 @@ async function open(
   const { node, core, catalog, broker, transact } = wired
   await budget.start(budgetClusterOf(wired))
   const diskFacts = { space: () => budget.status().disk, isDiskFull: () => node.isDiskFull }
-  parts.add(new Ballast({ ...environment, ...diskFacts, dataDirectory: config.dataDirectory }))
-  const monitor = parts.add(new ServerMonitor({ wired, instruments, budget, restarts: environment.restarts }))
+  const { dataDirectory } = config
+  parts.add(new Ballast({ ...environment, ...diskFacts, dataDirectory }))
+  const { restarts } = environment
+  const monitor = parts.add(new ServerMonitor({ wired, dataDirectory, instruments, budget, restarts }))
   parts.add(watchKeyHistory(monitor, environment))
   await ports.release('listen-metrics-urls')
   let checkUp: ClientServer['checkUp'] | undefined

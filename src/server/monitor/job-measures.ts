@@ -1,3 +1,5 @@
+import type { Time } from '../../base/io/index.ts'
+import { within } from '../../base/queues/index.ts'
 import { isQuorateError, present } from '../../base/util/index.ts'
 import type { Broker } from '../../kafka/broker/index.ts'
 import { compressionCodec, lastOffsetOf, readBatchHeader, readRecords } from '../../kafka/codec/index.ts'
@@ -12,6 +14,8 @@ import {
 import type { MeasuredTopics, PartitionOffsets } from './topic-measures.ts'
 
 const pageBytes = 256 * 1024
+/** If one partition takes longer, the disk may hang. The scrape then goes on without the overdue jobs. */
+const countMsMax = 2_000
 
 /** A node has the counts of the partitions that it leads, and the workers if it coordinates them. */
 export interface MeasuredQueue {
@@ -31,7 +35,7 @@ interface MeasuredPriority {
 
 export interface QueueSources {
   readonly broker: Pick<Broker, 'topics' | 'topic' | 'read' | 'findTimestamp'>
-  readonly nowMs: number
+  readonly time: Pick<Time, 'wallMs' | 'startTimer'>
   memberCount(group: string): number | undefined
 }
 
@@ -57,15 +61,21 @@ export async function measureQueues(
     }
   }
   const measured: MeasuredQueue[] = []
+  let isDiskLate = false
   for (const queue of queues) {
     const topics = topicsOfQueue(queue)
     const levels = led.get(topics.delayed) ?? []
     const overdue: number[] = []
-    for (const level of levels) overdue.push(await overdueCount(sources, level))
+    for (const level of levels) {
+      if (isDiskLate) break
+      const count = await within(sources.time, countMsMax, overdueCount(sources, level))
+      if (count === undefined) isDiskLate = true
+      else overdue.push(count)
+    }
     measured.push({
       queue,
       delayed: sumOf(levels.map(({ start, end }) => end - start)),
-      overdue: sumOf(overdue),
+      overdue: isDiskLate ? undefined : sumOf(overdue),
       priorities: priorities
         .filter((priority) => sources.broker.topic(topics[priority]) !== undefined)
         .map((priority) => measurePriority(priority, topics[priority])),
@@ -74,7 +84,7 @@ export async function measureQueues(
   return measured
 }
 
-async function overdueCount({ broker, nowMs }: QueueSources, offsets: PartitionOffsets): Promise<number> {
+async function overdueCount({ broker, time }: QueueSources, offsets: PartitionOffsets): Promise<number> {
   const { partition, start, end } = offsets
   const topic = broker.topic(offsets.topic)
   if (topic === undefined || start === end) return 0
@@ -98,7 +108,7 @@ async function overdueCount({ broker, nowMs }: QueueSources, offsets: PartitionO
     offsetAt: async (timeMs) => (await broker.findTimestamp(topic, partition, timeMs))?.offset ?? end,
   }
   try {
-    return (await overdueIn(level, nowMs)).count
+    return (await overdueIn(level, time.wallMs())).count
   } catch (error) {
     // This node no longer leads the partition, or cannot read it.
     if (isQuorateError(error)) return 0

@@ -47,7 +47,7 @@ test('members report about themselves, and one that is silent or old is named as
     },
     monitor: { status: () => status, keyCount: () => undefined },
     time: { monotonicMs: () => nowMs },
-    dataDirectory: '/does/not/exist',
+    volume: { read: async () => undefined },
   })
   const { memberId, members } = await reports.read()
   assert.equal(memberId, '0000000000000001')

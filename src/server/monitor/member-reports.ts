@@ -1,4 +1,3 @@
-import { statfs } from 'node:fs/promises'
 import type { Time } from '../../base/io/index.ts'
 import {
   formatId,
@@ -13,6 +12,7 @@ import type { Group, Member } from '../../replication/groups/index.ts'
 import { isBackupOverdue, type NodeFacts } from '../checkup/index.ts'
 import type { ClusterReport, MemberReport, ReportedMember } from '../console/index.ts'
 import type { ServerMonitor } from './monitor.ts'
+import type { Volume } from './volume.ts'
 
 type KnownMember = Omit<Member, 'promoteWhenReady'>
 
@@ -21,7 +21,7 @@ export interface MemberReportsOptions {
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly monitor: Pick<ServerMonitor, 'status' | 'keyCount'>
   readonly time: Pick<Time, 'monotonicMs'>
-  readonly dataDirectory: string
+  readonly volume: Pick<Volume, 'read'>
   backup?(): NodeFacts['backup']
 }
 
@@ -113,12 +113,11 @@ export class MemberReports {
   }
 
   async #own(): Promise<MemberReport> {
-    const { monitor, dataDirectory, group } = this.#options
+    const { monitor, group } = this.#options
     const { group: raft, core, store, log, alarms, loopLagMs, memory, uptimeSeconds } = monitor.status()
     const keys = monitor.keyCount()
     const backup = this.#options.backup?.()
-    // A member in memory has no such directory.
-    const volume = await statfs(dataDirectory).catch(() => undefined)
+    const volume = await this.#options.volume.read(responseMsMax / 2)
     return {
       role: raft.role,
       term: raft.term,
@@ -132,9 +131,7 @@ export class MemberReports {
       leases: core.leases,
       watchers: core.watchers,
       store,
-      ...(volume && {
-        disk: { free: volume.bavail * volume.bsize, total: volume.blocks * volume.bsize },
-      }),
+      ...(volume && { disk: { free: volume.freeBytes, total: volume.totalBytes } }),
       logWrites: { count: log.durableWrites, sumMs: log.writeTimes.sumMs },
       loopLagMs: loopLagMs.max,
       memoryBytes: memory.residentBytes,

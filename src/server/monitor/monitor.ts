@@ -33,12 +33,14 @@ import type { ServerStatus } from './status.ts'
 import { plain, type StatusSource } from './status-http.ts'
 import { TopicMeasures } from './topic-measures.ts'
 import { topicFamilies, transactionFamily, webhookFamilies, webhookProblemFamily } from './topic-metrics.ts'
+import { Volume } from './volume.ts'
 
 const coreLostWarning =
   'the core of the cluster is not available: etcd calls and changes of topics, users and placement fail'
 
 export interface MonitoredParts {
   readonly wired: WiredNode
+  readonly dataDirectory: string
   readonly instruments: Instruments
   readonly budget: Pick<MeasuredBudget, 'status'>
   readonly restarts?: (() => readonly ProcessRestarts[]) | undefined
@@ -53,6 +55,7 @@ export class ServerMonitor implements StatusSource {
   readonly schemaReplies: Map<number, number> = new Map()
   readonly history: History
   readonly syncs: RecentSyncs
+  readonly volume: Volume
   readonly #parts: MonitoredParts
   readonly #topics: TopicMeasures
   readonly #operations: OperationCounts
@@ -78,6 +81,7 @@ export class ServerMonitor implements StatusSource {
     this.#lag = new LoopLagWindow(time)
     this.history = new History(time, () => readingOf(wired, this.calls))
     this.syncs = new RecentSyncs(time, () => wired.node.log.gauges.writeTimes.counts)
+    this.volume = new Volume(parts.dataDirectory, time)
     this.#startedMs = time.monotonicMs()
     this.#scrapedMs = this.#startedMs
   }
@@ -194,7 +198,7 @@ export class ServerMonitor implements StatusSource {
     const measured = await this.#topics.read()
     const memberCount = (group: string): number | undefined => wired.served?.kafka.shareMemberCount(group)
     const queues = await measureQueues(
-      { broker: wired.broker, nowMs: wired.platform.time.wallMs(), memberCount },
+      { broker: wired.broker, time: wired.platform.time, memberCount },
       measured,
     )
     const ofTopics = [

@@ -1,5 +1,4 @@
 // What a node tells `quorate doctor` about itself.
-import { statfs } from 'node:fs/promises'
 import type { Address } from '../../base/io/index.ts'
 import { storedBytesMax, usageOf } from '../../schemas/registry-usage/index.ts'
 import type { Listener, NodeFacts } from '../checkup/index.ts'
@@ -17,20 +16,23 @@ const fileSystems = new Map<number, NodeFacts['fileSystem']>([
 ])
 
 const transactionCountMax = 10
+const volumeMsMax = 2_000
 
 export async function nodeFactsOf(
   config: ServerConfig,
   wired: WiredNode,
   monitor: ServerMonitor,
 ): Promise<NodeFacts> {
-  // The main process checks its role processes.
-  const readiness = config.roleProcess === undefined ? await readinessOf(wired.health) : []
+  // Each of these may wait for a disk that hangs.
+  const [readiness, volume, certificates = []] = await Promise.all([
+    // The main process checks its role processes.
+    config.roleProcess === undefined ? readinessOf(wired.health) : [],
+    monitor.volume.read(volumeMsMax),
+    wired.platform.certificateEnds?.(),
+  ])
   const [status, keyCount] = [monitor.status(), monitor.keyCount()]
   const { group, store, budget, log, redis, redisDatabases: databases } = status
   const { revision, compactRevision } = status.core
-  // A node in memory has no such directory.
-  const volume = await statfs(config.dataDirectory).catch(() => undefined)
-  const certificates = (await wired.platform.certificateEnds?.()) ?? []
   const tlsProblem = await wired.platform.tlsProblem?.()
   const uncertifiedHosts = await wired.platform.uncertifiedHosts?.()
   const isRefusing = Object.values(budget.shortages).some(
@@ -48,9 +50,7 @@ export async function nodeFactsOf(
     problems: group.problems,
     alarms: status.alarms.flatMap(({ memberId, kind }) => (memberId === status.memberId ? [kind] : [])),
     fileSystem: fileSystems.get(volume?.type ?? 0) ?? 'other',
-    ...(volume && {
-      volume: { freeBytes: volume.bavail * volume.bsize, totalBytes: volume.blocks * volume.bsize },
-    }),
+    ...(volume && { volume: { freeBytes: volume.freeBytes, totalBytes: volume.totalBytes } }),
     ...(budget.disk && { budget: budget.disk }),
     store: { usedBytes: store.used, quotaBytes: store.quota },
     ...(keyCount !== undefined && { keyHistory: { keyCount, revision, compactRevision } }),
