@@ -41,9 +41,15 @@ test('both ports serve version, health, metrics and probes, and only the metrics
     assert.ok(!values.has(name), `${name} once`)
     values.set(name, Number(value))
   }
-  const { group, core } = await node.status()
-  assert.equal(values.get('etcd_server_has_leader'), 1)
-  assert.equal(values.get('etcd_server_is_leader'), group.role === 'leader' ? 1 : 0)
+  // A busy machine can cause an election between two requests.
+  await eventually('the role of the node in its metrics', async () => {
+    const { text } = await node.http('/metrics')
+    const isLeader = (await node.status()).group.role === 'leader'
+    assert.match(text, /^etcd_server_has_leader 1$/m)
+    assert.ok(text.includes(`\netcd_server_is_leader ${Number(isLeader)}\n`))
+    return true
+  })
+  const { core } = await node.status()
   assert.equal(values.get('etcd_debugging_mvcc_current_revision'), core.revision)
   assert.equal(core.revision, 2)
   assert.ok((values.get('quorate_wal_bytes') ?? 0) > 0, 'the log has a size')
