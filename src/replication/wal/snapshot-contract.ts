@@ -44,9 +44,13 @@ export interface SnapshotStore {
   beginReceive(mark: SnapshotMetadata, sizeBytes: number): Promise<SnapshotReceiver>
   /**
    * Keeps the newest `count` snapshots and those that are needed. Removes all others, and left-over temporary files. A file that
-   * was read within the last minute is kept for a later call, because a transfer may be between two parts.
+   * is being read is spared. So is one with a `readPart` in the last minute, because a transfer may be between two parts.
    */
   prune(count: number, isNeeded?: (mark: SnapshotMetadata) => boolean): Promise<void>
+  /** A snapshot that the last `prune` has spared has no reader any more. */
+  readonly isPruneDue: boolean
+  /** Repeats the last `prune`, only for the snapshots that it has spared. */
+  pruneSpared(): Promise<void>
 }
 
 export interface SnapshotFile {

@@ -702,6 +702,26 @@ test('prune keeps files that are being written, or were read within the last min
   assert.equal((await disk.list(directory)).length, 1)
 })
 
+test('a snapshot that prune has spared is due when its readers have ended, and no other goes with it', async () => {
+  const time = createTime()
+  const store = await open(createDisk(), { time })
+  const [loaded, sent] = [await save(store, 10), await save(store, 20)]
+  await save(store, 30)
+  await store.readPart(sent, 0, 1000)
+  await store.load(loaded, async () => {
+    await store.prune(1)
+    assert.equal(store.isPruneDue, false)
+  })
+  await save(store, 40)
+  assert.equal(store.isPruneDue, true)
+  await store.pruneSpared()
+  assert.deepEqual([indexes(store), store.isPruneDue], [[40, 30, 20], false])
+  time.now += 60_000
+  assert.equal(store.isPruneDue, true)
+  await store.pruneSpared()
+  assert.deepEqual([indexes(store), store.isPruneDue], [[40, 30], false])
+})
+
 test('prune keeps a file that was renamed but is not listed yet', async () => {
   const disk = createDisk()
   // `prune` runs while the directory is synced, after the rename.

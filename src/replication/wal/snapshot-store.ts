@@ -114,12 +114,21 @@ async function examine(
   }
 }
 
+interface Pruned {
+  readonly count: number
+  readonly isNeeded: (mark: SnapshotMetadata) => boolean
+  readonly spared: readonly SnapshotFile[]
+}
+
 class FileSnapshotStore implements SnapshotStore {
   readonly #options: SnapshotStoreOptions
   #files: SnapshotFile[]
   /** Paths that are being saved, received or renamed: `prune` keeps them. */
   readonly #writing = new Set<string>()
-  readonly #reads = new Map<string, { count: number; lastMs: number }>()
+  /** By path: the reads in progress, and until when the next one may follow. */
+  readonly #reads = new Map<string, { count: number; untilMs: number }>()
+  /** The last call of `prune`, and the snapshots that it kept only for their readers. */
+  #pruned: Pruned = { count: 1, isNeeded: () => true, spared: [] }
   /** Files that transfers read. On a busy node, opening and closing one for each part would take longer than the read. */
   readonly #sending = new Map<
     SnapshotFile,
@@ -167,7 +176,7 @@ class FileSnapshotStore implements SnapshotStore {
 
   async load(file: SnapshotFile, onChunk: (chunk: Uint8Array) => void | Promise<void>): Promise<void> {
     const { disk, time } = this.#options
-    await this.#whileReading(file.path, async () => {
+    await this.#whileReading(file.path, 0, async () => {
       const opened = await disk.open(file.path, { create: false })
       const takeTurns = takingTurns(time)
       try {
@@ -203,7 +212,7 @@ class FileSnapshotStore implements SnapshotStore {
 
   async readPart(file: SnapshotFile, position: number, bytesMax: number): Promise<Uint8Array> {
     assert(position >= 0 && position <= file.sizeBytes && bytesMax > 0, 'a part lies inside its file')
-    return await this.#whileReading(file.path, async () => {
+    return await this.#whileReading(file.path, readPauseMs, async () => {
       const part = new Uint8Array(Math.min(bytesMax, file.sizeBytes - position))
       const sending = this.#sending.get(file)
       const opening = sending?.opening ?? this.#options.disk.open(file.path, { create: false })
@@ -256,6 +265,7 @@ class FileSnapshotStore implements SnapshotStore {
     const keep = new Set(kept.map((file) => file.path))
     for (const path of this.#reads.keys()) keep.add(path)
     this.#files = this.#files.filter((file) => keep.has(file.path))
+    this.#pruned = { count, isNeeded, spared: this.#files.filter((file) => !kept.includes(file)) }
     const newest = this.#files[0]?.mark.end.index ?? 0
     const names = await disk.list(directory)
     const resumable = newestReceiving(names, group, newest)
@@ -268,6 +278,15 @@ class FileSnapshotStore implements SnapshotStore {
       removed++
     }
     if (removed > 0) await disk.syncDirectory(directory)
+  }
+
+  get isPruneDue(): boolean {
+    return this.#pruned.spared.some(({ path }) => !this.#isRead(path))
+  }
+
+  pruneSpared(): Promise<void> {
+    const { count, isNeeded, spared } = this.#pruned
+    return this.prune(count, (mark) => isNeeded(mark) || spared.every((file) => file.mark !== mark))
   }
 
   // ---- writing ----
@@ -337,24 +356,26 @@ class FileSnapshotStore implements SnapshotStore {
 
   // ---- reading ----
 
-  async #whileReading<T>(path: string, read: () => Promise<T>): Promise<T> {
-    const entry = this.#reads.get(path) ?? { count: 0, lastMs: 0 }
+  /** Keeps the file from `prune` during `read`, and for `pauseMs` after it. */
+  async #whileReading<T>(path: string, pauseMs: number, read: () => Promise<T>): Promise<T> {
+    const entry = this.#reads.get(path) ?? { count: 0, untilMs: 0 }
     this.#reads.set(path, entry)
     entry.count++
     try {
       return await read()
     } finally {
       entry.count--
-      entry.lastMs = this.#options.time.monotonicMs()
+      entry.untilMs = Math.max(entry.untilMs, this.#options.time.monotonicMs() + pauseMs)
     }
   }
 
-  /** Forgets files that were last read more than `readPauseMs` ago. */
+  #isRead(path: string): boolean {
+    const entry = this.#reads.get(path)
+    return entry !== undefined && (entry.count > 0 || this.#options.time.monotonicMs() < entry.untilMs)
+  }
+
   #forgetOldReads(): void {
-    const now = this.#options.time.monotonicMs()
-    for (const [path, { count, lastMs }] of this.#reads) {
-      if (count === 0 && now - lastMs >= readPauseMs) this.#reads.delete(path)
-    }
+    for (const path of this.#reads.keys()) if (!this.#isRead(path)) this.#reads.delete(path)
   }
 
   /** Takes a damaged snapshot off the list, so that the caller finds the next older one, and returns the error. */

@@ -1,6 +1,7 @@
 // Whole nodes give back the disk space of deleted data, without further writes.
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { present, utf8Encode } from '../../base/util/index.ts'
 import { encodeCommand, type WriteCommand } from '../../etcd/mvcc/index.ts'
@@ -88,6 +89,34 @@ for (const [name, data, count] of [
     assert.ok(!events.includes('snapshot-saved'))
   })
 }
+
+test('a node gives up deleted data also in the snapshot that it has just started from', async () => {
+  const data = redisDatabase(1)
+  const { cluster } = await filled(1, data)
+  cluster.crash(cluster.node(0))
+  await cluster.startAll()
+  await data.remove(cluster)
+  await cluster.scheduler.run(5_000)
+  assert.deepEqual(await largeSnapshots(cluster.node(0), cluster), [])
+})
+
+test('a quiet leader gives up deleted data in a snapshot that it has sent, when no transfer can resume', async (t) => {
+  if (isLeftOut(t)) return
+  const data = redisDatabase(1)
+  const { cluster, events } = await filled(3, data)
+  const behind = cluster.node(2)
+  cluster.crash(behind)
+  await cluster.scheduler.run(5_000)
+  for (let round = 0; round < 4 * valueCount; round++) await data.fill(cluster, round % valueCount)
+  // Otherwise the leader would send the entries from its memory.
+  for (const node of cluster.nodes.slice(0, 2)) cluster.crash(node)
+  await cluster.startAll()
+  await cluster.scheduler.run(5_000)
+  assert.ok(events.includes('snapshot-installed'))
+  await data.remove(cluster)
+  await cluster.scheduler.run(65_000)
+  for (const node of cluster.nodes) assert.deepEqual(await largeSnapshots(node, cluster), [], node.name)
+})
 
 test('without room for a snapshot, a node gives up the older one, and waits until the next one fits', async () => {
   const { cluster, events } = await filled(1, keyHistory)

@@ -71,7 +71,8 @@ export class SnapshotInstall<Result> {
     flusher.replaced(end.index)
     comparison.stateReplaced()
     logger.log('info', 'snapshot-installed', { index: end.index, bytes: file.sizeBytes })
-    await snapshots.prune(snapshotsKept, (mark) => storage.awaits(mark.end.index))
+    // The log now continues from this snapshot, however many newer ones have arrived.
+    await snapshots.prune(snapshotsKept, ({ end: { index } }) => index === end.index || storage.awaits(index))
     if (condition.phase === 'lost') {
       await condition.repaired()
       logger.log('info', 'state-repaired', { index: end.index })

@@ -138,6 +138,8 @@ export class SnapshotWriter<Result> {
     if (this.#awaitsChild()) return
     if (!this.#isWriting && this.#repairs()) return
     const { limits, snapshots, raft } = this.#options
+    // A quiet group writes no next snapshot, which would remove the old one too.
+    if (!this.#isWriting && snapshots.isPruneDue) this.#run(snapshots.pruneSpared())
     const entries = this.#options.applier.appliedEnd.index - this.lastIndex
     const isChosen = entries > 0 && this.#options.maybe?.('snapshot')
     this.#measure()
