@@ -49,28 +49,6 @@ export const rounds: readonly (readonly Row[])[] = [
       findings: { 'oidc-provider': /n1.*status 503/ },
     },
     {
-      failure: 'the endpoint of a webhook fails',
-      async cause(site) {
-        await site.command('topic', 'create', 'mails')
-        await site.command('webhook', 'create', 'mailer', '--topic=mails', `--url=${site.webhookUrl}`)
-        await site.command(
-          'webhook',
-          'configure',
-          'mailer',
-          'webhook.retry.backoff.max.ms=5000',
-          'webhook.attempts=100',
-        )
-        // An alert that waits for a window without any success would miss the target.
-        await site.keys.topic('mails').publish('first')
-        await eventually('a delivery', () => site.deliveryCount > 0 || undefined, 120_000)
-        site.outages.add('webhook')
-        await site.keys.topic('mails').publish('second')
-        return () => site.outages.delete('webhook')
-      },
-      alerts: { WebhookFails: /mailer/ },
-      findings: { webhook: /mailer fails: the answer was 503/ },
-    },
-    {
       failure: 'a certificate expires soon',
       async cause(site) {
         await site.issueCertificate('n3', 10)
@@ -265,6 +243,29 @@ export const rounds: readonly (readonly Row[])[] = [
     },
   ],
   [
+    // Any node may deliver, so Prometheus must have all of them in this round.
+    {
+      failure: 'the endpoint of a webhook fails',
+      async cause(site) {
+        await site.command('topic', 'create', 'mails')
+        await site.command('webhook', 'create', 'mailer', '--topic=mails', `--url=${site.webhookUrl}`)
+        await site.command(
+          'webhook',
+          'configure',
+          'mailer',
+          'webhook.retry.backoff.max.ms=5000',
+          'webhook.attempts=100',
+        )
+        // An alert that waits for a window without any success would miss the target.
+        await site.keys.topic('mails').publish('first')
+        await eventually('a delivery', () => site.deliveryCount > 0 || undefined, 120_000)
+        site.outages.add('webhook')
+        await site.keys.topic('mails').publish('second')
+        return () => site.outages.delete('webhook')
+      },
+      alerts: { WebhookFails: /mailer/ },
+      findings: { webhook: /mailer fails: the answer was 503/ },
+    },
     {
       failure: 'the keys reach their quota',
       async cause(site) {
