@@ -11,7 +11,7 @@ import { createNodeTime } from './time.ts'
 const logEveryMs = 1_000
 /** New connections use renewed files after this time. */
 const renewEveryMs = 1_000
-/** A disk that hangs can occupy the thread pool, so that no file is read. After this time, the settings in use are used again. */
+/** A disk that hangs can occupy the thread pool, so that no file is read. After this time, handshakes use the old settings. */
 const renewMsMax = 2_000
 const handshakeMs = 10_000
 /**
