@@ -213,6 +213,8 @@ export class GroupHost {
 export class DiskCondition {
   /** Undefined if nobody measures it. */
   measured: MeasuredDisk | undefined
+  /** The last write of any group took at least this long. `DiskWatch` measures it in ticks. */
+  lastWriteMs = 0
   readonly recentWrites: RecentWrites = new RecentWrites()
   readonly #logger: Logger
   /** The groups that currently report each problem. */

@@ -13,10 +13,11 @@ test('a disk is reported as hung after an election timeout, and its end with wha
   }
   const storage = { ticksUnderWay: 0 }
   const disk = {
+    lastWriteMs: 0,
     reportHung: (_group: number, isHung: boolean, facts: Readonly<Record<string, number>>) =>
       reports.push({ isHung, ...facts }),
   }
-  const watch = new DiskWatch({ group: 0, raft, storage, limits: { electionTicks: 3 }, disk })
+  const watch = new DiskWatch({ group: 0, raft, storage, limits: { electionTicks: 3, tickMs: 100 }, disk })
   for (; storage.ticksUnderWay < 3; storage.ticksUnderWay++) watch.tick()
   assert.deepEqual(reports, [])
   watch.tick()
@@ -43,8 +44,8 @@ test('a follower gets six election timeouts, and a leader stays reported after i
       group: 0,
       raft,
       storage,
-      limits: { electionTicks: 10 },
-      disk: { reportHung },
+      limits: { electionTicks: 10, tickMs: 100 },
+      disk: { reportHung, lastWriteMs: 0 },
     })
     for (; storage.ticksUnderWay < 100; storage.ticksUnderWay++) watch.tick()
     assert.deepEqual(reportedAt, [ticks])
@@ -62,11 +63,12 @@ test('beside disks that are slow too, a disk must hang for several times as long
   const storage = { ticksUnderWay: 1 }
   let isHung = false
   const disk = {
+    lastWriteMs: 0,
     reportHung: (_group: number, isReported: boolean) => {
       isHung = isReported
     },
   }
-  const watch = new DiskWatch({ group: 0, raft, storage, limits: { electionTicks: 10 }, disk })
+  const watch = new DiskWatch({ group: 0, raft, storage, limits: { electionTicks: 10, tickMs: 100 }, disk })
   for (; !isHung && storage.ticksUnderWay < 200; storage.ticksUnderWay++) {
     if (storage.ticksUnderWay > 20) raft.commitIndex = 6
     watch.tick()
@@ -77,4 +79,39 @@ test('beside disks that are slow too, a disk must hang for several times as long
   Object.assign(raft, { commitIndex: 7, durableIndex: 6, lastIndex: 7 })
   for (storage.ticksUnderWay = 0; storage.ticksUnderWay < 200; storage.ticksUnderWay++) watch.tick()
   assert.equal(isHung, false)
+})
+
+test('a write that waits behind the slow write of another group does not look hung', () => {
+  const reportedAtMs: number[] = []
+  let nowMs = 0
+  const disk = { lastWriteMs: 0, reportHung: () => void reportedAtMs.push(nowMs) }
+  const leaderOf = (group: number, limits: { electionTicks: number; tickMs: number }) => {
+    const raft = {
+      role: 'leader' as const,
+      commitIndex: 5,
+      durableIndex: 5,
+      lastIndex: 5,
+      progress: () => new Map(),
+    }
+    const storage = { ticksUnderWay: 0 }
+    const watch = new DiskWatch({ group, raft, storage, limits, disk })
+    watch.tick()
+    // The followers store the entry at once.
+    Object.assign(raft, { commitIndex: 6, lastIndex: 6 })
+    const tick = (): void => {
+      if (nowMs % limits.tickMs !== 0) return
+      storage.ticksUnderWay = raft.durableIndex < raft.lastIndex ? storage.ticksUnderWay + 1 : 0
+      watch.tick()
+    }
+    return { raft, tick }
+  }
+  const first = leaderOf(0, { electionTicks: 10, tickMs: 100 })
+  const second = leaderOf(1, { electionTicks: 5, tickMs: 200 })
+  for (nowMs = 100; nowMs <= 5000; nowMs += 100) {
+    if (nowMs === 800) first.raft.durableIndex = 6
+    first.tick()
+    second.tick()
+  }
+  // An election timeout, and four times the 600 ms that the first write is known to have taken.
+  assert.deepEqual(reportedAtMs, [3400])
 })

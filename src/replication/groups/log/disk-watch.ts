@@ -7,8 +7,8 @@ export interface DiskWatchOptions {
   readonly group: number
   readonly raft: Pick<RaftView, 'role' | 'commitIndex' | 'durableIndex' | 'lastIndex' | 'progress'>
   readonly storage: Pick<StorageQueue, 'ticksUnderWay'>
-  readonly limits: Pick<GroupLimits, 'electionTicks'>
-  readonly disk: Pick<DiskCondition, 'reportHung'>
+  readonly limits: Pick<GroupLimits, 'electionTicks' | 'tickMs'>
+  readonly disk: Pick<DiskCondition, 'reportHung' | 'lastWriteMs'>
 }
 
 /** Disks that are alike finish the same write at different times, the more so the slower they are. */
@@ -21,7 +21,8 @@ const followerPatience = 6
  * node cannot acknowledge anything, and as leader it would delay every client. A follower gets more time.
  *
  * If the other disks are slow too, a new leader would not help. So this one must then be behind for several times as long as they
- * take. The same holds after a slow write of its own: `server/sickness` compares slow disks, by what all nodes tell.
+ * take. The same holds after a slow write of its own: `server/sickness` compares slow disks, by what all nodes tell. A slow write
+ * of another group counts too. The groups share one log, so a write can wait for that sync and then for its own.
  */
 export class DiskWatch {
   readonly #options: DiskWatchOptions
@@ -43,7 +44,7 @@ export class DiskWatch {
     const { durableIndex } = raft
     this.#timeFastest()
     this.#timeOwn()
-    const usualTicks = Math.max(1, this.#fastestTicks, this.#own.lastTicks)
+    const usualTicks = Math.max(1 + disk.lastWriteMs / limits.tickMs, this.#fastestTicks, this.#own.lastTicks)
     // An idle disk is the usual case, and needs no look at the other members.
     const isWaiting = storage.ticksUnderWay > 0 && newestStored(raft) > durableIndex
     this.#ticksBehind = isWaiting ? Math.min(this.#ticksBehind + 1, storage.ticksUnderWay) : 0
@@ -56,9 +57,13 @@ export class DiskWatch {
   }
 
   #timeOwn(): void {
-    const { raft, storage } = this.#options
+    const { raft, storage, limits, disk } = this.#options
     const own = this.#own
-    if (raft.durableIndex !== own.durableIndex) own.lastTicks = own.ticks
+    if (raft.durableIndex !== own.durableIndex) {
+      own.lastTicks = own.ticks
+      // The first tick may have come at once.
+      disk.lastWriteMs = Math.max(0, own.ticks - 1) * limits.tickMs
+    }
     own.durableIndex = raft.durableIndex
     own.ticks = storage.ticksUnderWay
   }
