@@ -93,6 +93,15 @@ test('what a member tells about itself reaches all', async () => {
   assert.throws(() => member?.tell('zone', 'x'.repeat(600)), /the limit is 512/)
 })
 
+test('what a member pushes reaches all in a fraction of a period', async () => {
+  const cluster = await startMembers(9)
+  const { member } = cluster.at('m1')
+  member?.tell('sick', 'memory')
+  member?.push()
+  const knows = (name: string): boolean => cluster.seen(name, 'm1')?.entries.get('sick') === 'memory'
+  await cluster.until('all know it', 200, () => names(9).every(knows))
+})
+
 test('a message without an answer is not sent again', async () => {
   const cluster = await startMembers(2)
   cluster.cuts.add('m2>m1')

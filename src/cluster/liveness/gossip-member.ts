@@ -128,6 +128,11 @@ export class GossipMember {
     this.#entries.set(key, value)
   }
 
+  /** Sends what this member has told to the others at once. A message that is lost is made up for by gossip. */
+  push(): void {
+    this.#do((gossip, nowMs) => gossip.push(nowMs))
+  }
+
   /** An entry of this member. */
   told(key: string): string | undefined {
     return this.#entries.get(key)

@@ -14,6 +14,8 @@ import { isFading, learnState, positionOf } from './view.ts'
 const digestsMax = { routine: 8, thorough: 40 }
 /** Every so many comparisons are with a seed or a failed member, so that the sides of a healed network partition merge. */
 const reunionInterval = 4
+/** In a larger cluster, the others get a pushed state from these members. */
+const pushesMax = 32
 /** The rest of the bodies, apart from digests and states. */
 const compareHeadBytes = 24
 const updateHeadBytes = 16
@@ -37,6 +39,13 @@ export function tickAntiEntropy(core: Core): void {
   const partner = choosePartner(core)
   if (partner === undefined) return
   sendCompare(core, partner, digestsMax.routine)
+}
+
+/** Sends the own state, which fits into one message, without a comparison. */
+export function pushOwnState(core: Core): void {
+  const deltas = [{ member: core.own, since: 0 }]
+  for (const { record } of sample(core, othersAlive(core), pushesMax))
+    sendUpdate(core, record, { deltas, wanted: [], rest: noNode })
 }
 
 export function handleCompare(core: Core, message: Compare): void {

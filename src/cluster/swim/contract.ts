@@ -228,6 +228,8 @@ export interface Gossip {
    * Errors: `invalid-argument` for a key or value beyond the limits of the format, or too many keys.
    */
   setEntry(key: string, value: Uint8Array, nowMs: number): GossipOutput
+  /** Sends the entries of this member to the others at once. Without it, a change takes several periods to reach all. */
+  push(nowMs: number): GossipOutput
   /** Announces that this member leaves. Continue with `tick` and `receive` for a few periods, so that all learn of it. */
   leave(nowMs: number): GossipOutput
   /** Removes another member for good. Its identity cannot come back. Errors: `member-not-found`. */

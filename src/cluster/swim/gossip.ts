@@ -7,7 +7,7 @@ import {
   unreachable,
   utf8Encode,
 } from '../../base/util/index.ts'
-import { handleCompare, handleUpdate, tickAntiEntropy } from './anti-entropy.ts'
+import { handleCompare, handleUpdate, pushOwnState, tickAntiEntropy } from './anti-entropy.ts'
 import { keyBytesMax, sizeOfEntry, valueBytesMax } from './codec.ts'
 import type { Gossip, GossipOptions, GossipOutput, MemberRecord, MemberView, Message } from './contract.ts'
 import { oldestAlive, sideGoesOn } from './coordinator.ts'
@@ -51,6 +51,7 @@ export function gossipFromCore(core: Core): Gossip {
     tick: (nowMs) => perform(core, nowMs, () => tick(core)),
     receive: (message, nowMs) => perform(core, nowMs, () => receive(core, message)),
     setEntry: (key, value, nowMs) => perform(core, nowMs, () => setEntry(core, key, value)),
+    push: (nowMs) => perform(core, nowMs, () => pushOwnState(core)),
     leave: (nowMs) => perform(core, nowMs, () => leave(core)),
     remove: (id, nowMs) => perform(core, nowMs, () => remove(core, id)),
     members: (nowMs) => membersOf(core, nowMs),

@@ -66,7 +66,11 @@ export class Sickness {
     const announced = new Map([...gossip.heard(gossipKey)].map(([id, text]) => [id, decodeCauses(text)]))
     this.causes = this.#episodes.update(this.#findCauses(announced), time.monotonicMs())
     const own = this.#episodes.announced
-    if (own.join() !== (gossip.told(gossipKey) ?? '')) gossip.tell(gossipKey, own.join())
+    if (own.join() !== (gossip.told(gossipKey) ?? '')) {
+      gossip.tell(gossipKey, own.join())
+      // Gossip alone can take longer than a cause takes to settle. Others would hand over to this node meanwhile.
+      gossip.push()
+    }
     this.#log(own)
 
     const byMember = new Map<NodeId, readonly SickCause[]>()
