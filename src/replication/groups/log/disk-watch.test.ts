@@ -18,7 +18,7 @@ test('a disk is reported as hung after an election timeout, and its end with wha
       reports.push({ isHung, ...facts }),
   }
   const watch = new DiskWatch({ group: 0, raft, storage, limits: { electionTicks: 3, tickMs: 100 }, disk })
-  for (; storage.ticksUnderWay < 3; storage.ticksUnderWay++) watch.tick()
+  for (; storage.ticksUnderWay <= 3; storage.ticksUnderWay++) watch.tick()
   assert.deepEqual(reports, [])
   watch.tick()
   assert.deepEqual(reports.splice(0), [{ isHung: true, stored: 7, durableIndex: 5 }])
@@ -30,8 +30,8 @@ test('a disk is reported as hung after an election timeout, and its end with wha
 
 test('a follower gets six election timeouts, and a leader stays reported after it has resigned', () => {
   for (const [role, ticks] of [
-    ['leader', 10],
-    ['follower', 60],
+    ['leader', 11],
+    ['follower', 61],
   ] as const) {
     const raft = { role, commitIndex: 7, durableIndex: 5, lastIndex: 7, progress: () => new Map() }
     const storage = { ticksUnderWay: 0 }
@@ -73,7 +73,7 @@ test('beside disks that are slow too, a disk must hang for several times as long
     if (storage.ticksUnderWay > 20) raft.commitIndex = 6
     watch.tick()
   }
-  assert.equal(storage.ticksUnderWay, 107)
+  assert.equal(storage.ticksUnderWay, 108)
 
   // The others are fast now, but its own last write was not.
   Object.assign(raft, { commitIndex: 7, durableIndex: 6, lastIndex: 7 })
@@ -112,6 +112,6 @@ test('a write that waits behind the slow write of another group does not look hu
     first.tick()
     second.tick()
   }
-  // An election timeout, and four times the 600 ms that the first write is known to have taken.
-  assert.deepEqual(reportedAtMs, [3400])
+  // A first tick, an election timeout, and four times the 600 ms that the first write is known to have taken.
+  assert.deepEqual(reportedAtMs, [3600])
 })

@@ -50,7 +50,8 @@ export class DiskWatch {
     this.#ticksBehind = isWaiting ? Math.min(this.#ticksBehind + 1, storage.ticksUnderWay) : 0
     // A leader that has resigned for its disk must stay reported.
     const timeouts = raft.role === 'leader' || this.#isBehind ? 1 : followerPatience
-    const isBehind = this.#ticksBehind >= timeouts * limits.electionTicks + slownessFactor * (usualTicks - 1)
+    // The first tick may have come at once, so it does not count.
+    const isBehind = this.#ticksBehind > timeouts * limits.electionTicks + slownessFactor * (usualTicks - 1)
     if (isBehind === this.#isBehind) return
     this.#isBehind = isBehind
     disk.reportHung(group, isBehind, { stored: newestStored(raft), durableIndex })
