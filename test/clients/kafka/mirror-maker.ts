@@ -37,8 +37,10 @@ test('MirrorMaker copies records, settings and offsets while a node is killed', 
     await transaction[end]()
   }
   await send(orders(0, 30))
-  // kafkajs deletes only in topics that it has looked up.
-  await from.fetchTopicOffsets('orders')
+  // Kafka writes the markers after its reply. And kafkajs deletes only in topics that it has looked up.
+  const hasMarkers = async (): Promise<true | undefined> =>
+    (await from.fetchTopicOffsets('orders')).every(({ high }) => high === '11') || undefined
+  await eventually('the markers of the commit', hasMarkers, deadlineMs)
   await from.deleteTopicRecords({
     topic: 'orders',
     partitions: partitions.map((partition) => ({ partition, offset: '11' })),
