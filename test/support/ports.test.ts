@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import test from 'node:test'
-import { freePorts } from './ports.ts'
+import { clusterHelpText } from '../../src/cli/help.ts'
+import { freePorts, portRange } from './ports.ts'
 
 test('a port stays reserved for its process until that process ends, even if nothing listens there', async (t) => {
   const [mine = 0] = await freePorts(1)
@@ -19,4 +20,12 @@ test('a port stays reserved for its process until that process ends, even if not
   other.kill('SIGKILL')
   await once(other, 'exit')
   assert.deepEqual(await freePorts(1, range), [theirs])
+})
+
+test('no test gets a port that quorate cluster takes by default', async () => {
+  const ports = [...clusterHelpText().matchAll(/ports (\d+), (\d+) and (\d+) of/g)]
+    .flatMap(([, ...three]) => three.map(Number))
+    .filter((port) => port >= portRange.first && port < portRange.first + portRange.count)
+  assert.ok(ports.includes(26_379))
+  for (const port of ports) await assert.rejects(freePorts(1, { first: port, count: 1 }), `port ${port}`)
 })

@@ -3,9 +3,9 @@ import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 
 /** Above the ports of the data nodes of `quorate cluster`, and below those that the kernel uses for outgoing connections. */
-const portRange = { first: 24_000, count: 8_000 }
+export const portRange: { first: number; count: number } = { first: 24_000, count: 8_000 }
 /** `quorate cluster` takes these if they are free, without a reservation. */
-const defaultPorts = [26_379, 27_379, 28_081, 29_092]
+const defaultPorts = [26_379, 26_380, 26_381, 26_382, 27_379, 28_081, 29_092]
 const attemptsMax = 1_000
 /** Further ports must stay below those for outgoing connections. */
 const stepMax = 100
