@@ -104,6 +104,29 @@ test('a node without a replica backs up the databases, and copies them for SYNC'
   assert.deepEqual([next(), next(), next()].sort(), ['a', 'b', 'count'])
 })
 
+test('a node backs up the databases at every moment while its replica moves away', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await sixNodes()
+  let isDone = false
+  const results = new Set<string>()
+  const backUpOften = async (node: StoryNode): Promise<void> => {
+    while (!isDone) {
+      try {
+        for await (const { summary } of present(node.wired, 'it runs').backUpRedis(true))
+          if (summary !== '') results.add(JSON.stringify(JSON.parse(summary).image))
+      } catch (error) {
+        results.add(String(error))
+      }
+      await cluster.scheduler.wait(5)
+    }
+  }
+  const saving = Promise.all(cluster.nodes.slice(0, 3).map(backUpOften))
+  await moveTo(cluster, cluster.nodes.slice(3))
+  isDone = true
+  await cluster.scheduler.complete(saving)
+  assert.deepEqual([...results], ['{"keyCount":3}'])
+})
+
 test('a node whose failed replica was replaced has no problem any more', async (t) => {
   if (isLeftOut(t)) return
   const cluster = await sixNodes()

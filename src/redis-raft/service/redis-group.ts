@@ -218,9 +218,16 @@ export class RedisGroup implements Routes {
   /** The data at one committed moment: see `readImage`. Errors: its own, those of an RPC, and `no-leader`. */
   async *image(): Image {
     const running = this.#events.isLocal ? this.#running : undefined
-    if (running === undefined) return yield* this.#remoteImage({ type: 'image' })
-    yield* readImage(running, this.time)
-    return keyCountsOf(running)
+    if (running !== undefined) {
+      try {
+        yield* readImage(running, this.time)
+        return keyCountsOf(running)
+      } catch (error) {
+        // The replica has moved away during its read barrier, so before the first chunk.
+        if (!isQuorateError(error, 'stopped')) throw error
+      }
+    }
+    return yield* this.#remoteImage({ type: 'image' })
   }
 
   /** See `readChanges`. It also returns the number of keys in each database. Errors: those of `image`. */
@@ -449,6 +456,7 @@ export class RedisGroup implements Routes {
     return receiveImage(async (isFirst) => {
       // The directory may name a leader that has died.
       for (const endMs = this.time.monotonicMs() + waitMsMax; isFirst; await sleep(this.time, tickMs)) {
+        if (this.#isStopped) throw new QuorateError('stopped', 'this node is shutting down')
         source = this.location.leader
         if (await this.catchUp(catchUpMsMax)) break
         if (this.time.monotonicMs() >= endMs)
