@@ -62,7 +62,8 @@ class Story {
       await write(round)
       await this.cluster.pass(100)
     }
-    assert.ok(wiredOf(this.small).node.isDiskFull, 'the small node has stopped')
+    // Each release of its log lets it catch up a little more.
+    await this.cluster.until(() => wiredOf(this.small).node.isDiskFull, 'the small node has stopped', 10_000)
     assert.ok(
       smallBytes - this.small.machine.disk.usedBytes > 200_000,
       'it has stopped before its disk was full',
