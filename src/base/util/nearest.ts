@@ -2,7 +2,11 @@
 export function nearest(given: string, names: readonly string[]): string | undefined {
   const written = given.toLowerCase()
   const distanceMax = written.length < 6 ? 1 : 2
+  // The cost of a distance grows with both lengths, and it is never below their difference.
+  const mayBeNear = (name: string): boolean =>
+    Math.abs(name.length - written.length) <= distanceMax || isPrefixOfOther(written, name)
   const [best] = names
+    .filter((name) => mayBeNear(name.toLowerCase()))
     .map((name) => ({ name, distance: editDistance(written, name.toLowerCase()) }))
     .filter(({ name, distance }) => distance <= distanceMax || isPrefixOfOther(written, name.toLowerCase()))
     .sort((left, right) => left.distance - right.distance)
