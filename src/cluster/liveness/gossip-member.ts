@@ -128,7 +128,7 @@ export class GossipMember {
     this.#entries.set(key, value)
   }
 
-  /** Sends what this member has told to the others at once. A message that is lost is made up for by gossip. */
+  /** Sends what this member has told to the others at once. Gossip repairs a lost message. */
   push(): void {
     this.#do((gossip, nowMs) => gossip.push(nowMs))
   }

@@ -191,3 +191,15 @@ test('a data node is cut off if the other holders of its role run, and not if th
   for (const other of data.slice(1)) cluster.crash(other)
   assert.deepEqual(await problems(), [undefined, undefined, undefined])
 })
+
+test('all nodes hear of a cause with the next check, long before it has settled', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = new WiredCluster(5)
+  await cluster.startAll()
+  await cluster.scheduler.run(10_000)
+  const nodes = cluster.nodes.map(wiredOf)
+  for (const { sickness } of nodes) sickness.shortages = ['memory']
+  await cluster.scheduler.run(600)
+  for (const node of nodes)
+    assert.deepEqual([...node.cluster.gossip.heard('sick').values()], Array(4).fill('memory'))
+})
