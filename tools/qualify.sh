@@ -47,8 +47,8 @@ test-runners     shared  1200  test clusters in node:test, Vitest and Jest
 tls              shared  1200  real clients with TLS
 fuzz             apart   1200  fuzzing of every decoder, in the process and over sockets
 models           shared  1800  small models of raft, and checkers against every order
-slow-virtual     spare   9000  slow tests of the modules and simulations in virtual time, with more seeds
-simulation       spare   9000  fresh seeds of every simulation, until the stages beside it have ended
+slow-virtual     spare  10800  slow tests of the modules and simulations in virtual time, with more seeds
+simulation       spare  10800  fresh seeds of every simulation, until the stages beside it have ended
 attacks          last    1200  good clients are served in time, beside a short run of every attack
 package          last    1800  the package installed from a tarball, a git URL and a folder
 browser          last    1800  the console and the cluster in slow motion, in Chromium

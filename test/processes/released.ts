@@ -62,6 +62,10 @@ const testsOf245cfcbf: readonly string[] = [
   ...testsOf8022855a,
   'test/processes/{job,schema}-commands.test.ts',
 ]
+const featuresOf73d4656c: readonly Feature[] = [
+  ...featuresOf245cfcbf,
+  ...(['deadlines', 'job results', 'changing operators'] as const),
+]
 
 /** Oldest first. A new release needs a row here, and a sample in test/released for each new kind of data. */
 export const releases: readonly [Release, ...Release[]] = [
@@ -80,6 +84,7 @@ export const releases: readonly [Release, ...Release[]] = [
   { commit: '8022855a', features: featuresOf8022855a, tests: testsOf8022855a },
   { commit: 'cbf059ea', features: featuresOf8022855a, tests: testsOf8022855a },
   { commit: '245cfcbf', features: featuresOf245cfcbf, tests: testsOf245cfcbf },
+  { commit: '73d4656c', features: featuresOf73d4656c, tests: testsOf245cfcbf },
 ]
 
 const choices: Partial<Record<string, Release[]>> = {
