@@ -4,14 +4,12 @@ import { execute } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
 import { libraryCodes } from '../../redis/scripting/index.ts'
 import type { Frozen } from '../../redis/server/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
 import type { RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 import type { Leadership } from './leadership.ts'
 import { Replica } from './replica.ts'
 
 interface FreezeOptions {
-  readonly group: Group<void>
   readonly machine: RedisMachine
   readonly dataset: Dataset
   leadership(): Leadership | undefined
@@ -21,12 +19,11 @@ interface FreezeOptions {
 const pollMs = 5
 
 /**
- * One committed moment, with all writes that were acknowledged before the call. Unlike an image, it can be read key by key.
- * Errors: `timeout`, and those of a read barrier.
+ * One committed moment, with all writes that the machine has applied. Unlike an image, it can be read key by key.
+ * Error: `timeout`.
  */
-export async function freeze({ group, machine, dataset, leadership, time }: FreezeOptions): Promise<Frozen> {
+export async function freeze({ machine, dataset, leadership, time }: FreezeOptions): Promise<Frozen> {
   const now = (): Frozen => frozenOf(dataset)
-  await group.readBarrier({ timeoutMs: waitMsMax })
   for (const endMs = time.monotonicMs() + waitMsMax; time.monotonicMs() < endMs; await sleep(time, pollMs)) {
     if (machine.isExact) return now()
     // A leader's dataset has effects that must commit first.

@@ -104,28 +104,45 @@ test('a node without a replica backs up the databases, and copies them for SYNC'
   assert.deepEqual([next(), next(), next()].sort(), ['a', 'b', 'count'])
 })
 
-test('a node backs up the databases at every moment while its replica moves away', async (t) => {
-  if (isLeftOut(t)) return
-  const cluster = await sixNodes()
-  let isDone = false
-  const results = new Set<string>()
-  const backUpOften = async (node: StoryNode): Promise<void> => {
-    while (!isDone) {
-      try {
-        for await (const { summary } of present(node.wired, 'it runs').backUpRedis(true))
-          if (summary !== '') results.add(JSON.stringify(JSON.parse(summary).image))
-      } catch (error) {
-        results.add(String(error))
+/** Each returns the number of keys. */
+const readers: Readonly<Record<string, (node: StoryNode) => Promise<number>>> = {
+  async 'backs up the databases'({ wired }) {
+    let last = ''
+    for await (const { summary } of present(wired, 'it runs').backUpRedis(true)) last = summary
+    return JSON.parse(last).image.keyCount
+  },
+  async 'begins an increment'(node) {
+    const step = await routesOf(node).changes('now').next()
+    return step.done === true ? step.value.keyCounts.reduce((sum, count) => sum + count) : assert.fail()
+  },
+  async 'copies the databases for SYNC'(node) {
+    const { keys } = await routesOf(node).freeze()
+    let count = 0
+    while (finish(keys.next()) !== undefined) count++
+    keys.close()
+    return count
+  },
+}
+
+for (const [action, read] of Object.entries(readers)) {
+  test(`a node ${action} at every moment while its replica moves away`, async (t) => {
+    if (isLeftOut(t)) return
+    const cluster = await sixNodes()
+    let isDone = false
+    const results = new Set<number | string>()
+    const readOften = async (node: StoryNode): Promise<void> => {
+      while (!isDone) {
+        results.add(await read(node).catch(String))
+        await cluster.scheduler.wait(5)
       }
-      await cluster.scheduler.wait(5)
     }
-  }
-  const saving = Promise.all(cluster.nodes.slice(0, 3).map(backUpOften))
-  await moveTo(cluster, cluster.nodes.slice(3))
-  isDone = true
-  await cluster.scheduler.complete(saving)
-  assert.deepEqual([...results], ['{"keyCount":3}'])
-})
+    const reading = Promise.all(cluster.nodes.slice(0, 3).map(readOften))
+    await moveTo(cluster, cluster.nodes.slice(3))
+    isDone = true
+    await cluster.scheduler.complete(reading)
+    assert.deepEqual([...results], [3])
+  })
+}
 
 test('a node whose failed replica was replaced has no problem any more', async (t) => {
   if (isLeftOut(t)) return

@@ -17,9 +17,9 @@ interface LoggedReplica {
 const stepBytes = 256 * 1024
 
 /**
- * The effects that were committed since a position, with all writes that were acknowledged before the call. If the log no longer
+ * The effects that were committed since a position, with all writes that the replica has applied so far. If the log no longer
  * has them, an empty chunk and an image follow. Returns the position for the next call.
- * Errors: those of `readImage` and `Group.waitApplied`.
+ * Errors: those of `readImage`, a read barrier and `Group.waitApplied`.
  */
 export async function* readChanges(
   replica: LoggedReplica,
@@ -30,11 +30,12 @@ export async function* readChanges(
   if (since === 'now' || (since !== 'start' && (yield* readEffects(replica, since, position, time))))
     return position
   yield emptyBytes
-  return yield* readImage(replica, time)
+  // The replica can have moved away while the caller took the last chunk, and its dataset is then empty.
+  await replica.group.readBarrier({ timeoutMs: waitMsMax })
+  return yield* readImage(replica.machine, time)
 }
 
 async function currentPosition({ group, machine }: LoggedReplica): Promise<LogPosition> {
-  await group.readBarrier({ timeoutMs: waitMsMax })
   let position: LogPosition | undefined
   const isBetweenUnits = (): boolean => {
     position ??= machine.position

@@ -1,19 +1,15 @@
 import { sleep, type Time } from '../../base/io/index.ts'
 import { present, QuorateError } from '../../base/util/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
 import { imageOf, type LogPosition, type RedisMachine } from '../log/index.ts'
 import { waitMsMax } from './call.ts'
 
 const pollMs = 5
 
-/**
- * See `imageOf`. It has all writes that were acknowledged before the call. Errors: its own, `timeout`, those of a read barrier.
- */
+/** See `imageOf`. It has all writes that the machine has applied. Errors: its own, and `timeout`. */
 export async function* readImage(
-  { group, machine }: { readonly group: Group<void>; readonly machine: RedisMachine },
+  machine: RedisMachine,
   time: Time,
 ): AsyncGenerator<Uint8Array, LogPosition, void> {
-  await group.readBarrier({ timeoutMs: waitMsMax })
   let waitedMs = 0
   let end: LogPosition | undefined
   const chunks = function* (): Iterable<Uint8Array | undefined> {

@@ -215,19 +215,12 @@ export class RedisGroup implements Routes {
     }
   }
 
-  /** The data at one committed moment: see `readImage`. Errors: its own, those of an RPC, and `no-leader`. */
+  /** The data at one committed moment: see `readImage`. Errors: its own, those of a read barrier or an RPC, `no-leader`. */
   async *image(): Image {
-    const running = this.#events.isLocal ? this.#running : undefined
-    if (running !== undefined) {
-      try {
-        yield* readImage(running, this.time)
-        return keyCountsOf(running)
-      } catch (error) {
-        // The replica has moved away during its read barrier, so before the first chunk.
-        if (!isQuorateError(error, 'stopped')) throw error
-      }
-    }
-    return yield* this.#remoteImage({ type: 'image' })
+    const running = await this.#currentReplica()
+    if (running === undefined) return yield* this.#remoteImage({ type: 'image' })
+    yield* readImage(running.machine, this.time)
+    return keyCountsOf(running)
   }
 
   /** See `readChanges`. It also returns the number of keys in each database. Errors: those of `image`. */
@@ -240,7 +233,7 @@ export class RedisGroup implements Routes {
 
   /** Its numbers begin with the position. */
   async *#changes(since: Since): Image {
-    const running = this.#events.isLocal ? this.#running : undefined
+    const running = await this.#currentReplica()
     if (running === undefined) return yield* this.#remoteImage({ type: 'changes', since })
     const readLog = async (first: number, end: number, bytesMax: number) => {
       if (running !== this.#running) throw noReplicaError()
@@ -252,11 +245,26 @@ export class RedisGroup implements Routes {
   }
 
   /** See `freeze`. A node without a replica loads a copy. Errors: those of `freeze` and `freezeImage`. */
-  freeze(): Promise<Frozen> {
-    const running = this.#events.isLocal ? this.#running : undefined
+  async freeze(): Promise<Frozen> {
+    const running = await this.#currentReplica()
     if (running === undefined) return freezeImage(this.image(), this.#options)
     const { dataset } = running.replica
     return freeze({ ...running, dataset, leadership: () => this.leadership(), time: this.time })
+  }
+
+  /**
+   * This node's replica, when it has all writes that were acknowledged before the call. Undefined if there is none, or if it has
+   * moved away meanwhile. Errors: those of a read barrier.
+   */
+  async #currentReplica(): Promise<Running | undefined> {
+    const running = this.#events.isLocal ? this.#running : undefined
+    try {
+      await running?.group.readBarrier({ timeoutMs: waitMsMax })
+      return running === this.#running ? running : undefined
+    } catch (error) {
+      if (!isQuorateError(error, 'stopped')) throw error
+      return undefined
+    }
   }
 
   leadership(): Leadership | undefined {
