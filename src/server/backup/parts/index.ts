@@ -7,7 +7,7 @@
  * 3. No attempt writes a key that an earlier one has delivered. Where it cannot know, it names the key first.
  *
  * Files in reading order: `part-restore`; `topic-restore`; `saved-keys`, `key-progress` and `key-restore`; `last-names`,
- * `saved-database`, `redis-values`, `redis-calls`, `redis-progress` and `redis-restore`.
+ * `saved-database`, `redis-values`, `redis-calls`, `majority-calls`, `redis-progress` and `redis-restore`.
  * Reasons: docs/internals/design/backups.md.
  */
 export { prepareKeys } from './key-restore.ts'

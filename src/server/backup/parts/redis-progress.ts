@@ -35,14 +35,19 @@ export interface Step {
   readonly command: Command
 }
 
+/** For commands on the keys that hold the progress. */
+export type MarkerCalls = Pick<RedisCalls, 'run'>
+
 interface ProgressOptions {
   readonly time: Time
   readonly calls: RedisCalls
+  readonly markerCalls: MarkerCalls
   readonly begunMs: number
   /** In Redis Cluster, those with saved keys. */
   readonly slots: readonly number[] | undefined
   /** Other nodes get a write only after its reply. */
   readonly isReplicatedLater: boolean
+  warn(text: string): void
 }
 
 export const markerKey = 'quorate-restore:unfinished'
@@ -51,6 +56,9 @@ const temporaryPrefix = 'quorate-restore:large:'
 const noSpan: Span = { done: 0, sent: 0 }
 /** Nobody tells how many replicas run. So a wait for too many counts them, from time to time. */
 const replicas = { tooMany: 1_000, waitMs: 2_000, recountMs: 30_000 }
+const singleCopyWarning =
+  'no second node has confirmed some of the restored keys. If their node is lost before it has replicated them, ' +
+  'restore again with --keep'
 const tags: number[] = []
 
 /** KEYS[1] has the field ARGV[1]. Each step follows as its position, the length of its command, and that command. */
@@ -69,7 +77,7 @@ end
 if done > before then redis.call('HSET', KEYS[1], ARGV[1], done) end
 return result`
 
-export async function readMarker(calls: RedisCalls): Promise<Marker | undefined> {
+export async function readMarker(calls: MarkerCalls): Promise<Marker | undefined> {
   const [items] = (await calls.run([['HGETALL', markerKey]])) as [readonly string[]]
   const fields = new Map(items.flatMap((name, at) => (at % 2 === 0 ? [[name, items[at + 1]] as const] : [])))
   const text = fields.get('restore')
@@ -85,7 +93,7 @@ export async function readMarker(calls: RedisCalls): Promise<Marker | undefined>
 }
 
 /** The first restore keeps the marker. */
-export async function createMarker(calls: RedisCalls, restore: UnfinishedRestore): Promise<void> {
+export async function createMarker(calls: MarkerCalls, restore: UnfinishedRestore): Promise<void> {
   await calls.run([['HSETNX', markerKey, 'restore', JSON.stringify(restore)]])
 }
 
@@ -95,6 +103,7 @@ export class RedisProgress {
   readonly #positions = new Map<string, number>()
   #span = noSpan
   #replicaCount = 0
+  #hasSingleCopies = false
   #recountAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ProgressOptions) {
@@ -103,7 +112,7 @@ export class RedisProgress {
 
   /** Each attempt begins with it. */
   async load(): Promise<void> {
-    const { calls, begunMs, isReplicatedLater } = this.#options
+    const { markerCalls: calls, begunMs, isReplicatedLater } = this.#options
     const marker = await readMarker(calls)
     // This node may not have it yet.
     if (marker?.begunMs !== begunMs) throw lostError(isReplicatedLater ? 'connection-lost' : 'conflict')
@@ -165,21 +174,25 @@ export class RedisProgress {
     await this.#replicate()
   }
 
-  /** A node can be lost with keys that it has acknowledged, so they count only when the others have them. */
+  /** A node can be lost with keys that it has acknowledged, so it waits for the others, and warns if none has them. */
   async confirm(done: number): Promise<void> {
     await this.#replicate()
+    if (this.#options.isReplicatedLater && this.#replicaCount === 0 && !this.#hasSingleCopies) {
+      this.#hasSingleCopies = true
+      this.#options.warn(singleCopyWarning)
+    }
     await this.#store({ done, sent: done })
   }
 
   /** It fails if the database was flushed meanwhile. */
   async close(): Promise<void> {
     await this.load()
-    await this.#options.calls.run([['HSET', markerKey, this.#field('closed'), '']])
+    await this.#options.markerCalls.run([['HSET', markerKey, this.#field('closed'), '']])
   }
 
   /** The marker goes last, because it tells a later run to remove the rest. */
   async remove(): Promise<void> {
-    const { calls, slots } = this.#options
+    const { markerCalls: calls, slots } = this.#options
     if (slots !== undefined) await calls.run(this.#holders().map((holder) => ['DEL', holder]))
     await calls.run([['DEL', markerKey]])
     await this.#replicate()
@@ -192,7 +205,7 @@ export class RedisProgress {
 
   async #store(span: Span): Promise<void> {
     const next = { ...span, sent: Math.max(span.sent, this.#span.sent) }
-    await this.#options.calls.run([['HSET', markerKey, this.#field('span'), JSON.stringify(next)]])
+    await this.#options.markerCalls.run([['HSET', markerKey, this.#field('span'), JSON.stringify(next)]])
     this.#span = next
   }
 

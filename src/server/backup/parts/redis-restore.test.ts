@@ -64,6 +64,10 @@ class Story {
   refusesRenames = false
   /** As for a user without that permission. */
   refusesScripts = false
+  /** Likewise. */
+  refusesConditions = false
+  /** The places of the nodes that clients connect to. Default: all. */
+  endpoints: readonly number[] | undefined
   /** Runs before the command gets the replies, and may throw. */
   afterReplies: (commands: readonly Command[]) => Promise<void> | void = () => undefined
   readonly warnings: string[] = []
@@ -185,7 +189,7 @@ class Story {
   ): ConnectRedis {
     let place = 0
     return async (node) => {
-      const { nodes } = this.cluster
+      const nodes = this.endpoints?.map((at) => this.cluster.node(at)) ?? this.cluster.nodes
       const at = present(
         nodes.find(({ name }) => name === node?.host) ?? nodes[place++ % nodes.length],
         'it is a node',
@@ -197,6 +201,7 @@ class Story {
         })
       const call = (command: readonly string[]): Promise<Reply> | Reply =>
         (this.refusesRenames && command.includes('RENAMENX')) ||
+        (this.refusesConditions && command[0] === 'DELIFEQ') ||
         (this.refusesScripts && command[0] === 'EVAL')
           ? { error: 'ERR too much' }
           : connection.call(command, 30_000)
@@ -434,6 +439,61 @@ for (const [voters, target, cause] of [
     )
   })
 }
+
+test('an always-writable node that has missed a restore does not begin it anew', async (t) => {
+  const story = await Story.start(t, 3)
+  const { calls, cluster } = story
+  await story.run(1, ...jobLines)
+  const prepare = await story.read(await story.save(), 1)
+  cluster.network.partition(['n3'], ['n1', 'n2'], 'both')
+  story.endpoints = [0]
+  let batchCount = 0
+  let taken: readonly string[] = []
+  story.afterReplies = async (commands) => {
+    if (!hasSavedKeys(commands)) return
+    if (++batchCount === 1) taken = await story.takeJobs(0)
+    if (batchCount === 2) throw new Killed()
+  }
+  assert.equal(await calls.once(() => prepare(0)), 'killed')
+  story.endpoints = [2, 1]
+  assert.equal(await calls.once(() => prepare(0)), undefined)
+  cluster.network.heal()
+  await cluster.scheduler.run(20_000)
+  assert.deepEqual([...taken, ...(await story.run(0, 'KEYS *'))].sort(), jobs.toSorted())
+  assert.deepEqual(story.warnings, [])
+})
+
+test('a batch is not lost with an always-writable node that was cut off when it took it', async (t) => {
+  const story = await Story.start(t, 3)
+  const { calls, cluster } = story
+  await story.run(1, ...jobLines)
+  const prepare = await story.read(await story.save(), 1)
+  let waitCount = 0
+  story.afterReplies = (commands) => {
+    if (commands[0]?.[0] === 'WAIT' && ++waitCount === 1)
+      cluster.network.partition(['n1'], ['n2', 'n3'], 'both')
+  }
+  assert.equal(await calls.once(() => prepare(0)), undefined)
+  story.endpoints = [1]
+  assert.deepEqual((await story.run(0, 'KEYS *')).toSorted(), jobs.toSorted())
+})
+
+test('without a majority, a restore of always-writable data goes on and says what can happen', async (t) => {
+  const story = await Story.start(t, 3)
+  const { calls, cluster } = story
+  await story.run(1, ...jobLines)
+  const prepare = await story.read(await story.save(), 1)
+  const warningsOfRestore = async (): Promise<string> => {
+    assert.equal(await calls.once(() => prepare(0, 'replace')), undefined)
+    assert.deepEqual((await story.run(0, 'KEYS *')).toSorted(), jobs.toSorted())
+    return story.warnings.splice(0).join('\n')
+  }
+  story.refusesConditions = true
+  assert.match(await warningsOfRestore(), /^no majority keeps the progress .*ERR too much.*$/)
+  story.refusesConditions = false
+  for (const node of cluster.nodes.slice(1)) cluster.crash(node)
+  assert.match(await warningsOfRestore(), /^no majority .*too few nodes.*\nno second node has confirmed.*$/)
+})
 
 test('keys that expire between two runs do not shift the progress', async (t) => {
   const story = await Story.start(t, 1)

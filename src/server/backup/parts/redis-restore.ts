@@ -14,12 +14,14 @@ import {
   type SavedSource,
   shownName,
 } from '../part-plans/index.ts'
+import { MajorityCalls } from './majority-calls.ts'
 import { type PartRestore, packed, persistently } from './part-restore.ts'
 import { type Command, isBusyKey, type RedisCalls, required } from './redis-calls.ts'
 import {
   createMarker,
   isOwnKey,
   type Marker,
+  type MarkerCalls,
   markerKey,
   RedisProgress,
   readMarker,
@@ -34,7 +36,7 @@ interface DatabaseOptions extends PlanOptions, SavedSource {
   readonly database: SavedDatabase
   readonly saved: DatabaseSurvey
   readonly target: RedisDatabase
-  /** Hears of keys before they are perhaps written a second time. */
+  /** Hears of keys that may come back after a deletion, or be lost with their node. */
   warn(text: string): void
   /** A larger collection is written in pieces. Default: what every node lets one command write. */
   readonly wholeBytesMax?: number
@@ -42,6 +44,7 @@ interface DatabaseOptions extends PlanOptions, SavedSource {
 
 interface Found extends FoundDatabase {
   readonly marker: Marker | undefined
+  readonly markerCalls: MarkerCalls
 }
 
 interface PlacedValue extends SavedValue {
@@ -81,7 +84,13 @@ export function surveyDatabase(database: SavedDatabase, nowMs: number): Database
 
 /** Errors: those of `RedisCalls` and `required`. */
 export async function prepareDatabase(options: DatabaseOptions): Promise<PartRestore> {
-  const found = await persistently(options.time, () => inspect(options))
+  const majority = new MajorityCalls(options.calls, markerKey, (reason) =>
+    options.warn(
+      `no majority keeps the progress of this restore (${reason}). After an interruption, another node can ` +
+        'lack that progress, and any restored key that a client has deleted can come back',
+    ),
+  )
+  const found = await persistently(options.time, () => inspect(options, majority))
   const copy = new DatabaseRestore(options, found)
   return {
     plan: planDatabase({ ...options, found, nowMs: options.time.wallMs() }),
@@ -91,15 +100,17 @@ export async function prepareDatabase(options: DatabaseOptions): Promise<PartRes
   }
 }
 
-async function inspect({ calls, target }: DatabaseOptions): Promise<Found> {
-  const marker = await readMarker(calls)
+async function inspect({ calls, target }: DatabaseOptions, majority: MajorityCalls): Promise<Found> {
+  const abilities = target === 0 ? await abilitiesOf(calls) : { isAlwaysWritable: false, takesLists: true }
+  const markerCalls = isReplicatedLater(abilities) ? majority : calls
+  const marker = await readMarker(markerCalls)
   const nodes = await calls.sendToEach([['DBSIZE'], ['INFO', 'memory'], ['CONFIG', 'GET', 'maxmemory']])
   const count = nodes.reduce((sum, [size]) => sum + Number(required(size, 'DBSIZE')), 0)
-  const abilities = target === 0 ? await abilitiesOf(calls) : { isAlwaysWritable: false, takesLists: true }
   return {
     ...abilities,
     keyCount: Math.max(count - (marker === undefined ? 0 : 1), 0),
     marker,
+    markerCalls,
     freeBytes: nodes.reduce((sum, [, information, setting]) => sum + freeBytesIn(information, setting), 0),
     isAtomic:
       !isReplicatedLater(abilities) && (await calls.send([['EVAL', 'return 1', '1', markerKey]]))[0] === 1,
@@ -175,10 +186,12 @@ class DatabaseRestore {
   }
 
   get #progress(): RedisProgress {
-    const { time, calls, target } = this.#options
+    const { time, calls, target, warn } = this.#options
     this.#knownProgress ??= new RedisProgress({
       time,
       calls,
+      markerCalls: this.#found.markerCalls,
+      warn,
       begunMs: present(this.#begunMs, 'the restore has begun'),
       slots: target === 'cluster' ? slotsOf(this.#values()) : undefined,
       isReplicatedLater: isReplicatedLater(this.#found),
@@ -189,12 +202,15 @@ class DatabaseRestore {
   /** Returns the time in the marker. An earlier attempt may have written it, also one of a run that was killed. */
   async #begin(): Promise<number> {
     const { time, calls, source, savedAt, onConflict } = this.#options
+    const { markerCalls } = this.#found
     const replaces = onConflict === 'replace'
-    if (resumptionOf(await readMarker(calls), this.#options) === 'begin') {
+    if (resumptionOf(await readMarker(markerCalls), this.#options) === 'begin') {
       if (replaces) for (const [reply] of await calls.sendToEach([['FLUSHDB']])) required(reply, 'FLUSHDB')
-      await createMarker(calls, { source, savedAt, replaces, begunMs: time.wallMs() })
+      // A flush removes only what its node has seen.
+      if (replaces && isReplicatedLater(this.#found)) await markerCalls.run([['DEL', markerKey]])
+      await createMarker(markerCalls, { source, savedAt, replaces, begunMs: time.wallMs() })
     }
-    const marker = await readMarker(calls)
+    const marker = await readMarker(markerCalls)
     if (marker?.source === source) return marker.begunMs
     throw new QuorateError('conflict', 'another restore has begun in the database, or it was flushed')
   }
@@ -239,9 +255,11 @@ class DatabaseRestore {
     if (doubtful.length === 0) return
     const counts = await calls.run(doubtful.map((key) => ['EXISTS', key]))
     const missing = doubtful.filter((_, at) => counts[at] === 0).map(shownName)
+    const when = isReplicatedLater(this.#found) ? ', now or when an absent node returns,' : ''
     if (missing.length > 0)
       warn(
-        `these keys were on their way at the interruption, and come back if a client has deleted them: ${missing.join(', ')}`,
+        `these keys were on their way at the interruption, and come back${when} ` +
+          `if a client has deleted them: ${missing.join(', ')}`,
       )
   }
 
