@@ -109,6 +109,23 @@ test('while all disks are slow, the leader stays and all nodes are ready', async
   }
 })
 
+for (const voters of [1, 3]) {
+  test(`no node of ${voters} is ready while all disks hang`, async () => {
+    const cluster = new WiredCluster(voters, ['--listen-redis-urls='])
+    await cluster.startAll()
+    await cluster.scheduler.run(3_000)
+    for (const node of cluster.nodes) setSyncMs(node, 25_000)
+    startWrite(wiredOf(cluster.node(0)))
+    await cluster.scheduler.run(12_000)
+    for (const node of cluster.nodes)
+      assert.match(await unready(cluster, wiredOf(node)), /^\[-\]disk failed: the disk does not answer/m)
+
+    for (const node of cluster.nodes) setSyncMs(node, 1)
+    await cluster.scheduler.run(25_000)
+    for (const node of cluster.nodes) assert.equal(await unready(cluster, wiredOf(node)), '')
+  })
+}
+
 test('a node whose new role processes are behind a firewall is never ready, hands over, and stops a rollout', async (t) => {
   if (isLeftOut(t)) return
   const cluster = new WiredHosts(3, [consistent])

@@ -47,6 +47,10 @@ export class Sickness {
     return this.causes.includes('cut-off') && this.isolation.problem !== undefined
   }
 
+  get isDiskHung(): boolean {
+    return this.#disk.isHung
+  }
+
   /** Its disk is slow, and the other members serve the same clients without waiting for it. That cannot hold for all at once. */
   get isSlowerThanOthers(): boolean {
     if (!this.causes.includes('slow-disk')) return false

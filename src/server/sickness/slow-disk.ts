@@ -9,6 +9,8 @@ export interface WatchedLog extends Pick<WriteAheadLog, 'noteEnds'> {
 const firstSlowCount = 10
 /** A pause of the process looks like one slow write, however long it is. So one check proves nothing. */
 const scores = { slow: 4, max: 10 }
+/** Ten seconds, after which the writes of most clients have timed out. */
+const hungCheckCount = 20
 
 /**
  * Whether the writes to the log take more than half a second, for most of the time. A check that finds such a write raises a
@@ -18,10 +20,16 @@ export class SlowDisk {
   isSlow = false
   readonly #log: WatchedLog
   #score = 0
+  #stalledCheckCount = 0
   #last = { writes: 0, slowWrites: 0, isWaiting: false }
 
   constructor(log: WatchedLog) {
     this.#log = log
+  }
+
+  /** Writes wait, and none ends. Unlike the groups, it needs no other member to compare with. */
+  get isHung(): boolean {
+    return this.#stalledCheckCount >= hungCheckCount
   }
 
   /** Called twice a second. */
@@ -31,6 +39,7 @@ export class SlowDisk {
     const slowWrites = gauges.writeTimes.counts.slice(firstSlowCount).reduce((sum, count) => sum + count, 0)
     const hasWritten = writes > this.#last.writes
     const isStalled = this.#last.isWaiting && gauges.queuedBytes > 0 && !hasWritten
+    this.#stalledCheckCount = isStalled ? this.#stalledCheckCount + 1 : 0
     if (isStalled || slowWrites > this.#last.slowWrites) this.#score = Math.min(this.#score + 1, scores.max)
     else if (hasWritten) this.#score = Math.max(this.#score - 1, 0)
     this.isSlow = this.#score >= (this.isSlow ? 1 : scores.slow)

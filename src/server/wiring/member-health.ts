@@ -3,7 +3,7 @@ import { emptyBytes, type NodeId } from '../../base/util/index.ts'
 import { type Applied, type ConsistentCore, plainRange } from '../../etcd/mvcc/index.ts'
 import { type Alarm, alarmsOfProblems, ClusterAlarms, toGrpcError } from '../../etcd/server/index.ts'
 import { HealthState } from '../../net/grpc/index.ts'
-import type { Group } from '../../replication/groups/index.ts'
+import { type Group, groupProblems } from '../../replication/groups/index.ts'
 import type { Databases } from '../redis/index.ts'
 import type { Sickness } from '../sickness/index.ts'
 import { type Condition, canStoreWrites, conditionOf } from './condition.ts'
@@ -51,7 +51,7 @@ interface MemberHealthOptions {
   readonly time: Time
   readonly quota: StoreQuota
   readonly processes?: ProcessHealth
-  readonly sickness: Pick<Sickness, 'check' | 'isolation' | 'isSlowerThanOthers'>
+  readonly sickness: Pick<Sickness, 'check' | 'isolation' | 'isDiskHung' | 'isSlowerThanOthers'>
   /** On a data node, whose group 0 is private. */
   readonly dataNode?: CoreHealth | undefined
   /** Records the time in which the leader responded. */
@@ -104,7 +104,11 @@ export class MemberHealth implements ProbedMember {
 
   condition(): Condition {
     const { group, dataNode, sickness } = this.#options
-    const own = conditionOf(group.status(), group.members(), this.alarms.list(), group.nodeId)
+    const status = group.status()
+    // No write ends on a full disk either, but clients must still reach such a node to delete data.
+    const isHung = sickness.isDiskHung && !status.problems.includes(groupProblems.diskFull)
+    const problems = isHung ? [...status.problems, groupProblems.diskHung] : status.problems
+    const own = conditionOf({ ...status, problems }, group.members(), this.alarms.list(), group.nodeId)
     const diskProblem = own.diskProblem ?? (sickness.isSlowerThanOthers ? slowDiskText : undefined)
     return { ...own, hasLeader: (dataNode ?? own).hasLeader, diskProblem }
   }
