@@ -343,14 +343,15 @@ groups:
         expr: >-
           sum by (job, queue) (
           (sum by (job, queue, priority) (quorate_jobs_waiting) > 0 and max by (job, queue, priority) (quorate_jobs_workers) == 0)
-          or (sum by (job, queue) (quorate_jobs_overdue) > 0 and max by (job, queue) (quorate_jobs_workers) == 0))
+          or (sum by (job, queue) (quorate_jobs_overdue) > 0 and max by (job, queue) (quorate_jobs_workers) == 0)
+          or (max by (job, queue) (quorate_jobs_due_schedules) > 0 and max by (job, queue) (quorate_jobs_workers) == 0))
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The job queue {{ $labels.queue }} has jobs that are due, and no worker."
           description: >-
             Start a worker. For jobs with a priority, it needs the keys of the queue. "quorate jobs waiting" and
-            "quorate jobs delayed" list the jobs.
+            "quorate jobs delayed" list the jobs, and "quorate jobs describe" the schedules.
       - alert: QuorateStreamRecordsLate
         expr: sum by (job, program) (increase(quorate_stream_late_records_total[10m])) > 0
         labels: { severity: warning }

@@ -22,7 +22,7 @@ Usage:
   quorate jobs postpone QUEUE ID --for TIME
   quorate jobs cancel QUEUE ID
 
-A queue is "stalled" if jobs are due and it has no worker.
+A queue is "stalled" if jobs or schedules are due and it has no worker.
 
 waiting, running, delayed:
   --limit COUNT

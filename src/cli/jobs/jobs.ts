@@ -1,12 +1,17 @@
 import { print, shownLines, shownValue } from '../../base/terminal/index.ts'
-import { isQuorateError, QuorateError, utf8Decode } from '../../base/util/index.ts'
+import { isQuorateError, latin1FromBytes, QuorateError, utf8Decode } from '../../base/util/index.ts'
 import {
   countsIn,
+  isScheduleDue,
   isStalled,
   type JobStatus,
   type ListedState,
+  lacksKeys,
+  QueueKeys,
   queueNames,
+  scheduleCountMax,
   timingText,
+  topicsOfQueue,
 } from '../../kafka/jobs/index.ts'
 import type { DeadLetterOptions, Jobs } from '../../sdk/jobs/index.ts'
 import type { Client } from '../../sdk/recipes/index.ts'
@@ -35,7 +40,7 @@ async function existing(client: Client, args: KeyArguments, name: string): Promi
   throw new QuorateError('topic-not-found', `there is no queue ${name}`)
 }
 
-async function summaryOf(queue: Queue) {
+async function summaryOf(client: Client, queue: Queue) {
   // A member with an older release has only the counts.
   const readStats = queue.stats().catch((error: unknown) => {
     if (isQuorateError(error, 'unimplemented')) return undefined
@@ -53,7 +58,19 @@ async function summaryOf(queue: Queue) {
     oldestMs,
     ...settings,
     ...stats,
-    isStalled: stats && isStalled(stats),
+    isStalled: stats && (await isStalled(stats, () => hasDueSchedule(client, queue))),
+  }
+}
+
+/** `Queue.schedules` would fail for a single damaged key. */
+async function hasDueSchedule(client: Client, { name }: Queue): Promise<boolean> {
+  try {
+    const { schedules } = new QueueKeys(undefined, topicsOfQueue(name))
+    const pairs = await client.list(schedules, { limit: scheduleCountMax })
+    return pairs.some(({ value }) => isScheduleDue(latin1FromBytes(value), Date.now()))
+  } catch (error) {
+    if (!lacksKeys(error)) throw error
+    return false
   }
 }
 
@@ -88,7 +105,7 @@ async function printQueues(client: Client, args: KeyArguments, printText: typeof
   args.exactly()
   const summaries = []
   for (const name of await namesOfQueues(args))
-    summaries.push(await summaryOf(client.jobs(name, { format: 'bytes' })))
+    summaries.push(await summaryOf(client, client.jobs(name, { format: 'bytes' })))
   if (args.isJson) for (const summary of summaries) printJson(summary)
   else printText(summaries)
 }
@@ -103,7 +120,7 @@ export function runStats(client: Client, args: KeyArguments): Promise<void> {
 
 export async function runDescribe(client: Client, args: KeyArguments): Promise<void> {
   const queue = await existing(client, args, args.name('the queue'))
-  const [summary, schedules] = await Promise.all([summaryOf(queue), queue.schedules()])
+  const [summary, schedules] = await Promise.all([summaryOf(client, queue), queue.schedules()])
   if (args.isJson) {
     printJson({
       ...summary,

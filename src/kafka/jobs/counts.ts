@@ -50,9 +50,12 @@ export async function statsOf(queue: Queue, client: KafkaClient): Promise<QueueS
   }
 }
 
-/** Jobs are due, and no worker is there for them. */
-export function isStalled({ waiting, running, overdue, workers }: QueueStats): boolean {
-  return workers === 0 && waiting + running + overdue > 0
+/** Jobs are due, and no worker is there for them. It asks for the schedules only if they decide. */
+export async function isStalled(
+  { waiting, running, overdue, workers }: QueueStats,
+  hasDueSchedule: () => Promise<boolean>,
+): Promise<boolean> {
+  return workers === 0 && (waiting + running + overdue > 0 || (await hasDueSchedule()))
 }
 
 export function countsIn({ waiting, running, delayed, dead }: QueueStats): JobCounts {

@@ -60,4 +60,11 @@ export {
 } from './rules.ts'
 export { isOver, type Report, type StoredStatus, statusOf, type Verdict } from './status-rules.ts'
 export type { OwnStatus, Statuses } from './statuses.ts'
-export { dataOf, type StoredSchedule, type Timing, timingText } from './stored-schedule.ts'
+export {
+  dataOf,
+  isScheduleDue,
+  type StoredSchedule,
+  scheduleCountMax,
+  type Timing,
+  timingText,
+} from './stored-schedule.ts'

@@ -1,6 +1,10 @@
 /** The value of a schedule's key. */
-import { bytesFromLatin1 } from '../../base/util/index.ts'
+import { bytesFromLatin1, isQuorateError } from '../../base/util/index.ts'
 import type { JobPriority } from './contract.ts'
+import { parseValue } from './keys.ts'
+
+/** Of one queue. */
+export const scheduleCountMax = 1_000
 
 export type Timing = { readonly cron: string; readonly timeZone: string } | { readonly everyMs: number }
 
@@ -22,6 +26,17 @@ export interface StoredSchedule {
 }
 
 export const dataOf = ({ value }: StoredSchedule): Uint8Array => bytesFromLatin1(atob(value))
+
+/** Whether the value of a key is a schedule with a past occurrence that has no job yet. */
+export function isScheduleDue(text: string, nowMs: number): boolean {
+  try {
+    const { nextMs } = parseValue<StoredSchedule>('a schedule', text)
+    return typeof nextMs === 'number' && nextMs <= nowMs
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    return false
+  }
+}
 
 /** A `Timing` in words. */
 export function timingText({

@@ -7,12 +7,12 @@ import {
   occurrenceId,
   type Queue,
   type StoredSchedule,
+  scheduleCountMax,
   type Transaction,
 } from '../../kafka/jobs/index.ts'
 import { calendarOf, dueOccurrences } from './occurrences.ts'
 import type { ScheduleRules } from './options.ts'
 
-const scheduleCountMax = 1_000
 /** Of the jobs in one transaction. Each can have a key. */
 const batch = { countMax: 50, bytesMax: 256 * 1024 } as const
 

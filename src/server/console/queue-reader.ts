@@ -14,6 +14,7 @@ import {
   DeadLetters,
   type FoundJob,
   type FoundRange,
+  isScheduleDue,
   isStalled,
   type ListedState,
   listJobs,
@@ -23,6 +24,7 @@ import {
   type QueueSettings,
   queueNames,
   type StoredSchedule,
+  scheduleCountMax,
   shortened,
   stackLengthMax,
   statsOf,
@@ -83,7 +85,7 @@ export interface QueueQuestion {
 export async function readQueues(visit: QueueVisit, question: ListQuestion): Promise<QueuesReport> {
   const names = (await queueNames(visit.client)).map((name) => ({ name }))
   const { page, total } = pageOf(names, question)
-  const queues = await Promise.all(page.map(({ name }) => readSummary(visit.client, visit.queue(name))))
+  const queues = await Promise.all(page.map(({ name }) => readSummary(visit, visit.queue(name))))
   return { queues, total }
 }
 
@@ -92,7 +94,7 @@ export async function readQueue(visit: QueueVisit, question: QueueQuestion): Pro
   const queue = await visit.find(question.name)
   if (queue === undefined) return {}
   const [summary, jobs, status, schedules, letters] = await Promise.all([
-    readSummary(client, queue),
+    readSummary(visit, queue),
     partOf(client, readJobs(client, queue, question.list)),
     question.job === undefined ? undefined : partOf(client, readStatus(queue, question.job)),
     partOf(client, readSchedules(visit, queue, question.schedule)),
@@ -101,7 +103,8 @@ export async function readQueue(visit: QueueVisit, question: QueueQuestion): Pro
   return { queue: { ...summary, jobs, status, schedules, letters } }
 }
 
-async function readSummary(client: KafkaClient, queue: Queue): Promise<QueueSummary> {
+async function readSummary(visit: QueueVisit, queue: Queue): Promise<QueueSummary> {
+  const { client } = visit
   const secondsSince = (timeMs: number | undefined): number | null =>
     timeMs === undefined ? null : Math.max(client.time.wallMs() - timeMs, 0) / 1_000
   const [stats, oldestSeconds, settings] = await Promise.all([
@@ -112,11 +115,12 @@ async function readSummary(client: KafkaClient, queue: Queue): Promise<QueueSumm
   // The counts need fewer permissions, and work with every release.
   const counts =
     'value' in stats ? { value: countsIn(stats.value) } : await partOf(client, countJobs(queue, client))
+  const isDue = async (): Promise<boolean> => (await attempt(client, hasDueSchedule(visit, queue))) === true
   return {
     name: queue.name,
     counts,
     stats,
-    isStalled: 'value' in stats && isStalled(stats.value),
+    isStalled: 'value' in stats && (await isStalled(stats.value, isDue)),
     oldestSeconds,
     settings,
   }
@@ -188,6 +192,17 @@ async function readSchedules({ keys }: QueueVisit, queue: Queue, from: string): 
   const found = await keys.list(queue.keys.schedules, from, schedulesMax + 1)
   const schedules = found.map(({ name, text }) => ({ name: shortened(name), facts: factsOf(text) }))
   return { schedules: schedules.slice(0, schedulesMax), next: schedules[schedulesMax]?.name }
+}
+
+async function hasDueSchedule({ keys }: QueueVisit, queue: Queue): Promise<boolean> {
+  for (let from = '', readCount = 0; readCount < scheduleCountMax; readCount += schedulesMax) {
+    const page = await keys.list(queue.keys.schedules, from, schedulesMax + 1)
+    if (page.some(({ text }) => isScheduleDue(text, queue.time.wallMs()))) return true
+    const next = page[schedulesMax]
+    if (next === undefined) break
+    from = next.name
+  }
+  return false
 }
 
 function factsOf(text: string): Part<ScheduleFacts> {

@@ -22,6 +22,8 @@ export interface MeasuredQueue {
   readonly queue: string
   readonly delayed: number | undefined
   readonly overdue: number | undefined
+  /** Only the leader of the keys has it. */
+  readonly dueSchedules: number | undefined
   /** Those that have a topic. */
   readonly priorities: readonly MeasuredPriority[]
 }
@@ -37,6 +39,7 @@ export interface QueueSources {
   readonly broker: Pick<Broker, 'topics' | 'topic' | 'read' | 'findTimestamp'>
   readonly time: Pick<Time, 'wallMs' | 'startTimer'>
   memberCount(group: string): number | undefined
+  dueScheduleCount(queue: string): Promise<number | undefined> | undefined
 }
 
 export async function measureQueues(
@@ -76,6 +79,7 @@ export async function measureQueues(
       queue,
       delayed: sumOf(levels.map(({ start, end }) => end - start)),
       overdue: isDiskLate ? undefined : sumOf(overdue),
+      dueSchedules: await sources.dueScheduleCount(queue),
       priorities: priorities
         .filter((priority) => sources.broker.topic(topics[priority]) !== undefined)
         .map((priority) => measurePriority(priority, topics[priority])),

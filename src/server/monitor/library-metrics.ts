@@ -39,8 +39,8 @@ export function libraryFamilies({
 }
 
 export function queueFamilies(queues: readonly MeasuredQueue[]): readonly Family[] {
-  const ofQueues = (name: 'delayed' | 'overdue', help: string): Family => {
-    const samples = queues.flatMap(({ queue, [name]: value }) =>
+  const ofQueues = (name: string, field: 'delayed' | 'overdue' | 'dueSchedules', help: string): Family => {
+    const samples = queues.flatMap(({ queue, [field]: value }) =>
       value === undefined ? [] : { labels: { queue }, value },
     )
     return gauge(`quorate_jobs_${name}`, help, bounded(samples))
@@ -57,8 +57,13 @@ export function queueFamilies(queues: readonly MeasuredQueue[]): readonly Family
   return [
     ofPriorities('waiting', `Jobs that are due and not with a worker, ${here}.`),
     ofPriorities('running', `Jobs that workers hold, ${here}.`),
-    ofQueues('delayed', `Jobs that wait for their time, ${here}.`),
-    ofQueues('overdue', `Delayed jobs that are due and that no worker has moved on, ${here}.`),
+    ofQueues('delayed', 'delayed', `Jobs that wait for their time, ${here}.`),
+    ofQueues('overdue', 'overdue', `Delayed jobs that are due and that no worker has moved on, ${here}.`),
+    ofQueues(
+      'due_schedules',
+      'dueSchedules',
+      'Schedules whose due job no worker has added, on the leader of the keys.',
+    ),
     ofPriorities('workers', 'Workers that take the jobs of a priority, on their coordinator.'),
   ]
 }

@@ -27,6 +27,7 @@ import { ProbeCounts } from './probes.ts'
 import { ProcessReports } from './process-reports.ts'
 import { RecentSyncs } from './recent-syncs.ts'
 import { keyCountsOf, redisFamilies } from './redis-metrics.ts'
+import { countDueSchedules } from './schedule-measures.ts'
 import { schemaFamilies } from './schema-metrics.ts'
 import { securityFamilies } from './security-metrics.ts'
 import type { ServerStatus } from './status.ts'
@@ -197,8 +198,12 @@ export class ServerMonitor implements StatusSource {
     const { redis, webhooks } = wired.served ?? {}
     const measured = await this.#topics.read()
     const memberCount = (group: string): number | undefined => wired.served?.kafka.shareMemberCount(group)
+    const { time } = wired.platform
+    const leadsKeys = !wired.isDataMember && wired.node.group.isSettledLeader
+    const dueScheduleCount = (queue: string): Promise<number | undefined> | undefined =>
+      leadsKeys ? countDueSchedules({ core: wired.core, time }, queue) : undefined
     const queues = await measureQueues(
-      { broker: wired.broker, time: wired.platform.time, memberCount },
+      { broker: wired.broker, time, memberCount, dueScheduleCount },
       measured,
     )
     const ofTopics = [

@@ -74,6 +74,8 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'quorate_jobs_waiting queue="b",priority="high"': '1+0',
     'quorate_jobs_workers queue="b",priority="high"': '0+0',
     'quorate_jobs_workers queue="b",priority="normal"': '1+0',
+    'quorate_jobs_due_schedules queue="c"': '1+0',
+    'quorate_jobs_workers queue="c",priority="normal"': '0+0',
   },
   StreamRecordsLate: { quorate_stream_late_records_total: '0+1' },
   StreamDeadLetters: { quorate_stream_dead_letters_total: '0+1' },
@@ -84,7 +86,7 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   CertificateExpiresNow: { quorate_certificate_expiry_timestamp_seconds: '86400+0' },
 }
 /** The causes that raise their alert more than once. */
-const alertCounts: Readonly<Record<string, number>> = { JobsWithoutWorkers: 2 }
+const alertCounts: Readonly<Record<string, number>> = { JobsWithoutWorkers: 3 }
 /** What the cluster raises, in the order of its troubles. Its backup store is absent from the start. */
 const raised = {
   atFirst: ['AccessControlOff', 'BackupFailing', 'CertificateExpires'],
