@@ -18,9 +18,9 @@ const responseMsMax = 3_000
 
 /** What a role process measures itself. All other metrics are about keys, the cluster or the shared budgets. */
 const ownMetrics =
-  /^(?:process_|os_fd_|etcd_disk_wal_|quorate_(?:wal|loop_lag|node|moved|scrub|unrepaired|incomplete|peer|oidc|tls)_)/
+  /^(?:process_|os_fd_|etcd_disk_wal_|quorate_(?:wal|loop_lag|node|moved|scrub|unrepaired|incomplete|peer|abandoned|oidc|tls)_)/
 const metricsOfRole = {
-  kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook)_)/,
+  kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook|jobs|stream)_)/,
   redis: /^(?:redis_|quorate_redis_)/,
 }
 const mainIsUp = { labels: { process: mainProcessName }, value: 1 }
