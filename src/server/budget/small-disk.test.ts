@@ -5,7 +5,7 @@ import { errorOf, valuesOf, WiredBrokers } from '../../../test/support/kafka/wir
 import { isLeftOut } from '../../../test/support/slow.ts'
 import type { StoryNode } from '../../../test/support/wired-cluster.ts'
 import { silentLogger } from '../../base/io/index.ts'
-import { present, utf8Encode } from '../../base/util/index.ts'
+import { present, QuorateError, utf8Encode } from '../../base/util/index.ts'
 import { encodeCommand, type WriteCommand } from '../../etcd/mvcc/index.ts'
 import { budgetClusterOf } from '../wiring/index.ts'
 import { MeasuredBudget } from './budget.ts'
@@ -160,10 +160,7 @@ test('a node that is out of space keeps the records that are not deleted, and th
   assert.ok(bytes < 150 * value.length, `the log has ${bytes} bytes`)
 })
 
-test('a compaction reaches a node that the history of keys has filled', async (t) => {
-  if (isLeftOut(t)) return
-  const story = new Story()
-  await story.start()
+async function fillAndCompactKeys(story: Story): Promise<void> {
   const { roomy } = story
   await story.fill(() =>
     story.cluster.eventually(
@@ -177,6 +174,29 @@ test('a compaction reaches a node that the history of keys has filled', async (t
   )
   for (let i = 0; i < 2; i++) await story.put(roomy, 'small')
   await story.writeKey(roomy, { kind: 'compact', revision: wiredOf(roomy).core.revision })
+}
+
+test('a compaction reaches a node that the history of keys has filled', async (t) => {
+  if (isLeftOut(t)) return
+  const story = new Story()
+  await story.start()
+  await fillAndCompactKeys(story)
+  await story.checkRecovery()
+})
+
+test('a compaction reaches a node whose store has no room for its last batch', async (t) => {
+  if (isLeftOut(t)) return
+  const story = new Story()
+  await story.start()
+  // The simulated store takes no space on the disk.
+  const { backend } = wiredOf(story.small)
+  const commit = backend.commit.bind(backend)
+  backend.commit = async (batch) => {
+    const sizes = batch.flatMap(({ changes }) => changes.map((change) => change.value?.length ?? 0))
+    if (Math.max(...sizes) >= value.length) throw new QuorateError('disk-full', 'the store cannot grow')
+    await commit(batch)
+  }
+  await fillAndCompactKeys(story)
   await story.checkRecovery()
 })
 

@@ -239,6 +239,8 @@ export interface StoreFlusherOptions<Result> {
   readonly machine: StateMachine<Result>
   /** Undefined if the state has no store. Then only its snapshots are durable. */
   readonly backend: StateBackend | undefined
+  /** Undefined if snapshots contain the whole state. */
+  readonly files?: object | undefined
   readonly time: Time
   readonly limits: FlushLimits & Pick<GroupLimits, 'flushIntervalMs'>
   readonly maybe?: Maybe | undefined
@@ -262,6 +264,8 @@ export class StoreFlusher<Result> {
   #lastFlushMs: number
   #durableIndex: number
   #isDiskFull = false
+  /** The batch under way is not needed, because its store is about to be cleared. */
+  #isBatchObsolete = false
   #isStopped = false
   /** Callers of `reach`. */
   #waiting: { readonly index: number; resolve(): void; reject(error: unknown): void }[] = []
@@ -324,8 +328,12 @@ export class StoreFlusher<Result> {
     }
   }
 
-  /** Resolves when no commit is running. */
+  /**
+   * Resolves when no commit is running. The caller must then discard the state, because a batch that the store has no room for
+   * is given up: only the next state may make that room. Files outlive the state, so their batch is completed.
+   */
   async settle(): Promise<void> {
+    this.#isBatchObsolete = this.#options.files === undefined
     await this.#underWay
   }
 
@@ -339,6 +347,7 @@ export class StoreFlusher<Result> {
   #start(): boolean {
     const taken = this.#options.machine.takeBatch()
     if (taken === undefined) return false
+    this.#isBatchObsolete = false
     this.#lastFlushMs = this.#options.time.monotonicMs()
     this.#underWay = this.#commit(taken).finally(() => {
       this.#underWay = undefined
@@ -356,6 +365,10 @@ export class StoreFlusher<Result> {
       } catch (error) {
         if (!isQuorateError(error, 'disk-full')) {
           this.#options.failed(error)
+          return
+        }
+        if (this.#isBatchObsolete) {
+          this.#setDiskFull(false)
           return
         }
         // The batch stays in memory and is retried. The applier limits that memory.

@@ -9,7 +9,7 @@ import { StoreFlusher } from './applier.ts'
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 /** A flusher with a state machine that only counts operations. The test ends the commits of the store. */
-function createFlusher() {
+function createFlusher(files?: object) {
   let nowMs = 0
   let appliedIndex = 10
   let operations = 0
@@ -52,6 +52,7 @@ function createFlusher() {
   const flusher = new StoreFlusher({
     machine,
     backend,
+    files,
     time,
     limits: { flushOperations: 5, flushBytes: 1_000, flushIntervalMs: 100 },
     flushed: () => undefined,
@@ -156,6 +157,26 @@ test('a stop commits the remaining changes, but does not wait for a full disk', 
   second.commits[1]?.reject(new QuorateError('disk-full', 'full'))
   await ended
   assert.equal(second.flusher.durableIndex, 10)
+})
+
+test('before the state is replaced, a full store gives up its batch, and files complete theirs', async () => {
+  for (const files of [undefined, {}]) {
+    const { flusher, commits, timers, apply } = createFlusher(files)
+    apply(5)
+    flusher.poll()
+    commits[0]?.reject(new QuorateError('disk-full', 'full'))
+    await settled()
+    const ended = flusher.settle()
+    timers[0]?.()
+    await settled()
+    commits[1]?.reject(new QuorateError('disk-full', 'full'))
+    await settled()
+    timers[1]?.()
+    await settled()
+    commits[2]?.resolve()
+    await ended
+    assert.deepEqual([flusher.isDiskFull, flusher.durableIndex], [false, files === undefined ? 10 : 15])
+  }
 })
 
 test('a full disk is reported once, and so is its end', async () => {
