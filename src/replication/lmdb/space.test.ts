@@ -18,7 +18,7 @@ const isOutOfSpace = (error: unknown): boolean => isQuorateError(error, 'disk-fu
 function drawBatch(random: SeededRandom): Batch {
   const count = random.pick([1, 10, 300, 2_000])
   const keyBytesMax = random.pick([4, 60, 500, keySizeMax])
-  const valueBytesMax = random.pick([0, 100, 2_100, 5_000])
+  const valueBytesMax = random.pick([0, 100, 2_100, 5_000, 20_000])
   const removedShare = random.pick([0, 0.3, 1])
   const isAscending = random.chance(0.3)
   return tableNames.slice(0, random.between(1, 4)).map((table) => {
@@ -55,6 +55,20 @@ test('no commit writes more than was reserved for it', async (t) => {
 })
 
 const diskBytes = 16 * 1024 * 1024
+
+test('large values reserve little more than their size', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-test-space-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  const store = await openLmdbStore(directory)
+  const changes = Array.from({ length: 10 }, (_, i) => ({
+    key: Uint8Array.of(i),
+    value: new Uint8Array(1e6),
+  }))
+  await store.commit([{ table: 'links', changes }])
+  const { total, used } = store.sizeBytes()
+  await store.close()
+  assert.ok(1.05 * used < total && total < 1.25 * used, `${total} bytes for ${used}`)
+})
 
 test('a program that fills the disk during commits delays them but never breaks the store', async (t) => {
   const disk = mountSmallDisk(t, diskBytes)

@@ -1,6 +1,7 @@
 import { open, stat, statfs } from 'node:fs/promises'
 import { availableBytes } from '../../base/platform/index.ts'
 import { QuorateError } from '../../base/util/index.ts'
+import type { TableChanges } from '../tables/index.ts'
 
 /**
  * Reserves disk space before lmdb writes. lmdb cannot survive a full disk: a failed write overruns a buffer on the heap, and a
@@ -18,6 +19,8 @@ const overheadBytes = 1024 * 1024
 const freeEntryBytes = 16
 /** Upper limit for the size of a node without its key and value. */
 const nodeOverheadBytes = 16
+/** What a leaf has in place of a value on overflow pages. Source: `MDB_ovpage` in mdb.c. */
+const overflowLinkBytes = 24
 const zeros = new Uint8Array(1024 * 1024)
 /** Zeros in one write. Each write waits for a turn of the event loop, and meanwhile the next batch grows. */
 const writeBytesMax = 16 * zeros.length
@@ -42,29 +45,36 @@ export interface TableSize {
   readonly leaves: number
 }
 
-export interface TableChanges {
-  readonly count: number
-  /** Size of all keys and values that are put. */
-  readonly bytes: number
-}
-
 /**
  * The most that a commit can write to one table, if it reuses no free page. Each change copies its leaf and a neighbour (to
  * balance them), and may split the leaf. The number of copied pages is also limited by the table, that of split pages by the new
  * data.
  */
-export function tableWriteBytesMax(size: TableSize, changes: TableChanges, pageSize: number): number {
+export function tableWriteBytesMax(
+  size: TableSize,
+  changes: TableChanges['changes'],
+  pageSize: number,
+): number {
   const { depth, branches, leaves } = size
-  const { count, bytes } = changes
+  const count = changes.length
   if (count === 0) return 0
-  // After a split a page is at least a quarter full. Large values have pages of their own.
-  const filled = Math.ceil((4 * (bytes + count * nodeOverheadBytes)) / pageSize)
+  let leafBytes = count * nodeOverheadBytes
+  let overflowPages = 0
+  for (const { key, value } of changes) {
+    if (value === undefined) continue
+    // A node takes less than half a page. A larger value has pages of its own, of which the first has a header.
+    const overflows = value.length >= pageSize / 2
+    leafBytes += key.length + (overflows ? overflowLinkBytes : value.length)
+    if (overflows) overflowPages += Math.ceil(value.length / pageSize) + 1
+  }
+  // After a split a page is at least a quarter full.
+  const filled = Math.ceil((4 * leafBytes) / pageSize)
   const copiedLeaves = Math.min(2 * count, leaves)
   const newLeaves = Math.min(count, copiedLeaves) + filled
   const copiedBranches = Math.min(2 * count * depth, branches)
   // Each branch has at least two children.
   const newBranches = copiedBranches + newLeaves + depth + 1
-  return (copiedLeaves + newLeaves + copiedBranches + newBranches) * pageSize
+  return (copiedLeaves + newLeaves + copiedBranches + newBranches + overflowPages) * pageSize
 }
 
 /** The overhead of a commit in addition to its tables, in a store with this many pages. */

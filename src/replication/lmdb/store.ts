@@ -11,6 +11,7 @@ import {
   rangeInSlices,
   type StoreBackend,
   type StoreSize,
+  type TableChanges,
   type TableName,
   tableNames,
   type VisitPair,
@@ -25,13 +26,7 @@ import {
   prepareDataFile,
 } from './file.ts'
 import { loadLmdb } from './lazy.cjs'
-import {
-  commitOverheadBytes,
-  isOutOfSpace,
-  reserveSpace,
-  type TableChanges,
-  tableWriteBytesMax,
-} from './space.ts'
+import { commitOverheadBytes, isOutOfSpace, reserveSpace, tableWriteBytesMax } from './space.ts'
 
 /**
  * The durable state store on LMDB. docs/internals/design/storage.md has the reasons and the faults of the library.
@@ -202,15 +197,13 @@ class LmdbStore implements StoreBackend {
     let needed = 0
     // Check everything before the first operation. An error in the middle would commit half of the batch.
     for (const { table, changes } of batch) {
-      let bytes = 0
-      for (const { key, value } of changes) {
+      for (const { key } of changes) {
         assert(
           key.length > 0 && key.length <= keySizeMax,
           () => `a key has 1 to ${keySizeMax} bytes, not ${key.length}`,
         )
-        if (value !== undefined) bytes += key.length + value.length
       }
-      needed += this.#tableWriteBytesMax(table, { count: changes.length, bytes })
+      needed += this.#tableWriteBytesMax(table, changes)
     }
     await this.#write('commit', needed, () => {
       for (const { table, changes } of batch) {
@@ -296,7 +289,7 @@ class LmdbStore implements StoreBackend {
     }
   }
 
-  #tableWriteBytesMax(table: TableName, changes: TableChanges): number {
+  #tableWriteBytesMax(table: TableName, changes: TableChanges['changes']): number {
     const statistics = statisticsOf(this.#tables[table])
     const { treeDepth: depth, treeBranchPageCount: branches, treeLeafPageCount: leaves } = statistics
     return tableWriteBytesMax({ depth, branches, leaves }, changes, statistics.pageSize)

@@ -38,6 +38,7 @@ export {
   type StoreBackend,
   type StoreReader,
   type StoreSize,
+  type TableChanges,
   type TableName,
   tableNames,
   type VisitPair,
