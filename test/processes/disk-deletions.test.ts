@@ -150,3 +150,22 @@ for (const name of ['records', 'keys', 'Redis data'] as const) {
     assert.doesNotMatch(small.program.stderr, /-damaged"|"state-wrong"|"group-failed"/)
   })
 }
+
+test('a burst of large puts leaves a single node the space for their deletion', async (t) => {
+  const volume = isLeftOut(t) ? undefined : mountSmallDisk(t, volumeBytes)
+  if (volume === undefined) return
+  const { clientsOf } = await start(t, 1, volume)
+  const protocols = clientsOf(0)
+  await awaitWrites(protocols)
+  const burst = (): Promise<boolean[]> =>
+    Promise.all(Array.from({ length: 30 }, () => protocols.keys.write(1_400_000)))
+  await eventually(
+    'a refusal of all puts',
+    async () => !(await burst()).includes(true) || undefined,
+    recoveryMsMax,
+  )
+  await timeRecovery(t, async () => {
+    await protocols.keys.remove()
+    await awaitWrites(protocols)
+  })
+})

@@ -121,6 +121,14 @@ export function keptBytes(reserveBytes: number): Readonly<Record<Protocol, numbe
   return { kafka, redis: others, etcd: others }
 }
 
+/** Small writes stay below it, so only the levels decide about them. */
+const keyBurstBytesMin = 8 * mebibyte
+
+/** The disk space that writes of keys may take before a measurement sees them. More would leave none for their deletion. */
+export function keyBurstBytes({ volumeFreeBytes, reserveBytes }: DiskSpace): number {
+  return Math.max(volumeFreeBytes - keptBytes(reserveBytes).etcd, keyBurstBytesMin)
+}
+
 /** Enough for a start. */
 const ballastBytesMin = 64 * 1024
 /** Enough to write the changes that wait in memory, and then a deletion. */

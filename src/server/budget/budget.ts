@@ -22,6 +22,7 @@ import {
   isMemoryExhausted,
   isWorkTooLarge,
   keptBytes,
+  keyBurstBytes,
   memoryLevels,
   memoryShortages,
   noShortages,
@@ -59,6 +60,8 @@ export interface BudgetCluster {
   reportShort(resources: readonly Shortage['resource'][]): void
   /** Says whether writes that add keys are refused. Undefined on a data member, which has no keys. */
   readonly refuseKeys?: ((isRefused: boolean) => void) | undefined
+  /** Says after each measurement how much of the own disk keys may take until the next one. */
+  readonly limitKeys?: ((bytes: number) => void) | undefined
 }
 
 export interface BudgetStatus {
@@ -263,6 +266,7 @@ export class MeasuredBudget implements NodeBudget {
       clusterShortages(live, cluster.quorums()),
     )
     refuseKeys?.(this.#ofCheck.etcd !== undefined)
+    cluster.limitKeys?.(disk === undefined ? Number.POSITIVE_INFINITY : keyBurstBytes(disk))
     this.#memoryMs = Number.NEGATIVE_INFINITY
     this.#measureMemory()
     if (this.#ofCheck.redis?.resource === 'memory') this.#evictForPeers()

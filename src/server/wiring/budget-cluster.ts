@@ -25,5 +25,9 @@ export function budgetClusterOf(wired: WiredNode): BudgetCluster {
       wired.sickness.shortages = resources.map((resource) => (resource === 'disk' ? 'disk-space' : resource))
     },
     refuseKeys: wired.isDataMember ? undefined : (isRefused) => wired.quota.setDiskShort(isRefused),
+    limitKeys: wired.isDataMember
+      ? undefined
+      : (bytes) =>
+          wired.quota.diskMeasured(bytes - wired.core.pending.bytes, wired.node.log.gauges.queuedBytes),
   }
 }

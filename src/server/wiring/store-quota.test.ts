@@ -6,6 +6,7 @@ const storeOf = (usedBytes: () => number): MeasuredStore => ({
   revision: 9,
   compactRevision: 5,
   usedBytes,
+  hasWritesUnderWay: () => false,
   monotonicMs: () => 0,
 })
 
@@ -48,7 +49,13 @@ test('without a quota the store is not measured and every write is accepted', ()
 
 test('a full store accepts one write after it was compacted to its newest revision, so that it can be compacted again', () => {
   let nowMs = 0
-  const store = { revision: 9, compactRevision: 8, usedBytes: () => 2_000, monotonicMs: () => nowMs }
+  const store = {
+    revision: 9,
+    compactRevision: 8,
+    usedBytes: () => 2_000,
+    hasWritesUnderWay: () => false,
+    monotonicMs: () => nowMs,
+  }
   const quota = new StoreQuota(1_000, store)
   assert.throws(() => quota.reserve(1), { code: 'disk-full' })
   store.compactRevision = 9
@@ -64,7 +71,13 @@ test('a full store accepts one write after it was compacted to its newest revisi
 })
 
 test('on a short disk, only deletions are accepted, and the one write that a compaction needs', () => {
-  const store = { revision: 9, compactRevision: 5, usedBytes: () => 0, monotonicMs: () => 0 }
+  const store = {
+    revision: 9,
+    compactRevision: 5,
+    usedBytes: () => 0,
+    hasWritesUnderWay: () => false,
+    monotonicMs: () => 0,
+  }
   const quota = new StoreQuota(0, store)
   quota.setDiskShort(true)
   assert.equal(quota.isExceeded, true)
@@ -74,5 +87,28 @@ test('on a short disk, only deletions are accepted, and the one write that a com
   quota.reserve(1)
   assert.throws(() => quota.reserve(1), { code: 'disk-full' })
   quota.setDiskShort(false)
+  quota.reserve(1)
+})
+
+test('a burst gets only the disk space that the writes under way leave', () => {
+  let isBusy = true
+  const quota = new StoreQuota(0, {
+    revision: 2,
+    compactRevision: 0,
+    usedBytes: () => 0,
+    hasWritesUnderWay: () => isBusy,
+    monotonicMs: () => 0,
+  })
+  const takesExactly = (bytes: number): void => {
+    quota.reserve(bytes)
+    assert.throws(() => quota.reserve(1), { code: 'disk-full', message: /under way/ })
+    quota.reserve(0)
+  }
+  quota.diskMeasured(1_000, 100)
+  takesExactly(400)
+  quota.diskMeasured(1_000, 0)
+  takesExactly(100)
+  assert.equal(quota.isExceeded, false)
+  isBusy = false
   quota.reserve(1)
 })

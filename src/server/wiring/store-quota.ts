@@ -7,14 +7,18 @@ export interface MeasuredStore {
   readonly compactRevision: number
   /** Bytes in use on disk, plus changes that are not written yet. Free pages do not count. */
   usedBytes(): number
+  /** Whether this node has proposed commands that are not applied yet. */
+  hasWritesUnderWay(): boolean
   monotonicMs(): number
 }
 
 /** A write that has got the exception and has made no revision by then has failed, so another one gets it. */
 const exceptionMs = 1_000
+/** A write goes to the log, and then to the store. */
+const copiesOnDisk = 2
 
 /** The quota for the store of group 0. */
-export function quotaOf({ core, backend }: GroupZero, bytes: number, time: Time): StoreQuota {
+export function quotaOf({ node, core, backend }: GroupZero, bytes: number, time: Time): StoreQuota {
   return new StoreQuota(bytes, {
     get revision() {
       return core.revision
@@ -23,6 +27,7 @@ export function quotaOf({ core, backend }: GroupZero, bytes: number, time: Time)
       return core.compactRevision
     },
     usedBytes: () => backend.sizeBytes().used + core.pending.bytes,
+    hasWritesUnderWay: () => node.group.status().queues.waiting?.size !== 0,
     monotonicMs: () => time.monotonicMs(),
   })
 }
@@ -32,7 +37,8 @@ export function quotaOf({ core, backend }: GroupZero, bytes: number, time: Time)
  * adds data fails until there is space for the first one again. A compaction frees space, and no alarm has to be disarmed. Only
  * used pages count, because the store fills its free pages before it grows.
  *
- * The same writes fail while the disks have only the reserve for deletions left, with or without a quota.
+ * The same writes fail while the disks have only the reserve for deletions left, with or without a quota. So does the
+ * part of a burst that would take this reserve before the disk is measured again.
  *
  * One exception avoids a deadlock. Data that the newest change replaced can be removed only by a compaction at a later revision.
  * So when everything up to the newest revision is compacted, one write is accepted although the store is full.
@@ -48,6 +54,8 @@ export class StoreQuota {
   /** When the last exception was granted. */
   #exception = { revision: 0, atMs: 0 }
   #isDiskShort = false
+  /** The writes since the disk was measured. */
+  #burst = { bytes: 0, bytesMax: Number.POSITIVE_INFINITY }
 
   constructor(bytes: number, store: MeasuredStore) {
     this.bytes = bytes
@@ -61,6 +69,13 @@ export class StoreQuota {
 
   setDiskShort(isShort: boolean): void {
     this.#isDiskShort = isShort
+  }
+
+  /** Keys may take `spareBytes` of the disk. `queuedBytes` wait for the log. */
+  diskMeasured(spareBytes: number, queuedBytes: number): void {
+    // The last writes may not even have reached that queue.
+    const unseenBytes = Math.max(queuedBytes, this.#burst.bytes)
+    this.#burst = { bytes: 0, bytesMax: spareBytes / copiesOnDisk - unseenBytes }
   }
 
   /** Reserves space for a write that adds up to `bytes`. Error: `disk-full`. */
@@ -77,6 +92,12 @@ export class StoreQuota {
         : `the store has ${this.#usedBytes} bytes of ${this.bytes}; compact it, or raise --quota-backend-bytes`
       throw new QuorateError('disk-full', text)
     }
+    if (!this.isExceeded && this.#isBurstTooLarge(bytes))
+      throw new QuorateError(
+        'disk-full',
+        'the writes under way need the remaining disk space; delete data and compact the keys, or enlarge the disk',
+      )
+    this.#burst.bytes += bytes
     this.#usedBytes += bytes
   }
 
@@ -85,6 +106,11 @@ export class StoreQuota {
     if (this.bytes === 0) return
     this.#usedBytes = this.#store.usedBytes()
     if (this.#hasSpace(this.#rejectedBytes)) this.#rejectedBytes = 0
+  }
+
+  /** Writes that follow one another are no burst: the measurements keep up with them. */
+  #isBurstTooLarge(bytes: number): boolean {
+    return this.#burst.bytes + bytes > this.#burst.bytesMax && this.#store.hasWritesUnderWay()
   }
 
   #grantException(): boolean {
