@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # The long suites, which must pass before a release. A failed stage does not end the run. Needs root on Debian, with Go, Maven,
 # pip and micromamba.
-usage='npm run qualify -- [--seed N] [--list] [STAGE...]
+usage='npm run qualify -- [--seed N] [--lanes N] [--list] [STAGE...]
   STAGE   run only these; default: all
   --seed  repeat the random choices of an earlier run; default: a fresh seed
+  --lanes how many stages run side by side, from 2 to 9; default: 2
   --list  show the stages'
 source "$(dirname "$0")/stages.sh"
 
@@ -313,11 +314,13 @@ build_kafka_javascript() {
 
 read_stages "$stages"
 export seed=$((RANDOM * 32768 + RANDOM))
+lane_count=2
 while [ $# -gt 0 ]; do
   case $1 in
     --list) sed -E '/^$/d; s/ +[a-z]+ +[0-9]+  /\t/' <<<"$stages" | expand -t 18; exit ;;
     -h | --help) echo "$usage"; exit ;;
     --seed) seed=${2:-}; [[ $seed =~ ^[0-9]+$ ]] || { echo "--seed needs a number"; exit 2; }; shift ;;
+    --lanes) lane_count=${2:-}; [[ $lane_count = [2-9] ]] || { echo "--lanes needs a number from 2 to 9"; exit 2; }; shift ;;
     *) [ -n "${limits[$1]:-}" ] || { printf 'no such stage: %s\n%s\n' "$1" "$usage"; exit 2; }; wanted+=("$1") ;;
   esac
   shift
@@ -328,10 +331,10 @@ echo "commit $(git describe --always --dirty), seed $seed"
 stage install 400 || conclude
 lane spare &
 spare=$!
-# More lanes gain nothing on two cores: the stages then miss their time limits, and the spare ones fill the gaps anyway.
+# More lanes gain nothing on two slow cores: the stages then miss their time limits, and the spare ones fill the gaps anyway.
 lanes=()
 lane ports shared apart & lanes+=($!)
-lane apart shared & lanes+=($!)
+while [ ${#lanes[@]} -lt "$lane_count" ]; do lane apart shared & lanes+=($!); done
 wait "${lanes[@]}"
 lane last &
 wait $!
