@@ -147,6 +147,27 @@ test('a request for the log waits until snapshots are smaller than the log', asy
   assert.ok(node.log.gauges.bytes < 200_000, `the log has ${node.log.gauges.bytes} bytes`)
 })
 
+test('a request for the log outlasts snapshots that find the disk full', async () => {
+  const cluster = new WiredCluster(1)
+  let failureCount = 0
+  cluster.logged = (_, event) => {
+    if (event === 'snapshot-failed') failureCount++
+  }
+  await cluster.startAll()
+  const { node } = wiredOf(cluster.node(0))
+  const { disk } = cluster.node(0).machine
+  for (let round = 0; round < valueCount; round++) await keyHistory.fill(cluster, round)
+  await keyHistory.remove(cluster)
+  await cluster.scheduler.run(2_000)
+  disk.setFaults({ bytesMax: disk.usedBytes })
+  node.shortenLog()
+  await cluster.scheduler.run(12_000)
+  assert.ok(failureCount >= 2 && failureCount < 10, `${failureCount} snapshots have failed`)
+  disk.setFaults({ bytesMax: Number.POSITIVE_INFINITY })
+  await cluster.scheduler.run(10_000)
+  assert.ok(node.log.gauges.bytes < 200_000, `the log has ${node.log.gauges.bytes} bytes`)
+})
+
 test('a follower releases the log of a quiet group without a new entry', async () => {
   const cluster = new WiredCluster(3)
   await cluster.startAll()

@@ -57,6 +57,8 @@ const firstElectionMs = 200
 const measureMs = 1_000
 /** A follower that needs an entry for its next snapshot waits this long for the leader to add one. */
 const entryWaitMs = { ample: 10_000, short: 1_000 }
+/** An attempt that fills the disk takes the space of the log for a moment. The next one waits for a new measurement. */
+const diskFullPauseMs = 5_000
 /** The syncs of a snapshot cost as much as this share of `snapshotLogBytesMin`. */
 const syncsShare = 1 / 16
 /** A learner that is slow or has a full disk keeps at most this multiple of the usual log. */
@@ -105,6 +107,10 @@ export class SnapshotWriter<Result> {
   #shortenings = 0
   /** Snapshots that are still needed to release all of the log before the last request. */
   #snapshotsOwed = 0
+  /** After a full disk, they wait until then. */
+  #owedFromMs = Number.NEGATIVE_INFINITY
+  /** The log that failed snapshots have stopped counting. The next one may still have all its data. */
+  #unsavedLogBytes = 0
   #firstPollMs: number | undefined
   /** The size of the state as of the last second. Undefined if the state does not tell. */
   #stateBytes: number | undefined
@@ -215,7 +221,11 @@ export class SnapshotWriter<Result> {
   get #nextBytes(): number {
     const [newest] = this.#options.snapshots.list()
     if (this.#stateBytes === undefined) return newest?.sizeBytes ?? 0
-    return nextSnapshotBytes(newest && this.#kept(newest), this.#stateBytes, this.#logBytesSinceLast)
+    return nextSnapshotBytes(
+      newest && this.#kept(newest),
+      this.#stateBytes,
+      this.#unsavedLogBytes + this.#logBytesSinceLast,
+    )
   }
 
   #keepsDeletedData(): boolean {
@@ -324,14 +334,23 @@ export class SnapshotWriter<Result> {
       this.#shortenings = shortenings
       this.#snapshotsOwed = snapshotsKept
     }
-    return this.#snapshotsOwed > 0
+    return this.#snapshotsOwed > 0 && this.#options.time.monotonicMs() >= this.#owedFromMs
   }
 
   /** Starts a snapshot of the current state, unless one is being written. */
   start(): void {
     if (this.#isWriting || this.#options.applier.appliedEnd.index === 0) return
-    this.#snapshotsOwed = Math.max(this.#snapshotsOwed - 1, 0)
-    this.#run(this.#write())
+    const owed = this.#snapshotsOwed
+    this.#snapshotsOwed = Math.max(owed - 1, 0)
+    const keepOwing = (error: unknown): never => {
+      // The node repeats its request only when the log grows, which a short disk prevents.
+      if (isQuorateError(error, 'disk-full')) {
+        this.#snapshotsOwed = Math.max(this.#snapshotsOwed, owed)
+        this.#owedFromMs = this.#options.time.monotonicMs() + diskFullPauseMs
+      }
+      throw error
+    }
+    this.#run(this.#write().catch(keepOwing))
   }
 
   #run(work: Promise<void>): void {
@@ -399,6 +418,7 @@ export class SnapshotWriter<Result> {
   installed(index: number, keepsLog: boolean): void {
     this.lastIndex = index
     if (!keepsLog) this.#lowWaterMark = index
+    this.#unsavedLogBytes = 0
     this.#startCounting()
   }
 
@@ -418,6 +438,7 @@ export class SnapshotWriter<Result> {
     const { source, mark } = await this.openCut()
     const startMs = time.monotonicMs()
     const lossCount = this.#options.condition.lossCount
+    this.#unsavedLogBytes += this.#logBytesSinceLast
     this.#startCounting()
     const stateBytes = this.#stateBytesNow()
     this.#stateBytes = stateBytes
@@ -427,6 +448,7 @@ export class SnapshotWriter<Result> {
       const read = freeingReader(source)
       const next = () => (source.isReadable?.() === false ? sleep(time, logPollMs) : read())
       const file = await snapshots.save(mark, next, approve)
+      this.#unsavedLogBytes = 0
       if (stateBytes !== undefined) this.#stateBytesOf.set(file, stateBytes)
       this.lastIndex = Math.max(this.lastIndex, mark.end.index)
       if (lossCount !== this.#options.condition.lossCount) {
