@@ -130,7 +130,8 @@ test('the file of a real store shrinks, while commits and reads go on', async (t
   const directory = join(dataDirectory, 'store')
   const rows = new DefragmentingBackend(await openLmdbStore(directory), options)
   const [backend, writer] = [new CheckedBackend(rows), new Writer(1)]
-  await writer.fragment(backend, 2_500, 40)
+  // The new file has about 2 MB, most of which is the reserve of its last commit. The old one must be far larger.
+  await writer.fragment(backend, 2_500, 200)
   await writer.commit(backend, rowsOf('meta', 0, 1, Uint8Array.of(7)))
   const fileBytes = (): number => statSync(join(directory, 'data.mdb')).size
   const formerBytes = fileBytes()
