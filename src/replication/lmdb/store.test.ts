@@ -290,6 +290,24 @@ test('the map grows while ranges are read', async (context) => {
   await store.close()
 })
 
+test('a batch counts as used only when its commit has resolved', async (context) => {
+  const store = await openLmdbStore(join(await makeDirectory(context), 'store'))
+  const value = new Uint8Array(500_000)
+  for (let n = 0; n < 10; n++) {
+    const { used } = store.sizeBytes()
+    let isDurable = false
+    const commit = store
+      .commit([{ table: 'links', changes: [{ key: Uint8Array.of(n), value }] }])
+      .finally(() => {
+        isDurable = true
+      })
+    for (; !isDurable; await setImmediate()) assert.equal(store.sizeBytes().used, used)
+    await commit
+    assert.ok(store.sizeBytes().used >= used + value.length)
+  }
+  await store.close()
+})
+
 test('other users cannot read the store', async (context) => {
   const directory = await makeDirectory(context)
   const path = join(directory, 'store')

@@ -135,6 +135,8 @@ class LmdbStore implements StoreBackend {
   readonly #about: Table
   #fileBytes: number
   #isWriting = false
+  /** lmdb counts the pages of a commit before its sync has ended. */
+  #usedBytesBeforeWrite = 0
   /** The first failed write. It is final: after it, the content of the disk is unknown. */
   #failure: QuorateError | undefined
 
@@ -223,10 +225,11 @@ class LmdbStore implements StoreBackend {
   }
 
   sizeBytes(): StoreSize {
-    const { root, free, pageSize, lastPageNumber } = statisticsOf(this.#root)
-    let usedPages = metaPages + pagesOf(root) + pagesOf(free)
-    for (const table of tableNames) usedPages += pagesOf(statisticsOf(this.#tables[table]))
-    return { total: Math.max(this.#fileBytes, (lastPageNumber + 1) * pageSize), used: usedPages * pageSize }
+    const { pageSize, lastPageNumber } = statisticsOf(this.#root)
+    return {
+      total: Math.max(this.#fileBytes, (lastPageNumber + 1) * pageSize),
+      used: this.#isWriting ? this.#usedBytesBeforeWrite : this.#usedBytes(),
+    }
   }
 
   async releaseReserve(): Promise<void> {
@@ -240,6 +243,13 @@ class LmdbStore implements StoreBackend {
     assert(!this.#isWriting, 'a store is closed between commits')
     // After a failed write, `close` would wait forever for a sync. The end of the process closes the environment.
     if (this.#failure === undefined) await this.#root.close()
+  }
+
+  #usedBytes(): number {
+    const { root, free, pageSize } = statisticsOf(this.#root)
+    let usedPages = metaPages + pagesOf(root) + pagesOf(free)
+    for (const table of tableNames) usedPages += pagesOf(statisticsOf(this.#tables[table]))
+    return usedPages * pageSize
   }
 
   #openCursor(database: Table, slice: Slice): Iterator<Pair, unknown> {
@@ -269,6 +279,7 @@ class LmdbStore implements StoreBackend {
     if (this.#failure !== undefined) throw this.#failure
     this.#isWriting = true
     try {
+      this.#usedBytesBeforeWrite = this.#usedBytes()
       await confirmOwnership(this.#path)
       await this.#reserveSpace(neededBytes)
       await this.#root.batch(operations)

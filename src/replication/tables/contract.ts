@@ -59,6 +59,7 @@ export interface StoreBackend extends StoreReader {
   commit(batch: Batch): Promise<void>
   /** Empties all tables durably, before a snapshot is installed. */
   clear(): Promise<void>
+  /** A batch is part of `used` when its commit has resolved. Until then, `Store.pending` counts it. */
   sizeBytes(): StoreSize
   /** Gives up the disk space that is reserved for the next commits. */
   releaseReserve?(): Promise<void>
