@@ -43,6 +43,8 @@ const writesOf = (name: string): readonly string[] =>
 
 const names = ['early', 'late']
 const many = Array.from({ length: 200 }, (_, i) => `many:${i}`)
+/** One key at a time takes minutes on a cluster under load. */
+const readerCount = 32
 const script = "return redis.call('GET', KEYS[1])"
 const functions =
   "#!lua name=sample\nredis.register_function('peek', function(keys) return redis.call('GET', keys[1]) end)"
@@ -113,10 +115,14 @@ function sampleOf(database: Database): Sample {
     read: (server) =>
       database.use(server, async (run) => {
         const all = new Map<string, unknown>()
-        for (const key of await database.keys(run)) {
-          const contents = await contentsOf(run, key)
-          if (contents !== undefined) all.set(key, [contents, await run(`PEXPIRETIME ${key}`)])
+        const unread = (await database.keys(run)).values()
+        const readKeys = async (): Promise<void> => {
+          for (const key of unread) {
+            const contents = await contentsOf(run, key)
+            if (contents !== undefined) all.set(key, [contents, await run(`PEXPIRETIME ${key}`)])
+          }
         }
+        await Promise.all(Array.from({ length: readerCount }, readKeys))
         assert.ok(all.size > many.length)
         return all
       }),
