@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import type { Reply } from '../../src/redis/codec/index.ts'
+import { inParallel } from '../../src/server/backup/parts/part-restore.ts'
 import { withRedis } from '../support/redis-client.ts'
 import type { Sample, Server } from './sample.ts'
 import { callShard } from './shard-client.ts'
@@ -115,14 +116,10 @@ function sampleOf(database: Database): Sample {
     read: (server) =>
       database.use(server, async (run) => {
         const all = new Map<string, unknown>()
-        const unread = (await database.keys(run)).values()
-        const readKeys = async (): Promise<void> => {
-          for (const key of unread) {
-            const contents = await contentsOf(run, key)
-            if (contents !== undefined) all.set(key, [contents, await run(`PEXPIRETIME ${key}`)])
-          }
-        }
-        await Promise.all(Array.from({ length: readerCount }, readKeys))
+        await inParallel(await database.keys(run), readerCount, async (key) => {
+          const contents = await contentsOf(run, key)
+          if (contents !== undefined) all.set(key, [contents, await run(`PEXPIRETIME ${key}`)])
+        })
         assert.ok(all.size > many.length)
         return all
       }),

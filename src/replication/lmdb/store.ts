@@ -135,7 +135,7 @@ class LmdbStore implements StoreBackend {
   readonly #about: Table
   #fileBytes: number
   #isWriting = false
-  /** lmdb counts the pages of a commit before its sync has ended. */
+  /** Reported during a commit, because the statistics of lmdb include its pages before they are durable. */
   #usedBytesBeforeWrite = 0
   /** The first failed write. It is final: after it, the content of the disk is unknown. */
   #failure: QuorateError | undefined
