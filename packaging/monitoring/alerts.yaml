@@ -174,7 +174,10 @@ groups:
           description: >-
             Writes of all three protocols wait for this disk. Move other programs off it, or use a faster one.
       - alert: QuorateDiskDamagesFiles
-        expr: increase(quorate_scrub_damaged_files_total[1h]) > 0 or increase(quorate_topic_damaged_segments_total[1h]) > 0
+        # Nodes of 0.3.0 and before have only the last two counters.
+        expr: >-
+          increase(quorate_damage_reports_total[1h]) > 0
+          or increase(quorate_scrub_damaged_files_total[1h]) > 0 or increase(quorate_topic_damaged_segments_total[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has found damaged files."

@@ -19,7 +19,7 @@ const sections: readonly (readonly [title: string, names: RegExp])[] = [
   ['Keys and etcd clients', /mvcc|grpc|quota|^quorate_(leases|sessions|range)/],
   ['Topics and Kafka clients', /^kafka_|^quorate_(topic|share|webhook|schema|jobs|stream)/],
   ['Redis data and clients', /redis_/],
-  ['Disk and log', /disk|wal|scrub|^quorate_(backup|unrepaired|incomplete|low_water|durable)/],
+  ['Disk and log', /disk|wal|scrub|^quorate_(backup|damage|unrepaired|incomplete|low_water|durable)/],
   ['Members and placement', /^etcd_|^quorate_(member|peer|ready|coordinator|term|groups|node|move)/],
   ['Process and security', /./],
 ]

@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import test from 'node:test'
 import { present } from '../../src/base/util/index.ts'
 import { bytes, messagesOf } from '../support/keys.ts'
+import { withRedis } from '../support/redis-client.ts'
 import { isLeftOut } from '../support/slow.ts'
 import { fillTopic } from './filled-topic.ts'
-import { eventually, type ProcessNode, planCluster } from './harness.ts'
+import { eventually, type ProcessNode, planCluster, runToEnd, temporaryDirectory } from './harness.ts'
 import { serveAllProtocols } from './released.ts'
 
 test('a node repairs its log, a snapshot and a partition file without the operator', async (t) => {
@@ -18,8 +19,7 @@ test('a node repairs its log, a snapshot and a partition file without the operat
   const node = cluster.node(1)
   const put = (key: string): Promise<unknown> =>
     node.must('put', { key: bytes(key), value: bytes(`${key}!`) })
-  const metric = async (name: string): Promise<number> =>
-    Number(new RegExp(`^quorate_${name} (.*)$`, 'm').exec((await node.http('/metrics')).text)?.[1])
+  const metric = (name: string): Promise<number> => metricOf(node, name)
   const repaired = (count: number): Promise<unknown> =>
     eventually(
       `repair ${count}`,
@@ -44,6 +44,7 @@ test('a node repairs its log, a snapshot and a partition file without the operat
   flip(present(filesOf(node, /snapshots\/00000000-.*\.snapshot$/)[0], 'the repair has written one'), 200)
   await repaired(3)
   assert.deepEqual([await metric('scrub_damaged_files_total'), await metric('unrepaired_files')], [3, 0])
+  assert.equal(await metric('damage_reports_total'), 3)
   assert.deepEqual((await node.status()).group.problems, [])
 
   for (const key of ['third', 'fourth']) await put(key)
@@ -53,7 +54,43 @@ test('a node repairs its log, a snapshot and a partition file without the operat
   await node.program.printed('log-repaired')
   const all = { key: bytes('a'), range_end: bytes('z'), serializable: true }
   assert.equal(messagesOf((await node.must('range', all)).kvs).length, 4)
+  await assertReportedWithoutScrub(node)
 })
+
+test('damage that the backup meets before the scrub shows in the metrics and in doctor', async (t) => {
+  if (isLeftOut(t)) return
+  const backupFlags = [`--backup-url=file://${temporaryDirectory(t)}`, '--backup-period=1s']
+  const cluster = await planCluster(t, 1, [
+    ...backupFlags,
+    '--redis-mode=consistent',
+    '--scrub-bytes-per-second=0',
+  ])
+  const node = cluster.node(0)
+  const ports = await serveAllProtocols(node)
+  await cluster.start()
+  await node.program.printed('backup-base-saved')
+  assert.equal(await metricOf(node, 'damage_reports_total'), 0)
+  // An increment reads the entries of Redis from the log, and verifies the records between them too.
+  await withRedis(ports, async (redis) => {
+    await redis.must('INCR orders')
+    await node.must('put', { key: bytes('key'), value: bytes('in between') })
+    flipInLog(node, 'in between')
+    await redis.must('INCR orders')
+  })
+  await node.program.printed('log-repaired')
+  await assertReportedWithoutScrub(node)
+})
+
+async function assertReportedWithoutScrub(node: ProcessNode): Promise<void> {
+  assert.equal(await metricOf(node, 'scrub_damaged_files_total'), 0)
+  const { stdout } = await runToEnd(['doctor', `--endpoints=${node.endpoint}`])
+  assert.match(stdout, /reported damaged files/)
+  assert.equal(await metricOf(node, 'damage_reports_total'), 1)
+}
+
+async function metricOf(node: ProcessNode, name: string): Promise<number> {
+  return Number(new RegExp(`^quorate_${name} (.*)$`, 'm').exec((await node.http('/metrics')).text)?.[1])
+}
 
 function filesOf({ directory }: ProcessNode, pattern: RegExp): string[] {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' })

@@ -111,7 +111,7 @@ export interface NodeFacts {
   readonly restarts?: readonly ProcessRestarts[]
   /** Only while it refuses writes for lack of memory: the part of the budget that is in use. */
   readonly refusingMemoryShare?: number | undefined
-  /** Those that it has found since its start. */
+  /** How often it has reported one since its start. */
   readonly damagedFiles?: number
   /** Why renewed TLS files are not in use. */
   readonly tlsProblem?: string | undefined

@@ -223,7 +223,7 @@ function* aboutDamage({ damagedFiles = 0 }: NodeFacts): Iterable<Own> {
   yield {
     level: 'note',
     check: 'damaged-files',
-    problem: `The node has found damaged files since its start: ${damagedFiles}.`,
+    problem: `The node has reported damaged files ${damagedFiles === 1 ? 'once' : `${damagedFiles} times`} since its start.`,
     remedy:
       'It repairs them from other replicas. Check the kernel log, and replace the disk if it happens again.',
   }

@@ -23,9 +23,14 @@ export function damageProblems({ scrub: { unrepaired }, incompleteGroups }: Dama
   return problems
 }
 
-export function damageFamilies({ scrub, incompleteGroups }: Damage): readonly Family[] {
+export function damageFamilies({ scrub, incompleteGroups }: Damage, reportCount: number): readonly Family[] {
   const passEnd = scrub.lastPassEndMs === 0 ? [] : [{ labels: {}, value: scrub.lastPassEndMs / 1_000 }]
   return [
+    counter(
+      'quorate_damage_reports_total',
+      'Times that a start, a read or the scrub has met a damaged file.',
+      reportCount,
+    ),
     counter('quorate_scrub_checked_bytes_total', 'Bytes that the scrub has verified.', scrub.checkedBytes),
     counter(
       'quorate_scrub_damaged_files_total',

@@ -8,6 +8,18 @@ import { doublingBounds, type Family, histogramSamples, type Labels } from './me
 const diskBuckets = { first: 0.001, count: 14 }
 const roundTripBuckets = { first: 0.0001, count: 16 }
 
+/** The log events by which a start, a read or the scrub reports a damaged file. */
+const damageEvents = new Set([
+  'identity-damaged',
+  'log-damaged',
+  'scrub-failed',
+  'segment-damaged',
+  'snapshot-damaged',
+  'state-damaged',
+  'store-damaged',
+  'store-differs',
+])
+
 /** A histogram with `count` buckets. The first upper bound is `first`, and each further bound is twice the previous one. */
 export class Histogram {
   readonly #bounds: readonly number[]
@@ -36,6 +48,8 @@ export class Histogram {
 export class Instruments {
   readonly storeCommitSeconds: Histogram = new Histogram(diskBuckets)
   leaderChanges = 0
+  /** One file can be reported several times. */
+  damageReports = 0
   peerReceivedBytes = 0
   peerSentBytes = 0
   /** Failed connection attempts to other members, by "host:port". */
@@ -58,7 +72,7 @@ export function instrumented<Io extends CountedIo>(environment: Io, counts: Inst
   return {
     ...environment,
     network: countedNetwork(environment.network, counts),
-    logger: leaderCountingLogger(environment.logger, counts),
+    logger: countingLogger(environment.logger, counts),
     openBackend: async (directory: string, wasClosedCleanly: boolean) =>
       timeCommits(await openBackend(directory, wasClosedCleanly), time, counts),
   }
@@ -114,8 +128,11 @@ function countedConnection(connection: Connection, counts: Instruments): Connect
   return connection
 }
 
-/** Counts the leader changes of group 0 from its log lines `role`: it reports such a change only there. */
-function leaderCountingLogger(logger: Logger, counts: Instruments): Logger {
+/**
+ * Counts what is reported only in log lines: the leader changes of group 0, and damage. A repair often ends within a second, or
+ * before the node is open, and leaves no state that a scrape could see.
+ */
+function countingLogger(logger: Logger, counts: Instruments): Logger {
   let last: unknown
   return {
     log(level, event, fields) {
@@ -124,6 +141,7 @@ function leaderCountingLogger(logger: Logger, counts: Instruments): Logger {
         if (leader !== 'none' && leader !== last) counts.leaderChanges++
         last = leader
       }
+      if (damageEvents.has(event)) counts.damageReports++
       logger.log(level, event, fields)
     },
   }

@@ -92,6 +92,11 @@ export class ServerMonitor implements StatusSource {
     return this.#parts.wired.platform.time.monotonicMs() - this.#scrapedMs
   }
 
+  /** Since the start. */
+  get damageReports(): number {
+    return this.#parts.instruments.damageReports
+  }
+
   get restarts(): readonly ProcessRestarts[] {
     return this.#parts.restarts?.() ?? []
   }
@@ -230,7 +235,7 @@ export class ServerMonitor implements StatusSource {
       }),
       ...budgetFamilies(status.budget),
       sicknessFamily(status.sickness),
-      ...damageFamilies(damageOf(wired)),
+      ...damageFamilies(damageOf(wired), this.damageReports),
       ...backupFamilies(wired),
       ...placementFamilies(wired),
       ...peerFamilies(wired, status.members),

@@ -69,8 +69,7 @@ export async function nodeFactsOf(
     sickness: status.sickness,
     restarts: monitor.restarts,
     refusingMemoryShare: isRefusing ? budget.memory.share : undefined,
-    // The scrub finds the same files of partitions as a read does.
-    damagedFiles: Math.max(status.scrub?.damagedFiles ?? 0, status.topics.damagedSegments),
+    damagedFiles: monitor.damageReports,
     tlsProblem,
     uncertifiedHosts,
     providerProblem: wired.platform.provider?.problem,

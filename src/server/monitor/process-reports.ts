@@ -17,8 +17,10 @@ const subjects = { metrics: 0, metricsForOperators: 1, status: 2 } as const
 const responseMsMax = 3_000
 
 /** What a role process measures itself. All other metrics are about keys, the cluster or the shared budgets. */
-const ownMetrics =
-  /^(?:process_|os_fd_|etcd_disk_wal_|quorate_(?:wal|loop_lag|node|moved|scrub|unrepaired|incomplete|peer|abandoned|oidc|tls)_)/
+const ownMetrics = [
+  /^(?:process|os_fd|etcd_disk_wal)_/,
+  /^quorate_(?:wal|loop_lag|node|moved|damage|scrub|unrepaired|incomplete|peer|abandoned|oidc|tls)_/,
+]
 const metricsOfRole = {
   kafka: /^(?:kafka_|quorate_(?:topic|share_group|webhook|jobs|stream)_)/,
   redis: /^(?:redis_|quorate_redis_)/,
@@ -98,7 +100,7 @@ function decodeFamilies(text: string, process: string): Family[] {
   const { families } = parseShaped<{ families: readonly Family[] }>(text, familiesShape, 'metrics')
   const ofRole = process.startsWith('kafka') ? metricsOfRole.kafka : metricsOfRole.redis
   return families
-    .filter(({ name }) => ownMetrics.test(name) || ofRole.test(name))
+    .filter(({ name }) => [...ownMetrics, ofRole].some((pattern) => pattern.test(name)))
     .map((family) => ({
       ...family,
       samples: family.samples.map((sample) => ({

@@ -44,7 +44,7 @@ const causes: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'etcd_disk_wal_fsync_duration_seconds_bucket le="0.128"': '0+90',
     'etcd_disk_wal_fsync_duration_seconds_bucket le="+Inf"': '0+100',
   },
-  DiskDamagesFiles: { quorate_scrub_damaged_files_total: '0+1' },
+  DiskDamagesFiles: { quorate_damage_reports_total: '0+1' },
   DamageNotRepaired: { quorate_unrepaired_files: '1+0', quorate_incomplete_logs: '0+0' },
   MovesStalled: { 'quorate_moves state="running"': '1+0', quorate_moved_bytes_total: '7+0' },
   FrequentElections: { etcd_server_leader_changes_seen_total: '0+1' },
