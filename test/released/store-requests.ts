@@ -161,6 +161,8 @@ export class Requests {
     // Most commands work on the key of the run, as their source or their target.
     const keyAt = head.split(' ').findIndex((word) => word === this.#type || word === 'k')
     if (keyAt > 0 && this.#random.chance(0.85)) args[keyAt] = this.key
+    // Only a key with one score may be renamed or copied to a name that begins with `y`.
+    if (this.#type === 'y' && head.endsWith(' twin')) args[keyAt] = this.key
     if (group === '') return { args, agreement }
     const [mark, ...words] = group.split(' ')
     const [first, end] = mark === '>' ? [count, 2 * count + this.#nearPower(12)] : [0, count]
