@@ -1,8 +1,8 @@
 // Redis data of every type, with TTLs, tombstones, a consumer group and a lock.
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
+import { forEachParallel } from '../../src/base/queues/index.ts'
 import type { Reply } from '../../src/redis/codec/index.ts'
-import { inParallel } from '../../src/server/backup/parts/part-restore.ts'
 import { withRedis } from '../support/redis-client.ts'
 import type { Sample, Server } from './sample.ts'
 import { callShard } from './shard-client.ts'
@@ -116,7 +116,7 @@ function sampleOf(database: Database): Sample {
     read: (server) =>
       database.use(server, async (run) => {
         const all = new Map<string, unknown>()
-        await inParallel(await database.keys(run), readerCount, async (key) => {
+        await forEachParallel(await database.keys(run), readerCount, async (key) => {
           const contents = await contentsOf(run, key)
           if (contents !== undefined) all.set(key, [contents, await run(`PEXPIRETIME ${key}`)])
         })

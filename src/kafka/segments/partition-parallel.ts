@@ -1,31 +1,4 @@
-import { Semaphore } from '../../base/queues/index.ts'
-import { isQuorateError } from '../../base/util/index.ts'
-
-/**
- * Calls `action` for all items, at most `parallelMax` at a time. After an error no further call begins. Throws when all calls
- * have ended: `disk-full` only if there was no other error, because callers retry the work after it.
- */
-export async function forEachParallel<T>(
-  items: Iterable<T>,
-  parallelMax: number,
-  action: (item: T) => Promise<void>,
-): Promise<void> {
-  const iterator = items[Symbol.iterator]()
-  const errors: unknown[] = []
-  const work = async (): Promise<void> => {
-    while (errors.length === 0) {
-      const next = iterator.next()
-      if (next.done === true) return
-      try {
-        await action(next.value)
-      } catch (error) {
-        errors.push(error)
-      }
-    }
-  }
-  await Promise.all(Array.from({ length: parallelMax }, work))
-  if (errors.length > 0) throw errors.find((error) => !isQuorateError(error, 'disk-full')) ?? errors[0]
-}
+import { forEachParallel, Semaphore } from '../../base/queues/index.ts'
 
 /** Like `forEachParallel`, with a limit that other callers share. */
 export async function forEachWithin<T>(

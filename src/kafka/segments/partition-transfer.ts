@@ -1,4 +1,5 @@
 import type { Disk, DiskFile } from '../../base/io/index.ts'
+import { forEachParallel } from '../../base/queues/index.ts'
 import {
   ByteReader,
   ByteWriter,
@@ -12,7 +13,6 @@ import {
 } from '../../base/util/index.ts'
 import type { PartitionName, Segment } from '../state/index.ts'
 import { compactionBytes, decodeCompaction, fileNumberOf } from './compacted-segment.ts'
-import { forEachParallel } from './partition-parallel.ts'
 import {
   compactedPath,
   deletedName,

@@ -44,27 +44,6 @@ export async function persistently<Result>(
   }
 }
 
-/** Runs `work` for each item, `count` at a time. After an error it begins no more, and rejects when all have ended. */
-export async function inParallel<Item>(
-  items: Iterable<Item>,
-  count: number,
-  work: (item: Item, hasFailed: () => boolean) => Promise<void>,
-): Promise<void> {
-  const open = items[Symbol.iterator]()
-  const errors: unknown[] = []
-  const hasFailed = (): boolean => errors.length > 0
-  const worker = async (): Promise<void> => {
-    try {
-      for (let next = open.next(); !next.done && !hasFailed(); next = open.next())
-        await work(next.value, hasFailed)
-    } catch (error) {
-      errors.push(error)
-    }
-  }
-  await Promise.all(Array.from({ length: count }, worker))
-  if (hasFailed()) throw errors[0]
-}
-
 /** Divides the items among requests, in their order. An item above `sizeMax` has one of its own. */
 export function* packed<Item>(
   items: Iterable<Item>,

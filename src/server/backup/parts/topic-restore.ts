@@ -1,4 +1,5 @@
 import type { Disk } from '../../../base/io/index.ts'
+import { forEachParallel } from '../../../base/queues/index.ts'
 import { concatBytes, emptyBytes, isQuorateError, QuorateError } from '../../../base/util/index.ts'
 import { decodeRestoreTopicResponse, encodeRestoreTopicRequest } from '../../../etcd/codec/index.ts'
 import {
@@ -13,7 +14,7 @@ import {
 } from '../../../kafka/backup/index.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../kafka/codec/index.ts'
 import { type PlanOptions, planTopic, sizeText } from '../part-plans/index.ts'
-import { inParallel, type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
+import { type PartCluster, type PartRestore, packed, persistently } from './part-restore.ts'
 
 interface TopicOptions extends PlanOptions {
   readonly saved: SavedTopic
@@ -66,7 +67,7 @@ class TopicCopy {
       // First, because a backup reads the progress of groups before it lists the topics.
       if (target === saved.name) await this.#restoreGroups(id)
       const ends = [...found.ends]
-      await inParallel(partitions.entries(), partitionsAtOnce, async ([partition, row], hasFailed) => {
+      await forEachParallel(partitions.entries(), partitionsAtOnce, async ([partition, row], hasFailed) => {
         const position = { id, partition, startOffset: row.start }
         ends[partition] = await this.#restorePartition(position, row, ends[partition] ?? 0, hasFailed)
       })
