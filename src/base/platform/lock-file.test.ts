@@ -8,6 +8,7 @@ import {
   mkdirSync,
   mkdtempSync,
   openSync,
+  promises,
   readdirSync,
   readFileSync,
   rmSync,
@@ -15,6 +16,7 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -60,12 +62,26 @@ test('the user of the directory can read a lock file that root has left', async 
   assert.equal(statSync(onlyFile(directory)).uid, user)
 })
 
+test('a leftover that cannot be removed does not prevent the lock', async (t) => {
+  const directory = temporaryDirectory(t)
+  mkdirSync(join(directory, 'lock-draft.1'))
+  await takeLockFile(directory, me, noWatch)
+  await assert.rejects(takeLockFile(directory, me, noWatch), isLocked)
+})
+
 test('a process whose attempt has failed after it created its file can try again', async (t) => {
   const directory = temporaryDirectory(t)
-  const unremovable = join(directory, 'lock-draft.1')
-  mkdirSync(unremovable)
-  await assert.rejects(takeLockFile(directory, me, noWatch), { code: 'ERR_FS_EISDIR' })
-  rmSync(unremovable, { recursive: true })
+  const failing = t.mock.method(promises, 'readdir', async (path: string) => {
+    if (existsSync(join(directory, 'lock.1'))) throw new Error('too many open files')
+    return readdirSync(path)
+  })
+  syncBuiltinESMExports()
+  try {
+    await assert.rejects(takeLockFile(directory, me, noWatch), /too many open files/)
+  } finally {
+    failing.mock.restore()
+    syncBuiltinESMExports()
+  }
   await takeLockFile(directory, me, noWatch)
   assert.equal(onlyFile(directory), join(directory, 'lock.2'))
 })

@@ -57,12 +57,13 @@ export async function takeLockFile(directory: string, me: Owner, watch: Watch): 
     try {
       const numbers = await lockNumbers(directory)
       if (numbers.at(-1) === mine) {
-        await removeOlder(directory, mine, numbers)
+        // A full disk can refuse even a removal. What stays is harmless, and the next owner removes it.
+        await removeOlder(directory, mine, numbers).catch(() => undefined)
         return held
       }
       await rm(pathOf(directory, mine), { force: true })
     } catch (error) {
-      // This process may try again, as on a full disk, and must not find itself in the way.
+      // This process may try again, and must not find itself in the way.
       await held.release().catch(() => undefined)
       throw error
     }
