@@ -1,7 +1,7 @@
 // A real file system that can be filled: a small one in memory, if this process may mount it.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmdirSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
@@ -18,7 +18,8 @@ export function mountSmallDisk(t: TestContext, sizeBytes: number): string | unde
   // others.
   t.after(() => {
     spawnSync('umount', ['-l', disk])
-    rmdirSync(disk)
+    // A node that still runs now creates its files in the bare mount point.
+    rmSync(disk, { recursive: true, force: true, maxRetries: 10 })
   })
   return disk
 }
