@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test from 'node:test'
+import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 import { commandFacts } from '../../src/redis/commands/index.ts'
 import { isLeftOut } from '../support/slow.ts'
@@ -35,6 +36,9 @@ test('the work of each command grows with the size of its keys no faster than in
   if (isLeftOut(t)) return
   const rows = [...flatRows, ...growingRows].filter((row) => wanted.test(row))
   const workerData: Order = { sizes: [smallSize, largeSize], rows, allowance }
+  // Optimized code does not count all its calls. So it must appear at the same step of each run, however busy the machine is.
+  setFlagsFromString('--no-concurrent-recompilation')
+  t.after(() => setFlagsFromString('--concurrent-recompilation'))
   // Code from the compile cache has no counters.
   const worker = new Worker(new URL('redis-worker.ts', import.meta.url), { workerData, env: {} })
   const [[small, large]] = (await once(worker, 'message')) as [[Cost[], Cost[]]]
