@@ -54,11 +54,16 @@ async function isRefusing(node: ProcessNode, protocol: string, resource: string)
   return text.includes(`quorate_write_shortage{protocol="${protocol}",resource="${resource}"} 2`)
 }
 
-/** Resolves with the number of keys that the member has accepted before its first OOM error. */
+/** Resolves with the number of keys that both members have before the first OOM error. */
 async function fillCache(client: LineClient): Promise<number> {
   for (let count = 0; count < 8_000; count++) {
     const reply = await client.run(`SET cache:${count} ${value}`, 'WAIT 1 30000')
     if (reply.startsWith('-OOM')) return count
+    // The writer can outrun the gossip of the shortage. The other member then protects its heap, and takes no further copy.
+    if (reply === '+OK :0') {
+      assert.match(await client.run('SET more 1'), /^-OOM/)
+      return count
+    }
     assert.equal(reply, '+OK :1')
   }
   assert.fail('400 MB were accepted')
