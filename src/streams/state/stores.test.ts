@@ -115,8 +115,10 @@ test('writers wait for the disk, and get its error', async () => {
       store.apply([{ key: Uint8Array.of(store.offset + 1), value }], store.offset + 1)
       await store.hasRoom()
     }
-    while (store.offset < 20) await write()
-    assert.ok(machine.writtenBytes >= 12 * value.length)
+    while (store.offset < 20) {
+      await write()
+      assert.ok(machine.writtenBytes >= (store.offset - 4) * value.length, `after ${store.offset} MiB`)
+    }
     machine.fault = new QuorateError('disk-full', 'no space')
     const writeOn = async (): Promise<void> => {
       while (store.offset < 40) await write()

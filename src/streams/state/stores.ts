@@ -4,8 +4,11 @@ import type { StateStore, StateStores } from './contract.ts'
 import { Damage, memoryStorage, type Storage } from './folder.ts'
 import { RunStore } from './run-store.ts'
 
-/** For all stores of a worker. They begin to save at half of it. */
-const pendingBytesMax = 8 * 1024 * 1024
+/**
+ * For all stores of a worker. They begin to save at half of it. One transaction can come on top, and with the code and the next
+ * transaction that must stay below four fifths of a heap of 64 MiB: from there on, V8 may abort.
+ */
+const pendingBytesMax = 4 * 1024 * 1024
 /** After a crash, the changelog of about this time is read again. */
 const saveIntervalMs = 10_000
 /** A task that has moved away may come back, for example in a rolling restart. */
