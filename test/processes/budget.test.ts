@@ -55,12 +55,15 @@ async function isRefusing(node: ProcessNode, protocol: string, resource: string)
 }
 
 /** Resolves with the number of keys that both members have before the first OOM error. */
-async function fillCache(client: LineClient): Promise<number> {
+async function fillCache(client: LineClient, other: ProcessNode): Promise<number> {
   for (let count = 0; count < 8_000; count++) {
     const reply = await client.run(`SET cache:${count} ${value}`, 'WAIT 1 30000')
     if (reply.startsWith('-OOM')) return count
     // The writer can outrun the gossip of the shortage. The other member then protects its heap, and takes no further copy.
     if (reply === '+OK :0') {
+      const { text } = await other.http('/metrics')
+      const share = Number(/^quorate_memory_budget_used_ratio (.+)$/m.exec(text)?.[1])
+      assert.ok(share >= 0.8, `the other member took no copy at ${share} of its memory`)
       assert.match(await client.run('SET more 1'), /^-OOM/)
       return count
     }
@@ -76,7 +79,7 @@ for (const [limit, flags, environment] of [
   test(`a cache that fills the ${limit} of one member fails for Redis clients only, until keys are deleted`, async (t) => {
     if (isLeftOut(t)) return
     const { first, second, produce, redisAt } = await startTwoOfThree(t, flags, environment)
-    const count = await fillCache(await redisAt(0))
+    const count = await fillCache(await redisAt(0), second)
     // Then the data certainly fills the smaller budget below, whatever part of this one was garbage.
     assert.ok(count > 1_500, `${count} keys`)
     await writeKeyWithLease(first)
