@@ -5,8 +5,8 @@ import { Damage, memoryStorage, type Storage } from './folder.ts'
 import { RunStore } from './run-store.ts'
 
 /**
- * For all stores of a worker. They begin to save at half of it. One transaction can come on top, and with the code and the next
- * transaction that must stay below four fifths of a heap of 64 MiB: from there on, V8 may abort.
+ * For all stores of a worker. They begin to save at half of it, and one transaction can exceed it. Twice this limit is too much
+ * for a heap of 64 MiB, which also holds the code and the next transaction.
  */
 const pendingBytesMax = 4 * 1024 * 1024
 /** After a crash, the changelog of about this time is read again. */
