@@ -97,6 +97,15 @@ test('a record whose time is over has an unknown outcome only if a server may ha
   }
 })
 
+test('a refused batch is not split if an earlier leader may have stored it', () => {
+  const { queue, results, add, take } = start()
+  add(0)
+  add(0)
+  queue.onOutcome(take(0), outcome(errorCodes.notLeaderOrFollower), 0)
+  queue.onOutcome(take(0), outcome(errorCodes.messageTooLarge), 0)
+  assert.deepEqual(results, ['outcome-unknown', 'outcome-unknown'])
+})
+
 test('a partition that has forgotten the producer gets the batch again in a new epoch', () => {
   const { queue, add, take } = start()
   add(0)

@@ -127,6 +127,9 @@ export const publishClaims: readonly TopicClaim[] = [
         partitions: 1,
         settings: { 'cleanup.policy': 'compact', 'max.message.bytes': 2_000 },
       })
+      // Kafka names the leader of a new topic a moment before it serves. A batch that it turns away then is
+      // in doubt, and is not split. The read waits until the leader serves.
+      assert.deepEqual(await readAll(servers, name), [])
       const values = Array.from({ length: 300 }, (_, i) => (i === 100 ? 'x'.repeat(3_000) : `${i}`))
       const outcomes = await outcomesOf(
         values.map((value, i) => topic.publish(value, { key: i === 200 ? undefined : `${i}` })),
