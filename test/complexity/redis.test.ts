@@ -15,6 +15,9 @@ const [smallSize, largeSize] = [1_000, Number(process.env.SIZE ?? 100_000)]
 const factorMax = 2
 /** What the pieces and pages of a large key may cost beyond that. It is far less than a visit or a copy of all members. */
 const allowance: Cost = { blocks: 5_000, nativeItems: 20_000, allocatedBytes: 200_000, effectBytes: 100 }
+/** These happen to rewrite half a piece of the large key item by item. The size of a piece bounds that work. */
+const rewritingRows = ['HEXPIREAT timed 9999 FIELDS 1 #last', 'ZREMRANGEBYRANK scores 500 509']
+const rewritingAllowance: Cost = { ...allowance, blocks: 10_000 }
 /** A loop without calls, a native fill, a native copy, and a write. */
 const proofs: readonly (readonly [string, keyof Cost])[] = [
   ['BITCOUNT string', 'blocks'],
@@ -36,19 +39,20 @@ test('the work of each command grows with the size of its keys no faster than in
   if (isLeftOut(t)) return
   const rows = [...flatRows, ...growingRows].filter((row) => wanted.test(row))
   const workerData: Order = { sizes: [smallSize, largeSize], rows, allowance }
-  // Optimized code does not count all its calls. So it must appear at the same step of each run, however busy the machine is.
-  setFlagsFromString('--no-concurrent-recompilation')
-  t.after(() => setFlagsFromString('--concurrent-recompilation'))
+  // Optimized code does not count all its calls. Without it, each run has the same counts.
+  setFlagsFromString('--no-turbofan --no-maglev')
+  t.after(() => setFlagsFromString('--turbofan --maglev'))
   // Code from the compile cache has no counters.
   const worker = new Worker(new URL('redis-worker.ts', import.meta.url), { workerData, env: {} })
   const [[small, large]] = (await once(worker, 'message')) as [[Cost[], Cost[]]]
   const problems = rows.flatMap((row, at) => {
     const [one, other] = [small[at] as Cost, large[at] as Cost]
     const growth = growingRows.includes(row) ? largeSize / smallSize : 1
+    const allowed = rewritingRows.includes(row) ? rewritingAllowance : allowance
     if (process.env.ROWS !== undefined)
       t.diagnostic(`${row}: ${JSON.stringify(one)} -> ${JSON.stringify(other)}`)
     return (Object.keys(allowance) as (keyof Cost)[])
-      .filter((name) => other[name] > factorMax * growth * one[name] + growth * allowance[name])
+      .filter((name) => other[name] > factorMax * growth * one[name] + growth * allowed[name])
       .map((name) => `${row}: ${name} grow from ${one[name]} to ${other[name]}`)
   })
   assert.deepEqual(problems, [])
