@@ -1,7 +1,7 @@
+import { slewPeriodMs } from '../../redis/commands/index.ts'
+
 /** How far the clocks of two nodes may differ without ending a lock early. */
 const clockErrorMsMax = 500
-/** The share by which the time runs fast until it has caught up. Redlock allows for twice as much drift. */
-const slewRate = 0.005
 /** A clock that is further behind was corrected. Waiting for it would stop all expiry. */
 const setBackMsMax = 60_000
 
@@ -31,7 +31,7 @@ export class LeaderClock {
 
   /** Unix milliseconds. */
   read(wallMs: number): number {
-    const lagMs = Math.max(0, this.#lagMs - slewRate * Math.abs(wallMs - this.#startMs))
+    const lagMs = Math.max(0, this.#lagMs - Math.abs(wallMs - this.#startMs) / slewPeriodMs)
     const wantedMs = Math.max(0, Math.floor(wallMs - lagMs))
     if (wantedMs > this.#lastMs || wantedMs < this.#lastMs - setBackMsMax) this.#lastMs = wantedMs
     return this.#lastMs

@@ -289,6 +289,26 @@ test('nor does a restart of all nodes, which forget by how much the time lagged'
   assert.ok(cluster.scheduler.now - takenMs >= 7_950)
 })
 
+test('a TTL that begins while the time catches up lasts as long as it says', async () => {
+  for (const ttlMs of [4_000, 20_000]) {
+    const story = await Story.begin()
+    const { cluster } = story
+    assert.equal(await story.run(story.roles[0], 'set a 1'), '+OK')
+    for (const node of story.roles) cluster.crash(node)
+    await story.pass(2_000)
+    await cluster.startAll()
+    assert.equal(await story.run(present(cluster.nodes[0], 'there are nodes'), 'get a'), '1')
+    const send = await story.clientAt(story.roles[0])
+    const calledMs = cluster.scheduler.now
+    const shown = send('multi', `set lock first px ${ttlMs}`, 'pttl lock', 'exec')
+    assert.match(await story.end(shown), new RegExp(`\\b${ttlMs}\\b`))
+    await story.pass(ttlMs - 200)
+    while ((await story.end(send('exists lock'))) === ':1') await story.pass(1)
+    const livedMs = cluster.scheduler.now - calledMs
+    assert.ok(livedMs >= ttlMs && livedMs < ttlMs + 20, `${livedMs} ms`)
+  }
+})
+
 test('a data member forwards to the leader, also after a failover', async () => {
   const story = await Story.begin()
   const { cluster } = story

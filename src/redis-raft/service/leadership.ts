@@ -453,7 +453,8 @@ export class Leadership implements Speculation {
   #setTime(): number {
     const { replica, time } = this.#options
     const wallMs = time.wallMs()
-    replica.begin(this.#clock.read(wallMs), true)
+    const nowMs = this.#clock.read(wallMs)
+    replica.begin(nowMs, true, Math.max(0, Math.floor(wallMs) - nowMs))
     return wallMs
   }
 

@@ -29,6 +29,7 @@ export class Replica {
   writeCount = 0
   readonly #owner: DatasetOwner & {
     nowMs: number
+    lagMs: number
     isWritable: boolean
     isNoTouch: boolean
     firstDatabase: number
@@ -61,6 +62,7 @@ export class Replica {
     const isShard = shard !== undefined
     this.#owner = {
       nowMs: 0,
+      lagMs: 0,
       isWritable: false,
       isNoTouch: false,
       firstDatabase: 1,
@@ -83,8 +85,9 @@ export class Replica {
   }
 
   /** Sets the time of the next commands, and whether they may delete the expired keys that they meet. */
-  begin(nowMs: number, isWritable: boolean): void {
+  begin(nowMs: number, isWritable: boolean, lagMs = 0): void {
     this.#owner.nowMs = nowMs
+    this.#owner.lagMs = lagMs
     this.#owner.isWritable = isWritable
     this.#owner.firstDatabase = this.#hasDatabaseZero() ? 0 : 1
   }

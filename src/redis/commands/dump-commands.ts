@@ -11,6 +11,7 @@ import { addGroup, addPart, copyValue } from './rdb-values.ts'
 import { addDeduplication, deduplicationProblem } from './stream-idempotency.ts'
 import { nameProblem } from './stream-requests.ts'
 import { stringSizeMax } from './string-sizes.ts'
+import { gainWithin } from './ttl.ts'
 
 interface RestoreOptions {
   readonly replaces: boolean
@@ -71,7 +72,8 @@ function* restore(
   const refusal = yield* refusalOf(keyspace, key, payload)
   if (refusal !== undefined) return refusal
   yield* keyspace.remove(key)
-  const expiresAt = ttlMs === 0 ? Number.POSITIVE_INFINITY : ttlMs + (options.isAbsolute ? 0 : keyspace.nowMs)
+  const fromMs = options.isAbsolute ? 0 : keyspace.nowMs + gainWithin(keyspace, ttlMs)
+  const expiresAt = ttlMs === 0 ? Number.POSITIVE_INFINITY : fromMs + ttlMs
   if (expiresAt <= keyspace.nowMs) return ok
   // These parts need steps of their own.
   const later: Steps<void>[] = []

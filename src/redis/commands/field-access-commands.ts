@@ -10,6 +10,7 @@ import { type FieldsRequest, readFields, readFieldsRequest } from './field-reque
 import type { FieldExpiries, Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
+import type { DatabaseTime } from './ttl.ts'
 
 const never = Number.POSITIVE_INFINITY
 
@@ -51,7 +52,7 @@ function* setAndExpire(
   expiries: FieldExpiries,
   [key = '', ...args]: readonly string[],
 ): Steps<Reply> {
-  const request = readFieldsRequest('hsetex', args, keyspace.nowMs)
+  const request = readFieldsRequest('hsetex', args, keyspace)
   if ('error' in request) return request
   const { items, expiry, needsFields, needsKey } = request
   const exists = keyspace.typeOf(key) !== undefined
@@ -75,7 +76,7 @@ function* getAndExpire(
   expiries: FieldExpiries,
   [key = '', ...args]: readonly string[],
 ): Steps<Reply> {
-  const request = readFieldsRequest('hgetex', args, keyspace.nowMs)
+  const request = readFieldsRequest('hgetex', args, keyspace)
   if ('error' in request) return request
   const { items: fields, expiry } = request
   if (typeof expiry === 'number' && expiry <= keyspace.nowMs) return yield* take(keyspace, key, fields)
@@ -101,9 +102,12 @@ function* take(keyspace: Keyspace, key: string, fields: readonly string[]): Step
   return values
 }
 
-/** For events, which need only the kind of the expiry. Undefined if the request sets or removes none. */
+/** Events need only the kind of the expiry. */
+const anyTime: DatabaseTime = { nowMs: 0, lagMs: 0 }
+
+/** For events. Undefined if the request sets or removes no expiry. */
 function expiringRequest(command: 'hsetex' | 'hgetex', args: Args): FieldsRequest | undefined {
-  const request = readFieldsRequest(command, args.slice(2), 0)
+  const request = readFieldsRequest(command, args.slice(2), anyTime)
   return 'error' in request || typeof request.expiry !== 'number' ? undefined : request
 }
 
@@ -114,7 +118,7 @@ function probeFirstField(args: Args): readonly Args[] {
 
 function eventsOfSet(outcome: Outcome): readonly KeyEvent[] {
   const { args, reply, key, after } = outcome
-  const request = readFieldsRequest('hsetex', args.slice(2), 0)
+  const request = readFieldsRequest('hsetex', args.slice(2), anyTime)
   if (reply === 0 || 'error' in request) return []
   const fields = fieldsOfPairs(request.items)
   const events = changed(outcome, 'hset', fields)

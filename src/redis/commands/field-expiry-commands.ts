@@ -7,6 +7,7 @@ import { readFieldExpiry, readFields } from './field-requests.ts'
 import type { FieldExpiries, Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { presets } from './presets.ts'
+import { ttlUntil } from './ttl.ts'
 
 const never = Number.POSITIVE_INFINITY
 /** The replies for one field. */
@@ -34,10 +35,10 @@ export const fieldExpiryCommands: Readonly<Record<string, Command>> = {
   HEXPIREAT: expireWith('hexpireat', 'EXAT'),
   HPEXPIREAT: expireWith('hpexpireat', 'PXAT'),
   HTTL: {
-    ...timeLeft((expiry, nowMs) => Math.ceil((expiry - nowMs) / 1_000)),
+    ...timeLeft((_, ttlMs) => Math.ceil(ttlMs / 1_000)),
     flags: ['fast', 'unreplicated'],
   },
-  HPTTL: { ...timeLeft((expiry, nowMs) => expiry - nowMs), flags: ['fast', 'unreplicated'] },
+  HPTTL: { ...timeLeft((_, ttlMs) => ttlMs), flags: ['fast', 'unreplicated'] },
   HEXPIRETIME: timeLeft((expiry) => Math.ceil(expiry / 1_000)),
   HPEXPIRETIME: timeLeft((expiry) => expiry),
   HPERSIST: {
@@ -64,7 +65,7 @@ export function withExpiries(
 
 function expireWith(name: string, unit: string): Command {
   const run = withExpiries((keyspace, expiries, [key = '', time = '', ...args]) => {
-    const expiry = readFieldExpiry(unit, time, keyspace.nowMs, name)
+    const expiry = readFieldExpiry(unit, time, keyspace, name)
     if (typeof expiry === 'object') return expiry
     // The condition stands before the fields or after them.
     const conditionAt = /^fields$/i.test(args[0] ?? '') ? 2 + (parseIndex(args[1] ?? '') ?? 0) : 0
@@ -88,11 +89,11 @@ function expireWith(name: string, unit: string): Command {
   return { ...write, arity: -6, events: expiresFields, run }
 }
 
-function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
+function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {
   const run = withExpiries((keyspace, expiries, [key = '', ...args]) =>
     forFields(keyspace, key, readFields(args), (field) => {
       const expiry = expiries.get(key, field)
-      return expiry === never ? noExpiry : measure(expiry, keyspace.nowMs)
+      return expiry === never ? noExpiry : measure(expiry, ttlUntil(keyspace, expiry))
     }),
   )
   return { ...fastRead, arity: -5, run }

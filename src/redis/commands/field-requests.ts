@@ -2,6 +2,7 @@
 import { errors, type Refusal, wrongCount } from './command.ts'
 import { isTimeOption } from './expiry-options.ts'
 import { parseIndex } from './numbers.ts'
+import { type DatabaseTime, gainWithin } from './ttl.ts'
 
 /** HSETEX or HGETEX, after the key. */
 export interface FieldsRequest {
@@ -39,14 +40,15 @@ export function readFields(
 export function readFieldExpiry(
   unit: string,
   text: string | undefined,
-  nowMs: number,
+  now: DatabaseTime,
   command: string,
 ): number | Refusal {
   if (text === undefined) return { error: 'ERR missing expire time' }
   const amount = parseIndex(text)
   if (amount === undefined) return errors.notInteger
   if (amount < 0) return { error: 'ERR invalid expire time, must be >= 0' }
-  const expiry = amount * (unit.startsWith('EX') ? 1_000 : 1) + (unit.endsWith('AT') ? 0 : nowMs)
+  const ms = amount * (unit.startsWith('EX') ? 1_000 : 1)
+  const expiry = unit.endsWith('AT') ? ms : now.nowMs + ms + gainWithin(now, ms)
   return expiry > expiryMax ? { error: `ERR invalid expire time in '${command}' command` } : expiry
 }
 
@@ -54,7 +56,7 @@ export function readFieldExpiry(
 export function readFieldsRequest(
   command: CommandName,
   args: readonly string[],
-  nowMs: number,
+  now: DatabaseTime,
 ): FieldsRequest | Refusal {
   const isSet = command === 'hsetex'
   const untimedOption = isSet ? 'KEEPTTL' : 'PERSIST'
@@ -75,7 +77,7 @@ export function readFieldsRequest(
       if (expiry !== undefined)
         return { error: `ERR Only one of EX, PX, EXAT, PXAT or ${untimedOption} arguments can be specified` }
       const found =
-        option === untimedOption ? untimedExpiry : readFieldExpiry(option, args[++at], nowMs, command)
+        option === untimedOption ? untimedExpiry : readFieldExpiry(option, args[++at], now, command)
       if (typeof found === 'object') return found
       expiry = found
     } else if (isSet && (option === 'FXX' || option === 'FNX')) {

@@ -14,9 +14,9 @@
  * Files in reading order: `facts`, `command`, `presets`, `event-rules` with `field-events`, `subcommands`, `records`,
  * `keyspace`, `journal`,
  * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
- * `reply-list`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with `geohash`.
- * Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs: `server-commands` with
- * `blocking-pops`. `left-out` has the reasons for missing commands.
+ * `reply-list`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with
+ * `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs:
+ * `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands.
  *
  * Source: the command reference of Redis.
  */
@@ -56,4 +56,5 @@ export { withoutBlockOption } from './stream-reads.ts'
 export { readStreamsRequest } from './stream-requests.ts'
 export { alwaysWritableStringSizeMax, stringSizeMax } from './string-sizes.ts'
 export { helpOf, type Subcommand, subcommandsOf } from './subcommands.ts'
+export { slewPeriodMs } from './ttl.ts'
 export { groupsWatchName, type Watch, Watches } from './watches.ts'

@@ -8,6 +8,7 @@ import { Glob } from './glob.ts'
 import type { Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
 import { ReplyList } from './reply-list.ts'
+import { ttlUntil } from './ttl.ts'
 
 const { read, fastRead, ttlUpdate, removal } = presets({ group: 'keyspace' })
 
@@ -55,10 +56,10 @@ export const keyCommands: Readonly<Record<string, Command>> = {
   EXPIREAT: expireWith('EXAT'),
   PEXPIREAT: expireWith('PXAT'),
   TTL: {
-    ...timeLeft((expiry, nowMs) => Math.floor((expiry - nowMs + 500) / 1_000)),
+    ...timeLeft((_, ttlMs) => Math.floor((ttlMs + 500) / 1_000)),
     flags: ['fast', 'onHints', 'unreplicated'],
   },
-  PTTL: { ...timeLeft((expiry, nowMs) => expiry - nowMs), flags: ['fast', 'onHints', 'unreplicated'] },
+  PTTL: { ...timeLeft((_, ttlMs) => ttlMs), flags: ['fast', 'onHints', 'unreplicated'] },
   EXPIRETIME: timeLeft((expiry) => Math.floor((expiry + 500) / 1_000)),
   PEXPIRETIME: timeLeft((expiry) => expiry),
   PERSIST: {
@@ -160,7 +161,7 @@ function expireWith(unit: string): Command {
       if (rules.has('GT') && rules.has('LT')) {
         return { error: 'ERR GT and LT options at the same time are not compatible' }
       }
-      const expiry = readExpiry(unit, time, keyspace.nowMs, command)
+      const expiry = readExpiry(unit, time, keyspace, command)
       if (typeof expiry !== 'number') return expiry
       const before = keyspace.expiryOf(key)
       if (before === undefined) return 0
@@ -174,7 +175,7 @@ function expireWith(unit: string): Command {
   }
 }
 
-function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
+function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {
   return {
     ...fastRead,
     arity: 2,
@@ -182,7 +183,7 @@ function timeLeft(measure: (expiry: number, nowMs: number) => number): Command {
       const expiry = keyspace.expiryOf(key)
       if (expiry === undefined) return -2
       if (!Number.isFinite(expiry)) return -1
-      const time = measure(expiry, keyspace.nowMs)
+      const time = measure(expiry, ttlUntil(keyspace, expiry))
       // The largest expiry is rounded up to a number that clients cannot parse.
       return time < 2 ** 63 ? time : 2n ** 63n - 1n
     },

@@ -8,6 +8,7 @@ import type {
   StreamProducers,
   TypeName,
 } from '../structures/index.ts'
+import type { DatabaseTime } from './ttl.ts'
 
 /** The types with members, fields or elements. */
 export type FieldsName = Exclude<TypeName, 'string'>
@@ -77,9 +78,7 @@ export interface FieldExpiries {
  * The keys of one database as commands see them: each has one type, and expired keys are hidden. A method for one type expects
  * that the key has this type or does not exist. A view is valid until the next change.
  */
-export interface Keyspace {
-  /** Unix milliseconds. Commands of one transaction see the same time. */
-  readonly nowMs: number
+export interface Keyspace extends DatabaseTime {
   /** The longest string, in bytes. */
   readonly stringSizeMax: number
   /** No other node writes the data. Lists and streams need this, because they do not merge. */

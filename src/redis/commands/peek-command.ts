@@ -15,6 +15,7 @@ import { fieldsFrom } from './scan-commands.ts'
 import { unpack } from './stream.ts'
 import { readId, showId } from './stream-ids.ts'
 import { describeGroups } from './stream-information.ts'
+import { ttlUntil } from './ttl.ts'
 
 interface Page {
   readonly next: string
@@ -44,7 +45,7 @@ function* peek(keyspace: Keyspace, [key = '', cursor, ...rest]: readonly string[
   if (cursor !== undefined && !/^\d{1,20}(-\d{1,20})?$/.test(cursor)) return invalidCursor
   const [type, sample] = [keyspace.peekType(key), keyspace.describe(key)]
   if (type === undefined || sample === undefined) return null
-  const ttlMs = Number.isFinite(sample.expiresAt) ? sample.expiresAt - keyspace.nowMs : -1
+  const ttlMs = Number.isFinite(sample.expiresAt) ? ttlUntil(keyspace, sample.expiresAt) : -1
   const length = type === 'string' ? keyspace.stringSize(key) : lengthOf(keyspace, key, type)
   const facts = [typeNames[type], ttlMs, sample.bytes, length]
   if (cursor === undefined) return facts

@@ -196,7 +196,7 @@ function setFor(
   unit: string,
   command: string,
 ): Reply {
-  const expiry = readPositiveExpiry(unit, time, keyspace.nowMs, command)
+  const expiry = readPositiveExpiry(unit, time, keyspace, command)
   if (typeof expiry !== 'number') return expiry
   keyspace.setString(key, value, expiry)
   return ok
@@ -221,7 +221,7 @@ function getAndExpire(keyspace: Keyspace, [key = '', option, time, ...rest]: rea
   if (value === undefined) return null
   if (isForever && Number.isFinite(keyspace.expiryOf(key))) keyspace.setExpiry(key, Number.POSITIVE_INFINITY)
   if (hasTime) {
-    const expiry = readPositiveExpiry(unit, time, keyspace.nowMs, 'getex')
+    const expiry = readPositiveExpiry(unit, time, keyspace, 'getex')
     if (typeof expiry !== 'number') return expiry
     keyspace.setExpiry(key, expiry)
   }

@@ -38,7 +38,7 @@ function increment(keyspace: Keyspace, [key = '', ...args]: readonly string[]): 
   const options = readOptions(args)
   if ('error' in options) return options
   const { ttl, isFloat } = options
-  const expiry = ttl === undefined ? never : readPositiveExpiry(ttl.unit, ttl.time, keyspace.nowMs, 'increx')
+  const expiry = ttl === undefined ? never : readPositiveExpiry(ttl.unit, ttl.time, keyspace, 'increx')
   if (typeof expiry === 'object') return expiry
   const sum = sumOf(keyspace.string(key) ?? '0', options)
   if ('error' in sum) return sum

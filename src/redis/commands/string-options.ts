@@ -2,6 +2,7 @@
 import { errors, type Refusal } from './command.ts'
 import { type Comparison, readComparison } from './comparisons.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
+import type { DatabaseTime } from './ttl.ts'
 
 export interface SetOptions {
   /** NX, XX, or the name of the comparison. */
@@ -43,9 +44,9 @@ export function readSetOptions(args: readonly string[]): SetOptions | Refusal {
 /** The expiry as `setString` takes it. `command` is the lowercase name for the error. */
 export function expiryIn(
   { unit, time }: SetOptions,
-  nowMs: number,
+  now: DatabaseTime,
   command: string,
 ): number | 'keep' | Refusal {
   if (unit === undefined) return Number.POSITIVE_INFINITY
-  return time === undefined ? 'keep' : readPositiveExpiry(unit, time, nowMs, command)
+  return time === undefined ? 'keep' : readPositiveExpiry(unit, time, now, command)
 }

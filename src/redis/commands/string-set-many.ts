@@ -35,7 +35,7 @@ function* setAll(keyspace: Keyspace, args: Args): Steps<Reply> {
   if (typeof end === 'object') return end
   const options = readSetOptions(args.slice(end))
   if ('error' in options || options.returnsOld || options.comparison !== undefined) return errors.syntax
-  const expiry = expiryIn(options, keyspace.nowMs, 'msetex')
+  const expiry = expiryIn(options, keyspace, 'msetex')
   if (typeof expiry === 'object') return expiry
   const keys = keysIn([2, end - 1, 2], args)
   const fails = (key: string): boolean =>

@@ -43,7 +43,7 @@ function set(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> 
   const type = keyspace.typeOf(key)
   const options = readSetOptions(args.slice(2))
   if ('error' in options) return options
-  const expiry = expiryIn(options, keyspace.nowMs, 'set')
+  const expiry = expiryIn(options, keyspace, 'set')
   if (typeof expiry === 'object') return expiry
   const { condition, comparison, returnsOld } = options
   if ((returnsOld || comparison !== undefined) && (type ?? 'string') !== 'string') return errors.wrongType

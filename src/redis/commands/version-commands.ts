@@ -10,6 +10,7 @@ import { deletesKeys, setsVersion } from './event-rules.ts'
 import { isTimeOption, readPositiveExpiry } from './expiry-options.ts'
 import type { Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
+import type { DatabaseTime } from './ttl.ts'
 
 /** A client that never reads would add a sibling with each write. Their total size has the limit of one string. */
 const versionCountMax = 100
@@ -46,7 +47,7 @@ function setVersion(
   keyspace: Keyspace,
   [key = '', context = '', text = '', ...options]: readonly string[],
 ): Reply {
-  const expiresAt = readExpiryOption(options, keyspace.nowMs)
+  const expiresAt = readExpiryOption(options, keyspace)
   if (expiresAt !== undefined && typeof expiresAt !== 'number') return expiresAt
   if (text.length > versionBytesMax) return { error: 'TOOLARGE A version can have at most 2 MiB' }
   const seen = readContext(key, context)
@@ -76,11 +77,11 @@ function removeVersions(keyspace: Keyspace, [key = '', context = '']: readonly s
 }
 
 /** Unix milliseconds, an error, or undefined without an option. */
-function readExpiryOption(options: readonly string[], nowMs: number): number | Reply | undefined {
+function readExpiryOption(options: readonly string[], now: DatabaseTime): number | Reply | undefined {
   if (options.length === 0) return undefined
   const [unit, time = ''] = [(options[0] ?? '').toUpperCase(), options[1]]
   if (options.length !== 2 || !isTimeOption(unit)) return errors.syntax
-  return readPositiveExpiry(unit, time, nowMs, 'vset')
+  return readPositiveExpiry(unit, time, now, 'vset')
 }
 
 /**

@@ -50,6 +50,8 @@ import type { Usage } from './usage.ts'
 export interface DatasetOwner {
   /** Unix milliseconds. Commands of one transaction see the same time. */
   readonly nowMs: number
+  /** As that of a `Keyspace`. Absent: 0. */
+  readonly lagMs?: number
   /** False on a follower: reads hide expired keys and record nothing. */
   readonly isWritable: boolean
   /** The lookups of the running command are no uses of their keys. */
@@ -130,6 +132,10 @@ export class DatasetKeyspace implements Keyspace {
 
   get nowMs(): number {
     return this.#owner.nowMs
+  }
+
+  get lagMs(): number {
+    return this.#owner.lagMs ?? 0
   }
 
   get stringSizeMax(): number {
