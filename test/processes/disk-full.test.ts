@@ -125,15 +125,20 @@ test('when the history of keys has filled the disk, a compaction alone brings th
     (await node.call('put', { key: bytes('state'), value: new Uint8Array(100_000) })).code
   const freeBytes = (): number => statfsSync(disk).bavail * statfsSync(disk).bsize
   let revision = 1
-  // A snapshot can take the space for a moment, so the refusal must last.
-  for (let refusals = 0; refusals < 20; ) {
+  let acceptedMs = performance.now()
+  const refusedMs = (): number => performance.now() - acceptedMs
+  // A snapshot can take the space for a moment, so the refusal must last, and the disk must be full at its end.
+  while (refusedMs() < 1_000 || freeBytes() >= mountBytes) {
+    assert.ok(refusedMs() < 20_000, `puts are refused, although ${freeBytes()} bytes are free`)
     const code = await put()
     assert.ok(code === 0 || code === resourceExhausted, `code ${code}`)
-    if (code === 0) revision++
-    else await node.program.printed('etcd writes are refused')
-    refusals = code === 0 ? 0 : refusals + 1
+    if (code === 0) {
+      revision++
+      acceptedMs = performance.now()
+    } else {
+      await node.program.printed('etcd writes are refused')
+    }
   }
-  assert.ok(freeBytes() < mountBytes, `${freeBytes()} bytes are free`)
 
   await eventually('compaction', async () =>
     (await node.call('compact', { revision })).code === 0 ? true : undefined,
