@@ -241,3 +241,24 @@ test(`a small hash keeps the order in which its fields came, as in ${release.com
     assertSame(present, released, `with SEED=${firstSeed}, the hash after step ${step}`)
   }
 })
+
+test(`a list that ${release.commit} has loaded in the wrong order gets the right one back`, async (t) => {
+  if (isLeftOut(t)) return
+  const makers = await makersWith(release, 'released')
+  const loaded = (side: Side, from: Replica): Replica => {
+    const store = makers[side]()
+    applyTo(store, from.dataset.snapshot(20_000))
+    return store
+  }
+  const elementsOf = (store: Replica): string => store.run('LRANGE l 0 -1')
+  for (const side of sides) {
+    const leader = makers[side]()
+    for (const line of ['RPUSH l zero one', 'LPUSH l b a']) leader.run(line)
+    // Each insertion halves the distance to the position 0.
+    for (let count = 0; count < 70; count++) leader.run(`LINSERT l AFTER zero ${count}`)
+    const faulty = loaded('released', leader)
+    assert.notEqual(elementsOf(faulty), elementsOf(leader))
+    assert.equal(elementsOf(loaded('present', leader)), elementsOf(leader))
+    assert.equal(elementsOf(loaded('present', faulty)), elementsOf(leader))
+  }
+})

@@ -1,6 +1,7 @@
 // The present store of the consistent databases beside that of a release. It uses only what a replica's other modules use:
 // commands, effects, snapshots, the checksum and the counts.
 import assert from 'node:assert/strict'
+import { registerHooks } from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { writeReply } from '../../src/redis/codec/index.ts'
 import { type Release, releasedModule } from '../processes/released.ts'
@@ -29,9 +30,27 @@ const scans: Readonly<Partial<Record<string, string>>> = {
   '+zset': 'ZSCAN',
 }
 
-export async function makersWith(release: Release): Promise<Makers> {
-  const path = await releasedModule(release, 'test/support/redis-replica.ts')
-  const released: { Replica: typeof Replica } = await import(pathToFileURL(path).href)
+/**
+ * A fault of the released store, which a reference must not have. Its subtraction rounds a position that is very near an
+ * integer, so a list that is loaded from a snapshot gets that element on the wrong side of its neighbour.
+ */
+const listFault = { released: 'Math.ceil(position - first)', corrected: 'Math.ceil(position) - first' }
+
+export async function makersWith(
+  release: Release,
+  form: keyof typeof listFault = 'corrected',
+): Promise<Makers> {
+  const url = `${pathToFileURL(await releasedModule(release, 'test/support/redis-replica.ts'))}?${form}`
+  const hooks = registerHooks({
+    load(wanted, context, next) {
+      const loaded = next(wanted, context)
+      if (wanted !== url) return loaded
+      const parts = `${loaded.source}`.split(listFault.released)
+      assert.equal(parts.length, 2, 'the release has the fault in one place')
+      return { ...loaded, source: parts.join(listFault[form]) }
+    },
+  })
+  const released: { Replica: typeof Replica } = await import(url).finally(() => hooks.deregister())
   return { present: () => new Replica(), released: () => new released.Replica() }
 }
 
