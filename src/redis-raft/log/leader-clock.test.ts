@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { gainWithin, ttlUntil } from '../../redis/commands/index.ts'
 import { LeaderClock, lagBehind } from './leader-clock.ts'
 
 const start = 1_000_000
@@ -18,6 +19,20 @@ test('a new leader whose clock is ahead shortens a lock by less than one percent
   assert.equal(clock.read(wallMs), start)
   assert.equal(clock.read(wallMs + 10_000), start + 10_050)
   assert.equal(clock.read(wallMs + 80_000), wallMs + 80_000)
+})
+
+test('a TTL that begins while the time catches up ends in its last millisecond, and counts down evenly', () => {
+  for (const ttlMs of [1, 60, 200, 201, 1_000])
+    for (let setMs = start; setMs < start + 700; setMs += 7) {
+      const clock = new LeaderClock({ loggedMs: 0, lagMs: 3, wallMs: start })
+      const timeAt = (wallMs: number) => ({ nowMs: clock.read(wallMs), catchUpMs: clock.catchUpMs(wallMs) })
+      const set = timeAt(setMs)
+      const expiresAt = set.nowMs + ttlMs + gainWithin(set, ttlMs)
+      for (let leftMs = ttlMs; leftMs > 0; leftMs--)
+        assert.equal(ttlUntil(timeAt(setMs + ttlMs - leftMs), expiresAt), leftMs)
+      assert.ok(clock.read(setMs + ttlMs - 1) < expiresAt)
+      assert.equal(clock.read(setMs + ttlMs), expiresAt)
+    }
 })
 
 test('a clock that was years ahead does not stop expiry after its correction', () => {

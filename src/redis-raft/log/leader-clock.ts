@@ -1,4 +1,4 @@
-import { slewPeriodMs } from '../../redis/commands/index.ts'
+import { lagOf, slewPeriodMs } from '../../redis/commands/index.ts'
 
 /** How far the clocks of two nodes may differ without ending a lock early. */
 const clockErrorMsMax = 500
@@ -10,7 +10,7 @@ const setBackMsMax = 60_000
  * replay, gives the largest lag: its leader may have had it. A new group has the time 0.
  */
 export function lagBehind(wallMs: number, entryMs: number): number {
-  return entryMs === 0 ? 0 : Math.max(0, Math.min(wallMs - entryMs, clockErrorMsMax))
+  return entryMs === 0 ? 0 : Math.max(0, Math.min(Math.floor(wallMs) - entryMs, clockErrorMsMax))
 }
 
 /**
@@ -26,14 +26,18 @@ export class LeaderClock {
   constructor({ loggedMs, lagMs, wallMs }: { loggedMs: number; lagMs: number; wallMs: number }) {
     this.#lastMs = loggedMs
     this.#lagMs = lagMs
-    this.#startMs = wallMs
+    this.#startMs = Math.floor(wallMs)
   }
 
   /** Unix milliseconds. */
   read(wallMs: number): number {
-    const lagMs = Math.max(0, this.#lagMs - Math.abs(wallMs - this.#startMs) / slewPeriodMs)
-    const wantedMs = Math.max(0, Math.floor(wallMs - lagMs))
+    const wantedMs = Math.max(0, Math.floor(wallMs) - lagOf(this.catchUpMs(wallMs)))
     if (wantedMs > this.#lastMs || wantedMs < this.#lastMs - setBackMsMax) this.#lastMs = wantedMs
     return this.#lastMs
+  }
+
+  /** For how much longer the time runs fast. */
+  catchUpMs(wallMs: number): number {
+    return Math.max(0, this.#lagMs * slewPeriodMs - Math.abs(Math.floor(wallMs) - this.#startMs))
   }
 }

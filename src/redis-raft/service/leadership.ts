@@ -453,8 +453,7 @@ export class Leadership implements Speculation {
   #setTime(): number {
     const { replica, time } = this.#options
     const wallMs = time.wallMs()
-    const nowMs = this.#clock.read(wallMs)
-    replica.begin(nowMs, true, Math.max(0, Math.floor(wallMs) - nowMs))
+    replica.begin(this.#clock.read(wallMs), true, this.#clock.catchUpMs(wallMs))
     return wallMs
   }
 

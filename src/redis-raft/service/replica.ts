@@ -29,7 +29,7 @@ export class Replica {
   writeCount = 0
   readonly #owner: DatasetOwner & {
     nowMs: number
-    lagMs: number
+    catchUpMs: number
     isWritable: boolean
     isNoTouch: boolean
     firstDatabase: number
@@ -62,7 +62,7 @@ export class Replica {
     const isShard = shard !== undefined
     this.#owner = {
       nowMs: 0,
-      lagMs: 0,
+      catchUpMs: 0,
       isWritable: false,
       isNoTouch: false,
       firstDatabase: 1,
@@ -85,9 +85,9 @@ export class Replica {
   }
 
   /** Sets the time of the next commands, and whether they may delete the expired keys that they meet. */
-  begin(nowMs: number, isWritable: boolean, lagMs = 0): void {
+  begin(nowMs: number, isWritable: boolean, catchUpMs = 0): void {
     this.#owner.nowMs = nowMs
-    this.#owner.lagMs = lagMs
+    this.#owner.catchUpMs = catchUpMs
     this.#owner.isWritable = isWritable
     this.#owner.firstDatabase = this.#hasDatabaseZero() ? 0 : 1
   }

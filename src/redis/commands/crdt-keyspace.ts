@@ -75,7 +75,7 @@ interface Expiring {
 
 /** The keys of an always-writable database. */
 export class CrdtKeyspace implements Keyspace {
-  readonly lagMs = 0
+  readonly catchUpMs = 0
   /** All changes go through it. */
   readonly journal: Journal
   /** Gets each key that this node has deleted after its expiry. It must not run requests. */

@@ -103,7 +103,7 @@ function* take(keyspace: Keyspace, key: string, fields: readonly string[]): Step
 }
 
 /** Events need only the kind of the expiry. */
-const anyTime: DatabaseTime = { nowMs: 0, lagMs: 0 }
+const anyTime: DatabaseTime = { nowMs: 0, catchUpMs: 0 }
 
 /** For events. Undefined if the request sets or removes no expiry. */
 function expiringRequest(command: 'hsetex' | 'hgetex', args: Args): FieldsRequest | undefined {

@@ -7,22 +7,24 @@ const nowMs = 1_000_000
 
 test('the time gains half a percent of a TTL, but no more than it lags', () => {
   assert.deepEqual(
-    [-5, 0, 1, 200, 201, 2_000, 60_000, 3_600_000].map((ttlMs) => gainWithin({ nowMs, lagMs: 300 }, ttlMs)),
-    [0, 0, 1, 1, 2, 10, 300, 300],
+    [-5, 0, 1, 200, 201, 2_000, 60_000, 3_600_000].map((ttlMs) =>
+      gainWithin({ nowMs, catchUpMs: 60_000 }, ttlMs),
+    ),
+    [0, 0, 0, 1, 1, 10, 300, 300],
   )
-  assert.equal(gainWithin({ nowMs, lagMs: 0 }, 2_000), 0)
+  assert.equal(gainWithin({ nowMs, catchUpMs: 0 }, 2_000), 0)
 })
 
 test('a TTL that was just set comes back unchanged', () => {
-  for (const lagMs of [0, 1, 7, 500]) {
-    const now = { nowMs, lagMs }
+  for (const catchUpMs of [0, 1, 1_234, 100_000]) {
+    const now = { nowMs, catchUpMs }
     for (let ttlMs = 1; ttlMs < 110_000; ttlMs++)
       assert.equal(ttlUntil(now, nowMs + ttlMs + gainWithin(now, ttlMs)), ttlMs)
   }
 })
 
 function lagging(): Replica {
-  return Object.assign(new Replica(), { nowMs, lagMs: 500 })
+  return Object.assign(new Replica(), { nowMs, catchUpMs: 100_000 })
 }
 
 test('each command that takes the TTL of a key adds the gain, and no reply shows it', () => {

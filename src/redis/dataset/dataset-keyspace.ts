@@ -51,7 +51,7 @@ export interface DatasetOwner {
   /** Unix milliseconds. Commands of one transaction see the same time. */
   readonly nowMs: number
   /** As that of a `Keyspace`. Absent: 0. */
-  readonly lagMs?: number
+  readonly catchUpMs?: number
   /** False on a follower: reads hide expired keys and record nothing. */
   readonly isWritable: boolean
   /** The lookups of the running command are no uses of their keys. */
@@ -134,8 +134,8 @@ export class DatasetKeyspace implements Keyspace {
     return this.#owner.nowMs
   }
 
-  get lagMs(): number {
-    return this.#owner.lagMs ?? 0
+  get catchUpMs(): number {
+    return this.#owner.catchUpMs ?? 0
   }
 
   get stringSizeMax(): number {
