@@ -1,4 +1,4 @@
-// Between a TTL and an expiry. They differ by more than the time of the database while that catches up with the wall clock.
+// Converts between a TTL and an expiry. The time of a database runs fast after a failover, and a TTL must not.
 
 /** The time of a database. */
 export interface DatabaseTime {
@@ -11,7 +11,7 @@ export interface DatabaseTime {
 /** A time that lags gains one millisecond in so many. That is 0.5 %, and Redlock allows for twice as much drift. */
 export const slewPeriodMs = 200
 
-/** By how much a time is behind the wall clock if it needs so long to catch up. */
+/** The milliseconds by which the time is behind the wall clock. */
 export function lagOf(catchUpMs: number): number {
   return Math.ceil(Math.max(0, catchUpMs) / slewPeriodMs)
 }
@@ -24,7 +24,7 @@ export function gainWithin({ catchUpMs }: DatabaseTime, ttlMs: number): number {
 /** The milliseconds on the wall clock until an expiry that has not passed. A TTL that was just set comes back unchanged. */
 export function ttlUntil({ nowMs, catchUpMs }: DatabaseTime, expiresAt: number): number {
   const wallMs = nowMs + lagOf(catchUpMs)
-  // From the expiry until it has caught up, the time covers this much, and gains one millisecond in each 201.
+  // The time covers `restMs` between the expiry and the end of the catch-up. One millisecond in 201 of that is gain.
   const restMs = Math.max(0, wallMs + catchUpMs - expiresAt)
   return expiresAt + Math.ceil(restMs / (slewPeriodMs + 1)) - wallMs
 }
