@@ -25,7 +25,7 @@ interface ConsistentRedisOptions
     Pick<PlacementServices, 'replicas' | 'calls'> {
   readonly node: QuorateNode<unknown>
   readonly catalog: Catalog
-  readonly nodes: Pick<NodeTable, 'all' | 'list'>
+  readonly nodes: Pick<NodeTable, 'all' | 'list' | 'listMembers'>
   readonly rpc: NodeRpc
   /** It has no replica of group 0. */
   readonly isDataMember: boolean

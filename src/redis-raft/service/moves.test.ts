@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { lineOf } from '../../../test/support/consistent-story.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type StoryNode, WiredCluster } from '../../../test/support/wired-cluster.ts'
 import { finish, present } from '../../base/util/index.ts'
@@ -35,6 +36,23 @@ async function moveTo(cluster: WiredCluster, nodes: readonly StoryNode[]): Promi
   await cluster.scheduler.complete(catalog.update(5_000, plan))
   const isMoved = (node: StoryNode): boolean => routesOf(node).hasReplica === nodes.includes(node)
   await cluster.until(() => cluster.nodes.every(isMoved), 'the group has moved')
+}
+
+/** As the controller does when a move is over. */
+async function forgetFormerVoters(cluster: WiredCluster): Promise<void> {
+  const { catalog, cluster: services } = present(cluster.node(0).wired, 'it runs')
+  const { placements } = services
+  const plan = () => {
+    const placement = {
+      ...present(placements.get(redisGroupNumber), 'the group has moved'),
+      former: undefined,
+    }
+    return { changes: [placementChange(placement, placements.versionOf(redisGroupNumber))], value: undefined }
+  }
+  await cluster.scheduler.complete(catalog.update(5_000, plan))
+  const knows = ({ wired }: StoryNode): boolean =>
+    wired?.cluster.placements.get(redisGroupNumber)?.former === undefined
+  await cluster.until(() => cluster.nodes.every(knows), 'all nodes know that the move is over')
 }
 
 test('clients and subscribers of every node notice nothing while the group moves, or when it loses its leader', async (t) => {
@@ -156,3 +174,34 @@ test('a node whose failed replica was replaced has no problem any more', async (
   assert.deepEqual(redis?.consistent.problems, [])
   assert.deepEqual(await cluster.run(cluster.node(2), 'incr count'), [1])
 })
+
+for (const others of ['stay', 'are removed']) {
+  test(`a lock outlasts a restart of the only replica after a move to a clock that is ahead; the others ${others}`, async () => {
+    const cluster = new WiredCluster(3, ['--redis-mode=consistent'])
+    await cluster.startAll()
+    const { scheduler, nodes } = cluster
+    const [from, to] = [cluster.node(0), cluster.node(1)]
+    const run = async (command: string): Promise<string> => lineOf(await cluster.run(to, command))
+    assert.equal(await run('set a 1'), '+OK')
+    await moveTo(cluster, nodes)
+    await moveTo(cluster, [from])
+    to.machine.clock.jumpWall(400)
+    const calledMs = scheduler.now
+    assert.equal(await run('set lock first nx px 20000'), '+OK')
+    await moveTo(cluster, [to])
+    await forgetFormerVoters(cluster)
+    const { node } = present(to.wired, 'it runs')
+    // A removed node fails.
+    cluster.failed = (failed, error) => assert.notEqual(failed, to, String(error))
+    for (const other of others === 'stay' ? [] : [from, cluster.node(2)]) {
+      await scheduler.complete(node.group.removeMember(routesOf(other).self, { timeoutMs: 10_000 }))
+    }
+    cluster.crash(to)
+    await scheduler.complete(cluster.start(to))
+    assert.equal(await run('get lock'), 'first')
+    await scheduler.run(calledMs + 19_000 - scheduler.now)
+    while ((await run('exists lock')) === ':1') await scheduler.run(10)
+    // The time catches up by running 0.5 % fast.
+    assert.ok(scheduler.now - calledMs >= 19_900, `${scheduler.now - calledMs} ms`)
+  })
+}

@@ -44,7 +44,7 @@ export interface RedisGroupOptions
     Pick<PlacementServices, 'placements' | 'directory'> {
   readonly number: number
   readonly node: Pick<QuorateNode<unknown>, 'group' | 'log' | 'startGroup' | 'unreachableMs'>
-  readonly nodes: Pick<NodeTable, 'list'>
+  readonly nodes: Pick<NodeTable, 'list' | 'listMembers'>
   readonly catalog: Pick<Catalog, 'get' | 'update'>
   readonly rpc: Pick<NodeRpc, 'call'>
   readonly server: RedisServer
@@ -525,7 +525,7 @@ export class RedisGroup implements Routes {
   #lead(running: Running): Leadership {
     const { node, time, partBytesMax = partBytesDefault } = this.#options
     const { group, machine } = running
-    const lagMs = group.isOnlyVoter ? 0 : (this.#lagMs ?? lagBehind(time.wallMs(), machine.timeMs))
+    const lagMs = this.#hasOneClock(group) ? 0 : (this.#lagMs ?? lagBehind(time.wallMs(), machine.timeMs))
     const askForRoll: RollCallsOptions['ask'] = (id, run) => this.#askForRoll(id, run, group.term)
     const leadership = new Leadership({ ...this.#options, ...running, partBytesMax, lagMs, askForRoll })
     const isReachable = (id: NodeId): boolean => node.unreachableMs(id) === 0
@@ -537,6 +537,12 @@ export class RedisGroup implements Routes {
     machine.speculation = leadership
     this.#settings.follow(leadership, running.replica.dataset)
     return leadership
+  }
+
+  /** No other node can have written the time of the log. One voter is not enough: the group may have moved here, or shrunk. */
+  #hasOneClock(group: Group<void>): boolean {
+    const { ids, removed } = this.#options.nodes.listMembers()
+    return group.isOnlyVoter && ids.length === 1 && removed.length === 0
   }
 
   async #askForRoll(node: NodeId, run: number, term: number): Promise<Roll> {
