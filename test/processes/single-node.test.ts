@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import test from 'node:test'
 import { bytes, bytesOf, messagesOf, prefixRange, revisionOf } from '../support/keys.ts'
 import { freePorts } from '../support/ports.ts'
+import { isLeftOut } from '../support/slow.ts'
 import { planCluster, runToEnd, temporaryDirectory } from './harness.ts'
 import { Writers } from './writers.ts'
 
@@ -58,6 +59,23 @@ test('SIGTERM ends the process within seconds with code 0, despite open streams 
   await node.startReady()
   await writers.stop()
   await writers.check(node)
+})
+
+test('a stop on a disk that hangs ends with code 1 and says why, and no write is lost', async (t) => {
+  if (isLeftOut(t)) return
+  const cluster = await planCluster(t, 1)
+  const node = cluster.node(0)
+  const hang = `import fs from 'node:fs'
+    const never = () => new Promise(() => setInterval(() => undefined, 1000))
+    process.on('SIGTERM', () => { fs.promises.open = fs.open = never })`
+  node.environment = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hang)}` }
+  await node.startReady()
+  await node.must('put', { key: bytes('a'), value: bytes('kept') })
+  assert.deepEqual(await node.end('SIGTERM'), { code: 1, signal: null })
+  assert.match(node.lastLogLines(2), /^quorate: the stop has not finished within 8 s/m)
+  node.environment = {}
+  await node.startReady()
+  assert.equal(messagesOf((await node.must('range', { key: bytes('a') })).kvs).length, 1)
 })
 
 test('a start fails with code 4 if another process uses the data directory or a port', async (t) => {

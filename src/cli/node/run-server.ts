@@ -22,13 +22,18 @@ export async function runServer(
 ): Promise<Server> {
   let server: Server | undefined
   let isStopping = false
+  const where = config.roleProcess === undefined ? '' : `the process ${config.roleProcess.name}: `
   const fail = (error: unknown): void => {
-    const where = config.roleProcess === undefined ? '' : `the process ${config.roleProcess.name}: `
     printMessage(`quorate: ${where}${messageOf(error)}\n`)
     process.exit(exitCodeOf(error))
   }
+  const giveUp = (timeoutMs: number): void => {
+    const cause = `the stop has not finished within ${timeoutMs / 1_000} s`
+    printMessage(`quorate: ${where}${cause}. The next start recovers as after a crash.\n`)
+    process.exit(exitCode.failed)
+  }
   const stop = (timeoutMs: number): void => {
-    setTimeout(() => process.exit(exitCode.failed), timeoutMs).unref()
+    setTimeout(giveUp, timeoutMs, timeoutMs).unref()
     if (isStopping) return
     isStopping = true
     stopping()
