@@ -97,7 +97,7 @@ for (const { release, growth } of upgrades) {
 
     for (const server of order) {
       const { node } = server
-      assert.equal((await node.end('SIGTERM')).code, 0)
+      await node.stop()
       node.build = undefined
       await node.startReady()
       await progress(`after the upgrade of ${node.name}`)
@@ -158,7 +158,7 @@ for (const { release, growth } of upgrades) {
 
     const upgraded: Server[] = []
     for (const server of order) {
-      assert.equal((await server.node.end('SIGTERM')).code, 0)
+      await server.node.stop()
       server.node.build = undefined
       await server.node.startReady()
       upgraded.push(server)

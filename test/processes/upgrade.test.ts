@@ -30,7 +30,7 @@ test('a rolling upgrade loses no acknowledged write, and its last step brings th
   await writers.more(200)
 
   const restartWith = async (node: ProcessNode, build: string): Promise<void> => {
-    assert.equal((await node.end('SIGTERM')).code, 0)
+    await node.stop()
     node.build = build
     await node.startReady()
     await writers.more(100)
@@ -59,7 +59,7 @@ test('a rolling upgrade loses no acknowledged write, and its last step brings th
   })
   assert.equal((await add(first, 'topic/a')).code, 'catalog-changed')
   assert.equal((await addFirstUser(first)).code, undefined)
-  assert.equal((await last.end('SIGTERM')).code, 0)
+  await last.stop()
   last.build = released
   last.start()
   assert.equal((await last.ended()).code, 3)
@@ -103,7 +103,7 @@ for (const release of chosenReleases.filter(({ features }) => features.includes(
     await progress('before the upgrade')
 
     for (const node of cluster.nodes) {
-      assert.equal((await node.end('SIGTERM')).code, 0)
+      await node.stop()
       await progress(`without ${node.name}`)
       node.build = undefined
       await node.startReady()
