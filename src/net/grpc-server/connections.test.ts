@@ -363,6 +363,43 @@ test('close sends GOAWAY, lets open calls finish and refuses new connections', a
   assert.equal(error.code, 'ECONNREFUSED')
 })
 
+for (const [moment, connection] of [
+  ['before its request is complete', 'close'],
+  ['before its response', 'close'],
+  ['within its response', 'keep-alive'],
+]) {
+  test(`close ends an HTTP/1 connection after the current response, if it comes ${moment}`, async (t) => {
+    let arrived = Promise.withResolvers<ServerResponse>()
+    const server = await startServer(t, echo, { closeGraceMs: 5_000 }, (_, response) =>
+      arrived.resolve(response),
+    )
+    const socket = await openSocket(t, server)
+    const received = socket.toArray()
+    const head = 'GET / HTTP/1.1\r\nhost: x\r\n'
+    const isIncomplete = moment === 'before its request is complete'
+    // The beginning of a second request arrives together with the first.
+    socket.write(`${head}\r\n${isIncomplete ? head : ''}`)
+    let response = await arrived.promise
+    if (isIncomplete) {
+      arrived = Promise.withResolvers()
+      await once(response.end('first'), 'close')
+    }
+    if (moment === 'within its response') response.flushHeaders()
+    const closed = server.listener.close()
+    if (isIncomplete) socket.write('\r\n')
+    response = await arrived.promise
+    response.end('last')
+    // Node itself closes an idle connection after five seconds.
+    await once(socket, 'end', { signal: AbortSignal.timeout(4_000) })
+    const text = (await received).join('')
+    assert.match(
+      text.slice(text.lastIndexOf('HTTP/1.1')),
+      new RegExp(`connection: ${connection}\r\n.*last`, 'is'),
+    )
+    await closed
+  })
+}
+
 test('close cancels calls that do not finish within the grace period', async (t) => {
   const cancelled = Promise.withResolvers<void>()
   const started = Promise.withResolvers<void>()

@@ -56,7 +56,7 @@ export interface GrpcServer {
    * if `isTlsOptional`.
    *
    * Closing the listener sends GOAWAY to all clients and ends streaming calls with UNAVAILABLE. Other open calls may finish
-   * within `closeGraceMs`. Throws `address-in-use` or `address-invalid`.
+   * within `closeGraceMs`, and so may HTTP/1 requests. Throws `address-in-use` or `address-invalid`.
    */
   listen(address: Address, tls?: TlsServer, isTlsOptional?: boolean): Promise<Listener>
   /** For calls that do not come over HTTP/2. */
@@ -167,6 +167,7 @@ async function startListening(
     return true
   })
   const server = createHttp1Server(shared)
+  const drainHttp1 = drainable(server)
   // The HTTP/1 server owns the port, so that it can enforce its own time limits. Its connection listener is removed here and
   // called only for connections that turn out to be HTTP/1.
   const [acceptHttp1, ...others] = server.listeners('connection')
@@ -195,7 +196,7 @@ async function startListening(
         address: { host: address.host, port: listening.port },
         async close() {
           listening.close()
-          server.closeIdleConnections()
+          drainHttp1()
         },
       }
     },
@@ -251,6 +252,28 @@ function createHttp1Server(shared: Shared): Server {
       request.socket.destroy()
     }
   })
+}
+
+/**
+ * The result closes each connection after its current response. Node closes only those that are idle, and would go on to serve
+ * the others.
+ */
+function drainable(server: Server): () => void {
+  const responses = new Set<ServerResponse>()
+  let isDraining = false
+  const makeLast = (response: ServerResponse): void => {
+    if (!response.headersSent) response.setHeader('connection', 'close')
+    response.on('close', () => response.req.socket.destroySoon())
+  }
+  server.prependListener('request', (_, response) => {
+    if (isDraining) makeLast(response)
+    else responses.add(response.on('close', () => responses.delete(response)))
+  })
+  return () => {
+    isDraining = true
+    for (const response of responses) makeLast(response)
+    server.closeIdleConnections()
+  }
 }
 
 function checkInterval(limits: GrpcLimits): number {
