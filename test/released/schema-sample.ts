@@ -105,6 +105,8 @@ export async function askRegistry<Body>(
 ): Promise<Body> {
   const response = await fetch(`http://${node.endpoint}/schema-registry/${path}`, {
     method,
+    // Up to 0.3.0, a stop waits up to five seconds for a connection that is kept alive. With a backup, it can run out of time.
+    headers: node.build === undefined ? {} : { connection: 'close' },
     body: request === undefined ? null : JSON.stringify(request),
     signal: AbortSignal.timeout(30_000),
   })

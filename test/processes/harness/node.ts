@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { setPriority } from 'node:os'
 import type { MethodName } from '../../support/etcd-messages.ts'
 import { type Answer, GrpcClient } from '../../support/grpc-client.ts'
 import { allKeys, bytes } from '../../support/keys.ts'
@@ -13,18 +12,6 @@ export interface HttpResponse {
   readonly code: number
   readonly type: string
   readonly text: string
-}
-
-/**
- * A stop has eight seconds, and a backup may take four of them. The rest is too short for a node that shares two cores equally
- * with a dozen busy processes of the tests. Without the permission, the priority stays as it is.
- */
-function preferProcess(pid: number): void {
-  try {
-    setPriority(pid, -10)
-  } catch (error) {
-    if ((error as { info?: { code?: string } }).info?.code !== 'EACCES') throw error
-  }
 }
 
 /** One member. It keeps its ports and its directory when its process restarts. */
@@ -143,7 +130,6 @@ export class ProcessNode {
 
   /** Sends SIGTERM and expects a clean stop. */
   async stop(): Promise<void> {
-    preferProcess(this.pid)
     const { code } = await this.end('SIGTERM')
     assert.equal(code, 0, `${this.name} has stopped with code ${code}:\n${this.lastLogLines(20)}`)
   }
