@@ -400,6 +400,22 @@ for (const [moment, connection] of [
   })
 }
 
+test('close lets all pipelined HTTP/1 requests of a connection finish', async (t) => {
+  const responses: ServerResponse[] = []
+  const arrived = Promise.withResolvers<void>()
+  const server = await startServer(t, echo, { closeGraceMs: 5_000 }, (_, response) => {
+    if (responses.push(response) === 2) arrived.resolve()
+  })
+  const socket = await openSocket(t, server)
+  const received = socket.toArray()
+  socket.write('GET / HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(2))
+  await arrived.promise
+  const closed = server.listener.close()
+  for (const [index, response] of responses.entries()) response.end(`body ${index}`)
+  assert.match((await received).join(''), /connection: keep-alive.*body 0.*connection: close.*body 1/is)
+  await closed
+})
+
 test('close cancels calls that do not finish within the grace period', async (t) => {
   const cancelled = Promise.withResolvers<void>()
   const started = Promise.withResolvers<void>()

@@ -255,23 +255,28 @@ function createHttp1Server(shared: Shared): Server {
 }
 
 /**
- * The result closes each connection after its current response. Node closes only those that are idle, and would go on to serve
- * the others.
+ * Returns a function that closes each connection after its open responses. Node closes only idle connections, and would go on to
+ * serve the others.
  */
 function drainable(server: Server): () => void {
-  const responses = new Set<ServerResponse>()
+  // The newest open response of each connection. Earlier ones of a pipeline must not close it.
+  const newest = new Map<Socket, ServerResponse | undefined>()
   let isDraining = false
   const makeLast = (response: ServerResponse): void => {
     if (!response.headersSent) response.setHeader('connection', 'close')
     response.on('close', () => response.req.socket.destroySoon())
   }
-  server.prependListener('request', (_, response) => {
+  server.prependListener('request', ({ socket }, response) => {
     if (isDraining) makeLast(response)
-    else responses.add(response.on('close', () => responses.delete(response)))
+    if (!newest.has(socket)) socket.on('close', () => newest.delete(socket))
+    newest.set(socket, response)
+    response.on('close', () => {
+      if (newest.get(socket) === response) newest.set(socket, undefined)
+    })
   })
   return () => {
     isDraining = true
-    for (const response of responses) makeLast(response)
+    for (const response of newest.values()) if (response !== undefined) makeLast(response)
     server.closeIdleConnections()
   }
 }
