@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import test from 'node:test'
+import test, { type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { createBatch } from '../../../../test/support/broker/batches.ts'
 import { DirectCalls } from '../../../../test/support/kafka/direct-calls.ts'
+import type { MemoryBroker } from '../../../../test/support/kafka/memory-broker.ts'
 import { silentLogger } from '../../../base/io/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
 import { errorCodes } from '../../codec/index.ts'
@@ -104,3 +105,51 @@ for (const code of ['outcome-unknown', 'timeout', 'overloaded', 'no-leader'] as 
     const { responses } = await calls.ask(fetchBatches, 'Fetch {topics: [{topic: jobs, partitions: [{}]}]}')
     assert.equal(responses[0]?.partitions[0]?.errorCode, errorCodes.notLeaderOrFollower)
   })
+
+/** One fetch that does not wait. `elect` runs during each of its first `elections` reads of the only record. */
+async function fetchDuringElections(
+  t: TestContext,
+  elections: number,
+  elect: (broker: MemoryBroker) => void,
+): Promise<{ errorCode: number | undefined; offsets: number[] | undefined }> {
+  const calls = new DirectCalls({ onHurry: () => () => undefined })
+  const { broker, time } = calls
+  const shares = new ShareHost({ broker, time, logger: silentLogger })
+  t.after(() => shares.stop())
+  Object.assign(calls.call, { shares })
+  const topic = await calls.createTopic('jobs')
+  await shares.open({ topic, partition: 0, group: 'work' })
+  await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
+  const read = broker.read.bind(broker)
+  let reads = 0
+  broker.read = async (...args) => {
+    const batches = await read(...args)
+    if (reads++ < elections) elect(broker)
+    return batches
+  }
+  const topics = `[{topicId: ${topic.id}, partitions: [{}]}]`
+  const request = `ShareFetch {groupId: work, memberId: ann, maxWaitMs: 0, topics: ${topics}}`
+  const partition = (await calls.ask(shareFetch, request)).responses[0]?.partitions[0]
+  return {
+    errorCode: partition?.errorCode,
+    offsets: partition?.acquiredRecords.map(({ firstOffset }) => firstOffset),
+  }
+}
+
+test('a leader that is elected again during a fetch delivers the records', async (t) => {
+  const outcome = await fetchDuringElections(t, 1, (broker) => broker.epoch++)
+  assert.deepEqual(outcome, { errorCode: errorCodes.none, offsets: [0] })
+})
+
+test('a leader that is replaced during a fetch says so', async (t) => {
+  const outcome = await fetchDuringElections(t, 1, (broker) => {
+    broker.epoch++
+    broker.leader = { id: 2, host: 'localhost', port: 9093 }
+  })
+  assert.deepEqual(outcome, { errorCode: errorCodes.notLeaderOrFollower, offsets: [] })
+})
+
+test('a fetch ends with a retriable error if there is an election during each read', async (t) => {
+  const outcome = await fetchDuringElections(t, Infinity, (broker) => broker.epoch++)
+  assert.deepEqual(outcome, { errorCode: errorCodes.notLeaderOrFollower, offsets: [] })
+})

@@ -8,7 +8,7 @@ import {
 } from '../../codec/index.ts'
 import type { DeliveredRecords, StoredBatch } from '../../share-groups/index.ts'
 import type { AbortedTransaction } from '../../state/index.ts'
-import { type Failure, failureOf, fetchErrorCode, none, Turn } from '../requests/index.ts'
+import { type Failure, failureOf, fetchErrorCode, none, refusal, Turn } from '../requests/index.ts'
 import {
   type HostedShare,
   isFailure,
@@ -37,6 +37,8 @@ const recordLimit = 1
 /** A member takes few records at a time, so more bytes would mostly be read in vain. */
 const readBytesMax = 1024 * 1024
 const deliveryCountMax = 0x7fff
+/** To read one partition, if an election or an administrator interferes. */
+const attemptsMax = 2
 
 /**
  * Delivers records that no other member holds. The request also acknowledges earlier ones. The response waits until both are
@@ -159,25 +161,37 @@ class ShareFetch {
     for (const [key, partition] of [...partitions]) {
       if (this.#turn.isOver()) await this.#turn.next()
       if (this.#recordsLeft <= 0 || this.#bytesLeft <= 0 || this.#session.isOver) return
-      const share = await openShare(this.#call, this.#session, partition)
-      if ('errorCode' in share) {
-        this.#resultOf(partition).failure = share
-        continue
-      }
-      try {
-        if (!(await this.#takeFrom(share, partition))) continue
-      } catch (error) {
-        // The records were deleted while they were read. The next attempt begins after them.
-        if (!isQuorateError(error, 'offset-out-of-range'))
-          this.#resultOf(partition).failure = failureOf(error, true)
-        continue
-      }
+      if (!(await this.#takeFromPartition(partition))) continue
       // The others come first next time.
       if (partitions.delete(key)) partitions.set(key, partition)
     }
   }
 
-  /** Returns whether there was something for the member. */
+  /** Returns whether there was something for the member. A share that is outdated meanwhile does not tell, and is opened again. */
+  async #takeFromPartition(partition: SessionPartition): Promise<boolean> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const share = await openShare(this.#call, this.#session, partition)
+      if ('errorCode' in share) {
+        this.#resultOf(partition).failure = share
+        return false
+      }
+      try {
+        if (await this.#takeFrom(share, partition)) return true
+      } catch (error) {
+        // The records were deleted while they were read. The next fetch begins after them.
+        if (!isQuorateError(error, 'offset-out-of-range'))
+          this.#resultOf(partition).failure = failureOf(error, true)
+        return false
+      }
+      if (share.isCurrent || this.#session.isOver) return false
+    }
+    this.#resultOf(partition).failure = refusal(
+      'notLeaderOrFollower',
+      'the partition changed while it was read',
+    )
+    return false
+  }
+
   async #takeFrom(hosted: HostedShare, partition: SessionPartition): Promise<boolean> {
     const { broker, time } = this.#call
     const { topic } = hosted.place
