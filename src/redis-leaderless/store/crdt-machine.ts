@@ -131,6 +131,8 @@ export class CrdtMachine implements StateMachine<void> {
     let [isFirst, hasMark] = [true, false]
     let isDurable: (() => boolean) | undefined
     let large: Uint8Array | undefined
+    // One buffer for all chunks, and copies that the reader frees: garbage would count against the memory budget.
+    const chunk = new ByteWriter(chunkBytes)
     return {
       appliedIndex,
       appliedTerm,
@@ -146,7 +148,7 @@ export class CrdtMachine implements StateMachine<void> {
           large = undefined
           return update
         }
-        const chunk = new ByteWriter(chunkBytes)
+        chunk.reset()
         if (!hasMark) writeMemberState(chunk, this.#acceptors, this.#writer)
         if (!hasMark && this.#placed.placement.version > 0) writePlacement(chunk, this.#placed.placement)
         hasMark = true
@@ -157,8 +159,8 @@ export class CrdtMachine implements StateMachine<void> {
             writeUpdate(chunk, next.value)
             if (before === 0 || chunk.size - before < sharedUpdateBytesMax) continue
             // A large update gets its own chunk: together with others it could exceed the 16 MiB of one.
-            large = chunk.view().subarray(before)
-            return chunk.view().subarray(0, before)
+            large = chunk.view().slice(before)
+            return chunk.view().slice(0, before)
           }
           const request = requests.next()
           if (request.done === true) break
@@ -166,6 +168,7 @@ export class CrdtMachine implements StateMachine<void> {
         }
         return chunk.size === 0 ? undefined : chunk.copy()
       },
+      givesChunks: true,
       // The chunks can have a part of a change: a renamed key under neither of its names. Only the log has the rest.
       isLogged: () => {
         isDurable ??= this.#followLog()

@@ -4,7 +4,7 @@ import { openStore, startMember, time } from '../../../test/support/local-store.
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { type Disk, silentLogger, unlimitedBudget } from '../../base/io/index.ts'
 import { createMemoryDisk } from '../../base/platform/index.ts'
-import { QuorateError, SeededRandom } from '../../base/util/index.ts'
+import { freeMemory, QuorateError, SeededRandom } from '../../base/util/index.ts'
 import { HybridClock, LoneValue } from '../../redis/clocks/index.ts'
 import { TooLargeError } from '../../redis/commands/index.ts'
 import { CrdtMap, slotOf } from '../../redis/crdt/index.ts'
@@ -132,6 +132,32 @@ test('a large value gets its own snapshot chunk, so that the largest one fits', 
     sizes.map((size) => Math.floor(size / 1_000)),
     [0, 10, 2_097, 20],
   )
+})
+
+test('a snapshot leaves no garbage in buffers, and its reader may free each chunk', () => {
+  const [data, restored] = [new CrdtMap(), new CrdtMap()]
+  for (let i = 0; i < 400; i++) {
+    const register = new LoneValue(1, 1, 'x'.repeat(i === 201 ? mebibyte : 50_000))
+    data.merge({ key: `{a}${i}`, part: 'string', field: '', register })
+  }
+  const readAll = (take: (chunk: Uint8Array) => void): void => {
+    const source = machineOn(data).openSnapshot()
+    for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) {
+      take(chunk)
+      if (source.givesChunks === true) freeMemory(chunk)
+    }
+  }
+  let [least, growth] = [Number.POSITIVE_INFINITY, 0]
+  readAll(() => {
+    const { arrayBuffers } = process.memoryUsage()
+    least = Math.min(least, arrayBuffers)
+    growth = Math.max(growth, arrayBuffers - least)
+  })
+  assert.ok(growth < 8 * mebibyte, `the buffers grew by ${growth} bytes`)
+
+  const sink = machineOn(restored).beginRestore()
+  readAll((chunk) => sink.write(chunk))
+  for (let i = 0; i < 400; i++) assert.equal(restored.digestOfKey(`{a}${i}`), data.digestOfKey(`{a}${i}`))
 })
 
 test('a node with little memory allows smaller transactions', async (t) => {
