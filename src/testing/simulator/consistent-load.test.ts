@@ -4,6 +4,7 @@ import { isLeftOut } from '../../../test/support/slow.ts'
 import { consistentPromises } from './checkers/check-consistent.ts'
 import type { AtomicCommand } from './checkers/consistent-history.ts'
 import { ConsistentSession } from './clients/consistent-session.ts'
+import { MachineClock } from './environment/index.ts'
 import { drawOptions, simulate, startQuorate } from './index.ts'
 import { healedPromises } from './loads/consistent-load.ts'
 
@@ -32,6 +33,13 @@ async function brokenPromises(t: TestContext, readLog: Read): Promise<string[]> 
   })
   return violations.map(({ promise }) => promise)
 }
+
+test('a run without faults of clocks sets each wall clock only at its start', async (t) => {
+  if (isLeftOut(t)) return
+  const setWall = t.mock.method(MachineClock.prototype, 'setWall')
+  assert.deepEqual(await brokenPromises(t, (session, command) => read.call(session, command)), [])
+  assert.equal(setWall.mock.callCount(), 3)
+})
 
 test('a replica that differs is reported, however often the final read is repeated', async (t) => {
   if (isLeftOut(t)) return

@@ -16,7 +16,7 @@ import {
 import type { Journal } from './journal.ts'
 import { maybeChanceOf } from './maybe-chances.ts'
 import { MoreGroups } from './more-groups.ts'
-import { type SimulationOptions, withoutConflicts } from './options.ts'
+import { hasClockFaults, type SimulationOptions, withoutConflicts } from './options.ts'
 import { PlacedServers } from './placed-servers.ts'
 import type { MachineResources, ServerMember, StartServer } from './server-interface.ts'
 import { damageEvents, TopicServers, topicFiles } from './topic-servers.ts'
@@ -391,7 +391,7 @@ export class SimulatedCluster {
     for (const node of this.nodes) {
       node.machine.resume()
       node.machine.clock.setRate(1)
-      this.shared?.correct(node.machine.clock)
+      if (hasClockFaults(this.options)) this.shared?.correct(node.machine.clock)
       node.machine.disk.clearFaults()
     }
     const { healsMajority, members } = this.options

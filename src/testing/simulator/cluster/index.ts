@@ -35,6 +35,7 @@ export {
   drawOptions,
   drawPlacedOptions,
   type FaultKind,
+  hasClockFaults,
   optionNames,
   type SimulationOptions,
   withImpatientClients,

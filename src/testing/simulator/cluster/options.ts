@@ -35,6 +35,11 @@ export const faultKinds = [
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
+/** Without these faults, no wall clock drifts or jumps, and the checkers of expiry rely on that. */
+export function hasClockFaults({ faults }: Pick<SimulationOptions, 'faults'>): boolean {
+  return faults.includes('clockRate') || faults.includes('wallJump')
+}
+
 /** Faults that fit short election timeouts and frequent changes of term. */
 const stormFaults = [
   'crash',

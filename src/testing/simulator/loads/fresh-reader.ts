@@ -1,6 +1,6 @@
 import type { Violation } from '../checkers/index.ts'
 import type { ConsistentSession } from '../clients/index.ts'
-import type { ClusterNode } from '../cluster/index.ts'
+import { type ClusterNode, hasClockFaults } from '../cluster/index.ts'
 import type { ExtraSetup } from './extra-load.ts'
 
 const promises = {
@@ -99,13 +99,9 @@ export class FreshReader {
       const facts = `${session.host} shows ${key} at ${cluster.scheduler.now.toFixed(1)}`
       if (goneCount > 0) this.violations.push({ promise: promises.back, facts })
       // The next leader goes on from the last committed time, and a follower measures the time since it has asked the leader.
-      else if (isDue && term === this.#latestTerm() && this.#areClocksSteady())
+      else if (isDue && term === this.#latestTerm() && !hasClockFaults(cluster.options))
         this.violations.push({ promise: promises.late, facts })
     }
-  }
-
-  #areClocksSteady(): boolean {
-    return !this.#setup.cluster.options.faults.some((kind) => kind === 'clockRate' || kind === 'wallJump')
   }
 
   #latestTerm(): number {
