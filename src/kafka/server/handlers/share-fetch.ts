@@ -167,7 +167,7 @@ class ShareFetch {
     }
   }
 
-  /** Returns whether there was something for the member. A share that is outdated meanwhile does not tell, and is opened again. */
+  /** Returns whether there was something for the member. A share that has become outdated is opened again. */
   async #takeFromPartition(partition: SessionPartition): Promise<boolean> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const share = await openShare(this.#call, this.#session, partition)
