@@ -8,17 +8,23 @@ import { silentLogger } from '../../../base/io/index.ts'
 import { QuorateError } from '../../../base/util/index.ts'
 import { errorCodes } from '../../codec/index.ts'
 import { ShareHost } from '../shares/share-host.ts'
+import type { Call } from './call.ts'
 import { fetchBatches } from './fetch.ts'
 import { shareFetch } from './share-fetch.ts'
 
-test('a hundred groups get their record with 32 reads at a time, and start no further request meanwhile', async (t) => {
-  const passOn = t.mock.fn(() => undefined)
-  const calls = new DirectCalls({ passOn, onHurry: () => () => undefined })
+/** A broker with share groups and an empty topic. */
+async function startShares(t: TestContext, differences: Partial<Call> = {}) {
+  const calls = new DirectCalls({ onHurry: () => () => undefined, ...differences })
   const { broker, time } = calls
   const shares = new ShareHost({ broker, time, logger: silentLogger })
   t.after(() => shares.stop())
   Object.assign(calls.call, { shares })
-  const topic = await calls.createTopic('jobs')
+  return { calls, broker, shares, topic: await calls.createTopic('jobs') }
+}
+
+test('a hundred groups get their record with 32 reads at a time, and start no further request meanwhile', async (t) => {
+  const passOn = t.mock.fn(() => undefined)
+  const { calls, broker, shares, topic } = await startShares(t, { passOn })
   const groups = Array.from({ length: 100 }, (_, at) => `group${at}`)
   for (const group of groups) await shares.open({ topic, partition: 0, group })
   await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
@@ -42,17 +48,12 @@ test('a hundred groups get their record with 32 reads at a time, and start no fu
 
 test('records do not count as delivered when their consumers give up before the slow saves end', async (t) => {
   let close = (): void => undefined
-  const calls = new DirectCalls({
+  const { calls, broker, shares, topic } = await startShares(t, {
     onHurry(listener) {
       close = listener
       return () => undefined
     },
   })
-  const { broker, time } = calls
-  const shares = new ShareHost({ broker, time, logger: silentLogger })
-  t.after(() => shares.stop())
-  Object.assign(calls.call, { shares })
-  const topic = await calls.createTopic('jobs')
   const hosted = await shares.open({ topic, partition: 0, group: 'work' })
   await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
   const fetch = async (): Promise<number[]> => {
@@ -83,12 +84,7 @@ test('records do not count as delivered when their consumers give up before the 
 
 for (const code of ['outcome-unknown', 'timeout', 'overloaded', 'no-leader'] as const)
   test(`after ${code}, a consumer gets an error for which Java's client fetches again`, async (t) => {
-    const calls = new DirectCalls({ onHurry: () => () => undefined })
-    const { broker, time } = calls
-    const shares = new ShareHost({ broker, time, logger: silentLogger })
-    t.after(() => shares.stop())
-    Object.assign(calls.call, { shares })
-    const topic = await calls.createTopic('jobs')
+    const { calls, broker, shares, topic } = await startShares(t)
     await shares.open({ topic, partition: 0, group: 'begun' })
     await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
     const fail = (): Promise<never> => Promise.reject(new QuorateError(code, 'the majority is silent'))
@@ -111,13 +107,9 @@ async function fetchDuringElections(
   t: TestContext,
   elections: number,
   elect: (broker: MemoryBroker) => void,
+  differences: Partial<Call> = {},
 ): Promise<{ errorCode: number | undefined; offsets: number[] | undefined }> {
-  const calls = new DirectCalls({ onHurry: () => () => undefined })
-  const { broker, time } = calls
-  const shares = new ShareHost({ broker, time, logger: silentLogger })
-  t.after(() => shares.stop())
-  Object.assign(calls.call, { shares })
-  const topic = await calls.createTopic('jobs')
+  const { calls, broker, shares, topic } = await startShares(t, differences)
   await shares.open({ topic, partition: 0, group: 'work' })
   await broker.append([{ topic, partition: 0, batch: createBatch(0) }])
   const read = broker.read.bind(broker)
@@ -152,4 +144,18 @@ test('a leader that is replaced during a fetch says so', async (t) => {
 test('a fetch ends with a retriable error if there is an election during each read', async (t) => {
   const outcome = await fetchDuringElections(t, Infinity, (broker) => broker.epoch++)
   assert.deepEqual(outcome, { errorCode: errorCodes.notLeaderOrFollower, offsets: [] })
+})
+
+test('a fetch does not read again after an election if its consumer has given up', async (t) => {
+  let close = (): void => undefined
+  const onHurry: Call['onHurry'] = (listener) => {
+    close = listener
+    return () => undefined
+  }
+  const elect = t.mock.fn((broker: MemoryBroker) => {
+    broker.epoch++
+    close()
+  })
+  await fetchDuringElections(t, Infinity, elect, { onHurry })
+  assert.equal(elect.mock.callCount(), 1)
 })

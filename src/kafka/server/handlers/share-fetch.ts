@@ -37,7 +37,7 @@ const recordLimit = 1
 /** A member takes few records at a time, so more bytes would mostly be read in vain. */
 const readBytesMax = 1024 * 1024
 const deliveryCountMax = 0x7fff
-/** To read one partition, if an election or an administrator interferes. */
+/** A fetch reads a partition again if an election or an administrator has made its share outdated. */
 const attemptsMax = 2
 
 /**
