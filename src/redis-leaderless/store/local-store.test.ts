@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { eventually } from '../../../test/processes/harness/eventually.ts'
 import { openStore, startMember } from '../../../test/support/local-store.ts'
 import { isLeftOut } from '../../../test/support/slow.ts'
 import { createMemoryDisk } from '../../base/platform/index.ts'
@@ -45,15 +46,22 @@ test('after a restart, every acknowledged write is there, also when snapshots ha
   assert.equal(await run(again, 'INCR counter'), ':401')
 })
 
-test('a few hundred large writes of one key do not stay in the log', async () => {
+test('a few hundred large writes of one key do not stay in the log', async (t) => {
   const disk = createMemoryDisk()
   const node = await startMember(disk)
+  t.after(() => node.stop())
   const store = await openStore(node)
   // Each fills a file of the log.
-  for (let round = 0; round < 200; round++) await run(store, `SET page ${'x'.repeat(60_000)}`)
-  await node.stop()
-  const { length } = await disk.list('/data/wal')
-  assert(length < 100, `${length} files`)
+  const write = (): Promise<string> => run(store, `SET page ${'x'.repeat(60_000)}`)
+  for (let round = 0; round < 200; round++) await write()
+  // On a disk in memory, a hundred writes can be faster than two snapshots. So they go on at the pace of the probe.
+  const shortLog = async (): Promise<true> => {
+    await write()
+    const { length } = await disk.list('/data/wal')
+    assert(length < 100, `${length} files`)
+    return true
+  }
+  await eventually('short log', shortLog, 10_000)
 })
 
 test('changes that come in one turn after the other share an entry, up to a time and a number', async (t) => {
