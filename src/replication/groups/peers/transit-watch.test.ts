@@ -21,10 +21,16 @@ test('a message on an idle connection is not held up', () => {
   assert.equal(connection().arrive(2_500, 2_501), false)
 })
 
-test('the old messages in the backlog of a partition are held up, and the recent ones are not', () => {
+test('the whole backlog of a partition is held up, and what is sent after it is not', () => {
   const { arrive } = connection()
-  const verdicts = [100, 500, 1_000, 1_900, 2_001].map((sentMs) => arrive(sentMs, Math.max(2_000, sentMs)))
-  assert.deepEqual(verdicts, [true, true, true, false, false])
+  const verdicts = [100, 1_450, 1_900, 1_990, 2_001].map((sentMs) => arrive(sentMs, Math.max(2_000, sentMs)))
+  assert.deepEqual(verdicts, [true, true, true, true, false])
+})
+
+test('the backlog of less than half a second is not held up', () => {
+  const { arrive } = connection()
+  const verdicts = [100, 300, 500].map((sentMs) => arrive(sentMs, 590))
+  assert.deepEqual(verdicts, [false, false, false])
 })
 
 test('a message that waits behind other bytes is not held up', () => {

@@ -9,6 +9,9 @@ const growthMsMax = 100
  *
  * A message counts only if the connection was silent while it was under way. One that waits behind other bytes on a slow link
  * would be just as late if it were sent again.
+ *
+ * The rest of a backlog is held up with its oldest message. The sender may have given up on the connection just after it sent the
+ * last one, and told the client so.
  */
 export class TransitWatch {
   /** This node's clock at an arrival, minus the peer's at the sending. */
@@ -16,6 +19,8 @@ export class TransitWatch {
   #heardMs = Number.NEGATIVE_INFINITY
   #silenceEndMs = Number.NEGATIVE_INFINITY
   #judgedMs = Number.NEGATIVE_INFINITY
+  /** On the peer's clock: the messages sent until then belong to a backlog that was held up. */
+  #heldUpUntilMs = Number.NEGATIVE_INFINITY
 
   /** Bytes have arrived. */
   heard(nowMs: number): void {
@@ -25,11 +30,12 @@ export class TransitWatch {
 
   /** For a message that those bytes have completed. `sentMs` is on the peer's monotonic clock. */
   wasHeldUp(sentMs: number): boolean {
-    const isHeldUp = this.#silenceEndMs - (sentMs + this.#usualOffsetMs) >= delayMsMin
+    const backlogEndMs = this.#silenceEndMs - this.#usualOffsetMs
+    if (backlogEndMs - sentMs >= delayMsMin) this.#heldUpUntilMs = Math.max(this.#heldUpUntilMs, backlogEndMs)
     // A backlog arrives at once, so it teaches nothing.
     const growthMs = Math.min(this.#heardMs - this.#judgedMs, growthMsMax)
     this.#usualOffsetMs = Math.min(this.#usualOffsetMs + growthMs, this.#heardMs - sentMs)
     this.#judgedMs = this.#heardMs
-    return isHeldUp
+    return sentMs < this.#heldUpUntilMs
   }
 }
