@@ -76,14 +76,24 @@ test('WATCH has one winner, and a pipeline keeps its order', () => {
   assert.deepEqual([check(1, 2), check(2, 1)], [[], [serializable]])
 })
 
+/** Tries to take the lock for 100 ms. The replies are the owner before, the expiry, and the time of the database. */
+function take(at: number, owner: string, replies: AtomicValue[]): AtomicCall {
+  return call(at, `SET @owner ${owner} NX GET PX 100; PEXPIRETIME @owner; XADD @clock`, replies)
+}
+
 test('a lock ends neither early nor late, never comes back, and the time of the server does not go back', () => {
-  const take = (at: number, owner: string, replies: AtomicValue[]): AtomicCall =>
-    call(at, `SET @owner ${owner} NX GET PX 100; PEXPIRETIME @owner`, replies)
-  const check = (...later: AtomicCall[]) => broken([take(0, 'a', [null, 1_100]), ...later])
-  assert.deepEqual(check(take(50, 'b', ['a', 1_100]), take(90, 'b', [null, 1_200])), [])
-  assert.deepEqual(check(call(10, 'RELEASE @owner a', [1]), take(20, 'b', [null, 1_120])), [])
-  assert.deepEqual(check(take(80, 'b', [null, 1_200])), [locks])
+  const check = (...later: AtomicCall[]) => broken([take(0, 'a', [null, 1_100, 1_000]), ...later])
+  assert.deepEqual(check(take(50, 'b', ['a', 1_100, 1_050]), take(90, 'b', [null, 1_200, 1_100])), [])
+  assert.deepEqual(check(call(10, 'RELEASE @owner a', [1]), take(20, 'b', [null, 1_120, 1_020])), [])
+  assert.deepEqual(check(take(80, 'b', [null, 1_200, 1_100])), [locks])
   assert.deepEqual(check(call(620, 'GET @owner', ['a'])), [locks])
   assert.deepEqual(check(call(90, 'GET @owner', [null]), call(100, 'GET @owner', ['a'])), [locks])
-  assert.deepEqual(check(take(200, 'b', [null, 1_099])), [locks])
+  assert.deepEqual(check(take(200, 'b', [null, 1_099, 999])), [locks])
+  assert.deepEqual(check(take(200, 'b', [null, 1_100, 999])), [locks])
+})
+
+test('an expiry may include what the time gains while it catches up, and no more', () => {
+  const check = (expiresAtMs: number) => broken([take(0, 'a', [null, expiresAtMs, 1_000])])
+  assert.deepEqual([1_099, 1_100, 1_101, 1_102].map(check), [[locks], [], [], [locks]])
+  assert.deepEqual(broken([take(0, 'a', [null, 1_101, 1_000]), take(200, 'b', [null, 1_100, 1_000])]), [])
 })

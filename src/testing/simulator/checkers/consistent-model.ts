@@ -103,8 +103,8 @@ interface Lock {
 }
 
 /**
- * A lock with a TTL. Its calls are `SET key owner NX GET PX ttl` with `PEXPIRETIME key`, `GET key`, and `RELEASE key owner`,
- * which stands for a script that deletes the key of this owner.
+ * A lock with a TTL. Its calls are `SET key owner NX GET PX ttl` with `PEXPIRETIME key` and a command that returns the time of
+ * the database, `GET key`, and `RELEASE key owner`, which stands for a script that deletes the key of this owner.
  */
 export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
   const free = { owner: null, endsFrom: 0, endsBy: Number.POSITIVE_INFINITY }
@@ -119,7 +119,7 @@ export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
       const mayLast = lock.owner !== null && calledAt <= lock.endsBy
       const mayBeFree = returnedAt >= lock.endsFrom
       const freed = { ...lock, ...free }
-      const [reply, expiresAtMs] = replies ?? []
+      const [reply, expiresAtMs, timeMs] = replies ?? []
       if (name === 'RELEASE') {
         if (lock.owner !== owner) return reply === 1 ? undefined : lock
         return (reply === 0 ? mayBeFree : mayLast) ? freed : undefined
@@ -128,11 +128,18 @@ export function lockModel(clockErrorMs: number): AtomicModel<Lock> {
       if (!mayBeFree) return undefined
       if (name === 'GET') return freed
       const ttlMs = Number(ttl)
-      const takenAtMs = replies === undefined ? lock.takenAtMs : Number(expiresAtMs) - ttlMs
+      const takenAtMs = replies === undefined ? lock.takenAtMs : Number(timeMs)
       if (takenAtMs < lock.takenAtMs) return undefined
+      if (replies !== undefined && !isExpiryOf(ttlMs, takenAtMs, Number(expiresAtMs))) return undefined
       const endsFrom = calledAt + ttlMs - clockErrorMs
       const endsBy = returnedAt + ttlMs + clockErrorMs + failoverLagMsMax
       return { owner, endsFrom, endsBy, takenAtMs }
     },
   }
+}
+
+/** The time of a database may run 0.5 % fast after a failover. An expiry is later by what the time gains until then. */
+function isExpiryOf(ttlMs: number, takenAtMs: number, expiresAtMs: number): boolean {
+  const gainMs = expiresAtMs - takenAtMs - ttlMs
+  return gainMs >= 0 && gainMs <= Math.ceil(ttlMs / 200)
 }

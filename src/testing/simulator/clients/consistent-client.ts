@@ -147,6 +147,9 @@ export class ConsistentClient {
     const commands = [
       ['SET', key, owner, 'NX', 'GET', 'PX', `${ttlMs}`],
       ['PEXPIRETIME', key],
+      // The first id of a stream has the time of the database. TIME has that of the node.
+      ['XADD', `${round}:clock`, '*', 'owner', owner],
+      ['DEL', `${round}:clock`],
     ]
     const taken = await session.perform({ round, commands }, this.#drawForm())
     if (taken.kind !== 'answered' || taken.replies[0] !== null || random.chance(0.4)) return

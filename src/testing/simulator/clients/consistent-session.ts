@@ -66,7 +66,7 @@ export class ConsistentSession {
   /** The reply to a read that is not recorded. Undefined if the connection ends. */
   async read(command: AtomicCommand): Promise<AtomicValue | undefined> {
     const [reply] = (await this.#send([command])) ?? []
-    return reply === undefined ? undefined : this.#valueOf(command[0] ?? '', plainOf(reply))
+    return reply === undefined ? undefined : this.#valueOf(command, plainOf(reply))
   }
 
   /** Sends the call before it returns, so calls that are not awaited form a pipeline. */
@@ -97,11 +97,11 @@ export class ConsistentSession {
     if (all.some(isRefusal)) this.connection.close('it must log in')
     if (error !== undefined) return { kind: 'failed', error }
     const replies = form === 'command' ? [last] : (last as readonly Reply[])
-    const values = commands.map(([name = ''], i) => this.#valueOf(name, plainOf(replies[i] ?? null)))
+    const values = commands.map((command, i) => this.#valueOf(command, plainOf(replies[i] ?? null)))
     return { kind: 'answered', returnedAt: this.#setup.scheduler.now, replies: values }
   }
 
-  #valueOf(name: string, reply: AtomicValue): AtomicValue {
+  #valueOf([name, key = '']: AtomicCommand, reply: AtomicValue): AtomicValue {
     if (reply === null || (typeof reply === 'string' && reply.startsWith('-'))) return reply
     switch (name) {
       case 'GET':
@@ -109,6 +109,7 @@ export class ConsistentSession {
       case 'BLPOP':
         return itemAt(reply, 1)
       case 'XADD':
+        return key.endsWith(':clock') ? Number.parseInt(String(reply), 10) : 'OK'
       case 'PUBLISH':
         return 'OK'
       case 'XRANGE':
