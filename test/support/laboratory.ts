@@ -160,9 +160,22 @@ function sweepOrphans(): void {
     return owner !== undefined && !existsSync(`/proc/${owner}`)
   })
   for (const name of orphans) {
-    const pids = execFileSync('ip', ['netns', 'pids', name], { encoding: 'utf8' })
-    for (const pid of pids.split('\n').filter((line) => line !== '')) process.kill(Number(pid), 'SIGKILL')
-    ip('netns', 'del', name)
+    unlessGone(() => {
+      const pids = execFileSync('ip', ['netns', 'pids', name], { encoding: 'utf8', stdio: 'pipe' })
+      for (const pid of pids.split('\n').filter((line) => line !== ''))
+        unlessGone(() => process.kill(Number(pid), 'SIGKILL'))
+      ip('netns', 'del', name)
+    })
   }
-  for (const bridge of new Set(orphans.map((name) => name.replace(/n\d+$/, '')))) ip('link', 'del', bridge)
+  for (const bridge of new Set(orphans.map((name) => name.replace(/n\d+$/, ''))))
+    unlessGone(() => ip('link', 'del', bridge))
+}
+
+/** Laboratories that start at the same time remove the same orphans. A namespace that is being removed is an invalid argument. */
+function unlessGone(remove: () => void): void {
+  try {
+    remove()
+  } catch (error) {
+    if (!/ESRCH|No such (file|device)|Cannot find device|Invalid argument/.test(String(error))) throw error
+  }
 }
