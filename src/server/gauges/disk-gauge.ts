@@ -25,8 +25,11 @@ export function createDiskGauge(
     time,
   )
   const everything = new DirectorySize(directories.slice(0, 1), time)
-  /** If the file system has less free space than this, the last walk may be a level behind, however long it took. */
-  let staleBelowBytes = 0
+  /**
+   * Once the free space of the file system has changed by more than the margin, the last walk may be a level behind, however
+   * long it took. A gain counts, too: what another program deletes hides what this node writes.
+   */
+  let walk = { volumeBytes: 0, marginBytes: 0 }
   return async () => {
     const volumeBytes = await disk.freeBytes(dataDirectory).catch(() => undefined)
     if (volumeBytes === undefined) return undefined
@@ -34,13 +37,13 @@ export function createDiskGauge(
     // Far from any limit, the reserve hardly matters. That saves a walk over the files of all partitions.
     const isAmple =
       diskBudgetBytes === Number.POSITIVE_INFINITY && volumeBytes > 2 * (diskReserveBytesMax + snapshotBytes)
-    if (volumeBytes < staleBelowBytes) everything.forget()
+    if (Math.abs(volumeBytes - walk.volumeBytes) > walk.marginBytes) everything.forget()
     const isNew = everything.isDue(0)
     const usedBytes = isAmple ? 0 : (await everything.read(0)).totalBytes
     const freeBytes = Math.max(0, Math.min(volumeBytes, diskBudgetBytes - usedBytes))
     const capacityBytes = Math.min(volumeBytes + usedBytes, diskBudgetBytes)
     const reserveBytes = diskReserveBytes({ capacityBytes, segmentBytes, snapshotBytes })
-    if (isNew) staleBelowBytes = volumeBytes - Math.max(segmentBytes, freeBytes - reserveBytes) / 2
+    if (isNew) walk = { volumeBytes, marginBytes: Math.max(segmentBytes, freeBytes - reserveBytes) / 2 }
     return { freeBytes, reserveBytes, volumeFreeBytes: volumeBytes }
   }
 }
