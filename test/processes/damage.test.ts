@@ -132,9 +132,11 @@ test('a start names the damaged bytes of a file, or rebuilds the file', async (t
     async () => {
       restore()
       makePagesNewer(node)
-      await node.startReady()
-      // The process crashes at the next commit of the store, perhaps before it answers.
-      await node.must('put', { key: bytes('last'), value: bytes('in the log') }).catch(() => undefined)
+      // The process crashes at the first commit of the store. Its own writes can cause that before it is ready.
+      await node
+        .startReady()
+        .then(() => node.must('put', { key: bytes('last'), value: bytes('in the log') }))
+        .catch(() => undefined)
       assert.notEqual((await node.ended()).signal, null)
       await node.startReady()
       assert.match(node.program.stderr, /store-damaged.*newer than its root/)
