@@ -145,9 +145,12 @@ for (const shape of ['a voter', 'a voter with role processes', 'a data node'] as
     assert.equal(await isLeading(), false)
     assert.equal((await short.http('/readyz')).code, 200)
     assert.match((await short.http('/metrics')).text, /^quorate_node_sick\{cause="disk-space"\} 1$/m)
-    const canStop = (name: string) => runToEnd(['members', 'can-stop', name, `--endpoints=${first.endpoint}`])
+    const canStop = (...args: string[]) =>
+      runToEnd(['members', 'can-stop', ...args, `--endpoints=${first.endpoint}`])
     const { stdout, stderr } = await canStop(first.name)
     assert.match(stdout + stderr, new RegExp(`would depend on a sick node \\(${short.name}: disk-space\\)`))
-    assert.equal((await canStop(short.name)).code, 0)
+    // Replicas may still be moving, because the data node has only just joined.
+    const verdict = await canStop(short.name, '--wait=15s')
+    assert.equal(verdict.code, 0, verdict.stdout + verdict.stderr)
   })
 }
