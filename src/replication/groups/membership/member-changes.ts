@@ -87,6 +87,8 @@ export class MemberChanges {
   /** This leader is promoting a learner that has caught up. */
   #isPromoting = false
   readonly #removal: MemberRemoval
+  /** Completes the pending calls that remove this member. */
+  readonly #ownRemovals = new Set<() => void>()
 
   constructor(options: MemberChangesOptions) {
     this.#options = options
@@ -111,8 +113,24 @@ export class MemberChanges {
   }
 
   async remove(id: NodeId, options: WriteOptions): Promise<readonly Member[]> {
-    await this.#change({ kind: 'remove', id }, options)
-    return this.members()
+    await new Promise<void>((resolve, reject) => {
+      if (id === this.#options.raft.id) this.#ownRemovals.add(resolve)
+      this.#change({ kind: 'remove', id }, options)
+        .then(resolve, reject)
+        .finally(() => this.#ownRemovals.delete(resolve))
+    })
+    return this.members().filter((member) => member.id !== id)
+  }
+
+  /**
+   * A peer has applied the removal of this member, which may never hear of that commit. Completes the calls that asked for the
+   * removal here, and returns whether there were any.
+   */
+  confirmOwnRemoval(): boolean {
+    const calls = [...this.#ownRemovals]
+    this.#ownRemovals.clear()
+    for (const complete of calls) complete()
+    return calls.length > 0
   }
 
   async update(id: NodeId, peerUrls: readonly string[], options: WriteOptions): Promise<readonly Member[]> {

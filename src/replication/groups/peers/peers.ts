@@ -24,6 +24,7 @@ import {
   findByUrls,
   findMember,
   findPeer,
+  type MemberChanges,
   type MemberList,
   type MemberRecord,
 } from '../membership/index.ts'
@@ -64,6 +65,7 @@ export interface MemberSource {
   /** The list as of the last applied entry. */
   readonly appliedMembers: MemberList
   readonly removedMembers: readonly NodeId[]
+  readonly changes: Pick<MemberChanges, 'confirmOwnRemoval'>
   readBarrier(options: CallOptions): Promise<void>
 }
 
@@ -465,6 +467,8 @@ export class Peers {
     }
     // Data members are only removed by an operator, and have no list of their own that could disagree.
     if (reason === 'removed' && (this.#options.identity.isDataMember === true || this.#isRemoved())) {
+      // A client that asked this member for its removal gets the response first. The next refusal ends the node.
+      if (this.#source?.changes.confirmOwnRemoval() === true) return
       failed(
         new QuorateError(
           'member-not-found',
