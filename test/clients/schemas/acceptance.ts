@@ -150,13 +150,14 @@ test('serializers for Python and Node share schemas, while a node dies, and afte
   cluster.send('SIGTERM')
   await cluster.ended()
 
-  await t.test('a restored cluster has all ids, and starts although port 8081 is taken', async (t2) => {
+  await t.test('a restored cluster has all ids, and clients pass over a URL that fails', async (t2) => {
     const data = join(directory, 'second')
     await quorate('backup', 'restore', backup, '--cluster', `--data-dir=${data}`)
     const other = createServer((socket) => socket.destroy()).listen(ports[0], '127.0.0.1')
     t2.after(() => void other.close())
-    cluster = await startCluster(t, data)
-    assert.ok(cluster.stdout.includes(`Schemas:   ${allUrls.slice(1).join()}`), cluster.stdout)
+    const moved = ['http://127.0.0.1:28082', ...allUrls.slice(1)].join()
+    cluster = await startCluster(t, data, `--listen-schema-registry-urls=${moved}`)
+    assert.ok(cluster.stdout.includes(`Schemas:   ${moved}`), cluster.stdout)
     assert.deepEqual(await call('schemas?deleted=true'), saved)
     assert.equal((await call('subjects/next/versions', { schema: '"bytes"' })).id, lastId + 1)
     const records = await kafkajsClient(brokers).read(topic, written.length)
@@ -183,8 +184,12 @@ test('serializers for Python and Node share schemas, while a node dies, and afte
   )
 })
 
-async function startCluster(t: TestContext, directory: string): Promise<Program> {
-  const cluster = startProgram(['cluster', `--data-dir=${directory}`])
+async function startCluster(
+  t: TestContext,
+  directory: string,
+  ...flags: readonly string[]
+): Promise<Program> {
+  const cluster = startProgram(['cluster', `--data-dir=${directory}`, ...flags])
   t.after(() => cluster.kill())
   await cluster.printed('Ctrl-C stops')
   return cluster
