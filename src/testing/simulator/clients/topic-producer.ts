@@ -17,6 +17,12 @@ import type { ClientTime } from '../environment/index.ts'
 import type { KafkaCall } from './kafka-connection.ts'
 import { serverTimeoutMs, type TopicClient, topicName } from './topic-client.ts'
 
+/**
+ * Three days before the simulated clocks begin. A broker refuses a record from more than an hour ahead, and deletes one after a
+ * week. So neither happens when its clock jumps.
+ */
+export const recordTimestamp: number = 1_700_000_000_000 - 3 * 86_400_000
+
 export const produce: KafkaCall<ProduceRequest, ProduceResponse> = {
   apiKey: apiKeys.produce,
   apiVersion: 9,
@@ -128,7 +134,7 @@ export class TopicProducer {
     const baseSequence = this.#sequences[partition] ?? 0
     const numbers = isNumbered ? { producerId: this.#producerId, producerEpoch: 0, baseSequence } : {}
     const records = values.map((value) => ({ value: utf8Encode(value) }))
-    const bytes = writeBatch(records, { timestamp: 1_700_000_000_000, ...numbers })
+    const bytes = writeBatch(records, { timestamp: recordTimestamp, ...numbers })
     this.#sequences[partition] = baseSequence + recordCount
     sent.push(record)
     const number = this.#batchCounts[partition] ?? 0

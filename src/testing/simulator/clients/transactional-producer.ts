@@ -15,7 +15,14 @@ import {
 import type { OffsetCall, SentBatch, SentTransaction, Violation } from '../checkers/index.ts'
 import type { ClientTime } from '../environment/index.ts'
 import { coordinatorOf, type TopicClient, topicName } from './topic-client.ts'
-import { initProducerId, nameOf, passingCodes, produce, produceRequest } from './topic-producer.ts'
+import {
+  initProducerId,
+  nameOf,
+  passingCodes,
+  produce,
+  produceRequest,
+  recordTimestamp,
+} from './topic-producer.ts'
 
 const addPartitions = {
   apiKey: apiKeys.addPartitionsToTxn,
@@ -221,7 +228,7 @@ export class TransactionalProducer {
       sequences[partition] = baseSequence + values.length
       const batch = writeBatch(
         values.map((value) => ({ value: utf8Encode(value) })),
-        { timestamp: 1_700_000_000_000, ...producer, baseSequence, isTransactional: true },
+        { timestamp: recordTimestamp, ...producer, baseSequence, isTransactional: true },
       )
       const request = produceRequest(partition, batch, transactionalId)
       const { errorCode, baseOffset } = await this.#repeat(async () => {
