@@ -113,7 +113,7 @@ test('a wait does not count against a client that has closed without waiting, bu
   )
 })
 
-test('a write that is read after a stall is as old as the stall, and is late until its node is cut off', () => {
+test('a write that is read after a stall is as old as the stall, also if its node is cut off later', () => {
   const story = new Story()
   const stalledMs = story.time.monotonicMs() + tickMs
   story.time.advance(1_000)
@@ -124,7 +124,13 @@ test('a write that is read after a stall is as old as the stall, and is late unt
   story.guard.delay()
   assert.equal(story.guard.lateSinceMs(story.time.monotonicMs()), stalledMs)
   story.run(tickMs, [0])
-  assert.equal(story.guard.lateSinceMs(story.time.monotonicMs()), undefined)
+  assert.equal(story.guard.lateSinceMs(story.time.monotonicMs()), stalledMs)
+  story.read()
+  assert.equal(
+    story.guard.lateSinceMs(story.time.monotonicMs()),
+    undefined,
+    'a partition may have held these bytes',
+  )
 })
 
 test('a write does not outlast a partition that may have hidden the close of its client', () => {

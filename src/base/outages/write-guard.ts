@@ -156,11 +156,11 @@ export class WriteGuard {
   }
 
   /**
-   * When the write was sent, if it is late: `check` would say `left`, but this node has not been cut off since. It can undo only
-   * the writes that have run after that time.
+   * When the write was sent, if it is late: `check` would say `left`, but no partition has held it up before it was read. It can
+   * undo only the writes that have run after that time.
    */
   lateSinceMs(nowMs: number): number | undefined {
-    if (!this.#caller.hasLeft() || this.#sentMs <= this.#outages.cutOffAtMs) return undefined
+    if (!this.#caller.hasLeft() || this.#sentMs === Number.NEGATIVE_INFINITY) return undefined
     return this.isDelayed(nowMs) && !this.#isFinished ? this.#sentMs : undefined
   }
 
