@@ -264,8 +264,8 @@ export class StoreFlusher<Result> {
   #lastFlushMs: number
   #durableIndex: number
   #isDiskFull = false
-  /** The batch under way is not needed, because its store is about to be cleared. */
-  #isBatchObsolete = false
+  /** From `settle` until `replaced`. The install commits for itself meanwhile. */
+  #isDiscarded = false
   #isStopped = false
   /** Callers of `reach`. */
   #waiting: { readonly index: number; resolve(): void; reject(error: unknown): void }[] = []
@@ -329,25 +329,26 @@ export class StoreFlusher<Result> {
   }
 
   /**
-   * Resolves when no commit is running. The caller must then discard the state, because a batch that the store has no room for
-   * is given up: only the next state may make that room. Files outlive the state, so their batch is completed.
+   * Resolves when no commit is running, and none starts until `replaced`. The caller must discard the state, because a batch that
+   * the store has no room for is given up: only the next state may make that room. Files outlive the state, so their batch is
+   * completed.
    */
   async settle(): Promise<void> {
-    this.#isBatchObsolete = this.#options.files === undefined
+    this.#isDiscarded = true
     await this.#underWay
   }
 
   /** A snapshot that ends at `index` has replaced the state in the store. */
   replaced(index: number): void {
+    this.#isDiscarded = false
     this.#durableIndex = index
     this.#resolveWaiting()
   }
 
   /** Returns false if there is nothing to commit, or if the last batch has failed. */
   #start(): boolean {
-    const taken = this.#options.machine.takeBatch()
+    const taken = this.#isDiscarded ? undefined : this.#options.machine.takeBatch()
     if (taken === undefined) return false
-    this.#isBatchObsolete = false
     this.#lastFlushMs = this.#options.time.monotonicMs()
     this.#underWay = this.#commit(taken).finally(() => {
       this.#underWay = undefined
@@ -367,7 +368,7 @@ export class StoreFlusher<Result> {
           this.#options.failed(error)
           return
         }
-        if (this.#isBatchObsolete) {
+        if (this.#isDiscarded && this.#options.files === undefined) {
           this.#setDiskFull(false)
           return
         }

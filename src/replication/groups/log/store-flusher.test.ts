@@ -214,3 +214,21 @@ test('a caller waits until an entry is durable, or learns that the group has sto
   flusher.rejectWaiting()
   await assert.rejects(stopped, { code: 'stopped' })
 })
+
+test('while the state is replaced, no commit starts for a caller that waits', async () => {
+  const { flusher, commits, apply } = createFlusher({})
+  apply(5)
+  flusher.poll()
+  apply(1)
+  const reached = flusher.reach(16)
+  const ended = flusher.settle()
+  commits[0]?.resolve()
+  await ended
+  flusher.flush()
+  assert.equal(commits.length, 1)
+  flusher.replaced(16)
+  await reached
+  apply(5)
+  flusher.poll()
+  assert.equal(commits.length, 2)
+})
