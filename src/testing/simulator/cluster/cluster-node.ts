@@ -49,6 +49,8 @@ export interface Membership {
   data: object
   /** `wiped`: a used data directory was lost, and the others must reject the old identity. `refused`: they did. */
   wipe: 'none' | 'wiped' | 'refused'
+  /** The server has written its name and its build into the member list. */
+  isPublished: boolean
   /** The removal was requested. The server may stop by itself when it learns of it. */
   isRemoved: boolean
   /** Every start forces a new cluster. */
@@ -62,6 +64,7 @@ export function newMembership(options: Pick<Membership, 'memberId' | 'members' |
     port: peerPort,
     data: {},
     wipe: 'none',
+    isPublished: false,
     isRemoved: false,
     isForced: false,
   }

@@ -154,6 +154,7 @@ export class SimulatedCluster {
         log: (level: LogLevel, event: string, fields?: LogFields) => {
           this.mark(event)
           this.#markDetails(event, fields)
+          if (event === 'member-published') membership.isPublished = true
           if (typeof fields?.group === 'number') this.placed?.stepped(event, fields.group)
           if (damageEvents.includes(event) && !node.isDamaged) this.#foundDamage(node, fields)
           this.#journal?.logged(this.scheduler.now, node.name, level, event, fields)
@@ -363,8 +364,14 @@ export class SimulatedCluster {
   async upgrade(isOver: () => boolean): Promise<void> {
     this.#isUpgrading = true
     const version = 1 + Math.max(...this.nodes.map((node) => node.version))
+    // The cluster version can rise without a member that has not published itself, whose old build would then stop.
     for (const node of this.nodes) {
-      // The cluster version can rise without a node that has never started, so each gets the build for its next start.
+      if (node.membership?.isPublished !== false || node.membership.isDataMember) continue
+      node.version = version
+      this.kill(node)
+      this.restart(node)
+    }
+    for (const node of this.nodes) {
       node.version = version
       if (node.membership === undefined || isOver()) continue
       if (this.#random.chance(0.7)) await this.stop(node)
