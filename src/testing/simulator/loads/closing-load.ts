@@ -51,13 +51,15 @@ export class ClosingLoad {
   }
 
   async finish(): Promise<void> {
+    // A full queue refuses writes, whoever has sent them. The node's own commands need room in it too.
+    if (this.#cluster.options.tuning.queueMax <= 2 * writesMax) return
     for (const writer of this.#writers)
       for (let round = 0; round < roundCount; round++)
         await this.#round(writer, this.#random.pick(disturbances))
   }
 
   async #round(writer: ClosingWriter, disturbance: Disturbance): Promise<void> {
-    const { scheduler, brokers, options } = this.#cluster
+    const { scheduler, brokers } = this.#cluster
     const random = this.#random
     const leaders = this.#leaders()
     await scheduler.wait(calmMs)
@@ -67,11 +69,7 @@ export class ClosingLoad {
     const node = writer.isForwarded ? random.pick(brokers) : leader
     const connection = await writer.connect(node)
     if (connection === undefined) return
-    // A full queue refuses writes, whoever has sent them.
-    const [sent, ending] = [
-      random.between(1, Math.min(writesMax, options.tuning.queueMax) + 1),
-      random.pick(['end', 'destroy'] as const),
-    ]
+    const [sent, ending] = [random.between(1, writesMax + 1), random.pick(['end', 'destroy'] as const)]
     const name = `${writer.name} at ${node.name}, ${disturbance}, ${ending}`
     this.#journal?.fault(scheduler.now, name)
     const disturbed = this.#disturb(disturbance, writer, leader)
