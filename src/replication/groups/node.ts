@@ -33,7 +33,9 @@ import {
   forceGroup,
   forceNewCluster,
   hasMark,
+  hasOnlyFormerVoters,
   type Identity,
+  isAlone,
   newestMembers,
   OldCopyWatch,
   requireMemberData,
@@ -453,12 +455,12 @@ class RunningNode<Result> implements QuorateNode<Result> {
       await backend?.commit(restored.batch)
       machine.flushed()
     }
+    const newest = present(restore.configurations.at(-1), 'a group has a configuration')
     const isForced =
       isForceAsked === true &&
       definition.placement?.() === undefined &&
       restore.configurations.every(({ configuration }) => epochOf(configuration.context) === 0) &&
-      isAlone(first.raftView.configuration, nodeId) &&
-      !isAlone(present(restore.configurations.at(-1), 'a group has a configuration').configuration, nodeId)
+      hasOnlyFormerVoters(newest.configuration, first.raftView.configuration, nodeId)
     const group = new ReplicatedGroup<GroupResult>({
       ...this.#groupBasics(number, limits),
       logger,
@@ -656,10 +658,6 @@ class RunningNode<Result> implements QuorateNode<Result> {
     // During `openNode`, the caller gets the error from that call.
     if (this.#isOpen) this.#options.failed(error)
   }
-}
-
-function isAlone({ voters, outgoing }: Configuration, nodeId: NodeId): boolean {
-  return outgoing.length === 0 && voters.length === 1 && voters[0] === nodeId
 }
 
 /** The state of a group is damaged, and no other replica exists. */

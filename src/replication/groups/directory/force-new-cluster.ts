@@ -101,6 +101,22 @@ export function clearForcedEnd(disk: Disk, dataDirectory: string, { term, index 
   return clearMark(disk, dataDirectory, `forced-after-${term}-${index}`)
 }
 
+/**
+ * Whether another group still has the voters of the old cluster. `core` is the configuration of group 0. A new member can vote
+ * in other groups while it is a learner in group 0, and can then have acknowledged entries that this member lacks.
+ */
+export function hasOnlyFormerVoters(group: Configuration, core: Configuration, nodeId: NodeId): boolean {
+  if (isAlone(group, nodeId) || !isAlone(core, nodeId)) return false
+  const members = decodeMemberList(core.context)
+  return [...group.voters, ...group.outgoing].every(
+    (id) => id === nodeId || findPeer(members, id) === undefined,
+  )
+}
+
+export function isAlone({ voters, outgoing }: Configuration, nodeId: NodeId): boolean {
+  return outgoing.length === 0 && voters.length === 1 && voters[0] === nodeId
+}
+
 /** Makes this member the only voter of another group, after `forceNewCluster` did so for group 0. */
 export async function forceGroup(
   options: Pick<ForceOptions, 'log' | 'group' | 'restore'>,

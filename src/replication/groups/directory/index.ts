@@ -12,6 +12,8 @@ export {
   clearForcedMark,
   forceGroup,
   forceNewCluster,
+  hasOnlyFormerVoters,
+  isAlone,
   readForcedEnd,
   requireMemberData,
   termsAhead,
