@@ -65,6 +65,7 @@ function callTargets(): FuzzTarget[] {
     user: 'ann',
     isInternal: false,
     isStructured: true,
+    isJoined: false,
     isNoLoop: true,
     isNoTouch: true,
     tracksScripts: false,

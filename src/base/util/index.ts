@@ -43,6 +43,7 @@ export {
 export { freeMemory } from './free-memory.ts'
 export { type ClusterId, compareIds, formatId, type LeaseId, type NodeId, noNode } from './ids.ts'
 export { type JsonShape, parseShaped, shapeProblem } from './json-shape.ts'
+export { allocateView, copyBetween, type MemoryView } from './memory-view.ts'
 export { nearest } from './nearest.ts'
 export { PendingMap } from './pending-map.ts'
 export { SeededRandom } from './random.ts'

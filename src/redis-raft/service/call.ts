@@ -11,8 +11,6 @@ export interface Call extends PipelineCall {
   readonly accessCount: number
   /** It comes from the node itself, and needs no permission. */
   readonly isInternal: boolean
-  /** The caller reads the replies. Otherwise they may come back as bytes for the client. */
-  readonly isStructured: boolean
   /** The node of the client knows that database 0 is consistent. */
   readonly hasDatabaseZero: boolean
   /** It may block, and has waited before. So its client may have left long after it sent the request. */

@@ -285,6 +285,7 @@ function readCallHead(reader: ByteReader, batches: readonly Batch[]): Call {
     version: (flags & 1) === 0 ? 2 : 3,
     isInternal: (flags & 2) !== 0,
     isStructured: (flags & 4) !== 0,
+    isJoined: false,
     isNoLoop: (flags & 8) !== 0,
     tracksScripts: (flags & 16) !== 0,
     hasDatabaseZero: (flags & 32) !== 0,

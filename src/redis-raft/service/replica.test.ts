@@ -20,7 +20,7 @@ test('a command that needs too much memory gives up, unless it has begun to writ
   replica.begin(1_000, true)
   const database = replica.databases()(0)
   const reply = (line: string): Reply => finish(database.start(new Request(line.split(' '))))
-  reply(`RPUSH list ${Array.from({ length: 200 }, (_, at) => at).join(' ')}`)
+  reply(`RPUSH list ${Array.from({ length: 200 }, (_, at) => `${at}`.padStart(200, '0')).join(' ')}`)
   reply('SET target kept')
   isTooLarge = true
   for (const line of ['SORT list', 'SORT list STORE target', 'LRANGE list 0 -1'])

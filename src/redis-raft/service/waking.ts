@@ -10,11 +10,7 @@ type Awaits = (databaseNumber: number, key: string) => boolean
 export function mayWake({ batches, databaseNumber }: Call, awaits: Awaits): boolean {
   const wakes = (request: Request): boolean =>
     request.command.access !== 'read' &&
-    keysOf(request).some((key) => awaits(databaseNumber, key)) &&
+    request.routingKeys.some((key) => awaits(databaseNumber, key)) &&
     (request.command.kind === 'script' || request.command.flags.has('wakes') || mayGrow(request.args))
   return batches.some(({ requests }) => requests.some(wakes))
-}
-
-function keysOf(request: Request): readonly string[] {
-  return request.isQuick ? request.args.slice(1, 2) : request.routingKeys
 }

@@ -11,6 +11,7 @@ import {
   isReady,
   ok,
   type Replies,
+  type ReplyForm,
   type Request,
   spansShards,
   watchBroken,
@@ -51,8 +52,9 @@ export class ShardedStore implements ConsistentStore {
     this.#client = client
   }
 
-  execute(batches: readonly Batch[], done: Done, form?: Form): void {
-    done(this.#route(batches, form))
+  execute(batches: readonly Batch[], done: Done, form?: ReplyForm): void {
+    // The replies of several shards are put back into the order of their requests.
+    done(this.#route(batches, form === 'joined' ? undefined : form))
   }
 
   #route(batches: readonly Batch[], form: Form): Replies {

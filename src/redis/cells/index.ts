@@ -18,5 +18,14 @@
 export { CellIndex } from './cell-index.ts'
 export { Cells, costOf, type Dropped } from './cells.ts'
 export { copyRange } from './copy-range.ts'
-export { endOfText, ItemReader, putNumber, putSize, putText, sizeOfNumber, sizeOfText } from './items.ts'
+export {
+  endOfText,
+  ItemReader,
+  putNumber,
+  putSize,
+  putText,
+  sizeOfNumber,
+  sizeOfText,
+  startOfText,
+} from './items.ts'
 export { type Cell, noCell } from './places.ts'

@@ -36,6 +36,13 @@ export function putText(bytes: Uint8Array, first: number, text: string): number 
   return at + text.length
 }
 
+/** Returns the offset of the first character of the text whose size is at `first`. */
+export function startOfText(bytes: Uint8Array, first: number): number {
+  let at = first
+  while ((bytes[at++] as number) >= 0x80);
+  return at
+}
+
 /** The offset after the text that begins at `first`. */
 export function endOfText(bytes: Uint8Array, first: number): number {
   const size = bytes[first] as number

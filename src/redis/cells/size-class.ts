@@ -1,11 +1,5 @@
-import { present } from '../../base/util/index.ts'
+import { allocateView, type MemoryView, present } from '../../base/util/index.ts'
 import { type Cell, noCell } from './places.ts'
-
-/** The memory of several cells, with a second view for their numbers. */
-export interface Page {
-  readonly bytes: Uint8Array
-  readonly numbers: DataView
-}
 
 /** A cell's own number, or `noCell`, stands in front of its content. */
 export const headSize = 4
@@ -35,7 +29,9 @@ export function capacityOf(size: number): number {
 }
 
 /** A page as its allocator sees it. An offset is that of a cell's content. */
-export class CellPage implements Page {
+export class CellPage {
+  /** Owners get only this, so that all code that copies bytes sees objects of one shape. */
+  readonly view: MemoryView
   readonly bytes: Uint8Array
   readonly numbers: DataView
   readonly number: number
@@ -50,9 +46,9 @@ export class CellPage implements Page {
   #freeOffset = noOffset
 
   constructor(number: number, capacity: number, cellCount: number, sizeClass: SizeClass | undefined) {
-    const buffer = new ArrayBuffer(cellCount * (headSize + capacity))
-    this.bytes = new Uint8Array(buffer)
-    this.numbers = new DataView(buffer)
+    this.view = allocateView(cellCount * (headSize + capacity))
+    this.bytes = this.view.bytes
+    this.numbers = this.view.numbers
     this.number = number
     this.capacity = capacity
     this.cellCount = cellCount

@@ -1,3 +1,5 @@
+import { isSteps, type Steps } from '../../base/util/index.ts'
+
 /**
  * A plain string is a bulk string, a number an integer, null the null reply, and a list an array. The other replies have a field
  * that names their type. RESP2 lacks some types: `writeReply` sends the closest one, as Redis does.
@@ -28,10 +30,23 @@ export type Reply =
   | { readonly bigNumber: string }
   /** The null array, which RESP2 distinguishes from the null bulk string. */
   | { readonly noList: true }
-  /** The bytes of a reply, or a part of them, as another node has encoded them for this client. */
-  | { readonly encoded: string }
+  | Encoded
+  /** The bytes of one long reply, in parts that are sent one by one. */
+  | { readonly chunks: readonly Encoded[] }
+
+/** Bytes for the client of the request, in its version of the protocol. */
+export interface Encoded {
+  readonly encoded: string
+}
 
 export const ok: Reply = { status: 'OK' }
+/** The bytes of this reply are in front of those of the next. See `ReplyWriter`. */
+export const joinedWithNext: Reply = { encoded: '' }
+
+/** As `isSteps`. It tells the usual replies by their identity, because replies have too many shapes for a quick look inside. */
+export function isLong(work: Reply | Steps<Reply>): work is Steps<Reply> {
+  return typeof work === 'object' && work !== ok && work !== joinedWithNext && isSteps(work)
+}
 
 /** Making the head of a short string costs more than the rest of its reply. */
 const shortHeads: readonly string[] = Array.from({ length: 257 }, (_, size) => bulkHead(size))
@@ -67,11 +82,13 @@ export type Aggregate = Extract<
   | { pairs: unknown }
   | { named: unknown }
   | { push: unknown }
+  | { chunks: unknown }
 >
 
-/** The first byte of an aggregate on the wire, and its items. */
+/** Returns the first byte of an aggregate on the wire, and its items. Chunks have no such byte. */
 export function listIn(reply: Aggregate, version: 2 | 3): [type: string, items: readonly Reply[]] {
   if (isList(reply)) return ['*', reply]
+  if ('chunks' in reply) return ['', reply.chunks]
   if ('map' in reply) return [version === 2 ? '*' : '%', reply.map]
   if ('set' in reply) return [version === 2 ? '*' : '~', reply.set]
   if ('pairs' in reply) return ['*', version === 2 ? reply.pairs : inPairs(reply.pairs)]
@@ -84,6 +101,7 @@ function bulkHead(size: number): string {
 }
 
 export function headOf(type: string, items: readonly Reply[]): string {
+  if (type === '') return ''
   return `${type}${type === '%' ? items.length / 2 : items.length}\r\n`
 }
 

@@ -1,5 +1,6 @@
 import { eachInSteps, finish, type Steps } from '../../base/util/index.ts'
 import { type DottedValue, dottedValuesOf, isSeen, type Seen, wallTimeOf } from '../clocks/index.ts'
+import type { ReplySink } from '../codec/index.ts'
 import {
   type Amount,
   addToScore,
@@ -40,7 +41,19 @@ import {
 } from '../structures/index.ts'
 import { Journal } from './journal.ts'
 import { KeyUses } from './key-uses.ts'
-import type { FieldsName, KeyCounts, KeySample, Keyspace, ListView, Side, Versions } from './keyspace.ts'
+import type {
+  FieldParts,
+  FieldsName,
+  KeyCounts,
+  KeySample,
+  Keyspace,
+  ListView,
+  Ranks,
+  ScoredView,
+  Side,
+  Versions,
+} from './keyspace.ts'
+import { showElementTexts, showFieldTexts, showScoredTexts, showTextOrNothing } from './shown-items.ts'
 import { Watches } from './watches.ts'
 
 /** The node that runs the commands. */
@@ -75,6 +88,7 @@ interface Expiring {
 
 /** The keys of an always-writable database. */
 export class CrdtKeyspace implements Keyspace {
+  readonly removesInSteps = true
   readonly catchUpMs = 0
   /** All changes go through it. */
   readonly journal: Journal
@@ -157,6 +171,10 @@ export class CrdtKeyspace implements Keyspace {
   expiryOf(key: string): number | undefined {
     const crdtKey = this.#live(key)
     return crdtKey?.type === undefined ? undefined : crdtKey.expiresAt
+  }
+
+  showString(key: string, out: ReplySink): void {
+    showTextOrNothing(this.peekType(key) === 'string' ? this.string(key) : undefined, out)
   }
 
   string(key: string): string | undefined {
@@ -253,6 +271,14 @@ export class CrdtKeyspace implements Keyspace {
     )
   }
 
+  showFields(key: string, parts: FieldParts, out: ReplySink): Steps<void> {
+    return showFieldTexts(this.#pairs(key), parts, out)
+  }
+
+  *#pairs(key: string): Iterable<readonly [string, string]> {
+    for (const field of this.fields(key, 'hash')) yield [field, this.field(key, field) ?? '']
+  }
+
   field(key: string, field: string): string | undefined {
     return stringOf(this.#register(key, 'hash', field))
   }
@@ -309,6 +335,14 @@ export class CrdtKeyspace implements Keyspace {
 
   order(key: string): ScoreOrder {
     return this.#live(key)?.order ?? orderByScore([])
+  }
+
+  showScored(key: string, ranks: Ranks, view: ScoredView, out: ReplySink): number {
+    return showScoredTexts(this.order(key), ranks, view, out)
+  }
+
+  showElements(key: string, ranks: Ranks, out: ReplySink): number {
+    return showElementTexts(this.elements(key), ranks, out)
   }
 
   elements(key: string): ListView {

@@ -64,7 +64,7 @@ export type Flag =
   | 'fast'
   | 'admin'
   | 'dangerous'
-  /** Frequent, and cheap if it has few arguments. A quick write has one key, which comes first. */
+  /** As cheap as a `fast` one if it has few arguments and needs no steps, although Redis does not call it that. */
   | 'quick'
   /** Allowed before a login. */
   | 'noLogin'

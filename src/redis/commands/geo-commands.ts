@@ -1,4 +1,4 @@
-import { eachInSteps, present, type Steps, someInSteps, sortInSteps, stepsOf } from '../../base/util/index.ts'
+import { eachInSteps, type Steps, someInSteps, sortInSteps, stepsOf } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import type { Scored } from '../structures/index.ts'
 import { type Command, errors, type WriteCommand } from './command.ts'
@@ -25,7 +25,7 @@ import {
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
-import { mergeOfScores, sortedSetCommands } from './sorted-set-commands.ts'
+import { addScore, mergeOfScores } from './sorted-set-commands.ts'
 
 /** A search takes so many members from the order at a time. */
 const pageSize = 512
@@ -110,7 +110,7 @@ function* add(keyspace: Keyspace, args: readonly string[]): Steps<Reply> {
     if ('error' in position) return position
     request.push(`${scoreAt(position)}`, args[at + 2] as string)
   }
-  return yield* stepsOf(present(sortedSetCommands.ZADD, 'ZADD exists').run(keyspace, request))
+  return yield* stepsOf(addScore(keyspace, request))
 }
 
 function distance(keyspace: Keyspace, args: readonly string[]): Reply {

@@ -14,7 +14,7 @@
  * Files in reading order: `facts`, `command`, `presets`, `event-rules` with `field-events`, `subcommands`, `records`,
  * `keyspace`, `journal`,
  * `crdt-keyspace`, `watches`, `execute`, then the commands of each type. They share `numbers`, `long-double`, `glob`,
- * `reply-list`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with
+ * `reply-list`, `shown-items`, `ttl`, `expiry-options` and `random-members`. Stream commands begin with `stream`, and geographic ones with
  * `geohash`. Redis lacks those of `version-commands` and `peek-command`. The commands that `redis/server` runs:
  * `server-commands` with `blocking-pops`. `left-out` has the reasons for missing commands.
  *
@@ -33,15 +33,18 @@ export { changeBytes, isTooMuchWritten, TooLargeError, tooMuchWritten } from './
 export type {
   Databases,
   FieldExpiries,
+  FieldParts,
   FieldsName,
   KeyCounts,
   KeySample,
   Keyspace,
   ListView,
   Ranks,
+  ScoredView,
   Side,
   Versions,
 } from './keyspace.ts'
+export { shownBytesMax } from './keyspace.ts'
 export { whyLeftOut } from './left-out.ts'
 export { copyKey } from './move-commands.ts'
 export { parseIndex } from './numbers.ts'
@@ -50,6 +53,7 @@ export { commandFacts, findCommand, isWriteRequest, mayGrow, requestKeys } from 
 export { redisVersions, versionNumberOf } from './redis-version.ts'
 export { listOf, replyTooLarge } from './reply-list.ts'
 export { type ServerCommand, serverCommands } from './server-commands.ts'
+export { showFieldTexts, showScoredTexts, showTextOrNothing } from './shown-items.ts'
 export { pack, unpack } from './stream.ts'
 export { redisDigestOf } from './stream-digests.ts'
 export { noGroupToRead, withoutBlockOption } from './stream-reads.ts'

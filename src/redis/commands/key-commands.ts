@@ -33,7 +33,7 @@ const countKeys: Command = {
 export const keyCommands: Readonly<Record<string, Command>> = {
   DEL: { ...removeKeys, flags: ['splittable'] },
   UNLINK: { ...removeKeys, flags: ['fast', 'splittable'] },
-  EXISTS: { ...countKeys, flags: ['fast', 'quick', 'splittable', 'onHints'], lockStep: 'exists' },
+  EXISTS: { ...countKeys, flags: ['fast', 'splittable', 'onHints'], lockStep: 'exists' },
   TOUCH: {
     ...countKeys,
     flags: ['fast', 'splittable'],

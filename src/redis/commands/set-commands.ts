@@ -33,7 +33,7 @@ export const setCommands: Readonly<Record<string, Command>> = {
   SADD: {
     ...insertion,
     arity: -3,
-    flags: ['fast', 'quick'],
+    flags: ['fast'],
     merge: 'merged',
     isBlind: true,
     events: adds('s', 'sadd', hasResult),
@@ -66,7 +66,7 @@ export const setCommands: Readonly<Record<string, Command>> = {
   SISMEMBER: {
     ...read,
     arity: 3,
-    flags: ['fast', 'quick'],
+    flags: ['fast'],
     keyFlags: ['RO'],
     run: (keyspace, [key = '', member = '']) => Number(keyspace.has(key, 'set', member)),
   },

@@ -32,7 +32,7 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
   ZADD: {
     ...update,
     arity: -4,
-    flags: ['fast', 'quick'],
+    flags: ['fast'],
     merge: mergeOfScores,
     isBlind: ([, , option = '']) => !/^(nx|xx|gt|lt|ch|incr)$/i.test(option),
     events: setsScores(2, 'zadd'),
@@ -70,7 +70,7 @@ export const sortedSetCommands: Readonly<Record<string, Command>> = {
   ZSCORE: {
     ...read,
     arity: 3,
-    flags: ['fast', 'quick'],
+    flags: ['fast'],
     run: (keyspace, [key = '', member = '']) => scoreReply(keyspace, key, member),
   },
   ZMSCORE: {
@@ -174,7 +174,7 @@ function* take(keyspace: Keyspace, key: string, isLast: boolean, count: number):
 }
 
 /** One member without options needs no steps. */
-function addScore(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
+export function addScore(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
   const score = args.length === 3 ? parseFloatArgument(args[1] as string) : undefined
   if (score === undefined) return addScores(keyspace, args)
   return Number(keyspace.setScore(args[0] as string, args[2] as string, score))

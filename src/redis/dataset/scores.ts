@@ -1,3 +1,5 @@
+import type { ReplySink } from '../codec/index.ts'
+import { type Ranks, type ScoredView, shownBytesMax } from '../commands/index.ts'
 import { type Owner, PackedOrder, type Packing, PieceTree, type Shape } from '../pieces/index.ts'
 import type { HashOrder, Scored, ScoreOrder } from '../structures/index.ts'
 import { Fields } from './fields.ts'
@@ -39,6 +41,22 @@ export class Scores {
     if (before !== undefined) this.#byScore.put(before, member, undefined)
     if (score !== undefined) this.#byScore.put(score, member, '')
     return before
+  }
+
+  /** As `Keyspace.showScored`. */
+  show({ first, end }: Ranks, { withScores, isReverse }: ScoredView, out: ReplySink): number {
+    const sizeMax = out.size + shownBytesMax
+    let count = 0
+    do {
+      const piece = this.#byScore.itemsFrom(isReverse ? end - 1 - count : first + count)
+      let left = Math.min(end - first - count, isReverse ? piece.index + 1 : piece.count - piece.index)
+      for (count += left; left > 0; left--, piece.index += isReverse ? -1 : 1) {
+        if (withScores) out.beginPair()
+        piece.showName(out)
+        if (withScores) out.double(piece.weight())
+      }
+    } while (count < end - first && out.size < sizeMax)
+    return count
   }
 
   fields(): Iterable<string> {

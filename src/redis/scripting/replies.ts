@@ -27,7 +27,7 @@ export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): 
   if ('status' in reply) return tableWith('ok', reply.status)
   if ('error' in reply) return tableWith('err', reply.error)
   if ('noList' in reply) return missing
-  assert(!('encoded' in reply), 'a script runs where its commands do')
+  assert(!('encoded' in reply || 'chunks' in reply), 'a script runs where its commands do')
   if ('push' in reply) return listFrom(machine, reply.push, version)
   if ('named' in reply)
     return valueFromReply(machine, version === 2 ? listsOf(reply.named) : { map: reply.named }, version)
@@ -42,6 +42,7 @@ export function valueFromReply(machine: Machine, reply: Reply, version: 2 | 3): 
 type Typed = Exclude<
   Reply,
   | { encoded: string }
+  | { chunks: unknown }
   | string
   | number
   | bigint

@@ -1,5 +1,5 @@
 import { afterSteps, eachInSteps, finish, isSteps, type Steps, stepsOf } from '../../base/util/index.ts'
-import { type Reply, sizeOfReply } from '../codec/index.ts'
+import { isLong, type Reply, type ReplyWriter, sizeOfReply } from '../codec/index.ts'
 import { replyTooLarge, type Watch } from '../commands/index.ts'
 import {
   beginning,
@@ -8,6 +8,7 @@ import {
   type Context,
   ended,
   rejected,
+  runOnData,
   showToMonitors,
 } from './clients/index.ts'
 import {
@@ -49,21 +50,31 @@ export interface DryRun {
 /** Executes the batches of one client on this node. It is the last store of every chain. */
 export class Executor implements Store {
   readonly client: Client
-  readonly #call: Call
+  #call: Call
   #watch: Watch | undefined
 
   constructor(client: Client) {
     const { server } = client
     // SELECT can change the database within a transaction or script.
     const database: Database = {
-      start: (request) => {
+      start: (request, out) => {
         request.isNoTouch = client.status.isNoTouch && request.command.name !== 'TOUCH'
-        return server.databaseOf(client.databaseNumber).start(request)
+        return server.databaseOf(client.databaseNumber).start(request, out)
       },
       atOnce: (run) => server.databaseOf(client.databaseNumber).atOnce(run),
     }
     this.client = client
-    this.#call = { client, database, isInTransaction: false }
+    this.#call = { client, database, isInTransaction: false, out: undefined }
+  }
+
+  /** The commands of the next batches write their stored data there. Undefined: they return it. */
+  replyTo(out: ReplyWriter | undefined): void {
+    if (out !== this.#call.out) this.#call = { ...this.#call, out }
+  }
+
+  /** As `start`, for a single data command of a client without NOLOOP. Pass its reply to the writer before the next one runs. */
+  startOnData(request: Request): Reply | Steps<Reply> {
+    return runOnData(this.#call, request, 'toplevel', this.#call.out)
   }
 
   execute(batch: Batch): Replies {
@@ -162,18 +173,24 @@ function start(call: Call, { requests, isTransaction }: Batch, watch: Watch | un
   return startRequest(call, requests[0] as Request, 'toplevel')
 }
 
-/** Each command on data runs here: alone, in a transaction, or called by a script. */
+/** Each request runs here: alone, in a transaction, or called by a script. */
 function startRequest(call: Call, request: Request, context: Context): Work {
+  if (runsOnKeyspace(request, context)) {
+    const out = context === 'lua' ? undefined : call.out
+    const work = runOnData(call, request, context, out)
+    return isLong(work) ? takenAfter(work, out) : [out === undefined ? work : out.take(work)]
+  }
   const beganMs = beginning(call.client, request, context)
-  return ended(call.client, request, beganMs, dispatch(call, request, context))
+  return ended(call.client, request, beganMs, dispatch(call, request))
 }
 
-function dispatch(call: Call, request: Request, context: Context): Work {
+function* takenAfter(steps: Steps<Reply>, out: ReplyWriter | undefined): Steps<Replies> {
+  const reply = yield* steps
+  return [out === undefined ? reply : out.take(reply)]
+}
+
+function dispatch(call: Call, request: Request): Work {
   const { command } = request
-  if (runsOnKeyspace(request, context)) {
-    const work = call.database.start(request)
-    return isSteps(work) ? inList(work) : [work]
-  }
   const { problem } = request
   if (problem !== undefined) return [problem]
   switch (command.kind) {

@@ -70,6 +70,7 @@ export {
   type Message,
   ok,
   type Replies,
+  type ReplyForm,
   Request,
   replyBytesMax,
   type Sharding,

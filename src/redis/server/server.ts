@@ -12,7 +12,7 @@ import {
 import { bytesFromLatin1, present, SeededRandom, type Steps, stepsOf } from '../../base/util/index.ts'
 import { ClientListener } from '../../net/listener/index.ts'
 import { Administration, type AdministrationOptions } from '../admin-state/index.ts'
-import { type Reply, writeReply } from '../codec/index.ts'
+import { type Reply, ReplyWriter, writeReply } from '../codec/index.ts'
 import { isTooMuchWritten, redisVersions } from '../commands/index.ts'
 import { type MemoryUse, Scripts } from '../scripting/index.ts'
 import { Login, type RedisAccess } from './access/index.ts'
@@ -118,6 +118,7 @@ export class RedisServer {
   readonly #startedMs: number
   readonly #budget: NodeBudget
   readonly #turns: Turns
+  readonly #replyWriter = new ReplyWriter()
   readonly #keys: KeyCount
   readonly #stopListening: (() => void) | undefined
   readonly #waits: Waits = new Map()
@@ -327,6 +328,7 @@ export class RedisServer {
       sentinel: this.#options.sentinel,
       followed: () => this.#options.followed?.(),
       turns: this.#turns,
+      replyWriter: this.#replyWriter,
       budget: this.#budget,
       blocking: new Blocking(time, databaseOf, this.#waits),
       channels,

@@ -2,7 +2,7 @@ import type { NodeBudget } from '../../../base/io/index.ts'
 import type { WriteGuard } from '../../../base/outages/index.ts'
 import type { NodeId } from '../../../base/util/index.ts'
 import type { Administration, MemoryLimit } from '../../admin-state/index.ts'
-import type { Reply } from '../../codec/index.ts'
+import type { Reply, ReplyWriter } from '../../codec/index.ts'
 import { mayGrow, type Watch } from '../../commands/index.ts'
 import type { FrozenDataset } from '../../dataset/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
@@ -86,6 +86,8 @@ export interface ServerState {
   followed(): Endpoint | undefined
   readonly admin: Administration
   readonly turns: Turns
+  /** For the pipeline that has its turn. */
+  readonly replyWriter: ReplyWriter
   readonly budget: NodeBudget
   readonly channels: Channels
   readonly publisher: Publisher
@@ -145,6 +147,8 @@ export interface Call {
   readonly database: Database
   /** Nothing blocks in a transaction. */
   readonly isInTransaction: boolean
+  /** Undefined if someone in this process reads the replies. */
+  readonly out: ReplyWriter | undefined
 }
 
 const shortages = {

@@ -23,7 +23,15 @@ export { describeClient } from './client-line.ts'
 export type { LinkDescription } from './client-status.ts'
 export { closeForbiddenListeners } from './forbidden-listeners.ts'
 export { Target, type TargetRule } from './migrate-target.ts'
-export { beginning, type Context, ended, observed, rejected, showToMonitors } from './observation.ts'
+export {
+  beginning,
+  type Context,
+  ended,
+  observed,
+  rejected,
+  runOnData,
+  showToMonitors,
+} from './observation.ts'
 export { noticeKinds, Publisher, type SharedChannels } from './publisher.ts'
 export { closeListenerAtExpiry } from './token-expiry.ts'
 export { hasAllKeys, type Tracker, Tracking, type TrackingOptions } from './tracking.ts'

@@ -3,10 +3,10 @@
 import { bytesFromLatin1, isSteps, latin1FromBytes, type Steps } from '../../../base/util/index.ts'
 import { type CommandStatistics, flagsOf, isAdministrative } from '../../admin-rules/index.ts'
 import type { NewDenial } from '../../admin-state/index.ts'
-import type { Reply } from '../../codec/index.ts'
+import { isLong, type Reply, type ReplySink } from '../../codec/index.ts'
 import { systemDatabase } from '../../dataset/index.ts'
 import { isError, isReady, type Replies, type Request, type Work } from '../requests/index.ts'
-import type { Client } from './client.ts'
+import type { Call, Client } from './client.ts'
 import { describeClient } from './client-line.ts'
 
 export type Context = 'toplevel' | 'multi' | 'lua'
@@ -28,6 +28,28 @@ export function beginning(client: Client, request: Request, context: Context): n
   return isSampled && statisticsOf(client, request).calls % callsPerTiming !== 0
     ? untimed
     : options.time.monotonicMs()
+}
+
+/** Runs and records a data command: alone, in a transaction, or called by a script. */
+export function runOnData(
+  { client, database }: Call,
+  request: Request,
+  context: Context,
+  out?: ReplySink,
+): Reply | Steps<Reply> {
+  const beganMs = beginning(client, request, context)
+  const work = database.start(request, out)
+  if (isLong(work)) return countAfter(client, request, beganMs, work)
+  count(client, request, beganMs, work)
+  return work
+}
+
+/** A command with steps is always timed, if need be without its first step. */
+function* countAfter(client: Client, request: Request, beganMs: number, steps: Steps<Reply>): Steps<Reply> {
+  const sinceMs = beganMs === untimed ? client.server.admin.options.time.monotonicMs() : beganMs
+  const reply = yield* steps
+  count(client, request, sinceMs, reply)
+  return reply
 }
 
 /** Returns `work`, and records the command when that is done. The time for which it blocks does not count. */

@@ -1,12 +1,12 @@
-import { afterSteps, assert, finish, isSteps, type Steps } from '../../../base/util/index.ts'
+import { afterSteps, assert, finish, type Steps } from '../../../base/util/index.ts'
 import { countError } from '../../admin-rules/index.ts'
-import type { Reply } from '../../codec/index.ts'
+import { isLong, type Reply } from '../../codec/index.ts'
 import { whyLeftOut, withoutBlockOption } from '../../commands/index.ts'
 import { slotOf } from '../../crdt/index.ts'
 import { LimitError } from '../../lua/index.ts'
 import type { Caller, SystemKeys } from '../../scripting/index.ts'
 import { keyNeedsOf } from '../access/index.ts'
-import { beginning, type Call, type Client, ended, rejected } from '../clients/index.ts'
+import { type Call, type Client, rejected, runOnData } from '../clients/index.ts'
 import { isError, isReady, type Replies, Request, refusalInScript, type Work } from '../requests/index.ts'
 import { pausesOf } from './busy-script.ts'
 import { migrateIsNotAtomic } from './migrate-request.ts'
@@ -119,18 +119,8 @@ export class ScriptCaller implements Caller {
   }
 
   #runOnData(request: Request): Reply | Steps<Reply> {
-    const beganMs = beginning(this.#client, request, 'lua')
-    const work = this.#call.database.start(request)
-    return isSteps(work) ? this.#runRest(request, beganMs, work) : this.#ended(request, beganMs, work)
-  }
-
-  *#runRest(request: Request, beganMs: number, steps: Steps<Reply>): Steps<Reply> {
-    return this.#ended(request, beganMs, yield* steps)
-  }
-
-  #ended(request: Request, beganMs: number, reply: Reply): Reply {
-    void ended(this.#client, request, beganMs, [reply])
-    return this.#noted(reply)
+    const work = runOnData(this.#call, request, 'lua')
+    return isLong(work) ? afterSteps(work, (reply: Reply) => this.#noted(reply)) : this.#noted(work)
   }
 
   /**

@@ -43,6 +43,7 @@ export {
   ok,
   type Peers,
   type Replies,
+  type ReplyForm,
   replyBytesMax,
   type SideSession,
   type SlotKeys,

@@ -59,13 +59,13 @@ test('work that fails after a pause lets the others go on', async () => {
   assert.equal(await next, 'next')
 })
 
-/** `MGET name ms` takes that time. */
+/** `SUNION name ms` takes that time. */
 async function serveWork(t: test.TestContext) {
   const clock = workClock()
   const open = await serveRedis(t, {
     time: clock,
     change: (start) => (args) => {
-      if (args[0] !== 'MGET') return start(args)
+      if (args[0] !== 'SUNION') return start(args)
       clock.work(args[1] ?? '', Number(args[2]))
       return 0
     },
@@ -75,18 +75,18 @@ async function serveWork(t: test.TestContext) {
 
 test('the node rests after each long request of a pipeline or transaction', async (t) => {
   const { clock, one } = await serveWork(t)
-  await one.run('MGET a 700', 'MGET b 700', 'MULTI', 'MGET c 700', 'MGET d 700', 'EXEC')
+  await one.run('SUNION a 700', 'SUNION b 700', 'MULTI', 'SUNION c 700', 'SUNION d 700', 'EXEC')
   assert.match(clock.events.join(' '), /^a rest 350 b rest 350 c rest 350 d rest 350/)
 })
 
 test('a client is served within the pipeline of another one, and never within its transaction', async (t) => {
   const { clock, one, other } = await serveWork(t)
-  const many = Array.from({ length: 500 }, () => 'MGET a 2')
+  const many = Array.from({ length: 500 }, () => 'SUNION a 2')
   const orderAround = async (...lines: readonly string[]): Promise<string> => {
     clock.events.length = 0
     const long = one.run(...lines)
     while (!clock.events.includes('a')) await time.yieldTurn()
-    await Promise.all([long, other.run('MGET b 0')])
+    await Promise.all([long, other.run('SUNION b 0')])
     return clock.events.join('').replaceAll('|', '').replace(/a+/g, 'a')
   }
   assert.equal(await orderAround(...many), 'aba')

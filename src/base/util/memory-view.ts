@@ -1,0 +1,32 @@
+/** One buffer with two views: for single bytes and native calls, and for numbers. */
+export interface MemoryView {
+  readonly bytes: Uint8Array
+  readonly numbers: DataView
+}
+
+const wordSize = 4
+/** Up to this size, a loop over words is faster than the view that a native copy needs. */
+const wordsSizeMax = 160
+
+export function allocateView(size: number): MemoryView {
+  const buffer = new ArrayBuffer(size)
+  return { bytes: new Uint8Array(buffer), numbers: new DataView(buffer) }
+}
+
+/** Copies `size` bytes from offset `first` to offset `at`. The two ranges must not overlap. */
+export function copyBetween(from: MemoryView, first: number, to: MemoryView, at: number, size: number): void {
+  if (size > wordsSizeMax) {
+    to.bytes.set(from.bytes.subarray(first, first + size), at)
+    return
+  }
+  const source = from.numbers
+  const target = to.numbers
+  if (size < wordSize) {
+    for (let i = 0; i < size; i++) target.setUint8(at + i, source.getUint8(first + i))
+    return
+  }
+  // The last word may overlap the one before.
+  const last = size - wordSize
+  for (let i = 0; i < last; i += wordSize) target.setInt32(at + i, source.getInt32(first + i, true), true)
+  target.setInt32(at + last, source.getInt32(first + last, true), true)
+}

@@ -1,0 +1,81 @@
+// Writes the items of a collection into a reply. The functions on strings are for a keyspace that has no bytes to copy.
+import { type Steps, someInSteps } from '../../base/util/index.ts'
+import type { Reply, ReplySink } from '../codec/index.ts'
+import type { ScoreOrder } from '../structures/index.ts'
+import type { FieldParts, ListView, Ranks, ScoredView } from './keyspace.ts'
+import { heldBytesMax, replyTooLarge } from './reply-list.ts'
+
+/** So many strings are made in one step. */
+const pageSize = 32
+
+export function isTooLarge(out: ReplySink): boolean {
+  return out.size > heldBytesMax
+}
+
+/** Returns the reply that was written, or an error if it has become too large. */
+export function endWithin(out: ReplySink): Reply {
+  return isTooLarge(out) ? replyTooLarge : out.end()
+}
+
+/** Ends a reply with `count` items. `show` writes some from the given one on, and returns how many. */
+export function showAll(
+  out: ReplySink,
+  count: number,
+  show: (shownCount: number) => number,
+): Reply | Steps<Reply> {
+  const shownCount = count === 0 ? 0 : show(0)
+  return shownCount === count ? endWithin(out) : showRest(out, shownCount, count, show)
+}
+
+function* showRest(
+  out: ReplySink,
+  first: number,
+  count: number,
+  show: (shownCount: number) => number,
+): Steps<Reply> {
+  for (let at = first; at < count && !isTooLarge(out); at += show(at)) yield
+  return endWithin(out)
+}
+
+export function showTextOrNothing(text: string | undefined, out: ReplySink): void {
+  if (text === undefined) out.nothing()
+  else out.text(text)
+}
+
+/** As `Keyspace.showElements`. */
+export function showElementTexts(list: ListView, { first, end }: Ranks, out: ReplySink): number {
+  const elements = list.slice(first, Math.min(end, first + pageSize))
+  for (const element of elements) out.text(element)
+  return Math.max(1, elements.length)
+}
+
+/** As `Keyspace.showScored`. */
+export function showScoredTexts(
+  order: ScoreOrder,
+  { first, end }: Ranks,
+  view: ScoredView,
+  out: ReplySink,
+): number {
+  const members = view.isReverse
+    ? order.slice(Math.max(first, end - pageSize), end).toReversed()
+    : order.slice(first, Math.min(end, first + pageSize))
+  for (const { member, score } of members) {
+    if (view.withScores) out.beginPair()
+    out.text(member)
+    if (view.withScores) out.double(score)
+  }
+  return Math.max(1, members.length)
+}
+
+/** As `Keyspace.showFields`. */
+export function* showFieldTexts(
+  pairs: Iterable<readonly [field: string, value: string]>,
+  parts: FieldParts,
+  out: ReplySink,
+): Steps<void> {
+  yield* someInSteps(pairs, ([field, value]) => {
+    if (parts !== 'values') out.text(field)
+    if (parts !== 'names') out.text(value)
+    return isTooLarge(out)
+  })
+}
