@@ -25,6 +25,7 @@ export {
   putSize,
   putText,
   sizeOfNumber,
+  sizeOfSize,
   sizeOfText,
   startOfText,
 } from './items.ts'

@@ -14,7 +14,7 @@ const doubleMark = 1
 const double = new Float64Array(1)
 const doubleBytes = new Uint8Array(double.buffer)
 
-function sizeOfSize(size: number): number {
+export function sizeOfSize(size: number): number {
   return size < 0x80 ? 1 : ((38 - Math.clz32(size)) / 7) | 0
 }
 

@@ -1,5 +1,6 @@
 // The format of effects. docs/internals/formats/redis-effects.md has its grammar.
-import { ByteWriter, QuorateError } from '../../base/util/index.ts'
+import { allocateView, ByteWriter, type MemoryView, QuorateError } from '../../base/util/index.ts'
+import { putSize, putText } from '../cells/index.ts'
 import type { FieldsName } from '../commands/index.ts'
 
 /** A kind that is named after a type writes one item of a collection with that type. */
@@ -73,9 +74,14 @@ const pieceSize = 64 * 1024
 /** With one more effect or piece, a chunk still has at most 256 KiB. */
 const fullChunkSize = 191 * 1024
 
-/** Shared by all encoders: it is empty whenever one of them pauses. */
-const writer = new ByteWriter()
-const double = new DataView(new ArrayBuffer(8))
+const hasFields: readonly boolean[] = layouts.map(({ field }) => field !== undefined)
+
+/** The chunk that is being written, and its size. All encoders share it: it is empty whenever one of them pauses. */
+const chunk = allocateView(256 * 1024)
+let chunkEnd = 0
+/** Most effects have the kind of the one before, and a comparison is faster than a lookup. */
+let lastKind: EffectKind = 'reset'
+let lastCode = 0
 
 /** About the size of the effect in a chunk. */
 export function sizeOfEffect({ key, field, value }: Effect): number {
@@ -96,41 +102,56 @@ export function* encodeEffects(
   memory: ChunkMemory = 'own',
 ): Iterable<Uint8Array> {
   let last: Effect | undefined
-  let code = 0
-  writer.reset()
+  chunkEnd = 0
   for (const effect of effects) {
-    if ('kind' in effect) {
+    if (effect instanceof Uint8Array) {
+      chunk.bytes.set(effect, nextOffset())
+      chunkEnd += effect.length
+      last = undefined
+    } else {
       const { key, field, value } = effect
       const isSameKey =
         last?.key === key && last.database === effect.database && !isLong(field) && !isLong(value)
       if (!isSameKey && (isLong(key) || isLong(field) || isLong(value)))
         yield* writePieces([key, field, value], memory)
-      if (effect.kind !== last?.kind) code = codes.get(effect.kind) as number
-      writeEffect(effect, code, isSameKey)
+      chunkEnd = putEffect(chunk, nextOffset(), effect, isSameKey)
       last = effect
-    } else {
-      if (writer.size === 0) writer.u8(formatVersion)
-      writer.raw(effect)
-      last = undefined
     }
     // The next chunk has to repeat the key.
-    if (writer.size < (isLong(last?.key) ? fullChunkSize : chunkSize)) continue
+    if (chunkEnd < (isLong(last?.key) ? fullChunkSize : Math.min(chunkSize, fullChunkSize))) continue
     last = undefined
     yield takeChunk(memory)
   }
-  if (writer.size > 0) yield takeChunk(memory)
+  if (chunkEnd > 0) yield takeChunk(memory)
+}
+
+/** Returns the offset after the effect. Of a long text it writes only the size, because pieces have its content. */
+export function putEffect(memory: MemoryView, first: number, effect: Effect, isSameKey: boolean): number {
+  const { kind, value } = effect
+  if (kind !== lastKind) {
+    lastKind = kind
+    lastCode = codes.get(kind) as number
+  }
+  let at = first
+  memory.bytes[at++] = lastCode | (isSameKey ? sameKeyFlag : 0) | (value === undefined ? 0 : valueFlag)
+  if (!isSameKey) {
+    memory.bytes[at++] = effect.database
+    at = putScalar(memory, at, effect.key)
+  }
+  if (hasFields[lastCode]) at = putScalar(memory, at, effect.field)
+  return value === undefined ? at : putScalar(memory, at, value)
 }
 
 /** The same effects in fewer chunks. No chunk begins with a reference to the key before, so they can be joined. */
 export function* joinChunks(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
   const joined = new ByteWriter()
-  for (const chunk of chunks) {
-    if (chunk[0] !== formatVersion) throw unsupported('version')
-    if (joined.size > 0 && joined.size + chunk.length > fullChunkSize) {
+  for (const part of chunks) {
+    if (part[0] !== formatVersion) throw unsupported('version')
+    if (joined.size > 0 && joined.size + part.length > fullChunkSize) {
       yield joined.copy()
       joined.reset()
     }
-    joined.raw(joined.size === 0 ? chunk : chunk.subarray(1))
+    joined.raw(joined.size === 0 ? part : part.subarray(1))
   }
   if (joined.size > 0) yield joined.view()
 }
@@ -143,43 +164,35 @@ function* writePieces(scalars: readonly (Scalar | undefined)[], memory: ChunkMem
   for (const [place, text] of scalars.entries()) {
     if (!isLong(text)) continue
     for (let offset = 0; offset < text.length; offset += pieceSize) {
-      writeHead(pieceCode)
-      writer.u8(place)
-      writer.varint(offset)
-      writer.sizedLatin1(text.slice(offset, offset + pieceSize))
-      if (writer.size >= fullChunkSize) yield takeChunk(memory)
+      const first = nextOffset()
+      chunk.bytes.set([pieceCode, place], first)
+      chunkEnd = putText(
+        chunk.bytes,
+        putSize(chunk.bytes, first + 2, offset),
+        text.slice(offset, offset + pieceSize),
+      )
+      if (chunkEnd >= fullChunkSize) yield takeChunk(memory)
     }
   }
 }
 
-function writeEffect({ database, key, field, value }: Effect, code: number, isSameKey: boolean): void {
-  writeHead(code | (isSameKey ? sameKeyFlag : 0) | (value === undefined ? 0 : valueFlag))
-  if (!isSameKey) {
-    writer.u8(database)
-    writeScalar(key)
-  }
-  if (layouts[code]?.field !== undefined) writeScalar(field)
-  if (value !== undefined) writeScalar(value)
+function putScalar({ bytes, numbers }: MemoryView, at: number, scalar: Scalar): number {
+  if (typeof scalar === 'string')
+    return scalar.length > inlineSizeMax ? putSize(bytes, at, scalar.length) : putText(bytes, at, scalar)
+  numbers.setFloat64(at, scalar, true)
+  return at + 8
 }
 
-function writeHead(head: number): void {
-  if (writer.size === 0) writer.u8(formatVersion)
-  writer.u8(head)
-}
-
-function writeScalar(scalar: Scalar): void {
-  if (typeof scalar === 'number') {
-    double.setFloat64(0, scalar, true)
-    writer.u32(double.getUint32(0, true))
-    writer.u32(double.getUint32(4, true))
-  } else if (scalar.length > inlineSizeMax) writer.varint(scalar.length)
-  else writer.sizedLatin1(scalar)
+/** Returns the end of the chunk, which it begins if need be. */
+function nextOffset(): number {
+  if (chunkEnd === 0) chunk.bytes[chunkEnd++] = formatVersion
+  return chunkEnd
 }
 
 function takeChunk(memory: ChunkMemory): Uint8Array {
-  const chunk = memory === 'own' ? writer.copy() : writer.view()
-  writer.reset()
-  return chunk
+  const size = chunkEnd
+  chunkEnd = 0
+  return memory === 'own' ? chunk.bytes.slice(0, size) : chunk.bytes.subarray(0, size)
 }
 
 export function malformed(what: string): QuorateError {

@@ -24,14 +24,14 @@ function changeMany(replica: Replica): void {
   replica.run('COPY list copy')
 }
 
-test('very many changes are packed, and then still reach a follower and can be undone', (t) => {
+test('very many changes are packed, and still reach a follower and can be undone', (t) => {
   const [leader, follower] = committed()
   const before = leader.contents()
   const take = t.mock.method(ChangeLog.prototype, 'take')
   changeMany(leader)
   const effects = leader.dataset.seal()
   const objectCount = take.mock.calls[0]?.result?.length ?? 0
-  assert.ok(objectCount < 20_000 && leader.dataset.changeCount > count + 25_000, `${objectCount} objects`)
+  assert.ok(objectCount < 100 && leader.dataset.changeCount > count + 25_000, `${objectCount} objects`)
   assert.deepEqual(follower.apply(effects.chunks()).contents(), leader.contents())
   effects.undo()
   assert.deepEqual(leader.contents(), before)
@@ -48,4 +48,26 @@ test('a transaction that fails after packed changes undoes only its own', () => 
   assert.throws(() => leader.dataset.transact(fail), /failed/)
   assert.deepEqual(leader.contents(), before)
   assert.deepEqual(follower.apply(leader.dataset.seal().chunks()).contents(), before)
+})
+
+test('a page that serves later changes leaves the earlier ones whole', () => {
+  const [leader, follower] = committed()
+  const states = [leader.contents()]
+  const units = [0, 1, 100, 4_096, 4_097, 9_000, 3].map((size) => {
+    for (const key of numbers.slice(0, 20)) leader.reply('SET', key, `${size}`.repeat(size).slice(0, size))
+    states.push(leader.contents())
+    return leader.dataset.seal()
+  })
+  for (const effects of units.splice(0, 2)) {
+    follower.apply(effects.chunks())
+    effects.commit()
+    assert.throws(() => [...effects.chunks()], /before their memory is used again/)
+  }
+  new Replica().reply('RPUSH', 'other', ...numbers)
+  for (const [at, effects] of units.entries())
+    assert.deepEqual(follower.apply(effects.chunks()).contents(), states[at + 3])
+  for (const [at, effects] of [...units.entries()].reverse()) {
+    effects.undo()
+    assert.deepEqual(leader.contents(), states[at + 2])
+  }
 })

@@ -1,42 +1,195 @@
-// A command on millions of items would keep an object for each change until its commit: ten times the memory of the items.
-import { isFieldsName } from './collection.ts'
-import { effectsInChunks } from './effect-decoder.ts'
-import { type Effect, type Encoded, encodeEffects, type Scalar, sizeOfEffect } from './effects.ts'
-import type { Before } from './state.ts'
+// Changes that wait for their commit are bytes. An object for each would take ten times their memory, and would have to be
+// encoded later, when its strings have left the cache of the CPU.
+import {
+  allocateView,
+  concatBytes,
+  copyBetween,
+  type MemoryView,
+  putLatin1,
+  Slab,
+} from '../../base/util/index.ts'
+import { ItemReader, noCell, putNumber, putSize, sizeOfNumber, sizeOfSize } from '../cells/index.ts'
+import type { TextSink } from '../pieces/index.ts'
+import { EffectDecoder } from './effect-decoder.ts'
+import { type Effect, type Encoded, formatVersion, putEffect } from './effects.ts'
+import { type Before, isWholeKey, overwrittenSizeMax } from './state.ts'
 
-/** An effect with its undo. */
+/** An effect with what it has replaced. */
 export interface Change extends Effect {
-  value: Scalar | undefined
-  before: Before
+  value: Effect['value']
+  readonly before: Before
 }
 
-/** Changes of items that have followed each other. The undo of each is an effect that writes the old value. */
-export interface PackedChanges {
-  readonly effects: Encoded
-  readonly undo: Uint8Array
+/** The sizes of the effects and undo records so far. They name a position between two changes. */
+export interface Position {
+  readonly effectsSize: number
+  readonly undoSize: number
 }
 
-/** Changes are packed when they have this size, which is far below that of a chunk. */
-export const packedBytesMin: number = 16 * 1024
-/** The object of a larger change costs little beside its strings. */
-const packableBytesMax = 1_024
+/** A larger effect stays an object, which costs little beside its strings. */
+export const packedEffectSizeMax: number = 8 * 1024
 
-/** About the size of a change with its undo. Undefined if it cannot be packed. */
-export function packedSizeOf(change: Change): number | undefined {
-  const { kind, before } = change
-  if (kind !== 'fieldExpiry' && !isFieldsName(kind)) return undefined
-  const size = sizeOfEffect(change) + (typeof before === 'string' ? before.length : 0)
-  return size <= packableBytesMax ? size : undefined
+const pageSize = 32 * 1024
+/** What one change takes besides `sizeOfEffect`: the sizes of its texts, and its undo. */
+const extraSizeMax = 32 + overwrittenSizeMax
+/** Fewer bytes are copied out of their page, so that a commit unit with many seals does not hold a page for each. */
+const copiedSizeMax = 2 * 1024
+/** So many pages hold the changes of a busy leader. */
+const sparePageCountMax = 64
+/** The first byte of an undo record tells what the change has replaced. A text or a number follows it. */
+const tags = { nothing: 0, noCell: 1, number: 2, text: 3, kept: 4 } as const
+
+const sparePages: MemoryView[] = []
+const noPage = allocateView(0)
+const slab = new Slab()
+
+/** Changes that have followed each other. */
+export class PackedChanges {
+  effects: Encoded
+  /** What the changes have replaced, if it is no short text or number: cells, databases and long strings. */
+  readonly kept: Before[]
+  /** One record for each effect, the last first. */
+  #undo: Uint8Array
+  #page: MemoryView | undefined
+
+  constructor(effects: Encoded, undo: Uint8Array, kept: Before[], page: MemoryView | undefined) {
+    this.effects = effects
+    this.kept = kept
+    this.#undo = undo
+    this.#page = page
+  }
+
+  /** Removes the changes after a position. Returns them, the last first. */
+  takeAfter({ effectsSize, undoSize }: Position): Change[] {
+    const chunk = concatBytes([Uint8Array.of(formatVersion), this.effects.subarray(effectsSize)])
+    const reader = new ItemReader().moveTo(this.#undo, 0)
+    const effects = new EffectDecoder().decode(chunk).reverse()
+    const changes = effects.map((effect) => ({ ...effect, before: this.#readBefore(reader) }))
+    this.effects = this.effects.subarray(0, effectsSize)
+    this.#undo = this.#undo.subarray(this.#undo.length - undoSize)
+    return changes
+  }
+
+  /** Lets later changes use the memory. Only `kept` stays valid. */
+  recycle(): void {
+    if (this.#page !== undefined) recycle(this.#page)
+    this.#page = undefined
+    this.effects = noPage.bytes
+    this.#undo = noPage.bytes
+  }
+
+  #readBefore(reader: ItemReader): Before {
+    const tag = reader.size()
+    if (tag === tags.kept) return this.kept.pop()
+    if (tag === tags.text) return reader.text()
+    if (tag === tags.number) return reader.number()
+    return tag === tags.noCell ? noCell : undefined
+  }
 }
 
-export function pack(changes: readonly Change[]): PackedChanges {
-  const undone = changes.map((change) => ({ ...change, value: change.before as Scalar | undefined }))
-  const [[effects], [undo]] = [encodeEffects(changes), encodeEffects(undone)]
-  // `Encoded` lacks the version in front of a chunk.
-  return { effects: (effects as Uint8Array).subarray(1), undo: undo as Uint8Array }
+/** Packs changes into a page: their effects from its front, and their undo records from its end. */
+export class ChangePacker implements TextSink {
+  #page = noPage
+  #kept: Before[] = []
+  #effectsEnd = 0
+  #undoFirst = 0
+  /** `bytes` has written the undo record of the next effect. */
+  #hasUndo = false
+  /** The effect whose key the next one can share. */
+  #last: Effect | undefined
+  /** Where the last effect begins, and whether it shares a key. */
+  #lastFirst = 0
+  #isLastShared = false
+
+  get isEmpty(): boolean {
+    return this.#effectsEnd === 0
+  }
+
+  /** Returns the present position, from which on the changes can be read without the earlier ones. */
+  mark(): Position {
+    this.#last = undefined
+    const undoSize = this.#page.bytes.length - this.#undoFirst
+    return { effectsSize: this.#effectsEnd, undoSize }
+  }
+
+  /** Returns false if the page is too full for a change whose effect has this size. */
+  makeRoom(effectSize: number): boolean {
+    if (this.#page === noPage) {
+      this.#page = sparePages.pop() ?? allocateView(pageSize)
+      this.#undoFirst = pageSize
+    }
+    return this.#effectsEnd + effectSize + extraSizeMax <= this.#undoFirst
+  }
+
+  /** Takes the string that the next effect overwrites. */
+  bytes(memory: MemoryView, first: number, size: number): void {
+    copyBetween(memory, first, this.#page, this.#beginText(size), size)
+    this.#hasUndo = true
+  }
+
+  add(effect: Effect, before: Before): void {
+    if (!this.#hasUndo) this.#putUndo(effect, before)
+    this.#hasUndo = false
+    this.#lastFirst = this.#effectsEnd
+    this.#isLastShared = this.#last?.key === effect.key && this.#last.database === effect.database
+    this.replaceLast(effect)
+  }
+
+  /** The last effect must write to the same place. Its undo stays. */
+  replaceLast(effect: Effect): void {
+    this.#effectsEnd = putEffect(this.#page, this.#lastFirst, effect, this.#isLastShared)
+    this.#last = effect
+  }
+
+  /** Returns the changes so far, and begins again. */
+  take(): PackedChanges {
+    const page = this.#page
+    const effects = page.bytes.subarray(0, this.#effectsEnd)
+    const undo = page.bytes.subarray(this.#undoFirst)
+    const kept = this.#kept
+    this.#page = noPage
+    this.#kept = []
+    this.#effectsEnd = 0
+    this.#undoFirst = 0
+    this.#last = undefined
+    if (effects.length + undo.length > copiedSizeMax) return new PackedChanges(effects, undo, kept, page)
+    const packed = new PackedChanges(copyOf(effects), copyOf(undo), kept, undefined)
+    recycle(page)
+    return packed
+  }
+
+  #putUndo({ kind }: Effect, before: Before): void {
+    const { bytes } = this.#page
+    if (before === undefined) this.#begin(tags.nothing, 0)
+    else if (typeof before === 'string' && before.length <= overwrittenSizeMax)
+      putLatin1(bytes, this.#beginText(before.length), before)
+    else if (typeof before === 'number' && !isWholeKey(kind))
+      putNumber(bytes, this.#begin(tags.number, sizeOfNumber(before)), before)
+    else if (before === noCell) this.#begin(tags.noCell, 0)
+    else {
+      this.#begin(tags.kept, 0)
+      this.#kept.push(before)
+    }
+  }
+
+  /** This and `#begin` return the offset at which the caller writes the rest of the record. */
+  #beginText(size: number): number {
+    return putSize(this.#page.bytes, this.#begin(tags.text, sizeOfSize(size) + size), size)
+  }
+
+  #begin(tag: number, size: number): number {
+    this.#undoFirst -= 1 + size
+    this.#page.bytes[this.#undoFirst] = tag
+    return this.#undoFirst + 1
+  }
 }
 
-/** The effects that undo these changes, in the order in which to perform them. */
-export function undoOf({ undo }: PackedChanges): readonly Effect[] {
-  return [...effectsInChunks([undo])].reverse()
+function recycle(page: MemoryView): void {
+  if (sparePages.length < sparePageCountMax) sparePages.push(page)
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = slab.take(bytes.length)
+  copy.set(bytes)
+  return copy
 }

@@ -11,8 +11,9 @@ const long = 'x'.repeat(5_000)
 
 function kindsOf({ dataset }: Replica): string[] {
   const effects = dataset.seal()
+  const kinds = Array.from(effectsInChunks(effects.chunks()), ({ kind }) => kind)
   effects.commit()
-  return Array.from(effectsInChunks(effects.chunks()), ({ kind }) => kind)
+  return kinds
 }
 
 function assertNoLeak(replica: Replica): void {
