@@ -1,7 +1,7 @@
 import { countInSteps, endsStep, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
 import { slotCount } from '../structures/index.ts'
-import { type Command, databaseCount, errors, ok, typeNames } from './command.ts'
+import { type Command, databaseCount, errors, ok, type Refusal, typeNames } from './command.ts'
 import { adds, deletesKeys, expiresKey, hasResult, noEvents } from './event-rules.ts'
 import { readExpiry } from './expiry-options.ts'
 import { Glob } from './glob.ts'
@@ -9,6 +9,7 @@ import type { Keyspace } from './keyspace.ts'
 import { presets } from './presets.ts'
 import { ReplyList } from './reply-list.ts'
 import { ttlUntil } from './ttl.ts'
+import { wordIn } from './words.ts'
 
 const { read, fastRead, ttlUpdate, removal } = presets({ group: 'keyspace' })
 
@@ -143,6 +144,7 @@ function* findKeys(keyspace: Keyspace, [pattern = '']: readonly string[]): Steps
 }
 
 function expireWith(unit: string): Command {
+  const command = `${unit.startsWith('P') ? 'p' : ''}expire${unit.endsWith('AT') ? 'at' : ''}`
   return {
     ...ttlUpdate,
     arity: -3,
@@ -150,29 +152,38 @@ function expireWith(unit: string): Command {
     // Each option tests the old TTL.
     merge: (args) => (args.length > 3 ? 'inexact' : 'merged'),
     events: expiresKey,
-    run: (keyspace, [key = '', time = '', ...options]) => {
-      const command = `${unit.startsWith('P') ? 'p' : ''}expire${unit.endsWith('AT') ? 'at' : ''}`
-      const rules = new Set(options.map((option) => option.toUpperCase()))
-      const unknown = options.find((option) => !/^(nx|xx|gt|lt)$/i.test(option))
-      if (unknown !== undefined) return { error: `ERR Unsupported option ${unknown}` }
-      if (rules.has('NX') && rules.size > 1) {
-        return { error: 'ERR NX and XX, GT or LT options at the same time are not compatible' }
-      }
-      if (rules.has('GT') && rules.has('LT')) {
-        return { error: 'ERR GT and LT options at the same time are not compatible' }
-      }
-      const expiry = readExpiry(unit, time, keyspace, command)
+    run: (keyspace, args) => {
+      const key = args[0] as string
+      const rules = args.length === 2 ? noRules : readExpiryRules(args.slice(2))
+      if ('error' in rules) return rules
+      const expiry = readExpiry(unit, args[1] as string, keyspace, command)
       if (typeof expiry !== 'number') return expiry
       const before = keyspace.expiryOf(key)
       if (before === undefined) return 0
       const hasExpiry = Number.isFinite(before)
-      if ((rules.has('NX') && hasExpiry) || (rules.has('XX') && !hasExpiry)) return 0
-      if ((rules.has('GT') && expiry <= before) || (rules.has('LT') && expiry >= before)) return 0
+      if ((rules.NX && hasExpiry) || (rules.XX && !hasExpiry)) return 0
+      if ((rules.GT && expiry <= before) || (rules.LT && expiry >= before)) return 0
       if (expiry <= keyspace.nowMs) return removeEach(keyspace, [key])
       keyspace.setExpiry(key, expiry)
       return 1
     },
   }
+}
+
+type ExpiryRules = Record<'NX' | 'XX' | 'GT' | 'LT', boolean>
+
+const noRules: Readonly<ExpiryRules> = { NX: false, XX: false, GT: false, LT: false }
+
+function readExpiryRules(options: readonly string[]): ExpiryRules | Refusal {
+  const rules = { ...noRules }
+  for (const option of options) {
+    const rule = wordIn(['NX', 'XX', 'GT', 'LT'], option)
+    if (rule === undefined) return { error: `ERR Unsupported option ${option}` }
+    rules[rule] = true
+  }
+  if (rules.NX && (rules.XX || rules.GT || rules.LT))
+    return { error: 'ERR NX and XX, GT or LT options at the same time are not compatible' }
+  return rules.GT && rules.LT ? { error: 'ERR GT and LT options at the same time are not compatible' } : rules
 }
 
 function timeLeft(measure: (expiry: number, ttlMs: number) => number): Command {

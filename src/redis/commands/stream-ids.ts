@@ -2,6 +2,8 @@
  * Ids of streams have two numbers of 64 bits, such as `1700000000000-0`. Here, each number begins with a letter for the count of
  * its digits, as in `m1700000000000a0`: so ids sort as strings.
  */
+import { parseDigits } from '../structures/index.ts'
+
 const largest = '18446744073709551615'
 
 export const noId: { readonly error: string } = {
@@ -14,11 +16,16 @@ export const lastId: string = orderable(largest) + orderable(largest)
 type Parts = readonly [ms: string, number: string]
 
 function orderable(digits: string): string {
-  return String.fromCharCode(96 + digits.length) + digits
+  return letterOf(digits) + digits
 }
 
+function letterOf(digits: string): string {
+  return String.fromCharCode(96 + digits.length)
+}
+
+/** `join` makes a flat string. A concatenation would be a tree of parts, which each reader has to flatten. */
 export function idOf([ms, number]: Parts): string {
-  return orderable(ms) + orderable(number)
+  return [letterOf(ms), ms, letterOf(number), number].join('')
 }
 
 export function partsOf(id: string): Parts {
@@ -28,15 +35,15 @@ export function partsOf(id: string): Parts {
 
 /** The form that clients use. */
 export function showId(id: string): string {
-  const [ms, number] = partsOf(id)
-  return `${ms}-${number}`
+  return partsOf(id).join('-')
 }
 
 /** `missing`: the second number of an id that has only the first. Undefined if the string is no id. */
 export function readId(text: string, missing: '0' | 'largest' = '0'): string | undefined {
-  const [, ms, number = missing === '0' ? '0' : largest] = /^([0-9]+)(?:-([0-9]+))?$/.exec(text) ?? []
-  const parts = [ms, number].map(readNumber)
-  return parts.every((part) => part !== undefined) ? parts.map(orderable).join('') : undefined
+  const dash = text.indexOf('-')
+  const ms = readNumber(dash < 0 ? text : text.slice(0, dash))
+  const number = dash >= 0 ? readNumber(text.slice(dash + 1)) : missing === '0' ? '0' : largest
+  return ms === undefined || number === undefined ? undefined : idOf([ms, number])
 }
 
 /** Also takes `-` for the first and `+` for the last possible id. */
@@ -46,6 +53,7 @@ export function readLooseId(text: string): string | undefined {
 
 /** Digits without leading zeros, or undefined if the number needs more than 64 bits. */
 export function readNumber(text = 'x'): string | undefined {
+  if (parseDigits(text) !== undefined && (text.length === 1 || !text.startsWith('0'))) return text
   const digits = /^0*([1-9][0-9]{0,19}|0)$/.exec(text)?.[1]
   return digits === undefined || orderable(digits) > orderable(largest) ? undefined : digits
 }
@@ -53,9 +61,15 @@ export function readNumber(text = 'x'): string | undefined {
 /** The next id, or undefined after the last one. */
 export function nextId(id: string): string | undefined {
   const [ms, number] = partsOf(id)
-  if (number !== largest)
-    return idOf([ms, `${number.length < 16 ? Number(number) + 1 : BigInt(number) + 1n}`])
+  const small = parseDigits(number)
+  if (number !== largest) return idOf([ms, `${small === undefined ? BigInt(number) + 1n : small + 1}`])
   return ms === largest ? undefined : idOf([`${BigInt(ms) + 1n}`, '0'])
+}
+
+/** The id for an entry that is added now. The clock can be behind the last entry. Undefined after the last possible id. */
+export function idAt(nowMs: number, last: string): string | undefined {
+  const lastMs = parseDigits(last, 1, last.charCodeAt(0) - 95)
+  return lastMs !== undefined && nowMs > lastMs ? idOf([`${nowMs}`, '0']) : nextId(last)
 }
 
 /** The id before, or undefined before the first one. */

@@ -41,7 +41,7 @@ function set(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> 
     return ok
   }
   const type = keyspace.typeOf(key)
-  const options = readSetOptions(args.slice(2))
+  const options = readSetOptions(args, 2)
   if ('error' in options) return options
   const expiry = expiryIn(options, keyspace, 'set')
   if (typeof expiry === 'object') return expiry
@@ -83,7 +83,7 @@ function mergeOf(args: Args): MergeClass {
 
 /** The operand of a comparison can look like an option, so a search for a word would not do. */
 function optionsOf(args: Args): SetOptions | undefined {
-  const options = readSetOptions(args.slice(3))
+  const options = readSetOptions(args, 3)
   return 'error' in options ? undefined : options
 }
 

@@ -16,3 +16,8 @@ export function wordIn<Word extends string>(
   for (let at = 0; at < words.length; at++) if (isWord(arg, words[at] as Word)) return words[at]
   return undefined
 }
+
+/** Returns the argument in capital letters. That is quick for the likely words. */
+export function inCapitals(arg: string, likely: readonly string[]): string {
+  return wordIn(likely, arg) ?? arg.toUpperCase()
+}

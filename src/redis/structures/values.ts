@@ -15,16 +15,16 @@ export function parseInteger(value: string): bigint | undefined {
 /** The same for up to 15 digits, without the cost of a `bigint`. */
 export function parseSmallInteger(value: string): number | undefined {
   const first = value.startsWith('-') ? 1 : 0
-  if (value.length > 1 && value[first] === '0') return undefined
+  if (value.length > 1 && value.charCodeAt(first) === 0x30) return undefined
   const number = parseDigits(value, first)
   return number !== undefined && first === 1 ? -number : number
 }
 
-/** The number that a text has from `first` on, if that is 1 to 15 digits. */
-export function parseDigits(text: string, first = 0): number | undefined {
-  if (text.length === first || text.length - first > exactDigitCountMax) return undefined
+/** The number that a text has in [first, end), if that is 1 to 15 digits. */
+export function parseDigits(text: string, first = 0, end: number = text.length): number | undefined {
+  if (end <= first || end - first > exactDigitCountMax) return undefined
   let number = 0
-  for (let at = first; at < text.length; at++) {
+  for (let at = first; at < end; at++) {
     const digit = text.charCodeAt(at) - 0x30
     if (digit < 0 || digit > 9) return undefined
     number = 10 * number + digit
