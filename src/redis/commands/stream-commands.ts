@@ -8,7 +8,18 @@ import { presets } from './presets.ts'
 import { listOf } from './reply-list.ts'
 import { entriesIn, pack, type StreamRange, saveState, showEntry, stateOf } from './stream.ts'
 import { appendOnce } from './stream-idempotency.ts'
-import { firstId, idOf, nextId, noId, partsOf, readBound, readId, readNumber, showId } from './stream-ids.ts'
+import {
+  firstId,
+  idAt,
+  idOf,
+  nextId,
+  noId,
+  partsOf,
+  readBound,
+  readId,
+  readNumber,
+  showId,
+} from './stream-ids.ts'
 import { readTrimOptions, type TrimOptions, trim } from './stream-trim.ts'
 
 const { read, fastRead, update, removal } = presets({ group: 'stream', type: 'stream' })
@@ -38,9 +49,9 @@ export const streamCommands: Readonly<Record<string, Command>> = {
     arity: -4,
     merge: 'none',
     events: adds('t', 'xtrim', hasResult),
-    run: (keyspace, [key = '', ...args]) => {
+    run: (keyspace, args) => {
       const options = readTrimOptions(args, 'XTRIM')
-      return 'error' in options ? options : trim(keyspace, key, options)
+      return 'error' in options ? options : trim(keyspace, args[0] as string, options)
     },
   },
   XSETID: {
@@ -55,14 +66,15 @@ export const streamCommands: Readonly<Record<string, Command>> = {
 
 function add(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> {
   const key = args[0] ?? ''
-  const options = readTrimOptions(args.slice(1), 'XADD')
+  const options = readTrimOptions(args, 'XADD')
   if ('error' in options) return options
-  const [id = '', fields] = [options.rest[0], options.rest.slice(1)]
+  const { rest } = options
+  const id = rest[0] ?? ''
   if (id !== '*' && readId(id.replace(/-\*$/, '')) === undefined) return noId
   const { idempotency } = options
   if (idempotency !== undefined && id !== '*')
     return { error: 'ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs' }
-  if (fields.length === 0 || fields.length % 2 !== 0) {
+  if (rest.length < 3 || rest.length % 2 === 0) {
     return { error: "ERR wrong number of arguments for 'xadd' command" }
   }
   if (id !== '*' && readId(id) === firstId)
@@ -71,7 +83,9 @@ function add(keyspace: Keyspace, args: readonly string[]): Reply | Steps<Reply> 
   const added =
     idempotency === undefined
       ? append(keyspace, key, options)
-      : appendOnce(keyspace, key, { ...idempotency, fields }, () => append(keyspace, key, options))
+      : appendOnce(keyspace, key, { ...idempotency, fields: rest.slice(1) }, () =>
+          append(keyspace, key, options),
+        )
   return afterSteps<string | Refusal, Reply>(added, (result) =>
     typeof result === 'object' ? result : showId(result),
   )
@@ -82,7 +96,9 @@ function append(keyspace: Keyspace, key: string, options: TrimOptions): string |
   const state = stateOf(keyspace, key)
   const next = idAfter(state.lastId, options.rest[0] ?? '', keyspace.nowMs)
   if (typeof next === 'object') return next
-  const value = pack(options.rest.with(0, `${state.addedCount + 1}`))
+  const values = options.rest.slice()
+  values[0] = `${state.addedCount + 1}`
+  const value = pack(values)
   if (value.length > keyspace.stringSizeMax) return { error: 'ERR Elements are too large to be stored' }
   keyspace.setStreamValue(key, next, value)
   return afterSteps(trim(keyspace, key, options), () => next)
@@ -90,16 +106,14 @@ function append(keyspace: Keyspace, key: string, options: TrimOptions): string |
 
 /** The id for a new entry. `arg`: an id, `*`, or milliseconds with `-*`. */
 function idAfter(last: string, arg: string, nowMs: number): string | Refusal {
-  const following = nextId(last)
+  const following = arg === '*' ? idAt(nowMs, last) : nextId(last)
   if (following === undefined) {
     return { error: 'ERR The stream has exhausted the last possible ID, unable to add more items' }
   }
-  const ms = arg === '*' ? `${nowMs}` : arg.endsWith('-*') ? readNumber(arg.slice(0, -2)) : undefined
-  let id = ms === undefined ? readId(arg) : idOf([ms, '0'])
-  // The clock can be behind the last entry.
-  if (arg === '*' || (ms !== undefined && ms === partsOf(following)[0])) {
-    id = id !== undefined && id > following ? id : following
-  }
+  if (arg === '*') return following
+  const ms = arg.endsWith('-*') ? readNumber(arg.slice(0, -2)) : undefined
+  if (ms !== undefined && ms === partsOf(following)[0]) return following
+  const id = ms === undefined ? readId(arg) : idOf([ms, '0'])
   if (id !== undefined && id > last) return id
   return { error: 'ERR The ID specified in XADD is equal or smaller than the target stream top item' }
 }

@@ -1,6 +1,6 @@
 import { eachInSteps, type Steps } from '../../base/util/index.ts'
 import type { Reply } from '../codec/index.ts'
-import type { StreamEntry } from '../structures/index.ts'
+import { parseDigits, type StreamEntry } from '../structures/index.ts'
 import type { Keyspace } from './keyspace.ts'
 import { itemsOf, reversedItemsOf } from './pages.ts'
 import { heldBytesMax } from './reply-list.ts'
@@ -18,12 +18,11 @@ export interface StreamState {
 
 /** Several strings in one: their lengths, then the strings. */
 export function pack(values: readonly string[]): string {
-  let [lengths, joined] = ['', '']
-  for (const value of values) {
-    lengths += lengths === '' ? value.length : `,${value.length}`
-    joined += value
-  }
-  return `${lengths} ${joined}`
+  const parts: (string | number)[] = []
+  for (let at = 0; at < values.length; at++) parts.push((values[at] as string).length, ',')
+  parts[Math.max(0, parts.length - 1)] = ' '
+  for (let at = 0; at < values.length; at++) parts.push(values[at] as string)
+  return parts.join('')
 }
 
 export function unpack(packed = ''): readonly string[] {
@@ -42,20 +41,23 @@ export function unpack(packed = ''): readonly string[] {
   return values
 }
 
-/** The first string of a packed one. The others can be many. */
-function firstValue(packed = ''): string {
-  const at = packed.indexOf(' ') + 1
-  return packed.slice(at, at + Number.parseInt(packed, 10))
+/** The number that is the first string of a packed one. The others can be many. */
+function firstNumber(packed: string): number {
+  const first = packed.indexOf(' ') + 1
+  const end = first + (parseDigits(packed, 0, packed.indexOf(',')) ?? Number.parseInt(packed, 10))
+  return parseDigits(packed, first, end) ?? Number(packed.slice(first, end))
 }
 
 /** Each entry also stores the stream's added count. So XADD is a single update, and the last entry carries the state. */
 export function stateOf(keyspace: Keyspace, key: string): StreamState {
-  const [savedId = firstId, addedCount = 0, deletedId = firstId] = unpack(keyspace.streamValue(key, ''))
+  const saved = unpack(keyspace.streamValue(key, ''))
+  const savedId = saved[0] ?? firstId
+  const deletedId = saved[2] ?? firstId
   const entries = keyspace.entries(key)
   const last = entries.at(entries.count - 1)
   if (last === undefined || last.id <= savedId)
-    return { lastId: savedId, addedCount: Number(addedCount), deletedId }
-  return { lastId: last.id, addedCount: Number(firstValue(last.value)), deletedId }
+    return { lastId: savedId, addedCount: Number(saved[1] ?? 0), deletedId }
+  return { lastId: last.id, addedCount: firstNumber(last.value), deletedId }
 }
 
 export function saveState(keyspace: Keyspace, key: string, state: StreamState): void {
