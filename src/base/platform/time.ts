@@ -5,6 +5,9 @@ import { endReads } from './flush-queue.ts'
 /** The longest delay of setTimeout. With a longer one it fires immediately. */
 const delayMsMax = 2 ** 31 - 1
 
+/** The global is a getter, which V8 would call for each reading. */
+const { performance } = globalThis
+
 /** The real clocks. A running timer keeps the process alive, unless `replaced` has other timers. */
 export function createNodeTime(replaced: Partial<Time> = {}): Time {
   const time: Time = {
