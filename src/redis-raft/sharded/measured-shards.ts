@@ -1,5 +1,5 @@
 import { type Steps, stepsOf } from '../../base/util/index.ts'
-import type { Among, Candidate } from '../../redis/admin-rules/index.ts'
+import { type Among, type Candidate, samplesByPart } from '../../redis/admin-rules/index.ts'
 import type { DatabaseSize, MeasuredData } from '../../redis/admin-state/index.ts'
 import type { KeyCounts, Lfu } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
@@ -37,24 +37,14 @@ export class MeasuredShards implements MeasuredData {
   }
 
   has(among: Among): boolean {
-    return this.#led().some((dataset) => countOf(dataset, among) > 0)
+    return this.#led().some((dataset) => dataset.countOf(0, among) > 0)
   }
 
-  /** Each key has the same chance, whatever the size of its shard. */
   sample(among: Among, count: number): Steps<readonly Candidate[]> {
     const led = this.#led()
-    const total = led.reduce((sum, dataset) => sum + countOf(dataset, among), 0)
-    const found: Candidate[] = []
-    for (let left = total === 0 ? 0 : count; left > 0; left--) {
-      let index = Math.floor(this.#shards.random() * total)
-      const chosen = led.find((dataset) => {
-        index -= countOf(dataset, among)
-        return index < 0
-      })
-      const sample = chosen?.sample(0, among)
-      if (sample !== undefined) found.push({ database: 0, ...sample })
-    }
-    return stepsOf(found)
+    const keyCounts = led.map((dataset) => dataset.countOf(0, among))
+    const counts = samplesByPart(keyCounts, count, () => this.#shards.random())
+    return stepsOf(led.flatMap((dataset, at) => dataset.sample(0, among, counts[at] as number)))
   }
 
   describe(database: number, key: string): Candidate | undefined {
@@ -68,7 +58,7 @@ export class MeasuredShards implements MeasuredData {
 
   sizes(): Steps<readonly DatabaseSize[]> {
     const sum = (among: Among): number =>
-      this.#led().reduce((all, dataset) => all + countOf(dataset, among), 0)
+      this.#led().reduce((all, dataset) => all + dataset.countOf(0, among), 0)
     const expiringHashes = this.#led().reduce((all, dataset) => all + dataset.expiringHashCount(0), 0)
     const size = { database: 0, keys: sum('all'), expiring: sum('expiring'), expiringHashes }
     return stepsOf(size.keys === 0 ? [] : [size])
@@ -82,9 +72,4 @@ export class MeasuredShards implements MeasuredData {
   #led(): readonly Dataset[] {
     return [...this.#shards.held].flatMap((group) => (group.leadership() ? group.replica.dataset : []))
   }
-}
-
-function countOf(dataset: Dataset, among: Among): number {
-  const { keys, expiring } = dataset.counts(0)
-  return among === 'all' ? keys : expiring
 }

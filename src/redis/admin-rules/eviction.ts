@@ -36,6 +36,10 @@ interface Scored {
 const poolSize = 16
 /** After a limit was lowered, a write evicts so many keys and leaves the rest to later ones. */
 const catchUpCountMax = 256
+/** Keys are sampled for so many evictions at once, because the CPU can then wait for their memory together. */
+const batchCountMax = 8
+/** An eviction frees this share of the limit beyond what it must, up to so many bytes. Most writes then find room. */
+const [spareShare, spareBytesMax] = [1 / 8_192, 4_096]
 /** 35 years. Idle times order the keys of equal frequency. */
 const idleMsMax = 2 ** 40
 
@@ -44,6 +48,10 @@ export class Evictor {
   /** The best one is last. */
   #pool: Scored[] = []
   #policy: EvictionPolicy | undefined
+  /** The evictions that the last sample still serves. */
+  #sampledCount = 0
+  /** What the last eviction has freed. */
+  #keyBytes = Number.POSITIVE_INFINITY
   /** The size of the data after the last eviction. */
   #reachedBytes = Number.POSITIVE_INFINITY;
 
@@ -57,18 +65,24 @@ export class Evictor {
     settings: Pick<CurrentSettings, 'policy' | 'samples'>,
     isOutdated: () => boolean = () => false,
   ): Steps<number> {
+    const goalBytes = limitBytes - Math.floor(Math.max(0, Math.min(spareShare * limitBytes, spareBytesMax)))
     let count = 0
+    let bytes = data.usedBytes()
+    this.#sampledCount = 0
     while (
-      data.usedBytes() > limitBytes &&
-      (count < catchUpCountMax || data.usedBytes() > this.#reachedBytes)
+      bytes > (count === 0 ? limitBytes : goalBytes) &&
+      (count < catchUpCountMax || bytes > this.#reachedBytes)
     ) {
-      const chosen = yield* this.#choose(data, settings)
+      const dueCount = Math.floor((bytes - goalBytes) / this.#keyBytes)
+      const chosen = yield* this.#choose(data, settings, Math.max(1, Math.min(dueCount, batchCountMax)))
       if (chosen === undefined || isOutdated()) break
       yield* data.evict(chosen.database, chosen.key)
       // A store that cannot write must not make this loop endless.
       if (data.describe(chosen.database, chosen.key) !== undefined) break
       count++
+      this.#keyBytes = Math.max(1, bytes - data.usedBytes())
       yield
+      bytes = data.usedBytes()
     }
     this.#reachedBytes = Math.max(data.usedBytes(), limitBytes)
     return count
@@ -77,34 +91,63 @@ export class Evictor {
   *#choose(
     data: EvictableData,
     { policy, samples }: Pick<CurrentSettings, 'policy' | 'samples'>,
+    batchCount: number,
   ): Steps<Candidate | undefined> {
     const among = amongOf(policy)
     if (among === undefined) return undefined
-    if (policy.endsWith('-random')) return (yield* data.sample(among, 1))[0]
+    const scoreOf = scorers[policy]
+    if (scoreOf === undefined) return (yield* data.sample(among, 1))[0]
     if (policy !== this.#policy) this.#pool = []
     this.#policy = policy
     for (;;) {
-      const sampled = yield* data.sample(among, samples)
-      if (sampled.length === 0) return undefined
-      for (const candidate of sampled) this.#add({ candidate, score: scoreOf(candidate, policy) })
+      let sampled: readonly Candidate[] = []
+      if (--this.#sampledCount <= 0 || this.#pool.length === 0) {
+        sampled = yield* data.sample(among, samples * batchCount)
+        if (sampled.length === 0) return undefined
+        for (const candidate of sampled) this.#add(candidate, scoreOf(candidate))
+        this.#sampledCount = batchCount
+      }
       for (let best = this.#pool.pop(); best !== undefined; best = this.#pool.pop()) {
         if (sampled.includes(best.candidate)) return best.candidate
         // Since its sample, the key may have been used, deleted or made persistent.
         const now = data.describe(best.candidate.database, best.candidate.key)
         if (now === undefined || (among === 'expiring' && !Number.isFinite(now.expiresAt))) continue
-        if (scoreOf(now, policy) >= best.score) return now
+        if (scoreOf(now) >= best.score) return now
       }
     }
   }
 
-  #add(added: Scored): void {
+  #add(candidate: Candidate, score: number): void {
     const pool = this.#pool
-    const { database, key } = added.candidate
-    const known = pool.findIndex(({ candidate }) => candidate.key === key && candidate.database === database)
+    if (pool.length === poolSize && score <= (pool[0] as Scored).score) return
+    const { database, key } = candidate
+    const known = pool.findIndex((one) => one.candidate.key === key && one.candidate.database === database)
     if (known >= 0) pool.splice(known, 1)
-    pool.splice(pool.findLastIndex(({ score }) => score < added.score) + 1, 0, added)
-    if (pool.length > poolSize) pool.shift()
+    const added = { candidate, score }
+    // An insertion sort. A full pool loses its first candidate.
+    let at = 0
+    if (pool.length < poolSize) {
+      for (at = pool.length; at > 0 && (pool[at - 1] as Scored).score >= score; at--)
+        pool[at] = pool[at - 1] as Scored
+    } else
+      for (; at + 1 < poolSize && (pool[at + 1] as Scored).score < score; at++)
+        pool[at] = pool[at + 1] as Scored
+    pool[at] = added
   }
+}
+
+/** Returns how many of `count` samples each part gives. Each key has the same chance, whatever the size of its part. */
+export function samplesByPart(keyCounts: readonly number[], count: number, random: () => number): number[] {
+  const total = keyCounts.reduce((sum, keyCount) => sum + keyCount, 0)
+  const counts = keyCounts.map((keyCount) => (keyCount === total && total > 0 ? count : 0))
+  if (total === 0 || counts.includes(count)) return counts
+  for (let left = count; left > 0; left--) {
+    let part = 0
+    for (let index = Math.floor(random() * total); index >= (keyCounts[part] as number); part++)
+      index -= keyCounts[part] as number
+    counts[part] = (counts[part] as number) + 1
+  }
+  return counts
 }
 
 /** The keys that a policy may evict. Undefined: none. */
@@ -113,10 +156,21 @@ export function amongOf(policy: EvictionPolicy): Among | undefined {
   return policy.startsWith('volatile') ? 'expiring' : 'all'
 }
 
-/** The key with the highest score goes first. */
-function scoreOf({ idleMs, frequency, expiresAt }: Candidate, policy: EvictionPolicy): number {
-  if (policy === 'volatile-ttl') return -expiresAt
-  return policy.endsWith('-lfu') ? Math.min(idleMs, idleMsMax - 1) - frequency * idleMsMax : idleMs
+/** The key with the highest score goes first. The random policies have no scores. */
+const scorers: Partial<Record<EvictionPolicy, (candidate: Candidate) => number>> = {
+  'allkeys-lru': idleScoreOf,
+  'volatile-lru': idleScoreOf,
+  'allkeys-lfu': frequencyScoreOf,
+  'volatile-lfu': frequencyScoreOf,
+  'volatile-ttl': ({ expiresAt }) => -expiresAt,
+}
+
+function idleScoreOf({ idleMs }: Candidate): number {
+  return idleMs
+}
+
+function frequencyScoreOf({ idleMs, frequency }: Candidate): number {
+  return Math.min(idleMs, idleMsMax - 1) - frequency * idleMsMax
 }
 
 /** A shortage at its level comes and goes with the garbage. It is over when it has stayed away this long. */

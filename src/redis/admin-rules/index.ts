@@ -18,6 +18,7 @@ export {
   type EvictableData,
   Evictor,
   ShortageLimit,
+  samplesByPart,
 } from './eviction.ts'
 export {
   decidesAboutData,

@@ -319,7 +319,7 @@ test('a sample has the idle time and the frequency of a random key', () => {
   dataset.lfu = { logFactor: 0, decayMinutes: 1 }
   play('SET hot 1\nSET cold 1 EX 900\nGET hot\nGET hot\nGET hot\nWAIT 120000\nTTL hot', replica)
   const keys = (among: 'all' | 'expiring'): unknown =>
-    new Set(Array.from({ length: 50 }, () => dataset.sample(0, among)?.key))
+    new Set(dataset.sample(0, among, 50).map(({ key }) => key))
   assert.deepEqual([keys('all'), keys('expiring')], [new Set(['hot', 'cold']), new Set(['cold'])])
   const [hot, cold] = [dataset.describe(0, 'hot'), dataset.describe(0, 'cold')]
   assert.deepEqual([hot?.idleMs, hot?.frequency, cold?.frequency], [120_000, 6, 3])

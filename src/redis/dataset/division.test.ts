@@ -87,10 +87,10 @@ test('eviction finds the keys of its own half at once, and no others', () => {
   for (const side of [0, 1] as const) {
     const half = (): Replica =>
       splitOf(filled((key) => (key === rare[side] || sideOf(key) !== side ? ' EX 9' : '')))[side]
-    assert.equal(half().dataset.sample(0, 'expiring')?.key, rare[side])
+    assert.equal(half().dataset.sample(0, 'expiring', 1)[0]?.key, rare[side])
     const { dataset } = half()
-    for (let i = 0; i < 10; i++)
-      assert.equal(sideOf(dataset.sample(0, 'all')?.key ?? assert.fail('no key')), side)
+    const sides = dataset.sample(0, 'all', 10).map(({ key }) => sideOf(key))
+    assert.deepEqual(sides, new Array(10).fill(side))
   }
 })
 

@@ -1,7 +1,12 @@
-import { noCell } from '../cells/index.ts'
+import type { Cell } from '../cells/index.ts'
 import { type KeySample, type Lfu, newKeyFrequency, raisedFrequency } from '../commands/index.ts'
 import type { Database } from './database.ts'
 import type { KeyCell } from './key-cell.ts'
+
+/** A key with its logical database. */
+export interface Description extends KeySample {
+  readonly database: number
+}
 
 /** Ticks wrap around at 32 bits, so they need no memory of their own. An idle time is right for six years. */
 const tickMs = 100
@@ -48,14 +53,13 @@ export class Usage {
     key.setUse((this.#tick() - Math.min((idleSeconds * 1_000) / tickMs, 2 ** 30)) | 0, frequency)
   }
 
-  /** Undefined if the database does not have the key. */
-  describe(database: Database | undefined, name: string): KeySample | undefined {
-    const cell = database?.cellOf(name) ?? noCell
-    if (database === undefined || cell === noCell) return undefined
+  /** `number` is that of the logical database. A caller that knows the name of the key saves a copy. */
+  describe(number: number, database: Database, cell: Cell, name?: string): Description {
     const bytes = database.bytesOf(cell)
     const key = database.values.key.open(cell)
     return {
-      key: name,
+      database: number,
+      key: name ?? key.key(),
       idleMs: this.#idleMsOf(key),
       frequency: this.#frequencyOf(key),
       isCounted: this.lfu !== undefined,
