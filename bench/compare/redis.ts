@@ -7,6 +7,7 @@ import { type RedisPlace, withRedis } from '../../test/support/redis-client.ts'
 import { startMinimal } from '../minimal/start.ts'
 import { measureJobWindow, openJobs } from '../redis-jobs.ts'
 import { type RedisLoad, runRedisBenchmark } from '../redis-parts.ts'
+import { redisRequests } from '../redis-requests.ts'
 import type { Sample } from '../rounds.ts'
 import type { Side } from './report.ts'
 import { type MeasuredServers, redisPlaceOf, serversOf, startRedis, startWholeNode } from './servers.ts'
@@ -45,31 +46,11 @@ const pipelinedFactor = 6
 
 let jobProgram: Promise<JobProgram> | undefined
 
-const hashKey = 'user:__rand_int__'
-const hset = [
-  'HSET',
-  hashKey,
-  'name',
-  'Ada',
-  'mail',
-  'ada@example.com',
-  'plan',
-  'free',
-  'visits',
-  '42',
-  'seen',
-  '1790000000000',
-]
-const hashLoads: readonly Load[] = [
-  { id: 'hset', words: 'HSET of five fields', command: hset, hasLimit: false },
-  {
-    id: 'hgetall',
-    words: 'HGETALL of five fields',
-    command: ['HGETALL', hashKey],
-    filling: hset,
-    hasLimit: false,
-  },
-]
+const requestLoads: readonly Load[] = Object.entries(redisRequests).map(([id, request]) => ({
+  id,
+  ...request,
+  hasLimit: false,
+}))
 
 export function redisSuites(plan: Plan): Suite<Running>[] {
   const worksOf = (
@@ -92,7 +73,7 @@ export function redisSuites(plan: Plan): Suite<Running>[] {
       works: [
         ...worksOf(['set', 'get', 'lpush', 'zadd'].map(plainLoad), [1, pipelined], ['one']),
         jobWork(plan, 'one'),
-        ...worksOf([...hashLoads, ...sized], [pipelined], ['one']),
+        ...worksOf([...requestLoads, ...sized], [pipelined], ['one']),
       ],
     },
     {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { chartOfRows, type Row, tableOfRows } from '../../bench/compare/report.ts'
-import { countsOf, regressionsOf } from '../../bench/system-calls/counts.ts'
+import { countsOf, regressionsOf } from '../../bench/costs/system-calls.ts'
 
 test('a ratio above 1 favours Quorate, whether more or less is better', () => {
   const rowOf = (unit: Row['unit'], values: Row['values']): Row => ({

@@ -130,6 +130,13 @@ export async function releasedBuild(release: Release): Promise<string> {
   )
 }
 
+/** The same for the present sources, so that a comparison of speed is fair. */
+export async function bundledSources(): Promise<string> {
+  const outfile = join(presentTree, '.cache/present/main.mjs')
+  await build({ ...bundling, entryPoints: [join(presentTree, 'src/cli/main.ts')], outfile })
+  return outfile
+}
+
 /** Returns the path of the release's library in one file. */
 export async function releasedBundle(release: Release): Promise<string> {
   const tree = await cachedTree(release)

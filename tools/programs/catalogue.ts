@@ -39,10 +39,15 @@ const benchmarks: Program[] = [
     summary: 'one load on a running etcd server',
   },
   {
-    name: 'system-calls',
-    file: 'bench/system-calls/main.ts',
-    summary: 'system calls per request, beside the recorded counts',
+    name: 'costs',
+    file: 'bench/costs/main.ts',
+    summary: 'system calls and allocated bytes per request, beside the recorded counts',
     needsBuild: true,
+  },
+  {
+    name: 'cpu-time',
+    file: 'bench/costs/cpu-time.ts',
+    summary: 'CPU time per request, beside the previous release',
   },
   {
     name: 'counts',
