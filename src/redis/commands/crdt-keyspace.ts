@@ -272,11 +272,17 @@ export class CrdtKeyspace implements Keyspace {
   }
 
   showFields(key: string, parts: FieldParts, out: ReplySink): Steps<void> {
-    return showFieldTexts(this.#pairs(key), parts, out)
+    return showFieldTexts(this.#pairs(key, parts), parts, out)
   }
 
-  *#pairs(key: string): Iterable<readonly [string, string]> {
-    for (const field of this.fields(key, 'hash')) yield [field, this.field(key, field) ?? '']
+  *#pairs(key: string, parts: FieldParts): Iterable<readonly [string, string]> {
+    if (parts === 'members') for (const member of this.fields(key, 'set')) yield [member, '']
+    else for (const field of this.fields(key, 'hash')) yield [field, this.field(key, field) ?? '']
+  }
+
+  someMember(key: string): string | undefined {
+    const [member] = this.fields(key, 'set')
+    return member
   }
 
   field(key: string, field: string): string | undefined {

@@ -1,14 +1,27 @@
 // Redis stores a small set of integers as a sorted array, and programs see that order.
-import { parseInteger } from '../structures/index.ts'
+import { parseInteger, parseSmallInteger } from '../structures/index.ts'
+import type { Keyspace } from './keyspace.ts'
 
 /** Redis' default of `set-max-intset-entries`. */
 export const integerSetCountMax = 512
 
+/** Looks at one member. */
+export function mayBeIntegerSet(keyspace: Keyspace, key: string): boolean {
+  return keyspace.count(key, 'set') <= integerSetCountMax && isInteger(keyspace.someMember(key) ?? '')
+}
+
 /** Returns the members in ascending order if they are such a set, and otherwise as they are. */
 export function inIntegerOrder(members: readonly string[]): readonly string[] {
-  if (members.length > integerSetCountMax || !members.every((member) => parseInteger(member) !== undefined))
-    return members
-  return members.toSorted(compareIntegers)
+  if (members.length > integerSetCountMax || !members.every(isInteger)) return members
+  const numbers = members.map(parseSmallInteger)
+  // A typed array is sorted without calls of a comparison.
+  return numbers.includes(undefined)
+    ? members.toSorted(compareIntegers)
+    : Array.from(new Float64Array(numbers as number[]).sort(), String)
+}
+
+function isInteger(member: string): boolean {
+  return (parseSmallInteger(member) ?? parseInteger(member)) !== undefined
 }
 
 /** Doubles are faster, but cannot tell large neighbours apart. */

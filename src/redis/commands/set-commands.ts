@@ -11,13 +11,14 @@ import {
 import type { Reply } from '../codec/index.ts'
 import { type Command, errors } from './command.ts'
 import { adds, hasResult, movesMember, removes, stores } from './event-rules.ts'
-import { inIntegerOrder } from './integer-sets.ts'
+import { inIntegerOrder, mayBeIntegerSet } from './integer-sets.ts'
 import { fitsName, type Keyspace } from './keyspace.ts'
 import { parseIndex } from './numbers.ts'
 import { collectForReply } from './pages.ts'
 import { countedKeys, presets } from './presets.ts'
 import { pickRandom, randomFields } from './random-members.ts'
 import { listOf } from './reply-list.ts'
+import { showAllFields } from './shown-items.ts'
 
 type Combine = (keyspace: Keyspace, keys: readonly string[]) => Steps<readonly string[]>
 
@@ -52,9 +53,12 @@ export const setCommands: Readonly<Record<string, Command>> = {
   SMEMBERS: {
     ...read,
     arity: 2,
-    *run(keyspace, [key = '']) {
-      const set = yield* collectForReply(keyspace.fields(key, 'set'), ({ length }) => length)
-      return 'error' in set ? set : { set: inIntegerOrder(set) }
+    flags: ['quick'],
+    run: (keyspace, args, out) => {
+      const key = args[0] as string
+      return mayBeIntegerSet(keyspace, key)
+        ? showSorted(keyspace, key)
+        : showAllFields(keyspace, key, 'members', out)
     },
   },
   SCARD: {
@@ -97,6 +101,11 @@ export const setCommands: Readonly<Record<string, Command>> = {
   SINTERSTORE: storeWith('sinterstore', intersection),
   SDIFFSTORE: storeWith('sdiffstore', difference),
   SINTERCARD: { ...read, ...countedKeys(1), arity: -3, run: intersectionCount },
+}
+
+function* showSorted(keyspace: Keyspace, key: string): Steps<Reply> {
+  const set = yield* collectForReply(keyspace.fields(key, 'set'), ({ length }) => length)
+  return 'error' in set ? set : { set: inIntegerOrder(set) }
 }
 
 function move(keyspace: Keyspace, [from = '', to = '', member = '']: readonly string[]): Reply {

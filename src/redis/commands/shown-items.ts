@@ -1,8 +1,8 @@
 // Writes the items of a collection into a reply. The functions on strings are for a keyspace that has no bytes to copy.
-import { type Steps, someInSteps } from '../../base/util/index.ts'
+import { afterSteps, type Steps, someInSteps } from '../../base/util/index.ts'
 import type { Reply, ReplySink } from '../codec/index.ts'
 import type { ScoreOrder } from '../structures/index.ts'
-import type { FieldParts, ListView, Ranks, ScoredView } from './keyspace.ts'
+import type { FieldParts, Keyspace, ListView, Ranks, ScoredView } from './keyspace.ts'
 import { heldBytesMax, replyTooLarge } from './reply-list.ts'
 
 /** So many strings are made in one step. */
@@ -35,6 +35,20 @@ function* showRest(
 ): Steps<Reply> {
   for (let at = first; at < count && !isTooLarge(out); at += show(at)) yield
   return endWithin(out)
+}
+
+/** The reply with the fields of a hash or the members of a set. */
+export function showAllFields(
+  keyspace: Keyspace,
+  key: string,
+  parts: FieldParts,
+  out: ReplySink,
+): Reply | Steps<Reply> {
+  const count = keyspace.count(key, parts === 'members' ? 'set' : 'hash')
+  if (parts === 'both') out.begin('map', 2 * count)
+  else out.begin(parts === 'members' ? 'set' : 'list', count)
+  const steps = keyspace.showFields(key, parts, out)
+  return steps === undefined ? endWithin(out) : afterSteps(steps, () => endWithin(out))
 }
 
 export function showTextOrNothing(text: string | undefined, out: ReplySink): void {
@@ -75,7 +89,7 @@ export function* showFieldTexts(
 ): Steps<void> {
   yield* someInSteps(pairs, ([field, value]) => {
     if (parts !== 'values') out.text(field)
-    if (parts !== 'names') out.text(value)
+    if (parts === 'values' || parts === 'both') out.text(value)
     return isTooLarge(out)
   })
 }

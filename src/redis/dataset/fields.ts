@@ -1,6 +1,17 @@
+import type { Steps } from '../../base/util/index.ts'
 import { type Cell, noCell } from '../cells/index.ts'
-import { type Item, type Owner, PackedOrder, type Packing, PieceTree, type Shape } from '../pieces/index.ts'
-import { countWhile, type Hashed, type HashOrder, hashOfString } from '../structures/index.ts'
+import type { ReplySink } from '../codec/index.ts'
+import { type FieldParts, isTooLarge, shownBytesMax } from '../commands/index.ts'
+import {
+  type Item,
+  type Owner,
+  PackedOrder,
+  type Packing,
+  type PieceItems,
+  PieceTree,
+  type Shape,
+} from '../pieces/index.ts'
+import { type Hashed, type HashOrder, hashOfString } from '../structures/index.ts'
 import type { Scalar } from './effects.ts'
 
 /** Redis keeps the fields of a hash in the order of their arrival up to this number, and programs rely on that. */
@@ -8,6 +19,12 @@ const arrivalCountMax = 512
 const hashSize = 4
 /** A walk copies the values of a larger collection one by one. */
 const copiedBytesMax = 256 * 1024
+
+/** For one walk in the order of arrival: the hash of each rank, its piece and index, and a hash table of the ranks plus one. */
+const hashes = new Int32Array(arrivalCountMax)
+const places = new Int32Array(arrivalCountMax)
+const ranksByHash = new Uint16Array(2 * arrivalCountMax)
+const rankMask = ranksByHash.length - 1
 
 const shapes: Readonly<Record<Shape['value'], Shape>> = {
   none: { hasName: true, value: 'none' },
@@ -61,6 +78,11 @@ export class Fields {
     return before
   }
 
+  /** Any field. There must be one. */
+  get some(): string {
+    return this.#tree.itemsFrom(0).name()
+  }
+
   fields(): Iterable<string> {
     return this.#arrivals === undefined ? this.#tree.walk(nameOf) : this.#byArrival(this.#arrivals, nameOf)
   }
@@ -68,6 +90,28 @@ export class Fields {
   walk(): Iterable<readonly [string, Scalar]> {
     if (this.#arrivals === undefined) return this.#tree.walk(pairOf)
     return this.#owner.bytes <= copiedBytesMax ? this.#byArrival(this.#arrivals, pairOf) : this.#withValues()
+  }
+
+  /** Whether `show` works. It cannot pause between the fields of an order of arrival. */
+  get canShow(): boolean {
+    return this.#arrivals === undefined || this.#owner.bytes <= copiedBytesMax
+  }
+
+  /** As `Keyspace.showFields`, in the order of `fields`. */
+  show(parts: FieldParts, out: ReplySink): undefined | Steps<void> {
+    if (this.#arrivals === undefined) return this.#showInSteps(parts, out)
+    this.#eachByArrival(this.#arrivals, (item) => showItem(item, parts, out))
+    return undefined
+  }
+
+  *#showInSteps(parts: FieldParts, out: ReplySink): Steps<void> {
+    for (let rank = 0, sizeMax = out.size + shownBytesMax; rank < this.count && !isTooLarge(out); ) {
+      const piece = this.#tree.itemsFrom(rank)
+      for (; piece.index < piece.count; piece.index++, rank++) showItem(piece, parts, out)
+      if (out.size < sizeMax) continue
+      yield
+      sizeMax = out.size + shownBytesMax
+    }
   }
 
   freeSome(): boolean {
@@ -83,21 +127,41 @@ export class Fields {
   }
 
   #byArrival<T>(arrivals: Cell, read: (item: Item) => T): T[] {
-    if (arrivals === noCell) return []
-    const hashes: number[] = []
-    const left: (T | undefined)[] = []
-    this.#tree.each(0, this.count, (item) => hashes.push(item.weight()) && left.push(read(item)))
+    const found: T[] = []
+    this.#eachByArrival(arrivals, (item) => found.push(read(item)))
+    return found
+  }
+
+  #eachByArrival(arrivals: Cell, visit: (item: PieceItems) => unknown): void {
+    if (arrivals === noCell) return
+    const { count } = this
+    const pieces: PieceItems[] = []
+    ranksByHash.fill(0)
+    for (let rank = 0; rank < count; ) {
+      const piece = this.#tree.itemsFrom(rank)
+      for (; piece.index < piece.count; piece.index++, rank++) {
+        const hash = piece.weight()
+        let at = hash & rankMask
+        while (ranksByHash[at] !== 0) at = (at + 1) & rankMask
+        ranksByHash[at] = rank + 1
+        hashes[rank] = hash
+        places[rank] = (pieces.length << 16) | piece.index
+      }
+      pieces.push(piece)
+    }
     const { numbers } = this.#owner.cells.pageOf(arrivals)
     const first = this.#owner.cells.offsetOf(arrivals)
-    return hashes.map((_, at) => {
-      const hash = numbers.getInt32(first + at * hashSize, true)
-      let rank = countWhile(hashes.length, (index) => (hashes[index] as number) < hash)
-      // Several fields can have this hash.
-      while (left[rank] === undefined) rank++
-      const found = left[rank] as T
-      left[rank] = undefined
-      return found
-    })
+    for (let arrival = 0; arrival < count; arrival++) {
+      const hash = numbers.getInt32(first + arrival * hashSize, true)
+      let at = hash & rankMask
+      while (hashes[(ranksByHash[at] as number) - 1] !== hash) at = (at + 1) & rankMask
+      const rank = (ranksByHash[at] as number) - 1
+      // Several fields can have this hash, and no hash is negative.
+      hashes[rank] = -1
+      const piece = pieces[(places[rank] as number) >> 16] as PieceItems
+      piece.index = (places[rank] as number) & 0xffff
+      visit(piece)
+    }
   }
 
   /** The tree has gained or lost a field with this hash. */
@@ -126,6 +190,11 @@ export class Fields {
     this.#owner.bytes -= this.#owner.cells.sizeOf(arrivals)
     this.#owner.cells.free(arrivals)
   }
+}
+
+function showItem(item: PieceItems, parts: FieldParts, out: ReplySink): void {
+  if (parts !== 'values') item.showName(out)
+  if (parts === 'values' || parts === 'both') item.showValue(out)
 }
 
 function nameOf(item: Item): string {

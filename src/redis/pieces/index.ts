@@ -17,5 +17,5 @@
  * Sources: Redis' quicklist and the nodes of its streams for packed leaves, and Dragonfly's B+ tree for sorted sets.
  */
 export { PackedOrder, type Packing } from './packed-order.ts'
-export type { Item, Shape, TextSink } from './piece.ts'
+export type { Item, PieceItems, Shape, TextSink } from './piece.ts'
 export { type Owner, PieceTree } from './piece-tree.ts'
