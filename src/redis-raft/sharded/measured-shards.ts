@@ -1,5 +1,5 @@
 import { type Steps, stepsOf } from '../../base/util/index.ts'
-import { type Among, type Candidate, samplesByPart } from '../../redis/admin-rules/index.ts'
+import { type Among, type Candidate, type IsWanted, samplesByPart } from '../../redis/admin-rules/index.ts'
 import type { DatabaseSize, MeasuredData } from '../../redis/admin-state/index.ts'
 import type { KeyCounts, Lfu } from '../../redis/commands/index.ts'
 import type { Dataset } from '../../redis/dataset/index.ts'
@@ -40,11 +40,11 @@ export class MeasuredShards implements MeasuredData {
     return this.#led().some((dataset) => dataset.countOf(0, among) > 0)
   }
 
-  sample(among: Among, count: number): Steps<readonly Candidate[]> {
+  sample(among: Among, count: number, isWanted?: IsWanted): Steps<readonly Candidate[]> {
     const led = this.#led()
     const keyCounts = led.map((dataset) => dataset.countOf(0, among))
     const counts = samplesByPart(keyCounts, count, () => this.#shards.random())
-    return stepsOf(led.flatMap((dataset, at) => dataset.sample(0, among, counts[at] as number)))
+    return stepsOf(led.flatMap((dataset, at) => dataset.sample(0, among, counts[at] as number, isWanted)))
   }
 
   describe(database: number, key: string): Candidate | undefined {

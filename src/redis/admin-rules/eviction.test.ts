@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { finish, SeededRandom, stepsOf } from '../../base/util/index.ts'
-import { type Among, type Candidate, type EvictableData, Evictor, ShortageLimit } from './eviction.ts'
+import {
+  type Among,
+  type Candidate,
+  type EvictableData,
+  Evictor,
+  ShortageLimit,
+  samplesByPart,
+} from './eviction.ts'
 import type { EvictionPolicy } from './settings-table.ts'
 
 const never = Number.POSITIVE_INFINITY
@@ -104,4 +111,28 @@ test('a shortage stops the growth of the data, each request shrinks it once, and
   assert.equal(after(false, undefined, 810, 6_000), never)
   assert.equal(after(true, undefined, 500, 7_000), 500)
   assert.equal(after(true, undefined, 2_000, 60_000), 2_000, 'the data has grown under another leader')
+})
+
+test('a large cache evicts a few keys more than it must, so that the next writes find room', () => {
+  const keys = keysOf(1_000, (at) => ({ idleMs: at }))
+  const data = { ...dataOf(keys), usedBytes: () => 2 ** 30 + 100 * keys.size }
+  const evictor = new Evictor()
+  const evict = (): number =>
+    finish(evictor.evict(data, 2 ** 30 + 99_999, { policy: 'allkeys-lru', samples: 5 }))
+  assert.deepEqual([evict(), evict()], [41, 0])
+  assert.ok(Array.from({ length: 600 }, (_, at) => `${at}`).every((key) => keys.has(key)))
+})
+
+test('samples are divided among the parts by their numbers of keys', () => {
+  const random = new SeededRandom(1)
+  const of = (...keyCounts: number[]): number[] => samplesByPart(keyCounts, 1_000, () => random.unit())
+  assert.deepEqual(
+    [of(0, 0), of(0, 7, 0)],
+    [
+      [0, 0],
+      [0, 1_000, 0],
+    ],
+  )
+  const [few = 0, none, many = 0] = of(1, 0, 9)
+  assert.ok(few > 70 && few < 130 && none === 0 && few + many === 1_000, `${few}`)
 })

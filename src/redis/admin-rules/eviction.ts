@@ -14,15 +14,20 @@ export interface Candidate {
   readonly expiresAt: number
 }
 
+type Traits = Omit<Candidate, 'database' | 'key'>
+
 export type Among = 'all' | 'expiring'
+
+/** It is asked before the name of the key is copied, which costs more than the rest of a sample. */
+export type IsWanted = (traits: Traits) => boolean
 
 /** The databases that share a limit. None of these calls counts as a use of a key. */
 export interface EvictableData {
   usedBytes(): number
   /** Whether there is a key that may be evicted. */
   has(among: Among): boolean
-  /** About `count` random keys. None only if there are none. */
-  sample(among: Among, count: number): Steps<readonly Candidate[]>
+  /** About `count` random keys, or none if there are none. It may leave out those that are not wanted. */
+  sample(among: Among, count: number, isWanted?: IsWanted): Steps<readonly Candidate[]>
   describe(database: number, key: string): Candidate | undefined
   evict(database: number, key: string): Steps<void>
 }
@@ -32,12 +37,12 @@ interface Scored {
   readonly score: number
 }
 
-/** The best candidates of earlier samples, as many as Redis keeps. */
-const poolSize = 16
+/** The best candidates of earlier samples. Half of them can go before the next sample, and Redis keeps 16. */
+const poolSize = 32
 /** After a limit was lowered, a write evicts so many keys and leaves the rest to later ones. */
 const catchUpCountMax = 256
 /** Keys are sampled for so many evictions at once, because the CPU can then wait for their memory together. */
-const batchCountMax = 8
+const batchCountMax = 16
 /** An eviction frees this share of the limit beyond what it must, up to so many bytes. Most writes then find room. */
 const [spareShare, spareBytesMax] = [1 / 8_192, 4_096]
 /** 35 years. Idle times order the keys of equal frequency. */
@@ -81,7 +86,7 @@ export class Evictor {
       if (data.describe(chosen.database, chosen.key) !== undefined) break
       count++
       this.#keyBytes = Math.max(1, bytes - data.usedBytes())
-      yield
+      if (count % batchCountMax === 0) yield
       bytes = data.usedBytes()
     }
     this.#reachedBytes = Math.max(data.usedBytes(), limitBytes)
@@ -102,8 +107,9 @@ export class Evictor {
     for (;;) {
       let sampled: readonly Candidate[] = []
       if (--this.#sampledCount <= 0 || this.#pool.length === 0) {
-        sampled = yield* data.sample(among, samples * batchCount)
-        if (sampled.length === 0) return undefined
+        const scoreMin = this.#scoreMin
+        sampled = yield* data.sample(among, samples * batchCount, (traits) => scoreOf(traits) > scoreMin)
+        if (sampled.length === 0 && this.#pool.length === 0) return undefined
         for (const candidate of sampled) this.#add(candidate, scoreOf(candidate))
         this.#sampledCount = batchCount
       }
@@ -117,9 +123,14 @@ export class Evictor {
     }
   }
 
+  /** The pool takes only a candidate with a higher score. */
+  get #scoreMin(): number {
+    return this.#pool.length < poolSize ? Number.NEGATIVE_INFINITY : (this.#pool[0] as Scored).score
+  }
+
   #add(candidate: Candidate, score: number): void {
     const pool = this.#pool
-    if (pool.length === poolSize && score <= (pool[0] as Scored).score) return
+    if (score <= this.#scoreMin) return
     const { database, key } = candidate
     const known = pool.findIndex((one) => one.candidate.key === key && one.candidate.database === database)
     if (known >= 0) pool.splice(known, 1)
@@ -157,7 +168,7 @@ export function amongOf(policy: EvictionPolicy): Among | undefined {
 }
 
 /** The key with the highest score goes first. The random policies have no scores. */
-const scorers: Partial<Record<EvictionPolicy, (candidate: Candidate) => number>> = {
+const scorers: Partial<Record<EvictionPolicy, (traits: Traits) => number>> = {
   'allkeys-lru': idleScoreOf,
   'volatile-lru': idleScoreOf,
   'allkeys-lfu': frequencyScoreOf,
@@ -165,11 +176,11 @@ const scorers: Partial<Record<EvictionPolicy, (candidate: Candidate) => number>>
   'volatile-ttl': ({ expiresAt }) => -expiresAt,
 }
 
-function idleScoreOf({ idleMs }: Candidate): number {
+function idleScoreOf({ idleMs }: Traits): number {
   return idleMs
 }
 
-function frequencyScoreOf({ idleMs, frequency }: Candidate): number {
+function frequencyScoreOf({ idleMs, frequency }: Traits): number {
   return Math.min(idleMs, idleMsMax - 1) - frequency * idleMsMax
 }
 

@@ -17,6 +17,7 @@ export {
   type Candidate,
   type EvictableData,
   Evictor,
+  type IsWanted,
   ShortageLimit,
   samplesByPart,
 } from './eviction.ts'

@@ -307,7 +307,7 @@ function* sizesOf({
 }
 
 function* averageTtlMs(data: MeasuredData, database: number, nowMs: number): Steps<number> {
-  const sampled = yield* data.sample('expiring', ttlSampleCount, database)
+  const sampled = yield* data.sample('expiring', ttlSampleCount, undefined, database)
   const ttls = sampled.map(({ expiresAt }) => expiresAt - nowMs).filter((ttlMs) => ttlMs > 0)
   return Math.round(ttls.reduce((sum, ttlMs) => sum + ttlMs, 0) / (ttls.length || 1))
 }
