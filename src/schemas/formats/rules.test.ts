@@ -297,6 +297,16 @@ test('Protobuf: which changes a reader can read', () => {
   ])
 })
 
+test('Protobuf: schemas that earlier releases have stored are still read', () => {
+  assert.match(
+    proto3('enum E { reserved 5 to max; A = 0; B = 1000000000; }').canonical,
+    /5 to max;.*B = 1000000000/s,
+  )
+  const keywords = proto3('message M { export a = 1; local b = 2; } message export {} message local {}')
+  assert.match(keywords.canonical, / export a = 1;\s+local b = 2;/)
+  assert.throws(() => proto3('export message M {}'), { code: 'invalid-argument' })
+})
+
 test('Protobuf: text and descriptor keep every option, and have one normalized form', () => {
   const schema = proto(String.raw`
     syntax = 'proto3'; package shop; /* a comment */ option go_package = "a\"b" "\x41";

@@ -4,7 +4,7 @@ import { messageOf } from '../../base/util/index.ts'
 import { invalid, show } from '../values/index.ts'
 import type { Enum, Field, Message, Option, ProtoFile, Range, Scope } from './file.ts'
 import { snakeCase } from './file.ts'
-import { type Prepared, prepare } from './prepare.ts'
+import { type Prepared, prepare, unescapedType } from './prepare.ts'
 
 type Options = Readonly<Record<string, unknown>> | undefined
 
@@ -116,7 +116,7 @@ class Reader {
       options: this.options(field.options),
       number: field.id,
       label: rule ?? (hasLabel ? 'optional' : undefined),
-      type: field.type,
+      type: unescapedType(field.type),
       keyType,
       oneof,
     }

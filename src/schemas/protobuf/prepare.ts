@@ -4,7 +4,7 @@
  */
 import { concatBytes } from '../../base/util/index.ts'
 import { invalid, show } from '../values/index.ts'
-import type { Option, OptionValue, ProtoFile } from './file.ts'
+import { fieldNumberMax, type Option, type OptionValue, type ProtoFile } from './file.ts'
 import { quote, unquote, unquoteText } from './literals.ts'
 
 /** Space and comments, or a token: a string, a word or number, or a sign. */
@@ -93,13 +93,30 @@ export function prepare(source: string): Prepared {
       if (fieldPairs > fieldPairsMax) input.fail('its messages have too many fields')
       if (/^[{};]$/.test(token)) statement = []
       else statement.push(token)
-      emit(token)
+      emit(
+        block?.isEnum === true ? inEnum(token, statement) : first === undefined ? token : escapedType(token),
+      )
     }
   }
   if (blocks.length > 0 || statement.length > 0) input.next()
   if (syntax !== 'proto2' && syntax !== 'proto3') throw invalid(`the syntax ${show(syntax)} is unknown`)
   if (!/^([a-z_]\w*(\.[a-z_]\w*){0,31})?$/i.test(name)) throw invalid(`${show(name)} is no name of a package`)
   return { syntax, package: name, imports, options, masked, extendees, text: `syntax = "${syntax}";${text}` }
+}
+
+/** In an enum, protobufjs takes `max` for 2^31 - 1. Stored schemas may have values between that and the last field number. */
+function inEnum(token: string, [keyword]: readonly string[]): string {
+  return keyword === 'reserved' && /^(max|Max|MAX)$/.test(token) ? `${fieldNumberMax}` : token
+}
+
+/** At the start of a field, protobufjs takes these types for the keywords of editions, in every syntax. */
+function escapedType(type: string): string {
+  return type === 'export' || type === 'local' ? `_type_${type}` : type
+}
+
+/** The type of a field as the source has it. */
+export function unescapedType(type: string): string {
+  return type.replace(/^_type_(export|local)$/, '$1')
 }
 
 /** Checks only that a text is a series of whole declarations, whatever they say. Error: `invalid-argument`. */
